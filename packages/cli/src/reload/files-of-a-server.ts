@@ -67,5 +67,5 @@ function fileNamed(option: SecretOption, flags: Readonly<Record<string, unknown>
 
 function liveAmong(settings: Partial<Settings<ServerOptionValues>>): Limits {
   const names = Object.keys(liveOptions) as (keyof typeof liveOptions)[]
-  return Object.fromEntries(names.map((name) => [name, settings[name]])) as Limits
+  return Object.fromEntries(names.map((name) => [name, settings[name]]))
 }

@@ -11,7 +11,7 @@ export interface FromFiles {
    * Reads it again, and puts it in force. @returns whether it is another one now @throws Error that says what is
    * wrong
    */
-  renew(): boolean
+  readonly renew: () => boolean
 }
 
 interface Teller {

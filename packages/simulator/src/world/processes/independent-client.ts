@@ -214,6 +214,8 @@ export class IndependentClient extends ClientProcess<Observers> {
       case 'ONLINE':
       case 'REGISTER_SUCCESS':
       case 'REGISTER_FAILED':
+      case 'PASSWD_SUCCESS':
+      case 'PASSWD_FAILED':
       case 'INVALID_MESSAGE':
       // It has not asked to be told so.
       case 'NOT_PUBLISHED':

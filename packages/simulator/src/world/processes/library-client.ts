@@ -237,6 +237,7 @@ export class LibraryClient extends ClientProcess<Observers> {
       case 'subscribed':
       case 'ready':
       case 'answer':
+      case 'secret-answered':
       case 'began':
       case 'denied':
         return

@@ -212,6 +212,7 @@ export class RoomClient {
       case 'began':
         return this.late.began(effect.subscription)
       case 'answer':
+      case 'secret-answered':
       case 'ready':
       case 'subscribed':
       case 'durable':
