@@ -34,27 +34,51 @@ const pages = [
 /** Those on demand are fetched by who looks at a world of `jwp sim`; its servers are whole. */
 const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.json`, 'utf8'))
 
-/** Processes of a simulated world that the playground never starts. They would be a tenth of it. */
-const leftOut =
-  /simulator\/dist\/world\/(faults\/strike-fault|processes\/(foreign-server|handling|independent-client|plain-client|provisioner|registration|room-client|user|visit-client|visitor-client|wire-copy))\.js$/
+const compiledFiles = (folder, names) => `${folder}/(${names.join('|')})\\.js$`
+
+/** Processes of a simulated world that the playground never starts, and what only operators ask a server for. */
+const leftOut = new RegExp(
+  [
+    compiledFiles('simulator/dist/world', [
+      'faults/strike-fault',
+      'processes/(foreign-server|handling|provisioner|registration|user|wire-copy)',
+      'processes/(independent|member|plain|room|visit|visitor)-client',
+    ]),
+    compiledFiles('server/dist/core', ['backup/backup-messages', 'figures', 'users', 'watch/load-report']),
+  ].join('|'),
+)
 
 const withoutThem = {
   name: 'without-what-is-never-started',
   setup({ onLoad }) {
     onLoad({ filter: leftOut }, ({ path }) => {
-      const names = [...readFileSync(path, 'utf8').matchAll(/^export (?:class|function) (\w+)/gm)]
+      const names = [...readFileSync(path, 'utf8').matchAll(/^export (?:class|const|function\*?) (\w+)/gm)]
       return { contents: names.map(([, name]) => `export class ${name} {}`).join('\n') }
     })
   },
 }
 
 /**
- * Pieces of a server that have nothing to do in the playground: nobody there has an account or a password, or asks for
- * what was said before, and nobody starts or ends servers but the one who plays. Each is there, and does nothing (a
- * test compares what is seen with what whole servers do).
+ * Pieces of a server that have nothing to do in the playground: nobody there has an account or a topic, or asks for
+ * what was said before, there is no operator, and nobody starts or ends servers but the one who plays. Each is there,
+ * and does nothing (a test compares what is seen with what whole servers do).
  */
-const idle =
-  /server\/dist\/core\/(accounts\/(authentication|login-flood|login-guard|login-inquiry|registration)|delivery\/replays|placement\/(provisioning|refuge|start-permits))\.js$/
+const idle = new RegExp(
+  [
+    compiledFiles('server/dist/core', [
+      'accounts/(authentication|login-flood|login-guard|login-inquiry|outside-accounts|registration)',
+      'accounts/(access-changes|account-changes|dismissals|jobs|provisional-accounts|secret-change)',
+      'clients/(events-topic|login-ends|subscribing)',
+      'delivery/replays',
+      'log/level-changes',
+      'placement/(draining|idle-end|provisioning|refuge|start-permits)',
+      'presence/(absent-devices|moves|presence-tracker)',
+      'tree/handing-on',
+      'watch/tracing',
+    ]),
+    compiledFiles('client/dist/core', ['own-secret']),
+  ].join('|'),
+)
 
 const withIdlePieces = {
   name: 'with-idle-pieces',
