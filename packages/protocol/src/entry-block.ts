@@ -182,7 +182,8 @@ export function unpackBlock(
   for (let left = view.getUint16(from + 8, true); left > 0; left--) {
     if (at + 2 > length) throw tooFewBytes()
     const head = view.getUint16(at, true)
-    const [characters, width] = [head >>> 1, 1 + (head & 1)]
+    const characters = head >>> 1
+    const width = 1 + (head & 1)
     if (characters > maxNameLength) throw new MalformedBytes('a name that is too long')
     at += 2 + characters * width
     if (at > length) throw tooFewBytes()

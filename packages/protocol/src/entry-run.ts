@@ -11,6 +11,9 @@ import type { RetainMark } from './retained.js'
 
 /** Entries on their way up: of one publisher, numbered `firstN`, `firstN + 1`… */
 export class EntryRun {
+  /** A field, because it is read some two hundred times on the way of a message. */
+  readonly count: number
+
   /**
    * @param bytes hold the bodies from `start` on, and perhaps more around them; nobody changes them any more
    * @param ends where each body ends in `bytes`, at least one
@@ -28,7 +31,9 @@ export class EntryRun {
     readonly topic: string | undefined = undefined,
     readonly retain: RetainMark | undefined = undefined,
     readonly hadPlace = false,
-  ) {}
+  ) {
+    this.count = ends.length
+  }
 
   static of({ publisher, n, kind, body, topic, retain }: PendingEntry): EntryRun {
     return new EntryRun(publisher, kind, n, body, 0, Uint32Array.of(body.length), topic, retain)
@@ -63,10 +68,6 @@ export class EntryRun {
     }
     const { publisher, kind, firstN, topic, retain } = first
     return new EntryRun(publisher, kind, firstN, bytes, 0, ends, topic, retain)
-  }
-
-  get count(): number {
-    return this.ends.length
   }
 
   get lastN(): number {

@@ -68,11 +68,14 @@ export function finishLines({ bytes, spans }: ActivityLines, ending: Uint8Array)
     ends[k] = length += opening.length + members + (members === 0 ? 0 : 1) + ending.length
   }
   const lines = new Uint8Array(length)
+  // A view into a Buffer would be a Buffer, which is slower to make.
+  const { buffer, byteOffset } = bytes
   let at = 0
   for (let k = 0; k < spans.length; k += 2) {
-    const [from, to] = [spans[k]!, spans[k + 1]!]
+    const from = spans[k]!
+    const to = spans[k + 1]!
     lines.set(opening, at)
-    lines.set(bytes.subarray(from, to), (at += opening.length))
+    lines.set(new Uint8Array(buffer, byteOffset + from, to - from), (at += opening.length))
     at += to - from
     if (to > from) lines[at++] = comma
     lines.set(ending, at)

@@ -110,8 +110,7 @@ export class MachineDriver<Input, Effect> {
     this.#isRunning = true
     try {
       this.#runOne(input)
-      for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift())
-        this.#runOne(next)
+      while (this.#inputs.length > 0) this.#runOne(this.#inputs.shift()!)
     } finally {
       this.#isRunning = false
     }

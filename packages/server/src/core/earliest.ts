@@ -1,7 +1,4 @@
-/** The earliest of some deadlines, undefined if there is none. */
-export function earliest(...deadlines: readonly (number | undefined)[]): number | undefined {
-  let first: number | undefined
-  for (const deadline of deadlines)
-    if (deadline !== undefined && (first === undefined || deadline < first)) first = deadline
-  return first
+/** The earlier of two deadlines, undefined if there is none. No list is made: each turn asks this dozens of times. */
+export function earliest(one: number | undefined, other: number | undefined): number | undefined {
+  return one === undefined || (other !== undefined && other < one) ? other : one
 }

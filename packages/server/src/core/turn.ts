@@ -114,8 +114,13 @@ export class Turn {
   /** It moves only with news. */
   #othersDeadlineMs(): number | undefined {
     const { news, timed } = this.#needs
-    if (!this.#isDeadlineKnown || news.has)
-      this.#deadlineMs = earliest(...timed.map((piece) => piece.nextDeadlineMs?.()))
+    if (!this.#isDeadlineKnown || news.has) {
+      this.#deadlineMs = undefined
+      for (let k = 0; k < timed.length; k++) {
+        const wantedMs = timed[k]!.nextDeadlineMs?.()
+        if (wantedMs !== undefined) this.#deadlineMs = earliest(this.#deadlineMs, wantedMs)
+      }
+    }
     this.#isDeadlineKnown = !news.has
     return this.#deadlineMs
   }

@@ -33,19 +33,11 @@ export class Dismissals implements LogProjection {
     this.#dismiss((member) => member.username === username)
   }
 
-  applyActivities(): void {
-    // None is about an account.
-  }
-
   apply({ kind }: Pick<LogEntry, 'kind'>, index: LogIndex): void {
     const said = kind === 'account' ? this.#needs.amendments.saidAt(index) : undefined
     if (said === undefined) return
     if (said.does === 'kick') this.#kick(said)
     else this.changed(said.username)
-  }
-
-  endApply(): void {
-    // Each change is looked at as it is applied.
   }
 
   cutTo(): void {

@@ -151,6 +151,7 @@ export class LoginFlood {
   }
 
   nextDeadlineMs(): number | undefined {
+    if (this.#open.size === 0) return undefined
     // All have the same time, so the first to be asked is the first to expire.
     return this.#open.values().next().value?.expiresMs
   }

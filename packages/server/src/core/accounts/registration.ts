@@ -101,16 +101,8 @@ export class Registration implements LogProjection {
     if (!won || wasHeard) this.#needs.dismissals.changed(body.username)
   }
 
-  applyActivities(): void {
-    // None is a registration.
-  }
-
   apply(): void {
     // The directory reports what became of each registration: `applied`.
-  }
-
-  endApply(): void {
-    // As above.
   }
 
   cutTo(): void {

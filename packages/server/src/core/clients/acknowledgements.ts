@@ -109,10 +109,6 @@ export class Acknowledgements implements LogProjection, SessionListener {
     this.logged(publisher, n, index)
   }
 
-  endApply(): void {
-    // Sent at the end of the turn.
-  }
-
   settle(): void {
     // Nothing is kept to undo entries.
   }
@@ -166,6 +162,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
 
   /** End of a turn. */
   flush(): void {
+    if (this.#changed.size === 0) return
     for (const progress of this.#changed) {
       // Cumulative, so nothing is lost by waiting; and a client that asks without reading costs nothing.
       if (this.#needs.streams.isBlocked(progress.client.id)) continue
@@ -174,10 +171,12 @@ export class Acknowledgements implements LogProjection, SessionListener {
       const id = progress[level]
       if (id > progress.told || (progress.repeat && id > 0)) {
         const { client, places, told, repeat } = progress
-        this.#needs.outbox.sendToClient(client.id, {
-          ...{ command: 'ACTIVITY_ACK', id, level },
-          ...(places === undefined ? {} : { places: places.between(repeat ? 0 : told, id) }),
-        })
+        this.#needs.outbox.sendToClient(
+          client.id,
+          places === undefined
+            ? { command: 'ACTIVITY_ACK', id, level }
+            : { command: 'ACTIVITY_ACK', id, level, places: places.between(repeat ? 0 : told, id) },
+        )
         places?.told(id)
         progress.told = id
       }

@@ -59,6 +59,7 @@ export class CatchingUp {
 
   /** Once per turn. */
   advance(): void {
+    if (this.#waiting.size === 0) return
     for (const [client, { decision, lineage, untilMs, go }] of [...this.#waiting]) {
       const isOver = this.#needs.decisions.of(client) !== decision
       if (!isOver && this.#needs.time.nowMs < untilMs && !this.#knowsAsMuch(lineage)) continue
@@ -68,7 +69,10 @@ export class CatchingUp {
   }
 
   nextDeadlineMs(): number | undefined {
-    return earliest(...[...this.#waiting.values()].map(({ untilMs }) => untilMs))
+    if (this.#waiting.size === 0) return undefined
+    let nextMs: number | undefined
+    for (const { untilMs } of this.#waiting.values()) nextMs = earliest(nextMs, untilMs)
+    return nextMs
   }
 
   #knowsAsMuch(lineage: Lineage | undefined): boolean {

@@ -95,6 +95,7 @@ export class Decisions implements SessionListener {
   }
 
   nextDeadlineMs(): number | undefined {
+    if (this.#open.size === 0) return undefined
     // All have the same time, so the first to ask is the first to hear.
     for (const { deadlineMs } of this.#open.values()) return deadlineMs
     return undefined

@@ -33,6 +33,8 @@ const maxServers = 16
 export class ServerList implements SessionListener {
   readonly #needs: ServerListNeeds
   #told = ''
+  /** What the list was made of at the last look. Addresses are replaced, never changed. */
+  #seen: readonly Address[] = []
   #nextMs = 0
   /** It is a moment too soon for a look. */
   #waits = false
@@ -43,18 +45,22 @@ export class ServerList implements SessionListener {
     this.#needs = needs
   }
 
-  /** Attached servers first; contacts, which may be long gone, last. */
-  addresses(): Address[] {
-    const { deadpool, children, self } = this.#needs
-    const all = [
+  /** Attached servers first; contacts, which may be long gone, last. Some are named more than once. */
+  #known(): Address[] {
+    const { deadpool, children } = this.#needs
+    return [
       ...deadpool.path.map((ancestor) => ancestor.address),
       ...[...children.all()].map((child) => child.address),
       ...deadpool.heirs.map((heir) => heir.address),
       ...deadpool.members,
       ...deadpool.contacts,
     ]
+  }
+
+  addresses(): Address[] {
+    const { self } = this.#needs
     const list: Address[] = []
-    for (const address of all) {
+    for (const address of this.#known()) {
       if (list.length >= maxServers) break
       if (!sameEndpoint(address, self.address) && !list.some((other) => sameEndpoint(other, address)))
         list.push(address)
@@ -73,6 +79,9 @@ export class ServerList implements SessionListener {
     this.#waits = time.nowMs < this.#nextMs
     if (this.#waits) return
     this.#nextMs = time.nowMs + options.timing.syncEveryMs
+    const known = [this.#needs.self.address, ...this.#known()]
+    if (known.length === this.#seen.length && known.every((address, k) => address === this.#seen[k])) return
+    this.#seen = known
     const text = JSON.stringify(this.addresses().map(endpointOf))
     if (text === this.#told) return
     this.#told = text

@@ -90,10 +90,6 @@ export class Sessions implements LogProjection {
     this.#appliedNumbers.append(LogRun.of(entry), index)
   }
 
-  endApply(): void {
-    // Numbers are looked up when they are needed.
-  }
-
   cutTo(end: LogIndex, cut: readonly LogRun[]): void {
     let last = end + countOf(cut)
     for (const run of [...cut].reverse()) {

@@ -89,10 +89,6 @@ export class Takeovers implements LogProjection, TreeListener {
     this.sawStamp(answer.resumedStamp)
   }
 
-  applyActivities(): void {
-    // None tells who holds a session.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind === 'skip') this.#skipped(entry)
     if (entry.kind !== 'resumed') return
@@ -112,10 +108,6 @@ export class Takeovers implements LogProjection, TreeListener {
 
   settle(): void {
     // Nothing is kept to undo entries.
-  }
-
-  endApply(): void {
-    // Published at the end of the turn.
   }
 
   restart(): void {

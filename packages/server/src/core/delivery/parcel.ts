@@ -51,9 +51,10 @@ export class Parcel {
 
   /** Who of these gets what. */
   deliveriesTo(clients: Readers): Delivery[] {
-    const common = { lines: this.#common, activities: this.#commonActivities }
+    const lines = this.#common
+    const activities = this.#commonActivities
     if (this.#chosen.size === 0)
-      return this.#common.length === 0 ? [] : [{ clients: [...clients], ...common }]
+      return this.#common.length === 0 ? [] : [{ clients: [...clients], lines, activities }]
     const takers = this.#takersAmong(clients)
     const members = new Map<Group, ClientId[]>()
     for (const [client, group] of takers) {
@@ -66,7 +67,7 @@ export class Parcel {
       ...this.#linesOf(chosen),
     }))
     if (this.#common.length > 0 && takers.size < clients.size)
-      deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), ...common })
+      deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), lines, activities })
     return deliveries
   }
 

@@ -105,15 +105,7 @@ export class Replays implements LogProjection, SessionListener {
     for (const replays of this.#waiting.values()) for (const replay of replays) replay.cutTo(end, cut)
   }
 
-  applyActivities(): void {
-    // What is new follows in the streams.
-  }
-
   apply(): void {
-    // As above.
-  }
-
-  endApply(): void {
     // As above.
   }
 

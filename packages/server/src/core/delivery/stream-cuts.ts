@@ -66,15 +66,7 @@ export class StreamCuts implements LogProjection {
     for (const stream of this.#needs.streams.all) stream.isListDue = stream.presenceAfter !== undefined
   }
 
-  applyActivities(): void {
-    // Entries are read from the log at the end of the turn, at the pace of each client.
-  }
-
   apply(): void {
-    // As above.
-  }
-
-  endApply(): void {
     // As above.
   }
 

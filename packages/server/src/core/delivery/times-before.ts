@@ -36,6 +36,7 @@ export class TimesBefore {
 
   /** What was written so long ago that it counts as delivered. */
   forgetSettled(): void {
+    if (this.#byClient.size === 0) return
     for (const [client, { untilMs }] of this.#byClient) {
       if (untilMs > this.#time.nowMs - DeliveryTimes.settledAfterMs) return
       this.#byClient.delete(client)

@@ -4,7 +4,7 @@
  * The root sends its children all that it has; every other server only what is committed. So only the root and its
  * children ever hold entries that may still be cut by an election.
  */
-import type { LinkId, LogIndex, ServerMessageOf } from '@jwp/protocol'
+import type { LinkId, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import { countOf, inBatches, maxBatchBytes } from '@jwp/protocol'
 import type { ServerOptions } from '../options.js'
 import type { Child } from '../tree/child.js'
@@ -54,6 +54,8 @@ export class Downlink implements TreeListener, LogFollower {
   readonly #needs: DownlinkNeeds
   readonly #cursors = new Map<LinkId, Cursor>()
   #hasMore = false
+  /** During one flush: children that are up to date all get the same. */
+  #lastBatch: { readonly from: LogIndex; readonly runs: readonly LogRun[] } | undefined
 
   constructor(needs: DownlinkNeeds) {
     this.#needs = needs
@@ -118,6 +120,7 @@ export class Downlink implements TreeListener, LogFollower {
       if (peer === undefined || peer.blockedSinceMs !== undefined) continue
       if (cursor.snapshot === undefined || this.#sendPart(cursor, cursor.snapshot)) this.#flushTo(cursor)
     }
+    this.#lastBatch = undefined
   }
 
   /**
@@ -140,13 +143,22 @@ export class Downlink implements TreeListener, LogFollower {
     return snapshot.isDone
   }
 
+  /** As much as one LOG carries. */
+  #batchBetween(from: LogIndex, to: LogIndex): readonly LogRun[] {
+    if (from > to) return []
+    if (this.#lastBatch?.from === from) return this.#lastBatch.runs
+    const { log, options } = this.#needs
+    const limits = { maxEntries: options.limits.batchEntries, maxBytes: maxBatchBytes }
+    const [runs = []] = inBatches(log.runsBetween(from, to), limits)
+    this.#lastBatch = { from, runs }
+    return runs
+  }
+
   #flushTo(cursor: Cursor): void {
-    const { log, commit: committed, role, links, receipts, inSync, stable, demand, options } = this.#needs
-    const { levelGuard } = this.#needs
-    const batchLimits = { maxEntries: options.limits.batchEntries, maxBytes: maxBatchBytes }
+    const { commit: committed, role, links, receipts, inSync, stable, demand, levelGuard } = this.#needs
     const { end } = this
     for (let k = 0; k < batchesPerTurn; k++) {
-      const [runs = []] = inBatches(log.runsBetween(cursor.sent + 1, end), batchLimits)
+      const runs = this.#batchBetween(cursor.sent + 1, end)
       if (!levelGuard.lets(cursor.link, runs)) return
       const from = cursor.sent + 1
       cursor.sent += countOf(runs)
@@ -158,7 +170,8 @@ export class Downlink implements TreeListener, LogFollower {
       cursor.sentCommit = commit
       if (runs.length > 0 && role.isRoot) inSync.awaitAck(cursor.link)
       const prompt = runs.length > 0 && from <= demand.upTo
-      const [ack, everywhere] = [role.isRoot, stable.index]
+      const ack = role.isRoot
+      const everywhere = stable.index
       const held = receipts.take(cursor.link)
       const message: ServerMessageOf<'LOG'> =
         held === undefined

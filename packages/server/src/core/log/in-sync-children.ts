@@ -100,7 +100,8 @@ export class InSyncChildren implements TreeListener, LogFollower {
   /** All that are in sync have acknowledged so much; undefined: none is. */
   acknowledgedByAll(): LogIndex | undefined {
     let slowest: LogIndex | undefined
-    for (const { acknowledged } of this.#inSync()) slowest = Math.min(slowest ?? acknowledged, acknowledged)
+    for (const { order, acknowledged } of this.#standings.values())
+      if (order !== undefined) slowest = Math.min(slowest ?? acknowledged, acknowledged)
     return slowest
   }
 
@@ -120,22 +121,29 @@ export class InSyncChildren implements TreeListener, LogFollower {
   /** One child that is alive but slow must not hold up all others: it is no heir until it has caught up. */
   dropLaggards(): void {
     const { time, options, onHeirsChanged } = this.#needs
-    const inSync = this.#inSync()
-    const isPrompt = ({ laggingSinceMs }: Standing): boolean =>
-      laggingSinceMs === undefined || time.nowMs - laggingSinceMs < options.timing.coreLagLimitMs
-    const laggards = inSync.filter((standing) => !isPrompt(standing))
-    if (laggards.length === 0 || laggards.length === inSync.length) return
+    const laggards: Standing[] = []
+    let isAnyPrompt = false
+    for (const standing of this.#standings.values()) {
+      if (standing.order === undefined) continue
+      if (time.nowMs - (standing.laggingSinceMs ?? Infinity) < options.timing.coreLagLimitMs)
+        isAnyPrompt = true
+      else laggards.push(standing)
+    }
+    if (laggards.length === 0 || !isAnyPrompt) return
     for (const standing of laggards) standing.order = undefined
     onHeirsChanged()
   }
 
   nextDeadlineMs(): number | undefined {
     const { time, options } = this.#needs
-    const limits = this.#inSync().map(({ laggingSinceMs }) =>
-      laggingSinceMs === undefined ? undefined : laggingSinceMs + options.timing.coreLagLimitMs,
-    )
-    // Limits that have passed were looked at: when no child is prompt none is dropped, and we must not spin on that.
-    return earliest(...limits.filter((limitMs) => limitMs !== undefined && limitMs > time.nowMs))
+    let nextMs: number | undefined
+    for (const { order, laggingSinceMs } of this.#standings.values()) {
+      if (order === undefined || laggingSinceMs === undefined) continue
+      const limitMs = laggingSinceMs + options.timing.coreLagLimitMs
+      // Limits that have passed were looked at: when no child is prompt none is dropped, and we must not spin on that.
+      if (limitMs > time.nowMs) nextMs = earliest(nextMs, limitMs)
+    }
+    return nextMs
   }
 
   #inSync(): Standing[] {

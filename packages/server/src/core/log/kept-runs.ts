@@ -1,6 +1,8 @@
 /** The runs of the log that are kept, each under the index of its first entry; found by index, cut and dropped at any place. */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 
+const recentRuns = 16
+
 export class KeptRuns {
   /** The first `#dead` places are dropped runs, not yet reclaimed. */
   #runs: (LogRun | undefined)[] = []
@@ -100,7 +102,10 @@ export class KeptRuns {
     for (let place = this.#near; place < Math.min(this.#near + 2, length); place++)
       if (place >= this.#dead && this.#firsts[place]! <= index && index <= this.#lastOf(place))
         return (this.#near = place)
-    let [low, high] = [this.#dead, length - 1]
+    // Whoever reads again what another one has just read is a few runs back, and not anywhere in the log.
+    const recent = Math.max(this.#dead, length - recentRuns)
+    let low = this.#firsts[recent]! <= index ? recent : this.#dead
+    let high = length - 1
     while (low < high) {
       const middle = (low + high + 1) >>> 1
       if (this.#firsts[middle]! <= index) low = middle

@@ -129,6 +129,7 @@ export class OutboundQueue {
   }
 
   #closeAll(): void {
+    if (this.#open.size === 0) return
     for (const publisher of [...this.#open.keys()]) this.#close(publisher)
   }
 

@@ -98,14 +98,6 @@ export class OwnEntries implements LogProjection {
     // Nothing is kept to undo entries.
   }
 
-  endApply(): void {
-    // Each entry is reported as it is applied.
-  }
-
-  applyActivities(): void {
-    // Nothing of ours waits for one.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind === 'skip') return this.#skipped(entry, index)
     if (entry.publisher !== this.#needs.self.publisher) return

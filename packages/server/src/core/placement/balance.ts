@@ -153,7 +153,7 @@ export class Balance implements LinkOwner {
   }
 
   nextDeadlineMs(): number | undefined {
-    return earliest(this.#offers.nextDeadlineMs(), this.#expected.nextDeadlineMs(), this.#lookMs)
+    return earliest(earliest(this.#offers.nextDeadlineMs(), this.#expected.nextDeadlineMs()), this.#lookMs)
   }
 
   get #isActive(): boolean {

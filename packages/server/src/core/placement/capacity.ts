@@ -124,6 +124,7 @@ export class Capacity implements SessionListener, LinkOwner {
 
   /** Once per turn: places may have become free, here or elsewhere. */
   advance(): void {
+    if (this.#waiting.size === 0) return
     for (const request of [...this.#waiting.values()]) {
       if (this.isFull) break
       this.#waiting.delete(request.client)

@@ -172,6 +172,7 @@ export class Offers {
 
   /** This server has no clients to give away any more: it looks for a parent, or leaves. */
   endAll(): void {
+    if (this.#talks.size === 0) return
     for (const { link } of this.#talks.values()) this.#needs.links.close(link)
     this.#talks.clear()
   }
@@ -189,6 +190,7 @@ export class Offers {
   }
 
   nextDeadlineMs(): number | undefined {
+    if (this.#talks.size === 0) return undefined
     let next: number | undefined
     for (const { untilMs } of this.#talks.values()) next = earliest(next, untilMs)
     return next

@@ -238,6 +238,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
 
   nextDeadlineMs(): number | undefined {
     const confirmMs = this.#due && this.#locals.size > 0 ? this.#nextConfirmMs : undefined
+    if (this.#ending.size === 0) return confirmMs
     const [first] = this.#ending.values()
     return earliest(confirmMs, first?.ending?.untilMs)
   }

@@ -89,10 +89,6 @@ export class Amendments implements LogProjection {
     return [...changes.values()]
   }
 
-  applyActivities(): void {
-    // None changes an account.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind === 'register') this.#applyRegistration(entry, index)
     if (entry.kind !== 'account') return
@@ -100,10 +96,6 @@ export class Amendments implements LogProjection {
     if (body === undefined) return
     this.#said = { index, body }
     if (body.does !== 'kick') this.#change(index, body, [entry.publisher, entry.n])
-  }
-
-  endApply(): void {
-    // Each change is looked at as it is applied.
   }
 
   cutTo(end: LogIndex): void {

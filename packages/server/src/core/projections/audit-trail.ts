@@ -24,17 +24,9 @@ export class AuditTrail implements LogProjection {
     return this.#rows.filter((row) => row.index <= index).slice(-maxAuditRows)
   }
 
-  applyActivities(): void {
-    // No operator speaks so.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     const deed = operatorDeedIn(entry, this.#needs.platform)
     if (deed !== undefined) this.#rows = [...this.#rows, { index, timestamp: entry.timestamp, ...deed }]
-  }
-
-  endApply(): void {
-    // It is looked at when somebody asks.
   }
 
   cutTo(end: LogIndex): void {

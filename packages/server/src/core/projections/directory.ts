@@ -91,10 +91,6 @@ export class Directory implements LogProjection {
     return this.#freed?.index === index ? this.#freed.username : undefined
   }
 
-  applyActivities(): void {
-    // None is a registration.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     const { amendments, platform, onRegistered } = this.#needs
     if (entry.kind === 'account') {
@@ -114,10 +110,6 @@ export class Directory implements LogProjection {
     }
     const won = !isDeleted && (owner === undefined || accountOf(owner) === accountOf(body))
     onRegistered({ body, won })
-  }
-
-  endApply(): void {
-    // Each registration is reported as it is applied.
   }
 
   settle(settled: LogIndex): void {

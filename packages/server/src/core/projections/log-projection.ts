@@ -1,7 +1,8 @@
 /**
  * What is a function of the applied log: the registered users, the connected users, the last number of each
  * publisher. The same everywhere at the same index. All are applied, cut, settled and restarted through one ordered
- * list in `wiring.ts`; a projection that leaves out one of these does not compile.
+ * list in `wiring.ts`; a projection that leaves out one of these does not compile. Only what is called for every
+ * message may be left out, so that it costs nothing where it would do nothing.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import type { StoredBase } from '../storage/store-change.js'
@@ -18,11 +19,11 @@ export interface Restart {
 
 export interface LogProjection {
   /** The next committed entries, a run of activities. @param first the index of the first of them */
-  applyActivities(run: LogRun, first: LogIndex): void
+  applyActivities?(run: LogRun, first: LogIndex): void
   /** The next committed entry; no activity. */
   apply(entry: LogEntry, index: LogIndex): void
   /** A run of entries has been applied: what concerns other pieces may be said now. */
-  endApply(): void
+  endApply?(): void
   /** The log was cut after `end`; of what was applied these entries are gone, oldest first. */
   cutTo(end: LogIndex, cut: readonly LogRun[]): void
   /** No entry up to here will be cut any more: what would have undone them can be forgotten. */
@@ -36,6 +37,8 @@ export interface LogProjection {
 export class LogProjections implements LogProjection {
   readonly #ordered: () => readonly LogProjection[]
   #list: readonly LogProjection[] | undefined
+  #ofActivities: readonly LogProjection[] | undefined
+  #ofEnds: readonly LogProjection[] | undefined
 
   /** @param ordered is asked once, at the first change: the projections may be made later than this list */
   constructor(ordered: () => readonly LogProjection[]) {
@@ -53,7 +56,8 @@ export class LogProjections implements LogProjection {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    for (const projection of this.#all) projection.applyActivities(run, first)
+    this.#ofActivities ??= this.#all.filter((projection) => projection.applyActivities !== undefined)
+    for (const projection of this.#ofActivities) projection.applyActivities!(run, first)
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
@@ -61,7 +65,8 @@ export class LogProjections implements LogProjection {
   }
 
   endApply(): void {
-    for (const projection of this.#all) projection.endApply()
+    this.#ofEnds ??= this.#all.filter((projection) => projection.endApply !== undefined)
+    for (const projection of this.#ofEnds) projection.endApply!()
   }
 
   cutTo(end: LogIndex, cut: readonly LogRun[]): void {

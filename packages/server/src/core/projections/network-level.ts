@@ -56,19 +56,11 @@ export class NetworkLevel implements LogProjection {
     this.#highest = Math.max(this.#highest, level)
   }
 
-  applyActivities(): void {
-    // They need no level.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     const level = levelNeededBy([EntryRun.of(entry)], this.#needs.platform)
     if (level <= this.inLog) return
     this.#steps.push([index, level])
     this.saw(level)
-  }
-
-  endApply(): void {
-    // Whoever waits for a level hears of its entry.
   }
 
   cutTo(end: LogIndex): void {

@@ -84,19 +84,11 @@ export class Permissions implements LogProjection {
     return [...this.#tableAfter(after === -1 ? this.#steps.length : after).values()]
   }
 
-  applyActivities(): void {
-    // None changes a rule.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     const body = entry.kind === 'access' ? this.#read(entry) : undefined
     if (body === undefined) return
     this.#steps.push({ index, row: changedRule(this.rowOf(body), body, [entry.publisher, entry.n]) })
     this.#changed()
-  }
-
-  endApply(): void {
-    // Whoever waits for a change hears of its entry.
   }
 
   cutTo(end: LogIndex): void {

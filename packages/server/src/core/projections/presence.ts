@@ -212,10 +212,6 @@ export class Presence implements LogProjection {
     this.#needs.onFreed()
   }
 
-  endApply(): void {
-    // Each entry is reported as it is applied.
-  }
-
   /** Users whose logins or logouts after `end` were sent to clients: their present state must be sent again. */
   cutTo(end: LogIndex): void {
     let wasTold = false

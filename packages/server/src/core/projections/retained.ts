@@ -89,10 +89,6 @@ export class Retained implements LogProjection {
     // Only activities are retained.
   }
 
-  endApply(): void {
-    // Nobody waits for one.
-  }
-
   cutTo(end: LogIndex): void {
     if ((this.#steps.at(-1)?.index ?? 0) <= end) return
     this.#rows = this.#tableAt(end)

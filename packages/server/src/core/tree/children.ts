@@ -99,7 +99,7 @@ export class Children {
   /** Servers in our subtree, ourselves included. */
   treeSize(): number {
     let size = 1
-    for (const subtree of this.#branches()) size += subtree.size
+    for (const child of this.#children.values()) size += this.subtreeOf(child).size
     return size
   }
 

@@ -133,6 +133,7 @@ export class JoinRequests {
   }
 
   nextDeadlineMs(): number | undefined {
+    if (this.#openChecks.size === 0) return undefined
     // In the order of asking, which is nearly that of expiring; a little late does not matter here.
     return this.#openChecks.values().next().value?.expiresMs
   }

@@ -145,7 +145,8 @@ export class Membership implements TreeListener {
   }
 
   tick(): void {
-    const { time, timers, commit } = this.#needs
+    const { time, timers, commit, role } = this.#needs
+    if (!this.#isDue && !this.#hasToLook && !role.isRoot) return
     if (time.nowMs < this.#lastReportMs + timers.reportEveryMs()) return
     this.#hasToLook = false
     if (!this.#isDue) return this.#lookAtStable()

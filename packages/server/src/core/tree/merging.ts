@@ -232,8 +232,9 @@ export class Merging implements TreeListener, LinkOwner {
 
   nextDeadlineMs(): number | undefined {
     if (!this.#needs.role.isRoot) return undefined
-    const probes = [...this.#probes.values()].map(({ deadlineMs }) => deadlineMs)
-    return earliest(this.#request?.deadlineMs, this.#nextProbeMs, ...probes)
+    let nextMs = earliest(this.#request?.deadlineMs, this.#nextProbeMs)
+    for (const { deadlineMs } of this.#probes.values()) nextMs = earliest(nextMs, deadlineMs)
+    return nextMs
   }
 
   #leastRecentlyProbed(): Address | undefined {

@@ -238,12 +238,15 @@ export class ParentSearch implements LinkOwner {
     // No other server is taken before that.
     if (isRooted && (preferred?.answer.is === 'dialling' || preferred?.answer.is === 'silent'))
       return named.waitsUntilMs(search.sinceMs, windows.candidateEndsMs(poll, preferred))
-    return earliest(
+    const endsMs = earliest(
       isRooted ? windows.leastEndsMs(poll) : windows.endsMs(poll),
       // No server is rooted any more (it died meanwhile): a deadline in the past would make us spin.
       poll.firstRootedMs === undefined || !isRooted
         ? undefined
         : poll.firstRootedMs + timers.nearerAncestorMs(),
+    )
+    return earliest(
+      endsMs,
       search.wasHeir && this.#onlyFarContactsMissing(search, poll)
         ? windows.leastWaitEndsMs(poll)
         : undefined,
