@@ -233,7 +233,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'a snapshot tells nothing of presence',
-    file: 'server/dist/core/log/downlink.js',
+    file: 'server/dist/core/log/tables-below.js',
     from: 'presence: presence.tableAt(log.base)',
     to: 'presence: { users: [], homes: [] }',
     in: 'people',
@@ -325,8 +325,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'roots ask who speaks another version as often as all others',
     file: 'server/dist/core/tree/merging.js',
-    from: 'foreign.isPausing(address, time.nowMs)',
-    to: 'false',
+    from: '[foreign, otherNetworks].some(',
+    to: '[otherNetworks].some(',
     in: 'processes',
   },
   {
