@@ -419,6 +419,8 @@ export class SharedPort {
   /** Who is not known as a proxy could claim any address. */
   #refuseProxy(socket: Socket): void {
     const from = hostOf(socket)
+    // It was reset before we saw its address, as health checks of proxies are: nothing says that it is a stranger.
+    if (from === '') return void socket.destroy()
     this.#reportFull(`${from} has sent a PROXY protocol header, and is not in --proxy-protocol-from`)
     this.#refuse(socket, 'lines', `this server takes no PROXY protocol header from ${from}`)
   }

@@ -1,4 +1,5 @@
 /** Connections that a proxy passes on belong to whom it names, in all protocols; nobody else may name anyone. */
+import { execFileSync } from 'node:child_process'
 import { connect as connectPlain } from 'node:net'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { isFromThisMachine, type LineConnection } from '@jwp/lines'
@@ -136,4 +137,15 @@ test('a header that does not end holds its place for a while only', async (t) =>
     t.is(await client.ended(), '')
   }
   t.regex(told.join(), /it does not end[^]*nothing was said/)
+})
+
+test.serial('a health check that is reset before it is accepted is not taken for a stranger', async (t) => {
+  const { port, told } = await behind(t)
+  // While this runs, the port accepts nothing.
+  const check = `const s = net.connect(${port}, '${localhost}', () => s.write(${JSON.stringify(header)}, () => s.resetAndDestroy()))`
+  execFileSync(process.execPath, ['-e', check])
+  const client = new RawClient(t, port)
+  await client.write(`${header}1\n`)
+  await client.lineCount(1)
+  t.deepEqual(told, [])
 })
