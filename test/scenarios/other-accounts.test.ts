@@ -1,8 +1,9 @@
 /** Somebody else knows who the users are: real servers ask a program, and take signed tokens. */
-import { generateKeyPairSync, sign } from 'node:crypto'
+import { generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect, LoginFailed } from '@jwp/client'
+import { connect, inboxOf, LoginFailed, register } from '@jwp/client'
+import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { RealNetwork } from '../support/real-network.js'
 
@@ -11,6 +12,7 @@ const program = `
 while read -r question; do
   case "$question" in
     *slow*) sleep 600 ;;
+    *Bob@work*) echo '{"allowed":true,"username":"bob"}' ;;
     *odd*) echo nonsense ;;
     *brief*) echo '{"allowed":true,"seconds":1}' ;;
     *annann*) echo '{"allowed":true,"permissions":[{"may":"publish","filter":"news/#","verdict":"deny"}]}' ;;
@@ -84,4 +86,104 @@ test('a signed token is enough', async (t) => {
   })
   t.is(await late.ended, 4)
   t.regex(late.printed(), /the token is not good: it has expired/)
+})
+
+function programFlags({ folder }: RealNetwork): string[] {
+  const file = join(folder, 'who.sh')
+  writeFileSync(file, program)
+  return ['--auth-command', `sh ${file}`, '--level', 'newest']
+}
+
+/** What `jwp users` prints at server a. */
+async function users(network: RealNetwork, ...words: string[]): Promise<string> {
+  const { port } = network.server('a')
+  const command = network.start('users', port, ['users', ...words, '-rp', String(port)])
+  await command.ended
+  return command.printed()
+}
+
+test('operators see, kick and ban users from outside, and nobody changes their accounts here', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startServer('a', undefined, programFlags(network))
+  const { port } = await network.startServer('b', 'a', programFlags(network))
+  const login = { servers: [`localhost:${port}`], username: 'ann', secret: 'annann', device: 'phone' }
+  const ann = await connect(login)
+  await t.throwsAsync(ann.changeSecret('annann', 'other'), { message: /is kept elsewhere/ })
+  t.regex(await users(network, 'show', 'ann'), /phone/)
+  t.regex(await users(network, 'delete', 'ann'), /is kept elsewhere/)
+  await users(network, 'kick', 'ann')
+  t.regex(await eventually('ann is kicked', () => ann.error?.message), /an operator has ended/)
+  const again = await connect(login)
+  await users(network, 'ban', 'ann')
+  t.regex(await eventually('ann is banned', () => again.error?.message), /ann is banned/)
+  await t.throwsAsync(connect(login), { instanceOf: LoginFailed, message: /ann is banned/ })
+  t.regex(await users(network, 'list', '--all'), /ann.*banned/)
+  await users(network, 'unban', 'ann')
+  await (await connect({ ...login, servers: [`localhost:${network.server('a').port}`] })).close()
+})
+
+test('a deleted name passes to its user from outside, who misses nothing and inherits nothing', async (t) => {
+  const network = new RealNetwork(t)
+  const a = await network.startServer('a', undefined, ['--level', 'newest'])
+  const b = await network.startServer('b', 'a', programFlags(network))
+  const topic = inboxOf('ann')
+  await register({ servers: [`localhost:${a.port}`], username: 'ann', secret: 'old' })
+  const writer = await connect({ servers: [`localhost:${b.port}`] })
+  await writer.send({ text: 'for the old ann' }, { topic })
+  await users(network, 'delete', 'ann')
+  // With its acknowledgement b has applied the deletion.
+  await writer.send({})
+  const login = { servers: [`localhost:${b.port}`], username: 'ann', secret: 'annann' }
+  await (await connect(login)).close()
+  await writer.send({ text: 'for the new ann' }, { topic })
+  const ann = await connect(login)
+  const inbox = ann.subscribe(topic, { from: { last: 9 } })
+  await ann.send({ text: 'the end' }, { topic })
+  for await (const { activity } of inbox) {
+    t.is(activity['text'], 'for the new ann')
+    break
+  }
+  await Promise.all([ann.close(), writer.close()])
+})
+
+async function publish(port: number, authorization: string): Promise<string> {
+  const headers = { authorization, 'content-type': 'application/json', 'idempotency-key': 'once' }
+  const answer = await fetch(`http://localhost:${port}/publish`, { method: 'POST', headers, body: '{}' })
+  return `${answer.status} ${await answer.text()}`
+}
+
+test('over HTTP a key holds under another name and with a renewed token; SIGHUP brings new keys', async (t) => {
+  const network = new RealNetwork(t)
+  const file = join(network.folder, 'issuer.pem')
+  const newKey = (): KeyObject => {
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519')
+    writeFileSync(file, publicKey.export({ type: 'spki', format: 'pem' }))
+    return privateKey
+  }
+  const bearer = (key: KeyObject, sub = 'ann'): string => {
+    const parts = [{ alg: 'EdDSA' }, { sub, exp: 2 ** 33 }]
+    const said = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+    return `Bearer ${said}.${sign(null, Buffer.from(said), key).toString('base64url')}`
+  }
+  const old = newKey()
+  const { port, child } = await network.startServer('a', undefined, [
+    ...programFlags(network),
+    '--auth-jwt-key',
+    file,
+  ])
+  const hangUp = async (words: RegExp): Promise<void> => {
+    child.kill('SIGHUP')
+    await eventually(`the log says ${words}`, () => words.exec(network.logs()) ?? undefined)
+  }
+  t.regex(await publish(port, `Basic ${btoa('Bob@work:x')}`), /^200/)
+  const first = await publish(port, bearer(old))
+  t.regex(first, /^200/)
+  t.not(await publish(port, bearer(old, 'cleo')), first)
+  writeFileSync(file, '{"keys":[]}')
+  await hangUp(/keys for tokens: kept as before/)
+  t.is(await publish(port, bearer(old)), first)
+  const next = newKey()
+  await hangUp(/new from now on: the keys/)
+  t.is(await publish(port, bearer(next)), first)
+  t.regex(await publish(port, bearer(old)), /^401 the token is not good/)
 })

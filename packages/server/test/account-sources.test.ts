@@ -118,17 +118,17 @@ test('an answer is taken for what it says, and nonsense for none', (t) => {
 })
 
 /** Who asks for accounts, with a source that the test speaks for. */
-function asking(ask: AccountSource['ask'], cacheMs: number) {
+function asking(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) {
   const told: ServerInput[] = []
   const warnings: string[] = []
   const accounts = new OutsideAccounts({
-    ...{ source: { ask, end: () => undefined }, tokens: undefined, withinMs, cacheMs },
+    ...{ source: { ask, end: () => undefined }, tokens: undefined, withinMs: limitMs, cacheMs },
     handle: (input) => told.push(input),
     warn: (info) => warnings.push(info),
   })
   let job = 0
-  const logIn = async (secret: string): Promise<ServerInput> => {
-    const question = { username: 'ann', secret, token: undefined, address: '192.0.2.1' }
+  const logIn = async (secret: string | undefined, more: object = {}): Promise<ServerInput> => {
+    const question = { username: 'ann', secret, token: undefined, address: '192.0.2.1', ...more }
     accounts.ask({ type: 'ask-accounts', job: ++job, question })
     const mine = job
     await until(() => told.some((input) => 'job' in input && input.job === mine))
@@ -170,4 +170,44 @@ test('a source that fails is no judgement on the user, and the log says so once'
   t.is(warnings.length, 2)
   t.regex(warnings[0]!, /does not answer \(it is on fire\)/)
   t.regex(warnings[1]!, /answers again/)
+})
+
+test('what was answered for one address does not hold for another', async (t) => {
+  const { logIn } = asking((asked) => Promise.resolve(`{"allowed":${asked.includes('192.0.2.1')}}`), 60_000)
+  t.like(await logIn('horse'), { answer: { ok: true } })
+  t.like(await logIn('horse', { address: '203.0.113.7' }), { answer: { ok: false } })
+})
+
+test('a yes to a token counts only if it says whose the token is', async (t) => {
+  const { logIn } = asking(() => Promise.resolve('{"allowed":true}'), 0)
+  t.like(await logIn(undefined, { token: 'x' }), { type: 'job-failed' })
+})
+
+test('a yes that comes after a line of chatter lets nobody else in', async (t) => {
+  const program = programOf(t, `read -r q; echo looking; read -r q; echo '{"allowed":true}'`)
+  const { logIn } = asking(program.ask.bind(program), 0)
+  t.like(await logIn('horse'), { type: 'job-failed' })
+  t.like(await logIn('wrong'), { type: 'job-failed' })
+})
+
+test('what a program has left behind is killed when it floods', async (t) => {
+  const file = join(tmpdir(), `jwp-floods-${process.pid}`)
+  t.teardown(() => rmSync(file, { force: true }))
+  const helper = `while kill -0 $$ 2>/dev/null; do sleep 0.05; done; head -c 100000 /dev/zero; sleep 60`
+  const program = programOf(t, `read -r q; (${helper}) & echo $! > ${file}`)
+  await t.throwsAsync(program.ask('a', withinMs), { message: /longer than/ })
+  const pid = Number(readFileSync(file, 'utf8'))
+  await t.notThrowsAsync(until(() => !isRunning(pid)))
+})
+
+test('questions that have waited too long are not asked', async (t) => {
+  let asked = 0
+  const slow = (): Promise<string> => {
+    asked++
+    return new Promise((resolve) => setTimeout(resolve, 600, '{"allowed":true}'))
+  }
+  const { logIn } = asking(slow, 0, 500)
+  const answers = await Promise.all(Array.from({ length: 8 }, () => logIn('horse')))
+  t.true(asked < 8)
+  t.is(answers.filter(({ type }) => type === 'accounts-answered').length, asked)
 })

@@ -126,3 +126,9 @@ test('a login ends when it was to, unless it is repeated', (t) => {
   t.is(lastInfo(hop), 'not decided: your login has ended, log in again')
   t.true(hop.effects.some((effect) => effect.type === 'close-client' && effect.client === client))
 })
+
+test('a guess at a secret does not ride along with a token', (t) => {
+  const hop = outside()
+  hop.logIn('ann', 'guess', { token: 'x' })
+  t.like(answer(hop, {}), { secret: undefined, token: 'x' })
+})

@@ -1,4 +1,5 @@
 /** What a server reads from files, and reads again at SIGHUP. */
+import { readFileSync, statSync } from 'node:fs'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { liveOptions, ownServerOptions, type ServerOptionValues } from '@jwp/server/options'
 import type { Settings } from '@jwp/protocol/options'
@@ -46,6 +47,7 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
     ...secretFrom('the secret of this server', secret, options.secret, () => {
       throw new Error('other servers know it, so it can change only when this one is started again')
     }),
+    ...keysRenewal(options.authJwtKey, server),
     ...(limitsFile === undefined
       ? []
       : [
@@ -57,6 +59,14 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
           ),
         ]),
   ]
+}
+
+function keysRenewal(file: string | undefined, server: RunningServer): FromFiles[] {
+  // A pipe can be read only once.
+  if (file === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return []
+  const read = (): string => readFileSync(file, 'utf8')
+  // Not compared with a first reading: the file may have changed since the server has read it.
+  return [renewalOf('the keys for tokens', undefined, read, (authJwtKeys) => server.renew({ authJwtKeys }))]
 }
 
 /** What was typed counts for more than a file, and nobody can type it again. */

@@ -5,18 +5,21 @@ import {
   openEnd,
   recipientOf,
   serverNameOf,
+  userOfRecipient,
   type ClientId,
   type LogIndex,
   type PresenceRow,
   type ServerId,
   type Timestamp,
 } from '@jwp/protocol'
+import { outsideAccount, outsideUser, type AccountOwner } from './accounts/outside-user.js'
 import type { Sessions } from './clients/sessions.js'
 import type { Streams } from './delivery/streams.js'
 import type { Commit } from './log/commit.js'
 import type { Log } from './log/log.js'
 import type { ServerOptions } from './options.js'
 import { backlogAfter, countBacklog, withDurable } from './presence/backlog.js'
+import type { Amendments } from './projections/amendments.js'
 import type { Directory } from './projections/directory.js'
 import type { Presence } from './projections/presence.js'
 
@@ -53,8 +56,9 @@ export interface UsersNeeds {
   readonly sessions: Pick<Sessions, 'all'>
   readonly streams: Pick<Streams, 'writtenUpTo'>
   readonly directory: Pick<Directory, 'find' | 'names'>
-  readonly presence: Pick<Presence, 'deliveredTo' | 'recipientsOf' | 'row'>
-  readonly options: Pick<ServerOptions, 'limits'>
+  readonly presence: Pick<Presence, 'deliveredTo' | 'recipientsOf' | 'row' | 'rows'>
+  readonly amendments: Pick<Amendments, 'rowOf' | 'rows'>
+  readonly options: Pick<ServerOptions, 'limits' | 'outsideAccounts'>
 }
 
 export class Users {
@@ -75,12 +79,18 @@ export class Users {
   }
 
   names(): Iterable<string> {
-    return this.#needs.directory.names()
+    const { options, directory, amendments, presence } = this.#needs
+    if (options.outsideAccounts !== true) return directory.names()
+    const names = new Set(directory.names())
+    for (const { username, account } of amendments.rows())
+      if (account === outsideAccount && this.#outsideUser(username) !== undefined) names.add(username)
+    for (const [recipient] of presence.rows()) names.add(userOfRecipient(recipient))
+    return names
   }
 
   find(username: string): KnownUser | undefined {
     const { directory, presence } = this.#needs
-    const user = directory.find(username)
+    const user = directory.find(username) ?? this.#outsideUser(username)
     if (user === undefined) return undefined
     return {
       username,
@@ -90,6 +100,15 @@ export class Users {
         return row === undefined ? [] : [this.#known(username, recipient, row)]
       }),
     }
+  }
+
+  /** Known here once it has logged in, or is banned. */
+  #outsideUser(username: string): AccountOwner | undefined {
+    const { options, amendments, presence } = this.#needs
+    if (options.outsideAccounts !== true) return undefined
+    const user = outsideUser(username, amendments)
+    const wasHere = presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
+    return wasHere || user.ban !== undefined ? user : undefined
   }
 
   #known(username: string, recipient: string, row: PresenceRow): KnownRecipient {

@@ -481,7 +481,7 @@ export function wire(given: ServerOptions, platform: Platform) {
     },
     ...{ ownRules, loginEnds, outbox },
   })
-  const outsideAccounts = new OutsideAccounts({ time, options, directory, jobs })
+  const outsideAccounts = new OutsideAccounts({ time, options, directory, memberRights, registration, jobs })
   const login = new Login({
     ...{
       time,
@@ -521,7 +521,7 @@ export function wire(given: ServerOptions, platform: Platform) {
     ...{ time, options, role, children, networkLevel, spokenLevels, ownEntries, platform, outbox },
   })
   const accountChanges = new AccountChanges({
-    ...{ directory, amendments, presence, networkLevel, jobs, ownEntries, platform, outbox },
+    ...{ options, directory, amendments, presence, networkLevel, jobs, ownEntries, platform, outbox },
   })
   const secretChange = new SecretChange({
     ...{ time, options, loginGuard, decisions, jobs, amendments, networkLevel, ownEntries, platform, outbox },
@@ -665,7 +665,7 @@ export function wire(given: ServerOptions, platform: Platform) {
       idleEnd,
     ],
   })
-  const users = new Users({ log, commit, sessions, streams, directory, presence, options })
+  const users = new Users({ log, commit, sessions, streams, directory, amendments, presence, options })
   const start = new Start({ options, log, deadpool, search, founding, turn, outbox })
 
   persistence.restore(given.disk?.restored)

@@ -8,6 +8,8 @@ export interface Renewal {
   readonly tls?: TlsIdentity | undefined
   readonly operatorToken?: string | undefined
   readonly httpToken?: string | undefined
+  /** What the file of `authJwtKey` holds now. Who is logged in stays until the token ends. */
+  readonly authJwtKeys?: string | undefined
   /** All of them together: a limit that is not among them has its default again. */
   readonly limits?: GivenOptions<typeof liveOptions> | undefined
 }

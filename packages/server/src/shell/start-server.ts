@@ -241,6 +241,7 @@ class ServerShell implements RunningServer {
       open: (connection, options) => {
         this.#clients.opened(connection, options)
       },
+      takesTokens: this.#accounts.exist,
       lineageTo: (place) => this.#driver.core.lineageTo(place),
       whyNot: (request) => whyForeign(request, webAccess),
       whyFull: (request, response, isStream) => this.#port.admitAsClient(request, response, isStream),
@@ -248,34 +249,37 @@ class ServerShell implements RunningServer {
         return maxRate()
       },
     })
-    const operators = new OperatorDoor(() => this.#operatorToken, [
-      accessRoute(() => this.#driver.core.inspect().access(), this.#operatorRequests),
-      backupRoute(
-        () => aboutBackupOf(this.status(), this.#driver.core.figures(), Date.now()),
-        () => this.#driver.core.backup(),
-      ),
-      drainRoute({
-        name: () => this.#self.name,
-        progress: () => this.#driver.core.drainProgress,
-        requests: this.#operatorRequests,
-        leave: () => void this.leave(),
-      }),
-      eventsRoute(this.#feed, (response) => this.#port.admitAsClient(response.req, response, true)),
-      serversRoute(this.#watch),
-      loadRoute({
-        status: () => this.status(),
-        figures: () => this.#driver.core.figures(),
-        report: (after) => this.#driver.core.loadReport(after),
-      }),
-      this.#traces,
-      levelRoute(() => this.status().levels, this.#operatorRequests),
-      usersRoute({
-        core: () => this.#driver.core,
-        remoteHostOf: (client) => this.#clients.remoteHostOf(client),
-        requests: this.#operatorRequests,
-      }),
-      logRoute(() => this.#driver.core),
-    ])
+    const operators = new OperatorDoor(
+      () => this.#operatorToken,
+      [
+        accessRoute(() => this.#driver.core.inspect().access(), this.#operatorRequests),
+        backupRoute(
+          () => aboutBackupOf(this.status(), this.#driver.core.figures(), Date.now()),
+          () => this.#driver.core.backup(),
+        ),
+        drainRoute({
+          name: () => this.#self.name,
+          progress: () => this.#driver.core.drainProgress,
+          requests: this.#operatorRequests,
+          leave: () => void this.leave(),
+        }),
+        eventsRoute(this.#feed, (response) => this.#port.admitAsClient(response.req, response, true)),
+        serversRoute(this.#watch),
+        loadRoute({
+          status: () => this.status(),
+          figures: () => this.#driver.core.figures(),
+          report: (after) => this.#driver.core.loadReport(after),
+        }),
+        this.#traces,
+        levelRoute(() => this.status().levels, this.#operatorRequests),
+        usersRoute({
+          core: () => this.#driver.core,
+          remoteHostOf: (client) => this.#clients.remoteHostOf(client),
+          requests: this.#operatorRequests,
+        }),
+        logRoute(() => this.#driver.core),
+      ],
+    )
     const { data } = this.#options
     // Before the port opens: reading takes a while, and a folder that cannot be used is known at once.
     if (data !== undefined)
@@ -471,7 +475,8 @@ class ServerShell implements RunningServer {
     this.#log.warn(info)
   }
 
-  renew({ tls, operatorToken, httpToken, limits }: Renewal): void {
+  renew({ tls, operatorToken, httpToken, authJwtKeys, limits }: Renewal): void {
+    if (authJwtKeys !== undefined) this.#accounts.renewKeys(authJwtKeys)
     if (tls !== undefined && this.#dialTls !== undefined) {
       Object.assign(this.#dialTls, asServer(tls))
       this.#port.renewTls(tls)

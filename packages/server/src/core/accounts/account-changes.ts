@@ -1,9 +1,10 @@
 /** Operators change accounts of users. A change is an entry of the log, and answered when it holds here. */
 import {
-  accountOf,
   banOf,
   maxKickedConnections,
+  maxUsernameBytes,
   secretWordOf,
+  utf8Length,
   type AccountBody,
   type AccountDeed,
   type EntryKind,
@@ -11,12 +12,14 @@ import {
   type Platform,
 } from '@jwp/protocol'
 import type { OwnEntries } from '../log/own-entries.js'
+import type { ServerOptions } from '../options.js'
 import type { Outbox } from '../outbox.js'
 import type { Amendments } from '../projections/amendments.js'
-import type { Directory, User } from '../projections/directory.js'
+import type { Directory } from '../projections/directory.js'
 import type { Presence } from '../projections/presence.js'
 import type { Jobs } from './jobs.js'
-import { whyNoSecret } from './name-rules.js'
+import { whyNoName, whyNoSecret } from './name-rules.js'
+import { keptElsewhere, outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
 
 export type AccountChange = {
   readonly username: string
@@ -29,6 +32,7 @@ export type AccountChange = {
 )
 
 export interface AccountChangesNeeds {
+  readonly options: Pick<ServerOptions, 'outsideAccounts'>
   readonly directory: Pick<Directory, 'find'>
   readonly amendments: Pick<Amendments, 'rowOf'>
   readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
@@ -50,7 +54,7 @@ export class AccountChanges {
   make(request: number, change: AccountChange): void {
     const { directory, networkLevel } = this.#needs
     const { username } = change
-    const user = directory.find(username)
+    const user = directory.find(username) ?? this.#outsideUser(username)
     const whyNot =
       networkLevel.whyNot('account') ??
       (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
@@ -65,7 +69,17 @@ export class AccountChanges {
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(change)))
   }
 
-  #whyNot({ username, ban }: User, change: AccountChange): string | undefined {
+  /** Any name may be somebody's there, so it can be banned before its first login. */
+  #outsideUser(username: string): AccountOwner | undefined {
+    const { options, amendments } = this.#needs
+    const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
+    return options.outsideAccounts === true && isName ? outsideUser(username, amendments) : undefined
+  }
+
+  #whyNot({ username, account, ban }: AccountOwner, change: AccountChange): string | undefined {
+    const isOutside = account === outsideAccount && this.#needs.options.outsideAccounts === true
+    if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
+      return `${keptElsewhere(username)}: change it there, or ban it here`
     switch (change.does) {
       case 'unban':
         return ban === undefined ? `${username} is not banned` : undefined
@@ -78,7 +92,7 @@ export class AccountChanges {
     }
   }
 
-  #deedOf(user: User, change: Exclude<AccountChange, { does: 'passwd' }>): AccountDeed {
+  #deedOf(user: AccountOwner, change: Exclude<AccountChange, { does: 'passwd' }>): AccountDeed {
     const { username } = user
     const knows = this.#rowOf(user)?.ban?.knows ?? []
     switch (change.does) {
@@ -103,7 +117,11 @@ export class AccountChanges {
       .slice(0, maxKickedConnections)
   }
 
-  #setSecret(request: number, user: User, { by, secret }: Extract<AccountChange, { does: 'passwd' }>): void {
+  #setSecret(
+    request: number,
+    user: AccountOwner,
+    { by, secret }: Extract<AccountChange, { does: 'passwd' }>,
+  ): void {
     this.#needs.jobs.hashSecret(secret, undefined, (result) => {
       if (result.type !== 'secret-hashed')
         return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
@@ -114,9 +132,9 @@ export class AccountChanges {
     })
   }
 
-  #publish(request: number, user: User, by: string, deed: AccountDeed): void {
+  #publish(request: number, user: AccountOwner, by: string, deed: AccountDeed): void {
     const { ownEntries, platform, outbox } = this.#needs
-    const body: AccountBody = { username: user.username, account: accountOf(user), by, ...deed }
+    const body: AccountBody = { username: user.username, account: user.account, by, ...deed }
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(body)), (index: LogIndex) => {
       const info = this.#whyElse(user, deed)
       if (info === undefined) outbox.push({ type: 'answer-operator', request, index })
@@ -125,7 +143,7 @@ export class AccountChanges {
   }
 
   /** Something stricter was said elsewhere, which this server did not know of yet, and so the operator may not have, either. */
-  #whyElse(user: User, deed: AccountDeed): string | undefined {
+  #whyElse(user: AccountOwner, deed: AccountDeed): string | undefined {
     const { username } = user
     const row = this.#rowOf(user)
     if (row?.isDeleted === true)
@@ -137,7 +155,7 @@ export class AccountChanges {
     return undefined
   }
 
-  #rowOf({ username, account }: User): ReturnType<Amendments['rowOf']> {
+  #rowOf({ username, account }: AccountOwner): ReturnType<Amendments['rowOf']> {
     return this.#needs.amendments.rowOf({ username, account })
   }
 

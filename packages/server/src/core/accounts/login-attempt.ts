@@ -65,7 +65,7 @@ export interface LoginAttemptNeeds {
   readonly outsideAccounts: Pick<OutsideAccounts, 'check' | 'decide'>
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'of'>
   readonly capacity: Pick<Capacity, 'ask'>
-  readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'takeOver'>
+  readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>
   readonly presence: Pick<Presence, 'hasRoomFor'>
   readonly tracker: Pick<PresenceTracker, 'arrive' | 'leave'>
   readonly catchingUp: Pick<CatchingUp, 'wait'>
@@ -125,7 +125,7 @@ export class LoginAttempt {
         if (client.session !== undefined && client.member?.username !== member.username)
           return this.#refuse('a numbered session belongs to one user: log out first')
         // Its session is that of the name that it has here, whatever it has said.
-        this.#request = { ...this.#request, username: member.username }
+        this.#request = this.#needs.numbered.renamed(this.#request, member.username)
         this.#place(member)
       },
       wrong: (info) => {

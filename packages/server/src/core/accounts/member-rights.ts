@@ -3,6 +3,7 @@ import { anonymous } from '@jwp/protocol'
 import type { Member } from '../clients/client-state.js'
 import type { Amendments } from '../projections/amendments.js'
 import type { Directory, User } from '../projections/directory.js'
+import { outsideAccount, outsideUser } from './outside-user.js'
 
 export interface MemberRightsNeeds {
   readonly directory: Pick<Directory, 'find'>
@@ -21,6 +22,10 @@ export class MemberRights {
     if (username === anonymous || account === undefined) return undefined
     const { directory, amendments } = this.#needs
     const owner = directory.find(username)
+    if (account === outsideAccount && (owner === undefined || owner.account === account)) {
+      const user = outsideUser(username, amendments)
+      return user.ban === undefined ? undefined : bannedInfo(user)
+    }
     if (owner?.account !== account) {
       if (amendments.rowOf({ username, account })?.isDeleted === true) return `${username} was deleted`
       // Without an owner: other servers know of the registration, and this one does not yet.

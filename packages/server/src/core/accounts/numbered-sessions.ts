@@ -34,6 +34,15 @@ export class NumberedSessions {
     return isPublisherOf(this.#idOf(resume, username), resume.publisher)
   }
 
+  /** The request under the name that its user has here. A session that it has made up for the name it said comes along. */
+  renamed(request: LoginRequest, username: string): LoginRequest {
+    const { resume, username: said } = request
+    if (resume === undefined || said === username || !this.isOwn(resume, said))
+      return { ...request, username }
+    const publisher = publisherOf(this.#idOf(resume, username), undefined)
+    return { ...request, username, resume: { ...resume, publisher } }
+  }
+
   /** The client here that has this session now. */
   holderOf(resume: Resume, username: string): ClientState | undefined {
     return this.#needs.sessions.holderOf(this.#idOf(resume, username))

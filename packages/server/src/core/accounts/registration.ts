@@ -90,8 +90,8 @@ export class Registration implements LogProjection {
   }
 
   /** An account that the log we now have has never heard of: after a partition longer than the retention, or deaths. */
-  enterAgain(account: RegisterBody): void {
-    this.#publish(account)
+  enterAgain(account: RegisterBody, whenApplied?: () => void): void {
+    this.#publish(account, whenApplied)
   }
 
   /** A registration was applied: clients that are logged in with an account that lost its name must go. */

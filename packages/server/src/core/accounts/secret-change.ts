@@ -15,6 +15,7 @@ import type { TurnTime } from '../turn-time.js'
 import type { Jobs } from './jobs.js'
 import type { LoginGuard } from './login-guard.js'
 import { whyNoSecret } from './name-rules.js'
+import { keptElsewhere } from './outside-user.js'
 
 export interface SecretChangeNeeds {
   readonly time: TurnTime
@@ -71,7 +72,8 @@ export class SecretChange {
     newSecret: string,
   ): string | undefined {
     const { loginGuard, networkLevel } = this.#needs
-    const { username, secret = '' } = member
+    const { username, secret = '', verifier } = member
+    if (verifier === undefined) return `the secret was not changed: ${keptElsewhere(username)}`
     const whyNot =
       loginGuard.whyNot(client, username) ?? whyNoSecret(newSecret) ?? networkLevel.whyNot('account')
     if (whyNot !== undefined) return `the secret was not changed: ${whyNot}`

@@ -55,6 +55,10 @@ export class Amendments implements LogProjection {
     return this.#rows.get(accountKeyOf(key))
   }
 
+  rows(): Iterable<AccountRow> {
+    return this.#rows.values()
+  }
+
   isDeleted(registration: RegisterBody): boolean {
     return this.of(registration)?.isDeleted === true
   }

@@ -8,6 +8,8 @@ import type { Readable, Writable } from 'node:stream'
 import { LineSplitter } from '@jwp/lines'
 import { longestAnswer, type AccountSource } from './account-source.js'
 
+type Check = Parameters<AccountSource['ask']>[2]
+
 export class AccountProgram implements AccountSource {
   readonly #command: string
   readonly #running = new Set<ProgramProcess>()
@@ -19,11 +21,11 @@ export class AccountProgram implements AccountSource {
     this.#command = command
   }
 
-  async ask(question: string, withinMs: number): Promise<string> {
+  async ask(question: string, withinMs: number, check?: Check): Promise<string> {
     const untilMs = performance.now() + withinMs
     for (let known = this.#idle.pop(); known !== undefined; known = this.#idle.pop()) {
       // It may end at the moment in which it is asked.
-      const answer = await this.#askOne(known, question, untilMs)
+      const answer = await this.#askOne(known, question, untilMs, check)
       if (answer !== undefined) return answer
     }
     const started = new ProgramProcess(this.#command, () => {
@@ -32,7 +34,7 @@ export class AccountProgram implements AccountSource {
       if (at !== -1) this.#idle.splice(at, 1)
     })
     this.#running.add(started)
-    const answer = await this.#askOne(started, question, untilMs)
+    const answer = await this.#askOne(started, question, untilMs, check)
     if (answer === undefined) throw new Error(`it ended without an answer (${started.fate})`)
     return answer
   }
@@ -41,9 +43,22 @@ export class AccountProgram implements AccountSource {
     for (const each of this.#running) each.end()
   }
 
-  async #askOne(program: ProgramProcess, question: string, untilMs: number): Promise<string | undefined> {
+  async #askOne(
+    program: ProgramProcess,
+    question: string,
+    untilMs: number,
+    check: Check,
+  ): Promise<string | undefined> {
     const answer = await program.ask(question, untilMs - performance.now())
-    if (answer !== undefined && !program.isGone) this.#idle.push(program)
+    if (answer === undefined) return undefined
+    try {
+      check?.(answer)
+    } catch (error) {
+      // Its real answer may follow, and would be taken for that of the next user.
+      program.kill()
+      throw error
+    }
+    if (!program.isGone) this.#idle.push(program)
     return answer
   }
 }
@@ -107,14 +122,21 @@ class ProgramProcess {
     this.#signal('SIGTERM')
   }
 
-  #fail(info: string): void {
+  /** Nothing that it has said, or still says, is read any more. */
+  kill(): void {
     this.#signal('SIGKILL')
+    this.#child.stdout.destroy()
+  }
+
+  #fail(info: string): void {
+    this.kill()
     this.#settle?.(new Error(info))
   }
 
   #signal(signal: NodeJS.Signals): void {
-    const { pid, exitCode, signalCode } = this.#child
-    if (pid === undefined || exitCode !== null || signalCode !== null) return
+    const { pid } = this.#child
+    // The shell may have ended while what it has started goes on.
+    if (pid === undefined || this.isGone) return
     try {
       process.kill(-pid, signal)
     } catch {

@@ -10,7 +10,7 @@ export interface OutsideAccountsOptions {
   /** Undefined: only tokens let users in. */
   readonly source: AccountSource | undefined
   /** Undefined: the source is asked about tokens, too. */
-  readonly tokens: Pick<TokenReader, 'read'> | undefined
+  readonly tokens: Pick<TokenReader, 'read' | 'renewKeys'> | undefined
   readonly withinMs: number
   readonly cacheMs: number
   readonly handle: (input: ServerInput) => void
@@ -36,6 +36,15 @@ export class OutsideAccounts {
     this.#cache = new AnswerCache(options.cacheMs)
   }
 
+  get exist(): boolean {
+    return (this.#options.source ?? this.#options.tokens) !== undefined
+  }
+
+  /** @throws Error when the text has no public key */
+  renewKeys(text: string): void {
+    this.#options.tokens?.renewKeys(text)
+  }
+
   ask({ job, question }: ServerEffectOf<'ask-accounts'>): void {
     this.#answerTo(question)
       .then(
@@ -52,6 +61,7 @@ export class OutsideAccounts {
   }
 
   end(): void {
+    this.#queue.clear()
     this.#options.source?.end()
   }
 
@@ -69,15 +79,28 @@ export class OutsideAccounts {
     return this.#askSource(source, question)
   }
 
-  async #askSource(source: AccountSource, { address, ...who }: Question): Promise<AccountAnswer> {
-    const trace = this.#cache.traceOf(JSON.stringify(who))
+  async #askSource(source: AccountSource, question: Question): Promise<AccountAnswer> {
+    // With the address: the answer may depend on it.
+    const trace = this.#cache.traceOf(JSON.stringify(question))
     const known = this.#cache.find(trace, performance.now())
     if (known !== undefined) return known
     if (this.#queue.size >= maxWaiting) throw new Error('too many logins at once')
-    const { withinMs } = this.#options
+    const untilMs = performance.now() + this.#options.withinMs
+    return this.#queue.add(async () => {
+      const meanwhile = this.#cache.find(trace, performance.now())
+      if (meanwhile !== undefined) return meanwhile
+      // Else a slow source would be asked only for clients that have given up, and nobody would get in.
+      if (performance.now() > untilMs) throw new Error('whoever keeps the accounts does not answer in time')
+      return this.#askNow(source, question, trace)
+    })
+  }
+
+  async #askNow(source: AccountSource, question: Question, trace: string): Promise<AccountAnswer> {
+    // Whose a token is must be said: a source that knows no tokens may compare one missing secret with another.
+    const asked = question.token === undefined ? question.username : undefined
+    const read = (text: string): AccountAnswer => readAccount(text, asked)
     try {
-      const text = await this.#queue.add(() => source.ask(JSON.stringify({ ...who, address }), withinMs))
-      const answer = readAccount(text, who.username)
+      const answer = read(await source.ask(JSON.stringify(question), this.#options.withinMs, read))
       this.#succeeded()
       this.#cache.keep(trace, answer, performance.now())
       return answer

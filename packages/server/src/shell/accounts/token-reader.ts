@@ -21,12 +21,17 @@ const toleranceSeconds = 5
 export class TokenReader {
   readonly #jose = loadJose()
   readonly #settings: TokenSettings
-  readonly #keys: KeyFinder
+  #keys: KeyFinder
 
   /** @throws Error when the file has no public key */
   constructor(settings: TokenSettings) {
     this.#settings = settings
     this.#keys = this.#keysFrom(readFileSync(settings.keyFile, 'utf8'))
+  }
+
+  /** @throws Error when the text has no public key; the keys stay as they were then */
+  renewKeys(text: string): void {
+    this.#keys = this.#keysFrom(text)
   }
 
   async read(token: string, unixMs: number): Promise<AccountAnswer> {
@@ -55,7 +60,7 @@ export class TokenReader {
   #keysFrom(text: string): KeyFinder {
     if (text.trimStart().startsWith('{')) {
       const { keys } = JSON.parse(text) as { keys?: JsonWebKey[] }
-      if (!Array.isArray(keys)) throw new Error('it is JSON, and no set of keys')
+      if (!Array.isArray(keys) || keys.length === 0) throw new Error('it is JSON, and no set of keys')
       for (const key of keys) {
         if ('d' in key) throw new Error(onlyPublic)
         createPublicKey({ key, format: 'jwk' })
@@ -63,6 +68,7 @@ export class TokenReader {
       return this.#jose.createLocalJWKSet({ keys })
     }
     if (text.includes('PRIVATE KEY')) throw new Error(onlyPublic)
+    if (!text.includes('-----BEGIN')) throw new Error('it is neither PEM nor a set of keys (JWKS)')
     const key = createPublicKey(text)
     return () => Promise.resolve(key)
   }

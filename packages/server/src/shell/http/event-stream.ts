@@ -33,6 +33,8 @@ interface Place {
 }
 
 export interface EventStreamNeeds {
+  /** Users may log in with tokens. */
+  readonly takesTokens: boolean
   readonly open: (connection: ClientConnection) => void
   /** What a reader has seen that was given this place. */
   readonly lineageTo: (place: Place) => Lineage
@@ -135,7 +137,7 @@ export function streamEvents(
     client.leave()
   })
   needs.open(client)
-  const credentials = credentialsOf(request)
+  const credentials = credentialsOf(request, needs.takesTokens)
   client.sayCommand({
     ...{ command: 'LOGIN', ...credentials, features: ['resume'] },
     ...(filters.length === 0

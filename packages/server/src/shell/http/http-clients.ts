@@ -7,7 +7,7 @@ import type { ClientConnection } from '../client-connection.js'
 import { streamEvents, type EventStreamNeeds } from './event-stream.js'
 import { Publisher } from './publisher.js'
 
-export interface HttpClientsNeeds extends Pick<EventStreamNeeds, 'lineageTo'> {
+export interface HttpClientsNeeds extends Pick<EventStreamNeeds, 'lineageTo' | 'takesTokens'> {
   readonly open: (connection: ClientConnection, options?: { isVisitor: boolean }) => void
   /** Why the request may not act as a client, for people. */
   readonly whyNot: (request: IncomingMessage) => string | undefined
@@ -81,10 +81,10 @@ export class HttpClients {
   #senderOf(socket: Socket): Sender {
     const known = this.#senders.get(socket)
     if (known !== undefined) return known
-    const { open, maxRate } = this.#needs
+    const { open, maxRate, takesTokens } = this.#needs
     const publisher = new Publisher((connection) => {
       open(connection, { isVisitor: true })
-    })
+    }, takesTokens)
     socket.once('close', () => {
       publisher.end()
     })

@@ -28,6 +28,7 @@ interface Answered extends Told {
 
 export class Publisher {
   readonly #open: (connection: ClientConnection) => void
+  readonly #takesTokens: boolean
   #client: HttpClient | undefined
   /** Whose session it is, and which. */
   #key = ''
@@ -36,8 +37,9 @@ export class Publisher {
   #before: Promise<unknown> = Promise.resolve()
   #hear: ((told: Answered | undefined) => void) | undefined
 
-  constructor(open: (connection: ClientConnection) => void) {
+  constructor(open: (connection: ClientConnection) => void, takesTokens: boolean) {
     this.#open = open
+    this.#takesTokens = takesTokens
   }
 
   /**
@@ -87,7 +89,7 @@ export class Publisher {
   }
 
   async #logIn(request: IncomingMessage): Promise<HttpAnswer | undefined> {
-    const credentials = credentialsOf(request)
+    const credentials = credentialsOf(request, this.#takesTokens)
     const token = hasKey(request)
       ? tokenOf(credentials, String(request.headers['idempotency-key']))
       : undefined
@@ -149,10 +151,11 @@ function placeOf({ id, places = [] }: Answered): object | undefined {
 const hasKey = ({ headers }: IncomingMessage): boolean => headers['idempotency-key'] !== undefined
 
 /** The same for the same key of the same user, at every server: the network knows what it has had of a session. */
-const tokenOf = (credentials: Credentials, key: string): SessionToken =>
+const tokenOf = ({ username, secret }: Credentials, key: string): SessionToken =>
   asSessionToken(
     createHash('sha256')
-      .update(JSON.stringify(['jwp key', credentials, key]))
+      // Not a user's token, which may be renewed between two tries. Sessions of two users differ anyway.
+      .update(JSON.stringify(['jwp key', { username, secret }, key]))
       .digest('hex')
       .slice(0, 32),
   )
