@@ -52,6 +52,11 @@ test('the packages install from tarballs, run, and have their types', async (t) 
     { cwd: home },
   )
 
+  const cli = join(home, 'node_modules/@jwp/cli')
+  const { man } = JSON.parse(readFileSync(join(cli, 'package.json'), 'utf8')) as { man: string[] }
+  t.true(Array.isArray(man), 'from a tarball npm installs manual pages only if they are a list')
+  t.regex(readFileSync(join(cli, man[0]!), 'utf8'), /^\.TH /m)
+
   const program =
     "import { connect, type Connection } from '@jwp/client'\nexport const open = (): Promise<Connection> => connect({ servers: ['localhost:1'] })\n"
   writeFileSync(join(home, 'program.ts'), program)

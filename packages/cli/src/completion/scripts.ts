@@ -2,7 +2,7 @@
 import type { Command } from '@oclif/core/command'
 
 /** As oclif lists them. */
-type Commands = readonly Pick<Command.Loadable, 'id' | 'summary' | 'flags'>[]
+type Commands = readonly Pick<Command.Loadable, 'id' | 'summary' | 'flags' | 'args'>[]
 
 interface Completed {
   /** With its dashes. */
@@ -14,8 +14,9 @@ interface Completed {
 
 export const shells = {
   bash: bashScript,
-  /** It understands those of bash. */
-  zsh: (commands: Commands) => `autoload -U +X bashcompinit && bashcompinit\n${bashScript(commands)}`,
+  /** It understands those of bash, once its own completion is switched on. */
+  zsh: (commands: Commands) =>
+    `whence compdef >/dev/null || { autoload -U compinit && compinit -i; }\nautoload -U +X bashcompinit && bashcompinit\n${bashScript(commands)}`,
   fish: fishScript,
 } satisfies Record<string, (commands: Commands) => string>
 
@@ -26,6 +27,10 @@ function bashScript(commands: Commands): string {
     const choices = flags
       .filter((each) => each.choices.length > 0)
       .map((each) => `      ${name}:${each.flag}) words="${each.choices.join(' ')}" ;;`)
+    for (const { after, words } of wordsOf(name, command))
+      choices.push(
+        `      ${after.map((word) => `${name}:${word}`).join('|')}) [[ $current == -* ]] || words="${words.join(' ')}" ;;`,
+      )
     return { flags: `      ${name}) words="${flags.map(({ flag }) => flag).join(' ')}" ;;`, choices }
   })
   return `_jwp() {
@@ -53,6 +58,10 @@ complete -o default -F _jwp jwp
 function fishScript(commands: Commands): string {
   const lines = commands.flatMap(({ id: name, ...command }) => [
     `complete -c jwp -n __fish_use_subcommand -f -a ${name} -d ${quoted(command.summary ?? '')}`,
+    ...wordsOf(name, command).map(
+      ({ after, words }) =>
+        `complete -c jwp -n '__fish_seen_subcommand_from ${name}; and __fish_prev_arg_in ${after.join(' ')}' -f -a ${quoted(words.join(' '))}`,
+    ),
     ...flagsOf(command).map(({ flag, summary, takesValue, choices }) => {
       const how = flag.startsWith('--') ? `-l ${flag.slice(2)}` : `-o ${flag.slice(1)}`
       const value = choices.length > 0 ? ` -x -a ${quoted(choices.join(' '))}` : takesValue ? ' -r' : ''
@@ -72,4 +81,20 @@ function flagsOf({ flags }: Pick<Command.Loadable, 'flags'>): Completed[] {
     takesValue: flag.type === 'option',
     choices: (flag.type === 'option' && flag.options) || [],
   }))
+}
+
+/** Of the first arguments, as far as they are one of some words: by their options, or described as "a, b or c". */
+function wordsOf(
+  name: string,
+  { args }: Pick<Command.Loadable, 'args'>,
+): { after: readonly string[]; words: readonly string[] }[] {
+  const steps = []
+  let after: readonly string[] = [name]
+  for (const { options, description = '' } of Object.values(args)) {
+    const words = options ?? /^(?:[a-z]+, )*[a-z]+ or [a-z]+$/.exec(description)?.[0].split(/, | or /)
+    if (words === undefined) break
+    steps.push({ after, words })
+    after = words
+  }
+  return steps
 }
