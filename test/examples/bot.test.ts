@@ -1,0 +1,19 @@
+/** The dice of `examples/bot`. */
+import { connect } from '@jwp/client'
+import test from 'ava'
+import { ExampleProgram } from '../support/example-program.js'
+import { RealNetwork } from '../support/real-network.js'
+
+test('the bot answers in the room in which it is asked, and passes over nonsense', async (t) => {
+  const network = new RealNetwork(t)
+  const place = `localhost:${(await network.startServer('a')).port}`
+  await new ExampleProgram(network, 'bot/bot.js', place).shows(/in any room/)
+  const guest = await connect({ servers: [place] })
+  const room = guest.subscribe('chat/games')
+  for (const text of [{ toString: 1 }, '!roll 0', '!roll 1'])
+    await guest.send({ text }, { topic: 'chat/games' })
+  const said: unknown[] = []
+  for await (const { activity } of room) if (said.push(activity['text']) === 4) break
+  t.is(said[3], 'a 1 out of 1 for anonymous')
+  await guest.close()
+})

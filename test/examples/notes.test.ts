@@ -1,0 +1,23 @@
+/** The devices of `examples/notes`. */
+import test from 'ava'
+import { ExampleProgram } from '../support/example-program.js'
+import { RealNetwork } from '../support/real-network.js'
+
+test('a device that was off gets the notes that it has missed', async (t) => {
+  const network = new RealNetwork(t)
+  const { port } = await network.startServer('a')
+  const start = async (device: string): Promise<ExampleProgram> => {
+    const program = new ExampleProgram(network, 'notes/notes.js', 'ann', device, `localhost:${port}`)
+    await program.shows(/type a note/)
+    return program
+  }
+  const [phone, desktop] = [await start('phone'), await start('desktop')]
+  desktop.type('milk')
+  await phone.shows(/^desktop: milk$/)
+  t.is(await phone.endInput(), 0)
+  desktop.type('bread')
+  await desktop.shows(/^desktop: bread$/)
+  const again = await start('phone')
+  await again.shows(/^desktop: bread$/)
+  t.false(again.lines.includes('desktop: milk'))
+})
