@@ -1,5 +1,6 @@
 # A clock and three servers: docker compose -f deploy/compose.yaml up
-# Then: npx jwp client -rp 3781, or open http://localhost:3781/ and kill one: docker compose kill beta
+# Then: npx jwp client -rp 3781. docs/deploy.md tells more.
+# --no-balance: a client outside could not follow to a server's name, which only the containers know.
 x-server: &server
   image: jwp
   restart: on-failure
@@ -8,6 +9,9 @@ x-server: &server
   environment: &secret
     JWP_SECRET: ${JWP_SECRET:-for-this-machine-only}
     JWP_PARENT_SECRET: ${JWP_SECRET:-for-this-machine-only}
+    # Passed on if they are set.
+    JWP_HTTP_TOKEN:
+    JWP_OPERATOR_TOKEN:
 
 services:
   clock:
@@ -21,19 +25,19 @@ services:
 
   alpha:
     <<: *server
-    command: [server, -lp, '3781', -lh, alpha, --clock, 'clock:3779', --data, /data]
+    command: [server, -lp, '3781', -lh, alpha, --clock, 'clock:3779', --data, /data, --no-balance]
     ports: ['127.0.0.1:3781:3781']
     volumes: ['alpha:/data']
 
   beta:
     <<: *server
-    command: [server, -lp, '3781', -lh, beta, -rh, alpha, -rp, '3781', --data, /data]
+    command: [server, -lp, '3781', -lh, beta, -rh, alpha, -rp, '3781', --data, /data, --no-balance]
     ports: ['127.0.0.1:3782:3781']
     volumes: ['beta:/data']
 
   gamma:
     <<: *server
-    command: [server, -lp, '3781', -lh, gamma, -rh, alpha, -rp, '3781', --data, /data]
+    command: [server, -lp, '3781', -lh, gamma, -rh, alpha, -rp, '3781', --data, /data, --no-balance]
     ports: ['127.0.0.1:3783:3781']
     volumes: ['gamma:/data']
 

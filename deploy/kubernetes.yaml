@@ -39,6 +39,7 @@ spec:
       containers:
         - name: clock
           image: jwp
+          imagePullPolicy: IfNotPresent
           args: [clock, -lp, '3779', --data, /data]
           ports: [{ containerPort: 3779 }]
           readinessProbe:
@@ -71,6 +72,7 @@ spec:
       containers:
         - name: server
           image: jwp
+          imagePullPolicy: IfNotPresent
           # The first one founds the network. The others join it, and later whichever they remember.
           command:
             - sh

@@ -2,6 +2,14 @@
 groups:
   - name: jwp
     rules:
+      # Servers that are gone have no figures, so no other rule would tell of them, even if it is all of them.
+      - alert: JwpServerIsDown
+        expr: up{job="jwp"} == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} does not answer'
+          description: Start it again. If it runs, look whether Prometheus has its token.
       - alert: JwpNoRoot
         expr: sum(jwp_is_root) == 0
         for: 30s

@@ -112,6 +112,14 @@ test('the containers of one machine know each other', (t) => {
   for (const [name, { command }] of Object.entries(services)) {
     const value = (flag: string): string | undefined => command[command.indexOf(flag) + 1]
     if (command.includes('-lh')) t.is(value('-lh'), name)
+    if (command.includes('-lh')) t.true(command.includes('--no-balance'), 'nobody outside knows this name')
     if (command.includes('-rh')) t.true(names.includes(value('-rh')!))
   }
+})
+
+test('the files fit what the guide says of tokens, images and the job of Prometheus', (t) => {
+  t.regex(read('deploy/compose.yaml'), /^ +JWP_HTTP_TOKEN:/m)
+  t.notRegex(read('deploy/kubernetes.yaml'), /image: jwp\n(?! +imagePullPolicy: IfNotPresent)/)
+  const [, job] = /job_name: (\w+)/.exec(read('docs/deploy.md'))!
+  t.true(read('deploy/monitoring/alerts.yaml').includes(`up{job="${job}"} == 0`))
 })
