@@ -14,4 +14,4 @@ body:
   - type: textarea
     attributes:
       label: Version, system and log
-      description: '`jwp --version`, and what the servers said around that time.'
+      description: '`jwp --version`, `jwp doctor`, and what the servers said around that time.'
