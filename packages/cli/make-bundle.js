@@ -12,13 +12,25 @@ import { isBundleNew } from './bin/bundle.js'
 const here = fileURLToPath(new URL('.', import.meta.url))
 
 /** Loaded from their packages, by those who need them: they bring binaries, or are needed late or never. */
-const leftOutside = ['lmdb', 'msgpackr-extract', 'prom-client', 'fs-native-extensions', 'typescript']
+const leftOutside = ['msgpackr-extract', 'prom-client', 'fs-native-extensions', 'typescript']
 
 /** In a file of its own: signals are looked after before the rest is read. */
 const earlySignals = {
   name: 'early-signals',
   setup({ onResolve }) {
     onResolve({ filter: /\/early-signals\.js$/ }, () => ({ path: './early-signals.cjs', external: true }))
+  },
+}
+
+/** It is installed for the server, and in a global installation nobody else finds it. */
+const lmdbOfServer = {
+  name: 'lmdb-of-server',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^lmdb$/ }, () => ({ path: '/node_modules/lmdb', namespace: 'of-server' }))
+    onLoad({ filter: /lmdb/, namespace: 'of-server' }, () => ({
+      contents:
+        "module.exports = require('node:module').createRequire(resolveFromBundle('@jwp/server'))('lmdb')",
+    }))
   },
 }
 
@@ -101,7 +113,7 @@ const bundleUrl = require('node:url').pathToFileURL(__filename).href;
 const resolveFromBundle = (name) => require('node:url').pathToFileURL(require.resolve(name)).href;`,
     },
     footer: { js: '})' },
-    plugins: [earlySignals],
+    plugins: [earlySignals, lmdbOfServer],
   })
   mkdirSync(`${unfinished}help`)
   for (const [file, text] of Object.entries(doors)) writeFileSync(unfinished + file, text)

@@ -1,11 +1,13 @@
 /** What a stranger gets who installs the packages: from tarballs, in an empty folder. */
 import { execFile } from 'node:child_process'
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
+import { RealNetwork } from '../support/real-network.js'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
@@ -47,6 +49,8 @@ test('the packages install from tarballs, run, and have their types', async (t) 
     'npm',
     [
       ...['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'],
+      // As with --global, in the image and on machines: no package finds what only another one depends on.
+      '--install-strategy=shallow',
       ...names.map((name) => join(tarballs, name)),
     ],
     { cwd: home },
@@ -90,6 +94,14 @@ test('the packages install from tarballs, run, and have their types', async (t) 
   const jwp = join(home, 'node_modules/.bin/jwp')
   const demo = await run(jwp, ['demo', '--rate', '100', '--json'], { cwd: home, env: environment })
   t.like(JSON.parse(demo.stdout), { ok: true })
+
+  // What is not in the bundle: the libraries for the disk, its lock, tokens and metrics.
+  const network = new RealNetwork(t)
+  const key = join(network.folder, 'issuer.pem')
+  writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))
+  const flags = ['--data', join(network.folder, 'data'), '--auth-jwt-key', key]
+  await network.startServer('a', undefined, flags, { program: jwp })
+  t.is((await network.metrics('a'))['jwp_is_root'], 1)
 })
 
 /** By name; of several versions the one that our packages get. */
