@@ -49,6 +49,9 @@ function afterLogin(message: string, { username }: Who): string {
   if (message.includes('is not registered'))
     return `jwp client with -u ${username} and no secret, which registers the name; or check its spelling`
   if (message.includes('try again')) return 'the same again in a while'
-  if (message.includes('token is not good')) return 'a new token (--token-file, JWP_CLIENT_TOKEN)'
+  if (message.includes('is banned')) return 'ask an operator of this network'
+  // Without a name it was a token, whatever words its issuer has for it.
+  if (username === undefined || message.includes('token is not good'))
+    return 'a new token (--token-file, JWP_CLIENT_TOKEN)'
   return `-s with the secret that was shown when ${username} was registered; another name (-u) if it is not yours`
 }

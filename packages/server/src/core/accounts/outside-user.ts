@@ -3,8 +3,8 @@ import { banOf } from '@jwp/protocol'
 import type { Amendments } from '../projections/amendments.js'
 import type { User } from '../projections/directory.js'
 
-/** What the account of each such name is known by. Others are known by their salts, which are longer. */
-export const outsideAccount = '00'
+/** What the account of each such name is known by: "outside" in hex. Salts, which name the others, are longer. */
+export const outsideAccount = '6f757473696465'
 
 export type AccountOwner = Pick<User, 'account' | 'ban' | 'username'>
 
