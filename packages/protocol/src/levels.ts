@@ -5,7 +5,7 @@
  */
 import type { EntryKind } from './entry.js'
 import type { EntryRun } from './entry-run.js'
-import { maxServerNameLength } from './limits.js'
+import { maxOperatorWordsLength, maxServerNameLength } from './limits.js'
 import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
@@ -39,9 +39,14 @@ export const levelOfKind: Readonly<Record<EntryKind, number>> = {
 /** Body of a `level` entry: from here on the log may hold what begins with this level. */
 export interface LevelBody {
   readonly level: number
+  /** The operator. Absent: the root has raised it by itself. */
+  readonly by?: string | undefined
 }
 
-export const levelBodyShape: Check<LevelBody> = record({ level: count })
+export const levelBodyShape: Check<LevelBody> = record({
+  level: count,
+  by: maybe(text(maxOperatorWordsLength)),
+})
 
 /** Who does not speak this level cannot read these entries. 1: everybody can. */
 export function levelNeededBy(runs: readonly EntryRun[], platform: Pick<Platform, 'decodeUtf8'>): number {

@@ -3,18 +3,22 @@ import { visibleLines } from '@jwp/protocol'
 import type { LevelAnswer } from '@jwp/server'
 import { askAsOperator, operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
 import { operatorAnswer } from '../access/operator-answer.js'
+import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 
 export interface LevelRequest extends AskedPlace {
   /** To be raised to; undefined: it is only asked for. */
   readonly level: string | undefined
+  /** Undefined: the name of whoever runs this. */
+  readonly as: string | undefined
   readonly json: boolean
 }
 
 /** @throws CliFailure */
 export async function runLevel(asked: LevelRequest): Promise<void> {
-  const change = asked.level === undefined ? undefined : { level: levelFrom(asked.level) }
+  const change =
+    asked.level === undefined ? undefined : { level: levelFrom(asked.level), by: operatorName(asked.as) }
   const place = operatorPlace(asked, 'jwp level -rh <host> -rp <port>')
   const said = await askAsOperator(place, '/level', change)
   const answer = operatorAnswer(said, 'jwp level', 'jwp level')

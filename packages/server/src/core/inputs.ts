@@ -141,7 +141,7 @@ export type ServerInput =
   | { readonly type: 'trace'; readonly trace: number; readonly wish: TraceWish }
   | { readonly type: 'end-trace'; readonly trace: number }
   /** An operator raises the level of the network. Answered by `answer-operator`. */
-  | { readonly type: 'raise-level'; readonly request: number; readonly level: number }
+  | { readonly type: 'raise-level'; readonly request: number; readonly level: number; readonly by?: string }
   /** The same with an account of a user. */
   | { readonly type: 'change-account'; readonly request: number; readonly change: AccountChange }
 

@@ -161,7 +161,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'end-trace':
         return this.#pieces.tracing.end(input.trace)
       case 'raise-level':
-        return this.#pieces.levelChanges.make(input.request, input.level)
+        return this.#pieces.levelChanges.make(input.request, { level: input.level, by: input.by })
       case 'change-account':
         return this.#pieces.accountChanges.make(input.request, input.change)
       case 'limits':

@@ -34,7 +34,10 @@ export function operatorDeedIn(
       const { verdict, may, filter, who, by = '' } = accessBodyShape(value, kind)
       return { by, says: `${verdict === 'default' ? 'reset' : verdict} ${may} ${filter} --who ${who}` }
     }
-    if (kind === 'level') return { by: '', says: `level ${levelBodyShape(value, kind).level}` }
+    if (kind === 'level') {
+      const { level, by = 'the root' } = levelBodyShape(value, kind)
+      return { by, says: `level ${level}` }
+    }
     const change = accountBodyShape(value, kind)
     // What is said again was said by an operator before, and users change their own secrets.
     if (change.by === undefined || ('first' in change && change.first !== undefined)) return undefined

@@ -2,7 +2,7 @@
  * The network comes to a new level: an entry of the log says so. An operator asks for it at any server. The root says it
  * by itself if it is told to (`--level`), and where a tree of a higher level has joined this one.
  */
-import { whyTooOld, type Platform } from '@jwp/protocol'
+import { whyTooOld, type LevelBody, type Platform } from '@jwp/protocol'
 import type { ServerOptions } from '../options.js'
 import type { Outbox } from '../outbox.js'
 import type { NetworkLevel } from '../projections/network-level.js'
@@ -45,11 +45,11 @@ export class LevelChanges {
   }
 
   /** @param request the shell's number of this change, which the answer names */
-  make(request: number, level: number): void {
+  make(request: number, change: LevelBody): void {
     const { outbox } = this.#needs
-    const info = this.#whyNot(level)
+    const info = this.#whyNot(change.level)
     if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
-    this.#say(level, (index) => outbox.push({ type: 'answer-operator', request, index }))
+    this.#say(change, (index) => outbox.push({ type: 'answer-operator', request, index }))
   }
 
   tick(): void {
@@ -60,7 +60,7 @@ export class LevelChanges {
     const level = this.#levelDue()
     if (level <= networkLevel.inLog) return
     this.#isUnderWay = true
-    this.#say(level, () => {
+    this.#say({ level }, () => {
       this.#isUnderWay = false
     })
   }
@@ -96,8 +96,8 @@ export class LevelChanges {
     return whole.speaks < level ? whyTooOld(level, whole) : undefined
   }
 
-  #say(level: number, whenApplied: (index: number) => void): void {
+  #say(change: LevelBody, whenApplied: (index: number) => void): void {
     const { ownEntries, platform } = this.#needs
-    ownEntries.publish('level', platform.encodeUtf8(JSON.stringify({ level })), whenApplied)
+    ownEntries.publish('level', platform.encodeUtf8(JSON.stringify(change)), whenApplied)
   }
 }

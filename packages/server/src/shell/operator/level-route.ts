@@ -1,6 +1,7 @@
 /** `jwp level`: GET tells the network's level, and what its servers speak; POST raises it. */
 import { newestLevel, type TreeLevels } from '@jwp/protocol'
 import type { OperatorRoute } from './operator-door.js'
+import { operatorNameIn } from './operator-name.js'
 import type { OperatorRequests } from './operator-requests.js'
 
 /** What is told of levels. */
@@ -27,10 +28,11 @@ export function levelRoute(
       return [200, answer]
     },
     change: (value) => {
-      const { level } = (value ?? {}) as Record<string, unknown>
+      const { level, by } = (value ?? {}) as Record<string, unknown>
       if (!Number.isSafeInteger(level) || (level as number) < 1)
         throw new Error('a level is a number from 1 on')
-      return requests.ask((request) => ({ type: 'raise-level', request, level: level as number }))
+      const change = { level: level as number, by: operatorNameIn(by) }
+      return requests.ask((request) => ({ type: 'raise-level', request, ...change }))
     },
   }
 }
