@@ -45,6 +45,7 @@ function afterRegister(message: string, { username, newSecret }: Who): string {
 }
 
 function afterLogin(message: string, { username }: Who): string {
+  if (message.includes(' is banned')) return 'ask an operator of this network'
   if (message.includes('cannot be registered')) return `the name as it was registered (-u)`
   if (message.includes('is not registered'))
     return `jwp client with -u ${username} and no secret, which registers the name; or check its spelling`

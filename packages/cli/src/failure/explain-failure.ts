@@ -15,6 +15,8 @@ export function explainFailure(
   if (code === 'EEXIT') return undefined
   // An error of a flag's own parser reaches us as it was thrown, with oclif's words around its message.
   if ('oclif' in thrown || thrown.message.startsWith('Parsing -')) return usageFailure(thrown, command, known)
+  // A session that the network has ended. By its name, so that no other command has to load the client library.
+  if (thrown.name === 'LoginFailed') return new CliFailure(thrown.message, { exitCode: exitCodes.refused })
   return systemFailure(thrown) ?? unexpectedFailure(thrown)
 }
 
