@@ -143,3 +143,21 @@ test('a log file is rotated; tokens and limits are read again, and what cannot c
   t.is((await network.status('a'))!.maxClients, 9)
   t.is(a.printed(), '')
 })
+
+test('operators are told of a certificate that expires, of another CA, and that TLS is needed', async (t) => {
+  const network = new RealNetwork(t)
+  const files = new Files(network)
+  const a = await network.startServer('a')
+  const jwp = async (command: string, tls?: CertificateFiles): Promise<string> => {
+    const flags = tls === undefined ? [] : ['--tls-cert', tls.cert, '--tls-key', tls.key, '--tls-ca', tls.ca]
+    const running = network.start(command, 0, [command, ...flags])
+    await running.ended
+    return running.printed()
+  }
+  const short = files.put('cert-1', authority.issue({ days: 3 }))
+  await hangUp(t, a, /new from now on: the certificate/)
+  t.regex(await jwp('doctor', short), /the certificate of \S+ expires within 3 days/)
+  t.regex(await jwp('users', short), /no user is online/)
+  t.regex(await jwp('users', another.issue()), /signed by no CA that this side trusts/)
+  t.regex(await jwp('users'), /speaks TLS only\ntry: --tls-cert/)
+})

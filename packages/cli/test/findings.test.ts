@@ -1,6 +1,6 @@
 /** What `jwp doctor` finds in what servers say. */
 import test from 'ava'
-import type { ServerStatus } from '@jwp/protocol'
+import type { MachineFacts, ServerStatus } from '@jwp/protocol'
 import { findingsIn } from '#dist/doctor/findings.js'
 import { silentServer, status } from './support/statuses.js'
 
@@ -12,6 +12,16 @@ const whats = (servers: readonly ServerStatus[], silent: readonly ReturnType<typ
 
 test('a tree that is well has no findings', (t) => {
   t.deepEqual(whats([root, child]), [])
+})
+
+const on = (machine: Partial<MachineFacts>): ServerStatus[] => [
+  root,
+  { ...child, times: { machineMs: 1e9 }, machine: { stoodStillMs: 0, hasFarClients: false, ...machine } },
+]
+
+test('nor has a machine with enough of everything', (t) => {
+  const disk = { bytes: 1e12, freeBytes: 5e10 }
+  t.deepEqual(whats(on({ disk, certificateEndsMs: 9e9, openFiles: 65_536, stoodStillMs: 400 })), [])
 })
 
 const cases: readonly [name: string, servers: readonly ServerStatus[], finding: RegExp][] = [
@@ -28,6 +38,12 @@ const cases: readonly [name: string, servers: readonly ServerStatus[], finding: 
     [root, { ...child, times: { machineMs: 100_000, logMs: 95_000 } }],
     /^wrong: the calendar of b is 5\.0 s ahead of the network$/,
   ],
+  ['a full disk', on({ disk: { bytes: 1e10, freeBytes: 2e8 } }), /^risk: the disk of b .* 200 MB/],
+  ['an old certificate', on({ certificateEndsMs: 1.1e9 }), /^risk: .* of b expires within 2 days/],
+  ['an expired certificate', on({ certificateEndsMs: 1 }), /^wrong: .* of b has expired/],
+  ['few files', on({ openFiles: 1_024 }), /^risk: b may open only 1024 files/],
+  ['late timers', on({ stoodStillMs: 4_000 }), /^risk: b stood still for 4 s/],
+  ['localhost, to clients from elsewhere', on({ hasFarClients: true }), /^risk: b calls itself localhost/],
   ['versions', [root, { ...child, version: '0.2.0' }], /^risk: versions differ: 0\.1\.0, 0\.2\.0$/],
   ['localhost', [root, { ...child, hostname: 'beta' }], /^risk: a calls itself localhost/],
   ['a long line', [root, { ...child, parentLatencyMs: 400 }], /^risk: b is 400 ms from its parent/],

@@ -1,4 +1,8 @@
 /** `jwp events` and `jwp drain` on real servers: what operators see of them. */
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import test from 'ava'
 import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
@@ -28,4 +32,56 @@ test('events are told as JSON in a pipe, also those of servers that join later, 
 
   const guessed = await jwp.run('events --operator-token guess')
   t.deepEqual([guessed.exitCode, guessed.stdout], [4, ''])
+})
+
+test('events go on when their server is started again, with another token', async (t) => {
+  const jwp = new JwpSession()
+  t.teardown(() => jwp.close())
+  const [port, clock] = await freePorts(2)
+  const line = `server -lp ${port} --clock localhost:${clock}`
+  const server = await jwp.startUntil(line, /root of the tree/)
+  const following = await jwp.startUntil('events --follow', /became-root/)
+  server.child.kill('SIGKILL')
+  await server.ended
+  jwp.start(line)
+  await t.notThrowsAsync(jwp.until(following, /became-root[^]*became-root/))
+})
+
+test('a token that is replaced ends all that it has opened, and no pipe is opened again', async (t) => {
+  const jwp = new JwpSession()
+  t.teardown(() => jwp.close())
+  const [port, clock] = await freePorts(2)
+  const [file, pipe] = [join(jwp.folder, 'token'), join(jwp.folder, 'pipe')]
+  writeFileSync(file, 'first', { mode: 0o600 })
+  execFileSync('mkfifo', ['-m', '600', pipe])
+  const token = `--operator-token-file ${file}`
+  const [server] = await Promise.all([
+    jwp.startUntil(
+      `server -lp ${port} --clock localhost:${clock} ${token} --http-token-file ${pipe}`,
+      /root of the tree/,
+    ),
+    writeFile(pipe, 'for HTTP'),
+  ])
+  const commands = await Promise.all([
+    jwp.startUntil(`events --follow ${token}`, /became-root/),
+    jwp.startUntil(`top ${token}`, /1 server/),
+  ])
+  const ask = (path: string, bearer: string, value?: unknown): Promise<Response> =>
+    fetch(`http://localhost:${port}${path}`, {
+      headers: { authorization: `Bearer ${bearer}` },
+      ...(value !== undefined && { method: 'POST', body: JSON.stringify(value) }),
+    })
+  const code: unknown = await (await ask('/tree/code', 'first', {})).json()
+  const { pass } = (await (await ask('/tree/pass', 'none', code)).json()) as { pass: string }
+  const feeds = [await ask('/trace?activities', 'first'), await ask('/tree/events', pass)]
+  for (const { status } of feeds) t.is(status, 200)
+
+  writeFileSync(file, 'second')
+  server.child.kill('SIGHUP')
+  await Promise.allSettled(feeds.map((feed) => feed.text()))
+  t.is((await ask('/tree/events', pass)).status, 403)
+  for (const command of commands) {
+    t.is((await command.ended).exitCode, 4)
+    t.regex(command.printed(), /error: this is not the operator's token/)
+  }
 })

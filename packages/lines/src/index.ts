@@ -24,6 +24,7 @@ export {
   asClient,
   asServer,
   certificateWarning,
+  tlsFailureInfo,
   contextOf,
   whyUntrusted,
   type ClientTls,

@@ -9,6 +9,7 @@ import type { ClockAddresses } from './clock-messages.js'
 import type { EntryRun, LogRun } from './entry-run.js'
 import type { Epoch, LogIndex, PublisherId, ServerId, ServerName, Timestamp } from './ids.js'
 import type { TreeLevels } from './levels.js'
+import type { MachineFacts } from './machine-facts.js'
 import type { Lineage } from './lineage.js'
 import type { SnapshotRows } from './snapshot-rows.js'
 import type { VersionRange } from './versions.js'
@@ -416,6 +417,8 @@ export interface ServerStatus {
   }
   /** By the machine's calendar, and as the log shows it (absent: not yet), both in Unix milliseconds. */
   readonly times?: { readonly machineMs: number; readonly logMs?: number | undefined } | undefined
+  /** Told on links only. */
+  readonly machine?: MachineFacts | undefined
   /** One way, to the parent; absent: there is none, or it was not measured yet. */
   readonly parentLatencyMs?: number | undefined
   /** The last time that it had lost a parent and found another one, or became the root; absent: never. */

@@ -18,6 +18,7 @@ import {
   maxUsernameBytes,
 } from './limits.js'
 import { treeLevelsShape } from './levels.js'
+import { machineFactsShape } from './machine-facts.js'
 import type { PackedMessage } from './packed-message.js'
 import { packMessage, unpackMessage } from './packed-wire.js'
 import type { ForeignMessage, RefusalReason, ServerMessage, ServerMessageType } from './server-messages.js'
@@ -152,6 +153,7 @@ const status = record({
   id,
   version: text(64),
   protocol: versions,
+  machine: maybe(machineFactsShape),
   levels,
   name,
   hostname: host,

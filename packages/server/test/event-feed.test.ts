@@ -43,6 +43,7 @@ test('a reader that does not read is told later how much it has missed, and cost
   response.emit('drain')
   feed.record({ event: 'clock-back' })
   t.deepEqual(written.map(eventOf), ['leaving', 'missed', 'clock-back'])
+  t.regex(written[1]!, /"timestamp":.*"server":"me".*"eventId":/, 'it is an event like others')
   feed.end()
   t.is(written.at(-1), 'END')
   response.emit('close')

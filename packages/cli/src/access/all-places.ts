@@ -13,12 +13,13 @@ export interface NamedPlace {
 }
 
 /** @param first which is asked for the others @throws CliFailure when it does not answer */
-export async function allPlaces(first: OperatorPlace, asked: AskedPlace): Promise<NamedPlace[]> {
-  const { servers } = operatorAnswer(
-    await askAsOperator(first, '/servers', undefined),
-    'jwp tree',
-    'jwp tree',
-  )
+export async function allPlaces(
+  first: OperatorPlace,
+  asked: AskedPlace,
+  signal?: AbortSignal,
+): Promise<NamedPlace[]> {
+  const said = await askAsOperator(first, '/servers', undefined, { signal })
+  const { servers } = operatorAnswer(said, 'GET /servers', 'jwp tree')
   return (servers as readonly ListedServer[]).map(({ name, place }) => ({
     name,
     place: placeOf(place, first, asked),

@@ -1,11 +1,20 @@
 /** Asks a server what only its operator may ask: the token is found in the keyring of this machine, or given. */
-import { request as plainRequest, type ClientRequest, type IncomingMessage } from 'node:http'
+import {
+  request as plainRequest,
+  type ClientRequest,
+  type IncomingMessage,
+  type RequestOptions,
+} from 'node:http'
 import { request as tlsRequest } from 'node:https'
 import { isLoopbackHost } from '@jwp/protocol'
-import { contextOf, type TlsIdentity } from '@jwp/lines'
+import { contextOf, isFromThisMachine, type TlsIdentity } from '@jwp/lines'
 import { listLocalServers } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
+import { Silence, unanswered } from './unanswered.js'
+
+/** A server waits 10 s for the log before it answers. One that says nothing for longer hangs, or its line is cut. */
+const usualSilenceMs = 15_000
 
 export interface AskedPlace {
   readonly host: string
@@ -41,12 +50,17 @@ export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere:
       advice: 'JWP_OPERATOR_TOKEN=<token>, the one that the server was started with',
       exitCode: exitCodes.refused,
     })
+  if (/[^\t\x20-\x7e\x80-\xff]/.test(shown))
+    throw new CliFailure('this operator token has characters that HTTP cannot carry', {
+      advice: 'a token of letters and digits, such as that of: openssl rand -hex 16',
+      exitCode: exitCodes.usage,
+    })
   // The token goes over no network that it need not: a server of this machine listens here, whatever it is called.
   return { host: server === undefined || isHere ? host : 'localhost', port: place, token: shown, tls }
 }
 
 /** A folder that cannot be used knows none. */
-function localServers(): ReturnType<typeof listLocalServers> {
+export function localServers(): ReturnType<typeof listLocalServers> {
   try {
     return listLocalServers()
   } catch {
@@ -54,63 +68,75 @@ function localServers(): ReturnType<typeof listLocalServers> {
   }
 }
 
-/** Not sent before it is ended. */
-export function operatorRequest(
-  { host, port, token, tls }: OperatorPlace,
-  path: string,
-  { method, signal }: { readonly method: 'GET' | 'POST'; readonly signal?: AbortSignal | undefined },
-): ClientRequest {
-  const options = {
-    ...{ host, port, path, method },
-    headers: { authorization: `Bearer ${token}` },
-    ...(signal !== undefined && { signal }),
-  }
-  // As between servers: it counts that the network's CA has signed, not the name.
-  const secure = tls && { secureContext: contextOf(tls), checkServerIdentity: () => undefined }
-  return secure === undefined ? plainRequest(options) : tlsRequest({ ...options, ...secure })
-}
-
-/**
- * @param value undefined: GET
- * @param limitMs for the whole answer; undefined: however long it takes
- */
-export async function askAsOperator(
-  place: OperatorPlace,
-  path: string,
-  value: object | undefined,
-  limitMs?: number,
-): Promise<{ readonly code: number; readonly text: string }> {
-  const signal = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs)
-  const response = await requestAsOperator(place, path, { value, signal })
-  let text = ''
-  for await (const part of response.setEncoding('utf8')) text += part
-  return { code: response.statusCode ?? 0, text }
-}
-
 export interface OperatorRequest {
   /** Undefined: GET. */
   readonly value?: object | undefined
   /** Ends it, at whatever point it is. */
   readonly signal?: AbortSignal | undefined
+  /** It fails when the server says nothing for so long, before its answer or within it. */
+  readonly silenceMs?: number
+}
+
+export interface Said {
+  readonly code: number
+  readonly text: string
+}
+
+/** @param value undefined: GET @throws CliFailure when no whole answer comes */
+export async function askAsOperator(
+  place: OperatorPlace,
+  path: string,
+  value: object | undefined,
+  limits: Omit<OperatorRequest, 'value'> = {},
+): Promise<Said> {
+  const response = await requestAsOperator(place, path, { ...limits, value })
+  return saidIn(response).catch((error: Error) => {
+    throw unanswered(place, error, { mayHaveChanged: value !== undefined })
+  })
+}
+
+export async function saidIn(response: IncomingMessage): Promise<Said> {
+  let text = ''
+  for await (const part of response.setEncoding('utf8')) text += part
+  return { code: response.statusCode ?? 0, text }
 }
 
 /** Resolves when the answer begins. @throws CliFailure when nobody answers */
 export function requestAsOperator(
   place: OperatorPlace,
   path: string,
-  { value, signal }: OperatorRequest = {},
+  { value, signal, silenceMs = usualSilenceMs }: OperatorRequest = {},
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const asked = operatorRequest(place, path, { method: value === undefined ? 'GET' : 'POST', signal })
+    const method = value === undefined ? 'GET' : 'POST'
+    const asked = unsentRequest(place, { path, method, timeout: silenceMs, ...(signal && { signal }) })
+    let response: IncomingMessage | undefined
+    asked.on('response', (begun) => resolve((response = begun)))
+    asked.on('timeout', () => (response ?? asked).destroy(new Silence(silenceMs)))
     asked.on('error', (error) => {
-      reject(
-        new CliFailure(`no server answers at ${place.host}:${place.port}: ${error.message}`, {
-          advice: 'jwp tree, to see where servers are; with TLS, the --tls flags are needed',
-          exitCode: exitCodes.unreachable,
-        }),
-      )
+      reject(unanswered(place, error, { mayHaveChanged: value !== undefined && asked.writableEnded }))
     })
-    asked.on('response', resolve)
-    asked.end(value === undefined ? undefined : JSON.stringify(value))
+    asked.on('socket', (socket) => {
+      const send = (): void => {
+        // The server would refuse it, but by then all on the way have read it. Only the socket knows where a name leads.
+        if (place.tls === undefined && !isFromThisMachine(socket)) asked.destroy(inTheClear(place))
+        else asked.end(value === undefined ? undefined : JSON.stringify(value))
+      }
+      if (socket.connecting) socket.once(place.tls === undefined ? 'connect' : 'secureConnect', send)
+      else send()
+    })
   })
 }
+
+function unsentRequest({ host, port, token, tls }: OperatorPlace, more: RequestOptions): ClientRequest {
+  const options = { ...more, host, port, headers: { authorization: `Bearer ${token}` } }
+  // As between servers: it counts that the network's CA has signed, not the name.
+  const secure = tls && { secureContext: contextOf(tls), checkServerIdentity: () => undefined }
+  return secure === undefined ? plainRequest(options) : tlsRequest({ ...options, ...secure })
+}
+
+const inTheClear = ({ host, port }: OperatorPlace): CliFailure =>
+  new CliFailure(`the token was not sent to ${host}:${port}: without TLS others could read it`, {
+    advice: '--tls-cert, --tls-key and --tls-ca, or the same command on that machine',
+    exitCode: exitCodes.refused,
+  })

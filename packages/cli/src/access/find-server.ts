@@ -1,11 +1,10 @@
 /** Finds the server that an operator means: by its name, by host and port, or by a port of this machine. */
-import { listLocalServers } from '@jwp/server'
 import type { TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { parseEndpoint } from '../options/parse-endpoint.js'
 import { allPlaces } from './all-places.js'
-import { operatorPlace, type OperatorPlace } from './ask-as-operator.js'
+import { localServers, operatorPlace, type OperatorPlace } from './ask-as-operator.js'
 
 export interface NamedServer {
   readonly server: string
@@ -42,15 +41,6 @@ function here(server: string): Place | undefined {
     ({ name, hostname, port }) => name === server || `${hostname}:${port}` === server,
   )
   return found && { host: 'localhost', port: found.port }
-}
-
-/** A folder that cannot be used knows none. */
-function localServers(): ReturnType<typeof listLocalServers> {
-  try {
-    return listLocalServers()
-  } catch {
-    return []
-  }
 }
 
 function endpointIn(server: string): Place | undefined {

@@ -1,29 +1,61 @@
 /** What a server answers to its operator, or its refusal as a failure of the command. */
+import type { IncomingMessage } from 'node:http'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
+import { requestAsOperator, saidIn, type OperatorPlace, type Said } from './ask-as-operator.js'
 
 /**
- * @param command whose help tells about tokens
+ * @param command which an older server may not know
  * @param advice for a change that was not made
  * @throws CliFailure
  */
-export function operatorAnswer(
-  { code, text }: { readonly code: number; readonly text: string },
+export function operatorAnswer(said: Said, command: string, advice?: string): Record<string, unknown> {
+  const answer = objectIn(said.text)
+  if (said.code === 200 && answer !== undefined) return answer
+  throw refusal(said, command, advice)
+}
+
+/** An answer that is long, or never ends. Resolves when it has begun. @throws CliFailure */
+export async function operatorStream(
+  place: OperatorPlace,
+  path: string,
   command: string,
-  advice: string,
-): Record<string, unknown> {
-  let answer: Record<string, unknown>
-  try {
-    answer = JSON.parse(text) as Record<string, unknown>
-  } catch {
-    throw new CliFailure(`what answers there does not know "${command}"`, {
-      advice: 'jwp tree, to see which version the servers have',
-      exitCode: exitCodes.unreachable,
+  signal?: AbortSignal,
+): Promise<IncomingMessage> {
+  const response = await requestAsOperator(place, path, { signal })
+  if (response.statusCode === 200) return response
+  throw refusal(await saidIn(response), command)
+}
+
+/** To ask again is of no use. */
+export const isRefusal = (failure: unknown): failure is CliFailure =>
+  failure instanceof CliFailure && failure.exitCode === exitCodes.refused
+
+function refusal({ code, text }: Said, command: string, advice = `${command} --help`): CliFailure {
+  const error = objectIn(text)?.['error']
+  if (typeof error === 'string')
+    return code === 403
+      ? new CliFailure(error, {
+          advice: '--operator-token-file with the token that the server has now',
+          exitCode: exitCodes.refused,
+        })
+      : new CliFailure(error, { advice, exitCode: exitCodes.failed })
+  if (text.includes('speaks TLS only'))
+    return new CliFailure('this server speaks TLS only', {
+      advice: '--tls-cert, --tls-key and --tls-ca',
+      exitCode: exitCodes.refused,
     })
-  }
-  if (code === 200) return answer
-  throw new CliFailure(String(answer['error']), {
-    advice: code === 403 ? `${command} --help` : advice,
-    exitCode: code === 403 ? exitCodes.refused : exitCodes.failed,
+  return new CliFailure(`what answers there does not know "${command}"`, {
+    advice: 'jwp tree, to see which version the servers have',
+    exitCode: exitCodes.unreachable,
   })
+}
+
+function objectIn(text: string): Record<string, unknown> | undefined {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
+  } catch {
+    return undefined
+  }
 }

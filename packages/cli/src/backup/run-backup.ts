@@ -4,11 +4,11 @@
  */
 import { createWriteStream } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
-import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { visibleLines } from '@jwp/protocol'
 import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
-import { requestAsOperator, operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
+import { operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
+import { operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { counted } from '../terminal/readable-numbers.js'
@@ -16,8 +16,7 @@ import { counted } from '../terminal/readable-numbers.js'
 /** @throws CliFailure */
 export async function runBackup(file: string, asked: AskedPlace): Promise<void> {
   const place = operatorPlace(asked, 'jwp backup <file> -rh <host> -rp <port>')
-  const response = await requestAsOperator(place, '/backup')
-  if (response.statusCode !== 200) throw refusal(response.statusCode, await text(response))
+  const response = await operatorStream(place, '/backup', 'jwp backup')
   const draft = `${file}.${process.pid}.part`
   try {
     await pipeline(response, createWriteStream(draft, { mode: 0o600, flags: 'wx' }))
@@ -44,6 +43,7 @@ function whyNot(error: unknown): string {
   if (error instanceof NoBackup) return error.message
   const { code } = error as NodeJS.ErrnoException
   if (code === 'ENOENT') return 'there is no such folder'
+  if (code === 'EISDIR') return 'that is a folder'
   if (code === 'ECONNRESET' || code === 'ERR_STREAM_PREMATURE_CLOSE') return 'the server has ended meanwhile'
   return describeTrouble(error)
 }
@@ -52,20 +52,4 @@ function whyNot(error: unknown): string {
 async function flush(path: string): Promise<void> {
   const file = await open(path, 'r+')
   await file.sync().finally(() => file.close())
-}
-
-function refusal(code: number | undefined, answer: string): CliFailure {
-  const { error = 'what answers there makes no backups' } = errorIn(answer)
-  return new CliFailure(error, {
-    advice: code === 403 ? 'jwp backup --help' : 'jwp tree, to see which version the servers have',
-    exitCode: code === 403 ? exitCodes.refused : exitCodes.unreachable,
-  })
-}
-
-function errorIn(answer: string): { readonly error?: string } {
-  try {
-    return JSON.parse(answer) as { error?: string }
-  } catch {
-    return {}
-  }
 }

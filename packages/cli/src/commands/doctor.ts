@@ -10,7 +10,8 @@ export default class DoctorCommand extends Command {
 
   static override description =
     prose(`Asks all servers, as "jwp tree" does: which are silent or find no parent, whether there are several trees, whether
-the clock answers, whether calendars and versions differ, what waits, and who would take over.
+the clock answers, whether calendars and versions differ, what waits, and who would take over. It also tells of
+disks that are nearly full, certificates that expire, late timers, and too low a limit of open files.
 
 Exit codes: 0 nothing is wrong now (there may be risks); 1 something is; 2 usage; 4 wrong secret; 5 no server found.`)
 

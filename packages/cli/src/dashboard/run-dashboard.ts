@@ -1,6 +1,7 @@
 /** `jwp dashboard`: an address that shows the tree to whoever opens it first. */
 import { visibleText } from '@jwp/protocol'
 import { askAsOperator, operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
+import { operatorAnswer } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { openBrowser } from './open-browser.js'
@@ -13,13 +14,8 @@ export interface DashboardSettings extends AskedPlace {
 /** @throws CliFailure */
 export async function runDashboard(settings: DashboardSettings): Promise<void> {
   const place = operatorPlace(settings, 'jwp dashboard -rh <host> -rp <port>')
-  const { code: status, text } = await askAsOperator(place, '/tree/code', {})
-  const { code, error } = answerIn(text)
-  if (status !== 200 || code === undefined)
-    throw new CliFailure(visibleText(error ?? 'what answers there has no live page'), {
-      advice: 'jwp dashboard --help',
-      exitCode: status === 403 ? exitCodes.refused : exitCodes.unreachable,
-    })
+  const answer = operatorAnswer(await askAsOperator(place, '/tree/code', {}), 'jwp dashboard')
+  const code = visibleText(String(answer['code']))
   const host = place.host.includes(':') ? `[${place.host}]` : place.host
   const address = `${place.tls === undefined ? 'http' : 'https'}://${host}:${place.port}/tree#code=${code}`
   if (settings.json) process.stdout.write(`${JSON.stringify({ address })}\n`)
@@ -29,12 +25,4 @@ export async function runDashboard(settings: DashboardSettings): Promise<void> {
       advice: 'open the address above within half a minute',
       exitCode: exitCodes.failed,
     })
-}
-
-function answerIn(text: string): { readonly code?: string; readonly error?: string } {
-  try {
-    return JSON.parse(text) as { code?: string; error?: string }
-  } catch {
-    return {}
-  }
 }

@@ -1,13 +1,7 @@
 /** What is wrong with a network, or will be, as its servers tell it, and what to do next. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
-
-export interface Finding {
-  /** `wrong`: something does not work now. `risk`: it works, and a small thing more would hurt. */
-  readonly kind: 'wrong' | 'risk'
-  readonly what: string
-  readonly next: string
-}
+import { machineFindings, type Finding } from './machine-findings.js'
 
 /** Calendars that are further apart show in timestamps, in logs, and in what is kept for how long. */
 const mostSkewMs = 1_000
@@ -63,7 +57,8 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
   if (versions.size > 1)
     risk(`versions differ: ${[...versions].sort().join(', ')}`, 'bring all servers to the newest one')
   const isSpread = servers.some(({ hostname }) => !isLoopbackHost(hostname))
-  for (const server of isSpread ? servers.filter(({ hostname }) => isLoopbackHost(hostname)) : [])
+  const isSought = ({ machine }: ServerStatus): boolean => isSpread || machine?.hasFarClients === true
+  for (const server of servers.filter((each) => isLoopbackHost(each.hostname) && isSought(each)))
     risk(
       `${server.name} calls itself ${server.hostname}: from another machine nobody finds it`,
       'start it with -lh and its host name',
@@ -83,7 +78,8 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `no server has all that ${root.name} has: if it dies now, messages may be lost`,
       'wait a moment and look again; if it stays, the lines to its children are too slow',
     )
-  return findings
+  findings.push(...servers.flatMap(machineFindings))
+  return findings.sort((a, b) => Number(b.kind === 'wrong') - Number(a.kind === 'wrong'))
 }
 
 const listed = (servers: readonly ServerStatus[]): string => servers.map(({ name }) => name).join(', ')

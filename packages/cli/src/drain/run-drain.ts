@@ -4,6 +4,7 @@ import { visibleJson, visibleText } from '@jwp/protocol'
 import type { DrainAnswer } from '@jwp/server'
 import { askAsOperator, type OperatorPlace } from '../access/ask-as-operator.js'
 import { operatorAnswer } from '../access/operator-answer.js'
+import { Silence } from '../access/unanswered.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { openLiveRegion } from '../terminal/live-region.js'
@@ -96,11 +97,11 @@ async function untilGone(place: OperatorPlace, server: string): Promise<void> {
   for (;;) {
     const isThere = await askAsOperator(place, '/drain', undefined).then(
       () => true,
-      () => false,
+      ({ cause }: Error) => cause instanceof Silence,
     )
     if (!isThere) return
     if (performance.now() >= untilMs)
-      throw new CliFailure(`${server} was asked to stop, and still answers`, {
+      throw new CliFailure(`${server} was asked to stop, and is still there`, {
         advice: 'its log, which says what it waits for',
         exitCode: exitCodes.failed,
       })

@@ -1,19 +1,15 @@
 /** `jwp events`: what has happened to the servers, and what happens. */
+import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleJson, visibleText } from '@jwp/protocol'
 import { allPlaces } from '../access/all-places.js'
-import {
-  askAsOperator,
-  operatorPlace,
-  type AskedPlace,
-  type OperatorPlace,
-} from '../access/ask-as-operator.js'
+import { operatorPlace, type AskedPlace, type OperatorPlace } from '../access/ask-as-operator.js'
 import { findServer } from '../access/find-server.js'
+import { readJsonLines } from '../access/json-lines.js'
+import { isRefusal, operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from '../run/end-request.js'
-import { eventsIn, NewEvents, type EventLine } from './event-line.js'
-import { followServer } from './follow-server.js'
+import { NewEvents, type EventLine } from './event-line.js'
 
 export interface EventsSettings extends AskedPlace {
   /** Undefined: all of the network. */
@@ -34,9 +30,9 @@ export async function runEvents(settings: EventsSettings): Promise<void> {
     process.stdout.write(`${isJson ? visibleJson(JSON.stringify(event)) : inWords(event)}\n`)
   }
   const places = await placesOf(settings)
-  const told = await Promise.all(places.map((place) => lastOf(place, settings.last)))
+  const told = await lastOfAll(places, settings.last)
   const news = new NewEvents()
-  const all = told.flat().sort((a, b) => (a.timestamp < b.timestamp ? -1 : 1))
+  const all = told.sort((a, b) => Date.parse(a.timestamp) - Date.parse(b.timestamp))
   for (const event of all) news.isNew(event)
   for (const event of all.slice(Math.max(0, all.length - settings.last))) say(event)
   if (!settings.follow) return
@@ -56,50 +52,97 @@ async function placesOf(settings: EventsSettings): Promise<OperatorPlace[]> {
   return places
 }
 
-/** One that dies just now has told nothing. */
-async function lastOf(place: OperatorPlace, last: number): Promise<EventLine[]> {
-  const { code, text } = await askAsOperator(place, `/server-events?last=${last}`, undefined)
-  if (code === 200) return eventsIn(text)
-  const said = /^\{.*"error":"(.*)"/.exec(text)?.[1]
-  throw new CliFailure(said ?? `${place.host}:${place.port} tells no events: is it an older server?`, {
-    advice: 'jwp events --help',
-    exitCode: code === 403 ? exitCodes.refused : exitCodes.unreachable,
-  })
+/** One that is older, or dies just now, does not keep the others from telling. @throws CliFailure when none tells */
+async function lastOfAll(places: readonly OperatorPlace[], last: number): Promise<EventLine[]> {
+  const events: EventLine[] = []
+  const failures = new Map<string, Error>()
+  const ask = (place: OperatorPlace): Promise<void> =>
+    hear(place, `last=${last}`, (event) => events.push(event)).catch((failure: Error) => {
+      failures.set(keyOf(place), failure)
+    })
+  await Promise.all(places.map(ask))
+  for (const [key, failure] of failures) {
+    if (failures.size === places.length) throw failure
+    tellMissing(key, failure)
+  }
+  return events
 }
 
-/** All of them, also those that join later or come back. */
+/** Resolves when the server has told all, or is gone. @throws CliFailure when it does not begin */
+async function hear(
+  place: OperatorPlace,
+  query: string,
+  onEvent: (event: EventLine) => void,
+  signal?: AbortSignal,
+): Promise<void> {
+  await readJsonLines(await operatorStream(place, `/server-events?${query}`, 'jwp events', signal), onEvent)
+}
+
+/** All of them, also those that join later or come back. @throws CliFailure when none takes our token any more */
 async function follow(
   settings: EventsSettings,
   places: readonly OperatorPlace[],
   onEvent: (event: EventLine) => void,
 ): Promise<void> {
   const ending = new AbortController()
+  const { signal } = ending
+  // One for each server.
+  setMaxListeners(0, signal)
   const requests = endRequests(() => ending.abort())
-  const followed = new Map<string, () => void>()
+  const followed = new Set<string>()
+  const refusing = new Set<string>()
   let known = places
-  while (!ending.signal.aborted) {
-    for (const place of known) {
-      const key = `${place.host}:${place.port}`
-      if (!followed.has(key))
-        followed.set(key, followServer(place, { onEvent, onEnd: () => void followed.delete(key) }))
+  const followOne = async (place: OperatorPlace): Promise<void> => {
+    const key = keyOf(place)
+    followed.add(key)
+    const heard = (event: EventLine): void => {
+      refusing.delete(key)
+      onEvent(event)
     }
-    await sleep(lookEveryMs, undefined, { signal: ending.signal }).catch(() => undefined)
-    if (settings.server === undefined && !ending.signal.aborted) known = await nowKnown(settings, known)
+    await hear(place, 'follow=true', heard, signal).catch((failure: unknown) => {
+      if (!isRefusal(failure) || refusing.has(key)) return
+      refusing.add(key)
+      if (known.every((each) => refusing.has(keyOf(each)))) ending.abort(failure)
+      else tellMissing(key, failure)
+    })
+    followed.delete(key)
   }
-  for (const end of [...followed.values()]) end()
+  while (!signal.aborted) {
+    for (const place of known) if (!followed.has(keyOf(place))) void followOne(place)
+    await sleep(lookEveryMs, undefined, { signal }).catch(() => undefined)
+    known = known.map((place) => withTokenOfNow(place, settings))
+    if (settings.server === undefined && !signal.aborted) known = await nowKnown(settings, known, signal)
+  }
   requests.ignore()
+  if (isRefusal(signal.reason)) throw signal.reason
+}
+
+/** A server that was given no token makes another one at each start. */
+function withTokenOfNow(place: OperatorPlace, { token }: AskedPlace): OperatorPlace {
+  try {
+    return operatorPlace({ ...place, token }, elsewhere)
+  } catch {
+    return place
+  }
 }
 
 /** Any of them knows where the others are; while none answers, all are tried again. */
 async function nowKnown(
   settings: EventsSettings,
   before: readonly OperatorPlace[],
+  signal: AbortSignal,
 ): Promise<readonly OperatorPlace[]> {
   for (const place of before) {
-    const named = await allPlaces(place, settings).catch(() => undefined)
+    const named = await allPlaces(place, settings, signal).catch(() => undefined)
     if (named !== undefined) return named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
   }
   return before
+}
+
+const keyOf = ({ host, port }: OperatorPlace): string => `${host}:${port}`
+
+function tellMissing(key: string, { message }: Error): void {
+  process.stderr.write(`${visibleText(`the events of ${key} are missing: ${message}`)}\n`)
 }
 
 const inWords = ({ timestamp, server, message }: EventLine): string =>

@@ -14,7 +14,13 @@ export const logOptions = defineOptions({
     help: 'Begin at this place of the log',
     excludes: ['admin'],
   },
-  follow: { flag: 'follow', kind: toggle, excludes: ['admin'], help: 'Go on with what comes, until Ctrl-C' },
+  follow: {
+    flag: 'follow',
+    char: 'f',
+    kind: toggle,
+    excludes: ['admin'],
+    help: 'Go on with what comes, until Ctrl-C',
+  },
   operatorToken,
   json: { flag: 'json', kind: toggle, help: 'Print each entry as a JSON object in a line of its own' },
 })

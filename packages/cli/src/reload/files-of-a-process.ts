@@ -4,7 +4,7 @@ import { LogFile } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { tlsIdentityFrom, type TlsFiles } from '../secrets/tls-files.js'
-import { renewalOf, type FromFiles } from './renewals.js'
+import { isPipe, renewalOf, type FromFiles } from './renewals.js'
 
 /** Undefined: the log goes to standard error. @throws CliFailure */
 export function openLogFile(path: string | undefined): LogFile | undefined {
@@ -38,7 +38,7 @@ export function tlsRenewal(
   first: TlsIdentity | undefined,
   put: (tls: TlsIdentity) => void,
 ): FromFiles[] {
-  if (first === undefined) return []
+  if (first === undefined || [files.cert!, files.key!, files.ca!].some(isPipe)) return []
   const check = (tls: TlsIdentity): void => {
     const flaw = whyUntrusted(tls, Date.now())
     if (flaw !== undefined) throw new Error(`no server would trust the one in ${files.cert}: ${flaw}`)

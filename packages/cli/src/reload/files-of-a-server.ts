@@ -8,7 +8,7 @@ import { readSecretFile } from '../secrets/secret-file.js'
 import type { TlsFiles } from '../secrets/tls-files.js'
 import { logRenewal, tlsRenewal } from './files-of-a-process.js'
 import { readLimits, type Limits } from './limits-file.js'
-import { renewalOf, type FromFiles } from './renewals.js'
+import { isPipe, renewalOf, type FromFiles } from './renewals.js'
 
 export interface StartedFrom {
   readonly options: ServerProcessOptions
@@ -31,7 +31,7 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
     put: (secret: string) => void,
   ): FromFiles[] => {
     const file = fileNamed(option, flags)
-    return file === undefined ? [] : [renewalOf(what, first, () => readSecretFile(file), put)]
+    return file === undefined || isPipe(file) ? [] : [renewalOf(what, first, () => readSecretFile(file), put)]
   }
   const { operatorToken, httpToken, secret } = ownServerOptions
   return [
@@ -46,7 +46,7 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
     ...secretFrom('the secret of this server', secret, options.secret, () => {
       throw new Error('other servers know it, so it can change only when this one is started again')
     }),
-    ...(limitsFile === undefined
+    ...(limitsFile === undefined || isPipe(limitsFile)
       ? []
       : [
           renewalOf(

@@ -2,6 +2,7 @@
  * SIGHUP: what came from files is read again. Each stands for itself: where a file is bad, what was in force stays,
  * and the log says so.
  */
+import { statSync } from 'node:fs'
 
 /** Something that came from files. */
 export interface FromFiles {
@@ -55,3 +56,6 @@ export function renewalOf<Value>(
     },
   }
 }
+
+/** Such a one is not read again: it has said all, and to open it would stop the process until somebody writes. */
+export const isPipe = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFIFO() === true

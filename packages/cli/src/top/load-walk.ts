@@ -8,8 +8,7 @@ import {
   type AskedPlace,
   type OperatorPlace,
 } from '../access/ask-as-operator.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
+import { isRefusal, operatorAnswer } from '../access/operator-answer.js'
 
 /** A server that is busy answers late; one that hangs, never. */
 const answerLimitMs = 2_000
@@ -48,9 +47,11 @@ export class LoadWalk {
     return look
   }
 
-  /** Servers that do not answer are silent in it, all of them perhaps. */
+  /** Servers that do not answer are silent in it, all of them perhaps. @throws CliFailure when none takes our token any more */
   async look(): Promise<Look> {
-    return (await this.#walk()).look
+    const { look, failures } = await this.#walk()
+    if (look.loads.size === 0 && failures.every(isRefusal)) throw failures[0]!
+    return look
   }
 
   async #walk(): Promise<{ look: Look; failures: readonly unknown[] }> {
@@ -70,25 +71,10 @@ export class LoadWalk {
     const after = this.#ends.get(this.#ids.get(key)!)
     const askedMs = steadyUnixMs()
     const path = after === undefined ? '/load' : `/load?after=${after}`
-    const { code, text } = await askAsOperator(place, path, undefined, answerLimitMs)
-    const answer = loadIn(code, text)
+    const said = await askAsOperator(place, path, undefined, { silenceMs: answerLimitMs })
+    const answer = operatorAnswer(said, 'jwp top') as unknown as LoadAnswer
     this.#ids.set(key, answer.status.id)
     this.#ends.set(answer.status.id, answer.report.busy.upTo)
     return { ...answer, askedMs, answeredMs: steadyUnixMs(), place }
   }
-}
-
-/** @throws CliFailure */
-function loadIn(code: number, text: string): LoadAnswer {
-  let answer: Partial<LoadAnswer> & { readonly error?: string }
-  try {
-    answer = JSON.parse(text) as typeof answer
-  } catch {
-    answer = {}
-  }
-  if (code === 200 && answer.status !== undefined) return answer as LoadAnswer
-  throw new CliFailure(answer.error ?? 'what answers there does not tell its load: is it an older server?', {
-    advice: 'jwp tree, to see which version the servers have',
-    exitCode: code === 403 ? exitCodes.refused : exitCodes.unreachable,
-  })
 }

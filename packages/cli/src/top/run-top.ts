@@ -35,18 +35,21 @@ export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopS
     sortedBy = sortKeyOf(typed) ?? sortedBy
     if (isRedrawn) show()
   })
-  for (let shown = 0; shown < count; shown++) {
-    await sleep(everyMs, undefined, { signal: ending.signal }).catch(() => undefined)
-    if (ending.signal.aborted) break
-    const now = await walk.look()
-    load = networkLoad(before, now)
-    before = now
-    if (isRedrawn) show()
-    else process.stdout.write(json ? jsonOf(load) : `${drawLoad(load, sortedBy, endless).join('\n')}\n\n`)
+  try {
+    for (let shown = 0; shown < count; shown++) {
+      await sleep(everyMs, undefined, { signal: ending.signal }).catch(() => undefined)
+      if (ending.signal.aborted) break
+      const now = await walk.look()
+      load = networkLoad(before, now)
+      before = now
+      if (isRedrawn) show()
+      else process.stdout.write(json ? jsonOf(load) : `${drawLoad(load, sortedBy, endless).join('\n')}\n\n`)
+    }
+  } finally {
+    giveBack()
+    region.end()
+    requests.ignore()
   }
-  giveBack()
-  region.end()
-  requests.ignore()
 }
 
 const keysInWords = 'the first letter of a column sorts by it · q ends'

@@ -1,16 +1,18 @@
 /** `jwp trace`: follows messages at all servers at once, and prints each when its way is known. */
+import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleJson, visibleText, type ServerId } from '@jwp/protocol'
 import { steadyUnixMs } from '@jwp/lines'
 import type { Passage, TraceWord } from '@jwp/server'
 import type { AskedPlace } from '../access/ask-as-operator.js'
+import { readJsonLines } from '../access/json-lines.js'
+import { operatorStream } from '../access/operator-answer.js'
 import { endRequests } from '../run/end-request.js'
 import { keepDrawing } from '../terminal/keep-drawing.js'
 import { paletteFor } from '../terminal/palette.js'
 import { LoadWalk, type Load, type Look } from '../top/load-walk.js'
 import { drawMessage } from './draw-message.js'
 import { Timelines } from './timelines.js'
-import { openTraceFeed } from './trace-feed.js'
 import { tracedMessage, type TracedMessage } from './traced-message.js'
 import { Watches } from './watches.js'
 
@@ -57,12 +59,18 @@ class Tracer {
   #looking: NodeJS.Timeout | undefined
   #left: number
   #finish!: () => void
-  readonly done = new Promise<void>((resolve) => (this.#finish = resolve))
+  #fail!: (failure: unknown) => void
+  readonly done = new Promise<void>((resolve, reject) => {
+    this.#finish = resolve
+    this.#fail = reject
+  })
 
   constructor(settings: TraceSettings) {
     const { filter, rate, bodies, count = Infinity } = settings
     this.#settings = settings
     this.#left = count
+    // One for each server.
+    setMaxListeners(0, this.#ending.signal)
     const query = new URLSearchParams({ rate: String(rate), ...(filter !== undefined && { filter }) })
     if (bodies) query.set('activities', '')
     this.#path = `/trace?${query.toString()}`
@@ -84,8 +92,9 @@ class Tracer {
     this.#printing = setInterval(() => this.#print(), printEveryMs)
     this.#looking = keepDrawing(
       lookEveryMs,
-      () => this.#walk.look(),
+      () => this.#walk.look().catch(this.#fail),
       (next) => {
+        if (next === undefined) return
         this.#compare(next)
         for (const load of next.loads.values())
           if (!this.#followed.has(load.status.id))
@@ -123,10 +132,10 @@ class Tracer {
       this.#timelines.lost(id)
     }
     try {
-      await openTraceFeed(place, this.#path, this.#ending.signal, {
-        onWord: (word) => this.#heard(id, name, word),
-        onEnd: lost,
-      })
+      const feed = await operatorStream(place, this.#path, 'jwp trace', this.#ending.signal)
+      // It says nothing while no message matches.
+      feed.setTimeout(0)
+      void readJsonLines<TraceWord>(feed, (word) => this.#heard(id, name, word)).then(lost)
     } catch (error) {
       lost()
       throw error

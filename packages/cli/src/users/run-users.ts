@@ -27,6 +27,7 @@ type Change = (typeof changes)[number]
 export async function runUsers(asked: UsersRequest): Promise<void> {
   const { action, name } = asked
   if (action === 'list' && name === undefined) return asked.all ? listAll(asked) : listOnline(asked)
+  if (action === 'list') throw wrong('list takes no name: show tells of one user')
   const change = changes.find((known) => known === action)
   if (change === undefined && action !== 'show')
     throw wrong(`${JSON.stringify(action)} is none of list, show, ${changes.join(', ')}`)

@@ -9,6 +9,7 @@ import {
   versionSpoken,
   type ForeignMessage,
   type LinkId,
+  type MachineFacts,
   type ServerMessage,
 } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
@@ -18,6 +19,7 @@ import { dialLink, type Link } from '@jwp/transport'
 export class LinkShell {
   readonly #handle: (input: ServerInput) => void
   readonly #identity: DialIdentity
+  readonly #machine: () => MachineFacts
   readonly #links = new Map<LinkId, Link>()
   readonly #dialling = new Map<LinkId, DialAttempt>()
   /** Links with messages that wait for the end of the turn. */
@@ -28,7 +30,8 @@ export class LinkShell {
   /** Accepted links are even, dialled ones odd (the core numbers those). */
   #nextAccepted = 2
 
-  constructor(handle: (input: ServerInput) => void, identity: DialIdentity) {
+  constructor(handle: (input: ServerInput) => void, identity: DialIdentity, machine: () => MachineFacts) {
+    this.#machine = machine
     this.#handle = handle
     this.#identity = identity
   }
@@ -73,7 +76,7 @@ export class LinkShell {
     // First what is said most.
     const packed = packMessage(message)
     if (packed !== undefined) link.send(packed, packed.byteLength)
-    else link.send(toWire(message, this.#spoken.get(link)), approximateBytes(message))
+    else link.send(toWire(this.#completed(message), this.#spoken.get(link)), approximateBytes(message))
     if (admits !== true) this.#unflushed.add(link)
     else {
       link.trust()
@@ -112,6 +115,12 @@ export class LinkShell {
     for (const link of this.#links.values()) link.close()
     this.#dialling.clear()
     this.#links.clear()
+  }
+
+  /** A core knows nothing of disks and certificates. */
+  #completed(message: ServerMessage): ServerMessage {
+    if (message.type !== 'STATUS_RESULT') return message
+    return { ...message, status: { ...message.status, machine: this.#machine() } }
   }
 
   #attach(id: LinkId, link: Link): void {

@@ -30,6 +30,8 @@ import { KeyringEntry } from './keyring-entry.js'
 import { findFormerSecret } from './keyring.js'
 import { LinkShell } from './link-shell.js'
 import { listen, rangesFrom } from './listen.js'
+import { MachineWatch } from './machine-watch.js'
+import { OpenFeeds } from './open-feeds.js'
 import { accessRoute } from './operator/access-route.js'
 import { backupRoute } from './operator/backup-route.js'
 import { drainRoute } from './operator/drain-route.js'
@@ -128,6 +130,9 @@ class ServerShell implements RunningServer {
   readonly #accounts: OutsideAccounts
   readonly #operatorRequests: OperatorRequests
   readonly #traces: TraceRoute
+  readonly #machine: MachineWatch
+  readonly #openFeeds = new OpenFeeds()
+  readonly #passes = new Passes()
   #operatorToken: string
   #httpToken: string | undefined
   #maxRate: number | undefined
@@ -169,7 +174,8 @@ class ServerShell implements RunningServer {
       rangesFrom('--trusted-address', options.trustedAddresses),
     )
     const identity = dialIdentityOf(options)
-    this.#links = new LinkShell(handle, identity)
+    this.#machine = new MachineWatch(options.data?.path)
+    this.#links = new LinkShell(handle, identity, () => this.#machine.facts())
     this.#clock = new ClockLine(handle, identity)
     this.#hashing = new SecretHashing(handle)
     this.#accounts = openAccounts(options, handle, (info) => this.#log.warn(info))
@@ -231,7 +237,8 @@ class ServerShell implements RunningServer {
     })
     const watchDoor = new WatchDoor({
       watch: this.#watch,
-      passes: new Passes(),
+      passes: this.#passes,
+      feeds: this.#openFeeds,
       whyForeign: whyNot,
       whyNoAccess: (request) => whyNoTree(request, { token: httpToken(), ownHosts }),
       whyNoCode: (request) => whyNoOperator(request, this.#operatorToken),
@@ -248,7 +255,7 @@ class ServerShell implements RunningServer {
         return maxRate()
       },
     })
-    const operators = new OperatorDoor(() => this.#operatorToken, [
+    const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [
       accessRoute(() => this.#driver.core.inspect().access(), this.#operatorRequests),
       backupRoute(
         () => aboutBackupOf(this.status(), this.#driver.core.figures(), Date.now()),
@@ -291,6 +298,7 @@ class ServerShell implements RunningServer {
           this.#links.refused(link, info)
         },
         onLines: (connection) => {
+          this.#machine.clientCame(connection.remoteHost)
           this.#clients.opened(connection)
         },
         onFull: (info) => {
@@ -374,7 +382,7 @@ class ServerShell implements RunningServer {
     )
     this.#log.info(`listening on port ${port}`, { port, id: `${this.#self.name}#${coreOptions.incarnation}` })
     this.#log.info(clockWords(coreOptions.clock, parent !== undefined))
-    this.#warnOfAge(this.#options.tls)
+    this.#lookAtCertificate(this.#options.tls)
     this.#driver.handle({ type: 'start' })
     // Its library takes a while to load: not before the server has begun, and not when an unauthenticated peer asks.
     setImmediate(() => {
@@ -475,10 +483,12 @@ class ServerShell implements RunningServer {
     if (tls !== undefined && this.#dialTls !== undefined) {
       Object.assign(this.#dialTls, asServer(tls))
       this.#port.renewTls(tls)
-      this.#warnOfAge(tls)
+      this.#lookAtCertificate(tls)
     }
     this.#operatorToken = operatorToken ?? this.#operatorToken
     this.#httpToken = httpToken ?? this.#httpToken
+    if (operatorToken !== undefined) this.#passes.withdraw()
+    this.#openFeeds.endRefused()
     if (limits !== undefined) this.#limit(settingsFrom(liveOptions, limits))
   }
 
@@ -494,8 +504,10 @@ class ServerShell implements RunningServer {
     this.#driver.handle({ type: 'limits', limits: ofCore })
   }
 
-  #warnOfAge(tls: TlsIdentity | undefined): void {
-    const worry = tls && certificateWarning(tls, Date.now())
+  #lookAtCertificate(tls: TlsIdentity | undefined): void {
+    if (tls === undefined) return
+    this.#machine.shows(tls)
+    const worry = certificateWarning(tls, Date.now())
     if (worry !== undefined) this.#log.warn(worry)
   }
 
@@ -554,6 +566,7 @@ class ServerShell implements RunningServer {
   #report(event: ServerEvent): void {
     this.#events.set(event.event, (this.#events.get(event.event) ?? 0) + 1)
     this.#feed.record(event)
+    if (event.event === 'late-timers') this.#machine.stoodStill(event.lateMs)
     if (event.event !== 'login') this.#log.event(event)
   }
 }

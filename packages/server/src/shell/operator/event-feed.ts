@@ -1,4 +1,5 @@
 /** What has happened to this server and its clients, for operators who watch: the last events, and those that come. */
+import { randomBytes } from 'node:crypto'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
 import { wordsFor } from '../event-words.js'
 
@@ -13,6 +14,8 @@ export class EventFeed {
   /** Logins are many, and must not push out what happens to the tree. */
   readonly #kept = { logins: new Array<Kept>(), others: new Array<Kept>() }
   readonly #listeners = new Set<Listener>()
+  /** With the count, it lets a reader who asks again tell what it has seen. */
+  readonly #run = randomBytes(6).toString('hex')
   #count = 0
 
   /** @param server its name */
@@ -21,15 +24,17 @@ export class EventFeed {
   }
 
   record(event: ServerEvent): void {
-    const fields = {
-      ...{ timestamp: new Date().toISOString(), server: this.#server(), ...besideOwnFields(event) },
-      message: wordsFor(event),
-    }
     const kept = event.event === 'login' ? this.#kept.logins : this.#kept.others
-    const line = `${JSON.stringify(fields)}\n`
-    kept.push({ place: ++this.#count, line })
+    const line = this.lineOf({ ...besideOwnFields(event), message: wordsFor(event) })
+    kept.push({ place: this.#count, line })
     if (kept.length > maxKept) kept.shift()
     for (const listener of this.#listeners) listener(line)
+  }
+
+  /** With the fields that all events have. */
+  lineOf(fields: object): string {
+    const eventId = `${this.#run}.${++this.#count}`
+    return `${JSON.stringify({ timestamp: new Date().toISOString(), server: this.#server(), ...fields, eventId })}\n`
   }
 
   /** The last so many, oldest first. */

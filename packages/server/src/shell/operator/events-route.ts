@@ -1,7 +1,7 @@
 /** `jwp events`: GET `/server-events?last=N`, and with `follow=true` all that comes, until the reader ends it. */
 import type { ServerResponse } from 'node:http'
 import type { EventFeed } from './event-feed.js'
-import type { OperatorRoute } from './operator-door.js'
+import { refuse, type OperatorRoute } from './operator-door.js'
 
 /** Who has not read so much is told later how many events it has missed. */
 const mostUnreadBytes = 262_144
@@ -10,7 +10,7 @@ const beatEveryMs = 5_000
 
 /** @param whyFull there is no room for one more reader: it counts as a client */
 export function eventsRoute(
-  feed: Pick<EventFeed, 'last' | 'follow'>,
+  feed: Pick<EventFeed, 'last' | 'follow' | 'lineOf'>,
   whyFull: (response: ServerResponse) => string | undefined,
 ): OperatorRoute {
   return {
@@ -28,12 +28,7 @@ export function eventsRoute(
   }
 }
 
-function refuse(response: ServerResponse, code: number, error: string): void {
-  response.writeHead(code, { 'content-type': 'application/json' })
-  response.end(`${JSON.stringify({ error })}\n`)
-}
-
-function follow(feed: Pick<EventFeed, 'follow'>, response: ServerResponse): void {
+function follow(feed: Pick<EventFeed, 'follow' | 'lineOf'>, response: ServerResponse): void {
   let missed = 0
   const unfollow = feed.follow((line) => {
     if (line === undefined) response.end()
@@ -43,7 +38,7 @@ function follow(feed: Pick<EventFeed, 'follow'>, response: ServerResponse): void
   response.on('drain', () => {
     if (missed === 0) return
     const message = `${missed} events are left out here: they came faster than they were read`
-    response.write(`${JSON.stringify({ event: 'missed', count: missed, message })}\n`)
+    response.write(feed.lineOf({ event: 'missed', count: missed, message }))
     missed = 0
   })
   const beat = setInterval(() => {

@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import { isFromThisMachine } from '@jwp/lines'
 import { answerWithoutEnd, bearerOf, isSameText, jsonAnswer } from '@jwp/transport'
+import type { OpenFeeds } from '../open-feeds.js'
 
 /** Of what comes with a POST: its texts have bounds of their own. */
 const maxBodyBytes = 16_384
@@ -24,11 +25,13 @@ export interface OperatorRoute {
 
 export class OperatorDoor {
   readonly #token: () => string
+  readonly #feeds: Pick<OpenFeeds, 'add'>
   readonly #routes: readonly OperatorRoute[]
 
   /** @param token as it is at that moment */
-  constructor(token: () => string, routes: readonly OperatorRoute[]) {
+  constructor(token: () => string, feeds: Pick<OpenFeeds, 'add'>, routes: readonly OperatorRoute[]) {
     this.#token = token
+    this.#feeds = feeds
     this.#routes = routes
   }
 
@@ -44,6 +47,7 @@ export class OperatorDoor {
     } else if (request.method === 'GET' && route.stream !== undefined) {
       request.resume()
       answerWithoutEnd(request, response)
+      this.#feeds.add(response, () => whyNoOperator(request, this.#token()))
       route.stream(new URLSearchParams(query), response)
     } else
       void answerOf(route, request, new URLSearchParams(query)).then((answer) => {
@@ -89,6 +93,11 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
     parts.push(part)
   }
   return Buffer.concat(parts).toString('utf8')
+}
+
+/** For a route that writes its response itself. */
+export function refuse(response: ServerResponse, code: number, error: string): void {
+  send(response, [code, { error }])
 }
 
 function send(response: ServerResponse, [code, answer]: OperatorAnswer): void {

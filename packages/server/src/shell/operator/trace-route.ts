@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http'
 import { whyNoRuleFilter } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput, TraceWish } from '@jwp/server/core'
-import type { OperatorRoute } from './operator-door.js'
+import { refuse, type OperatorRoute } from './operator-door.js'
 
 const mostTraces = 8
 const mostPerSecond = 50
@@ -62,9 +62,4 @@ function wishFrom(query: URLSearchParams): TraceWish | string {
   return perSecond > 0 && perSecond <= mostPerSecond
     ? { filter, perSecond, withActivities: query.has('activities') }
     : `a rate is a number of messages a second, up to ${mostPerSecond}`
-}
-
-function refuse(response: ServerResponse, code: number, error: string): void {
-  response.writeHead(code, { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' })
-  response.end(`${JSON.stringify({ error })}\n`)
 }

@@ -37,6 +37,12 @@ export class Passes {
     return pass
   }
 
+  /** The token for which they were given holds no more. */
+  withdraw(): void {
+    this.#codes.clear()
+    this.#passes.clear()
+  }
+
   has(pass: string | undefined): boolean {
     return pass !== undefined && this.#passes.has(pass)
   }

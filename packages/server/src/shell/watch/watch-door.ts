@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { bearerOf, whyNoAccess, type HttpAccessOptions } from '@jwp/transport'
 import type { Passes } from './passes.js'
 import type { TreeWatch } from './tree-watch.js'
+import type { OpenFeeds } from '../open-feeds.js'
 
 /** A page that has not read so much is told nothing more until it has: the next change is then the whole tree. */
 const mostUnreadBytes = 262_144
@@ -14,6 +15,8 @@ const mostBodyBytes = 1_024
 export interface WatchDoorNeeds {
   readonly watch: TreeWatch
   readonly passes: Passes
+  /** Undefined: who may see the tree never changes. */
+  readonly feeds?: Pick<OpenFeeds, 'add'>
   /** Why this request may ask nothing here, for people. */
   readonly whyForeign: (request: IncomingMessage) => string | undefined
   /** Why it may not see the tree without a pass. */
@@ -53,12 +56,15 @@ export class WatchDoor {
 
   #stream(request: IncomingMessage, response: ServerResponse): void {
     const { watch, passes, whyFull, act } = this.#needs
-    const refusal = passes.has(bearerOf(request)) ? undefined : this.#needs.whyNoAccess(request)
+    const whyNot = (): string | undefined =>
+      passes.has(bearerOf(request)) ? undefined : this.#needs.whyNoAccess(request)
+    const refusal = whyNot()
     if (refusal !== undefined) return end(request, response, [403, { error: refusal }])
     response.setHeader('connection', 'close')
     const full = whyFull(request, response)
     if (full !== undefined) return end(request, response, [503, { error: full }])
     request.resume()
+    this.#needs.feeds?.add(response, whyNot)
     response.writeHead(200, {
       'content-type': 'text/event-stream',
       'cache-control': 'no-store',

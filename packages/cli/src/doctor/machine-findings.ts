@@ -1,0 +1,50 @@
+/** What a server's machine runs out of: room on the disk, days of its certificate, open files, processor time. */
+import type { ServerStatus } from '@jwp/protocol'
+import { counted } from '../terminal/readable-numbers.js'
+
+export interface Finding {
+  /** `wrong`: something does not work now. `risk`: it works, and a small thing more would hurt. */
+  readonly kind: 'wrong' | 'risk'
+  readonly what: string
+  readonly next: string
+}
+
+const dayMs = 86_400_000
+const leastCertificateMs = 14 * dayMs
+/** A disk is nearly full below both: a tenth of a large one is plenty. */
+const leastFree = { share: 0.1, bytes: 5e9 }
+/** What systems allow where nobody has thought of it. */
+const fewOpenFiles = 1_024
+const mostShareOfFiles = 0.8
+/** Within ten minutes. A moment now and then is usual. */
+const mostStandstillMs = 3_000
+
+export function machineFindings({ name, clients, times, machine }: ServerStatus): Finding[] {
+  if (machine === undefined) return []
+  const { certificateEndsMs = Infinity, disk, openFiles = Infinity, stoodStillMs } = machine
+  const findings: Finding[] = []
+  const risk = (what: string, next: string): void => void findings.push({ kind: 'risk', what, next })
+
+  const leftMs = certificateEndsMs - (times?.machineMs ?? 0)
+  const renew = 'put a new one in its place, and send the server SIGHUP'
+  if (leftMs <= 0)
+    findings.push({ kind: 'wrong', what: `the certificate of ${name} has expired`, next: renew })
+  else if (leftMs < leastCertificateMs)
+    risk(`the certificate of ${name} expires within ${counted(Math.ceil(leftMs / dayMs), 'day')}`, renew)
+  if (disk !== undefined && disk.freeBytes < Math.min(leastFree.bytes, disk.bytes * leastFree.share))
+    risk(
+      `the disk of ${name} is nearly full: ${Math.floor(disk.freeBytes / 1e6)} MB are free`,
+      'make room, or lower --retention-bytes: a server with a full disk leaves',
+    )
+  if (openFiles <= fewOpenFiles || clients > openFiles * mostShareOfFiles)
+    risk(
+      `${name} may open only ${openFiles} files, and each client takes one`,
+      'start it with a higher limit: ulimit -n, or LimitNOFILE in its unit',
+    )
+  if (stoodStillMs >= mostStandstillMs)
+    risk(
+      `${name} stood still for ${Math.round(stoodStillMs / 1_000)} s of the last ten minutes`,
+      'give it more processor time or memory, or raise --silence-limit everywhere',
+    )
+  return findings
+}

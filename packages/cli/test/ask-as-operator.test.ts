@@ -1,0 +1,77 @@
+/** What operators are told when a server hangs, dies, is another one than they think, or is far away. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { askAsOperator, operatorPlace, type OperatorPlace } from '#dist/access/ask-as-operator.js'
+import { runBackup } from '#dist/backup/run-backup.js'
+import { NewEvents } from '#dist/events/event-line.js'
+import { runJwp } from './support/run-jwp.js'
+
+async function placeThat(t: ExecutionContext, answers: RequestListener): Promise<OperatorPlace> {
+  const server = createServer(answers).listen(0, '127.0.0.1')
+  t.teardown(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  return { host: '127.0.0.1', port: (server.address() as AddressInfo).port, token: 'token', tls: undefined }
+}
+
+test.serial('without TLS the token does not leave this machine', async (t) => {
+  const place = await placeThat(t, (_request, response) => response.end('{}'))
+  const moveAway = (made: unknown): void => {
+    Object.defineProperty((made as { socket: object }).socket, 'remoteAddress', { value: '192.0.2.1' })
+  }
+  subscribe('net.client.socket', moveAway)
+  t.teardown(() => void unsubscribe('net.client.socket', moveAway))
+  await t.throwsAsync(askAsOperator(place, '/users', undefined), { message: /the token was not sent/ })
+})
+
+test('a server that hangs is given up, before its answer and within it', async (t) => {
+  const place = await placeThat(t, ({ url }, response) => url === '/within' && response.write('{'))
+  for (const path of ['/before', '/within'])
+    await t.throwsAsync(askAsOperator(place, path, undefined, { silenceMs: 200 }), {
+      message: /has said nothing for 0.2 s$/,
+    })
+})
+
+test('a change that was sent and not answered may have been made', async (t) => {
+  const place = await placeThat(t, ({ socket }) => socket.destroy())
+  await t.throwsAsync(askAsOperator(place, '/users', {}), { message: /may still happen/ })
+})
+
+test('a token that no header can carry is refused in words', (t) => {
+  const asked = { host: 'localhost', port: 1, token: '€', tls: undefined }
+  t.throws(() => operatorPlace(asked, ''), { message: /cannot carry/ })
+})
+
+test('the backup of a server that dies meanwhile leaves the one before as it was', async (t) => {
+  const place = await placeThat(t, ({ socket }, response) => response.write('half', () => socket.end()))
+  const folder = mkdtempSync(join(tmpdir(), 'jwp-test-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'backup')
+  writeFileSync(file, 'before')
+  await t.throwsAsync(runBackup(file, place), { message: /the server has ended meanwhile/ })
+  t.deepEqual([readdirSync(folder), readFileSync(file, 'utf8')], [['backup'], 'before'])
+})
+
+const login = { timestamp: '2030-01-01T00:00:00.000Z', server: 'a', event: 'login', message: 'in' }
+
+test('events that are alike in all but their number are each told, and once', (t) => {
+  const news = new NewEvents()
+  const told = ['a.1', 'a.2', 'a.1', 'a.2', 'b.1'].filter((eventId) => news.isNew({ ...login, eventId }))
+  t.deepEqual(told, ['a.1', 'a.2', 'b.1'])
+})
+
+test('an older server in the network does not keep the others from telling their events', async (t) => {
+  const old = await placeThat(t, (_request, response) => response.writeHead(404).end())
+  const { host, port } = await placeThat(t, ({ url, socket }, response) => {
+    const servers = [old.port, socket.localPort].map((at) => ({ name: 'a', place: `localhost:${at}` }))
+    response.end(`${JSON.stringify(url === '/servers' ? { servers } : { ...login, eventId: 'a.1' })}\n`)
+  })
+  const told = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
+  t.regex(told.stdout, /"event":"login"/)
+  t.regex(told.stderr, new RegExp(`${old.port} are missing`))
+})
