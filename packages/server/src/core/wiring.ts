@@ -376,10 +376,11 @@ export function wire(given: ServerOptions, platform: Platform) {
   })
   const snapshotInstall: SnapshotInstall = new SnapshotInstall({
     ...{ self, log, queue, truncation, projections, persistence, intake, uplink, children, deadpool },
-    ...{ sessions, acknowledgements, directory, amendments, ownEntries, outbox },
+    ...{ sessions, acknowledgements, directory, amendments, permissions, ownEntries, outbox },
     followers: logFollowers,
     onDisplaced: (account) => registration.enterAgain(account),
     onMissing: (change) => accountChanges.sayAgain(change),
+    onRulesReplaced: (before) => accessChanges.keep(before),
   })
   const retention = new Retention({
     ...{ time, options, log, commit, stable, downlink, presence, projections, persistence },

@@ -5,6 +5,7 @@ import {
   type AccessBody,
   type AccessKey,
   type AccessKind,
+  type AccessRow,
   type Platform,
   type Verdict,
 } from '@jwp/protocol'
@@ -33,6 +34,35 @@ export class AccessChanges {
 
   constructor(needs: AccessChangesNeeds) {
     this.#needs = needs
+  }
+
+  /**
+   * A snapshot has taken the place of these rules. Changes that only our half of a cut network had, in entries that it
+   * has dropped since, are said again: else what was denied there would be allowed without a word.
+   */
+  keep(before: readonly AccessRow[]): void {
+    const { ownEntries, platform } = this.#needs
+    if (!before.some((row) => this.#isMissing(row))) return
+    // The log behind the snapshot may have them, and changes that were made in the knowledge of them.
+    ownEntries.publish('barrier', new Uint8Array(0), () => {
+      for (const row of before.filter((each) => this.#isMissing(each))) {
+        const { who, may, filter, knows } = row
+        const body: AccessBody = {
+          who,
+          may,
+          filter,
+          verdict: verdictOf(row),
+          knows,
+          by: 'a server that was cut off',
+        }
+        ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(body)))
+      }
+    })
+  }
+
+  #isMissing(row: AccessRow): boolean {
+    const known = new Map(this.#needs.permissions.rowOf(row)?.knows)
+    return row.heads.some(([by, n]) => (known.get(by) ?? 0) < n)
   }
 
   /** @param request the shell's number of this change, which the answer names */

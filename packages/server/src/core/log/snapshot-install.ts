@@ -3,6 +3,7 @@
  * snapshot: its baseline and the tables under it take the place of all that we have, at once and as a whole.
  */
 import type {
+  AccessRow,
   AccountBody,
   LogIndex,
   PublisherId,
@@ -17,6 +18,7 @@ import type { Outbox } from '../outbox.js'
 import type { Amendments } from '../projections/amendments.js'
 import type { Directory } from '../projections/directory.js'
 import type { LogProjection } from '../projections/log-projection.js'
+import type { Permissions } from '../projections/permissions.js'
 import type { Self } from '../self.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Children } from '../tree/children.js'
@@ -48,12 +50,15 @@ export interface SnapshotInstallNeeds {
   readonly acknowledgements: Pick<Acknowledgements, 'logged'>
   readonly directory: Pick<Directory, 'takeDisplaced'>
   readonly amendments: Pick<Amendments, 'takeMissing'>
+  readonly permissions: Pick<Permissions, 'rowsAt'>
   readonly ownEntries: Pick<OwnEntries, 'skip'>
   readonly outbox: Pick<Outbox, 'report'>
   /** The entry that registered this account is in no log any more, but the account is here. */
   readonly onDisplaced: (account: RegisterBody) => void
   /** The same of a change of an account: somebody who was banned would be free in this log. */
   readonly onMissing: (change: AccountBody) => void
+  /** These were the rules of access before. */
+  readonly onRulesReplaced: (before: readonly AccessRow[]) => void
 }
 
 export class SnapshotInstall implements TreeListener {
@@ -121,7 +126,8 @@ export class SnapshotInstall implements TreeListener {
 
   #install(snapshot: Snapshot): void {
     const { log, truncation, followers, projections, persistence, intake, children, uplink } = this.#needs
-    const { deadpool, directory, amendments, onDisplaced, onMissing } = this.#needs
+    const { deadpool, directory, amendments, permissions, onDisplaced, onMissing, onRulesReplaced } =
+      this.#needs
     const common = log.commonWith(snapshot.lineage)
     const cut = truncation.cutTo(common)
     const droppedBefore = log.baseline().marks
@@ -129,6 +135,7 @@ export class SnapshotInstall implements TreeListener {
     // What this server has dropped of the common part is lost to no server, even if its publisher is forgotten by
     // now.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
+    const rules = permissions.rowsAt(Infinity)
     projections.restart({ base: snapshot, common, droppedBefore })
     log.restart(snapshot)
     followers.restartAt(snapshot.index)
@@ -142,6 +149,7 @@ export class SnapshotInstall implements TreeListener {
     this.#skipWhatOnlyWeHad(onlyOurs, living)
     for (const account of directory.takeDisplaced()) onDisplaced(account)
     for (const change of amendments.takeMissing()) onMissing(change)
+    onRulesReplaced(rules)
     uplink.again(cut)
   }
 
