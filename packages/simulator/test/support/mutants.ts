@@ -7,7 +7,7 @@ import type { FaultMix } from '@jwp/simulator'
 export interface Mutant {
   /** What the code does then. */
   readonly title: string
-  readonly file: `${'server' | 'clock-server' | 'client'}/dist/core/${string}.js`
+  readonly file: `${'server' | 'clock-server' | 'client'}/dist/core/${string}.js` | `protocol/dist/${string}.js`
   readonly from: string
   readonly to: string
   /** The worlds that notice it: seeds of this mix from 1 on, or one kept plan. */
@@ -537,6 +537,34 @@ export const mutants: readonly Mutant[] = [
     file: 'server/dist/core/accounts/dismissals.js',
     from: 'if (whyNot === undefined || this.#hasNewSecret(client))',
     to: 'if (true)',
+    in: 'people',
+  },
+  {
+    title: 'the old secret of a user still holds a session',
+    file: 'server/dist/core/accounts/member-rights.js',
+    from: 'owner.verifier === verifier ?',
+    to: 'true ?',
+    in: 'people',
+  },
+  {
+    title: 'a change of an account outlives the cut of its entry',
+    file: 'server/dist/core/projections/amendments.js',
+    from: 'this.#put(row, before);',
+    to: '{}',
+    in: 'people',
+  },
+  {
+    title: 'of a ban and its withdrawal that were said apart, the last in the log holds',
+    file: 'protocol/dist/account.js',
+    from: 'findLast(([, , { isBanned }]) => isBanned)',
+    to: 'slice(-1).find(([, , { isBanned }]) => isBanned)',
+    in: 'people',
+  },
+  {
+    title: 'changes of accounts that a snapshot lacks are not said again',
+    file: 'server/dist/core/log/snapshot-install.js',
+    from: 'onMissing(change);',
+    to: '{}',
     in: 'people',
   },
   {

@@ -147,7 +147,8 @@ export class ChangedAccounts implements Observer {
     for (const entry of entries.slice(known.upTo, applied)) known.model.apply(entry)
     known.upTo = applied
     known.epoch = entries[applied - 1]?.epoch
-    const atMs = this.#world().elapsedMs
+    // By the same watch as the logins that it is compared with.
+    const atMs = this.#world().queue.nowMs
     for (const { username } of this.#world().members) {
       const account = JSON.stringify(known.model.find(username) ?? null)
       if (known.sinceMs.get(username)?.account !== account) known.sinceMs.set(username, { account, atMs })
