@@ -22,8 +22,7 @@ test('it is drawn until q or Ctrl-C, and a server that is gone is silent', async
   }
   const [one, other] = [begin(), begin()]
   await one.shows(/^SERVER .*\nonly\* +0 /m)
-  one.type('c')
-  one.type('q')
+  one.type('cq')
   t.is(await one.ended, 0)
   await other.shows(/^only\*/m)
   server.child.kill('SIGKILL')

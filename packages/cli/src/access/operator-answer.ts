@@ -27,15 +27,16 @@ export async function operatorStream(
   throw refusal(await saidIn(response), command)
 }
 
-/** To ask again is of no use. */
-export const isRefusal = (failure: unknown): failure is CliFailure =>
-  failure instanceof CliFailure && failure.exitCode === exitCodes.refused
+class TokenRefused extends CliFailure {}
+
+/** The server itself has said no: to ask again is of no use. */
+export const isRefusal = (failure: unknown): failure is CliFailure => failure instanceof TokenRefused
 
 function refusal({ code, text }: Said, command: string, advice = `${command} --help`): CliFailure {
   const error = objectIn(text)?.['error']
   if (typeof error === 'string')
     return code === 403
-      ? new CliFailure(error, {
+      ? new TokenRefused(error, {
           advice: '--operator-token-file with the token that the server has now',
           exitCode: exitCodes.refused,
         })

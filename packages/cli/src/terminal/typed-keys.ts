@@ -1,4 +1,5 @@
 /** Single keys, as they are pressed: for commands that draw again and again. */
+import { stripVTControlCharacters } from 'node:util'
 
 const interrupt = '\u0003'
 
@@ -9,8 +10,9 @@ const interrupt = '\u0003'
 export function onTypedKeys(input: NodeJS.ReadStream, onKey: (key: string) => void): () => void {
   if (!input.isTTY) return () => undefined
   const take = (typed: string): void => {
-    for (const key of typed) if (key === interrupt) process.kill(process.pid, 'SIGINT')
-    if (!typed.includes(interrupt)) onKey(typed)
+    if (typed.includes(interrupt)) process.kill(process.pid, 'SIGINT')
+    // Several come at once on a slow line. The letters in the sequence of an arrow are no keys.
+    else for (const key of stripVTControlCharacters(typed)) onKey(key)
   }
   input.setRawMode(true).setEncoding('utf8').on('data', take).resume()
   return () => {

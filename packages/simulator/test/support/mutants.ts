@@ -7,7 +7,8 @@ import type { FaultMix } from '@jwp/simulator'
 export interface Mutant {
   /** What the code does then. */
   readonly title: string
-  readonly file: `${'server' | 'clock-server' | 'client'}/dist/core/${string}.js` | `protocol/dist/${string}.js`
+  readonly file:
+    `${'server' | 'clock-server' | 'client'}/dist/core/${string}.js` | `protocol/dist/${string}.js`
   readonly from: string
   readonly to: string
   /** The worlds that notice it: seeds of this mix from 1 on, or one kept plan. */

@@ -140,7 +140,12 @@ export class ChangedAccounts implements Observer {
     const isCut =
       known !== undefined && (known.upTo > applied || entries[known.upTo - 1]?.epoch !== known.epoch)
     if (known === undefined || isCut) {
-      known = { upTo: 0, epoch: undefined, model: new AccountModel(), sinceMs: known?.sinceMs ?? new Map<string, Since>() }
+      known = {
+        upTo: 0,
+        epoch: undefined,
+        model: new AccountModel(),
+        sinceMs: known?.sinceMs ?? new Map<string, Since>(),
+      }
       this.#known.set(server, known)
     }
     if (known.upTo === applied) return known
