@@ -140,14 +140,20 @@ export class ChangedAccounts implements Observer {
     const isCut =
       known !== undefined && (known.upTo > applied || entries[known.upTo - 1]?.epoch !== known.epoch)
     if (known === undefined || isCut) {
-      known = { upTo: 0, epoch: undefined, model: new AccountModel(), sinceMs: known?.sinceMs ?? new Map<string, Since>() }
+      known = {
+        upTo: 0,
+        epoch: undefined,
+        model: new AccountModel(),
+        sinceMs: known?.sinceMs ?? new Map<string, Since>(),
+      }
       this.#known.set(server, known)
     }
     if (known.upTo === applied) return known
     for (const entry of entries.slice(known.upTo, applied)) known.model.apply(entry)
     known.upTo = applied
     known.epoch = entries[applied - 1]?.epoch
-    const atMs = this.#world().elapsedMs
+    // By the same watch as the logins that it is compared with.
+    const atMs = this.#world().queue.nowMs
     for (const { username } of this.#world().members) {
       const account = JSON.stringify(known.model.find(username) ?? null)
       if (known.sinceMs.get(username)?.account !== account) known.sinceMs.set(username, { account, atMs })
