@@ -11,7 +11,7 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import type { AccessChange } from './accounts/access-changes.js'
-import type { AccountChange } from './accounts/account-changes.js'
+import type { AccountChange } from './accounts/account-change.js'
 import type { AccountAnswer } from './accounts/account-answer.js'
 import type { TraceWish } from './watch/passage.js'
 import type { LiveLimits } from './live-limits.js'

@@ -17,19 +17,10 @@ import type { Outbox } from '../outbox.js'
 import type { Amendments } from '../projections/amendments.js'
 import type { Directory } from '../projections/directory.js'
 import type { Presence } from '../projections/presence.js'
+import type { AccountChange } from './account-change.js'
 import type { Jobs } from './jobs.js'
 import { whyNoName, whyNoSecret } from './name-rules.js'
 import { keptElsewhere, outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
-
-export type AccountChange = {
-  readonly username: string
-  /** The operator. */
-  readonly by: string
-} & (
-  | { readonly does: 'ban' | 'kick'; readonly why?: string | undefined }
-  | { readonly does: 'unban' | 'delete' }
-  | { readonly does: 'passwd'; readonly secret: string }
-)
 
 export interface AccountChangesNeeds {
   readonly options: Pick<ServerOptions, 'outsideAccounts'>

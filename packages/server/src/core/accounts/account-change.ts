@@ -1,0 +1,10 @@
+/** What an operator wants changed of an account. */
+export type AccountChange = {
+  readonly username: string
+  /** The operator. */
+  readonly by: string
+} & (
+  | { readonly does: 'ban' | 'kick'; readonly why?: string | undefined }
+  | { readonly does: 'unban' | 'delete' }
+  | { readonly does: 'passwd'; readonly secret: string }
+)
