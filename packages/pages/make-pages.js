@@ -60,8 +60,8 @@ const withoutThem = {
 
 /**
  * Pieces of a server that have nothing to do in the playground: nobody there has an account or a topic, or asks for
- * what was said before, there is no operator, and nobody starts or ends servers but the one who plays. Each is there,
- * and does nothing (a test compares what is seen with what whole servers do).
+ * what was said before, there is no operator, no session is a day old, and nobody starts or ends servers but the one
+ * who plays. Each is there, and does nothing (a test compares what is seen with what whole servers do).
  */
 const idle = new RegExp(
   [
@@ -70,7 +70,7 @@ const idle = new RegExp(
       'accounts/(access-changes|account-changes|dismissals|jobs|provisional-accounts|secret-change)',
       'clients/(events-topic|login-ends|subscribing)',
       'delivery/replays',
-      'log/level-changes',
+      'log/(level-changes|session-expiry)',
       'placement/(draining|idle-end|provisioning|refuge|start-permits)',
       'presence/(absent-devices|moves|presence-tracker)',
       'tree/handing-on',
