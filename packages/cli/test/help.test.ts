@@ -34,6 +34,7 @@ test('flags stand in groups, in our order, with default and variable at the end 
     'TLS FLAGS',
     'TREE FLAGS',
     'CLIENT FLAGS',
+    'ACCOUNT FLAGS',
     'GROWTH FLAGS',
     'DESCRIPTION',
     'EXAMPLES',

@@ -86,6 +86,7 @@ test('no variable of an option is one that a starting server sets for a command'
 
 /** What an option may be set to besides its default, as typed. */
 function otherText({ kind, default: value, min = 1 }: Option): string {
+  if (kind.placeholder === '<url>') return 'https://other.example/'
   const other = kind.choices?.find((word) => word !== value)
   return other ?? (kind.unit === undefined ? 'other' : String(Number(min) + 7))
 }
@@ -96,7 +97,7 @@ test('the options of a whole network can be set in the environment, but for swit
   const without = Object.entries<Option>(sharedServerOptions).filter(([, { env }]) => env === undefined)
   t.deepEqual(
     without.map(([name]) => name),
-    ['balance', 'allowHosts', 'allowOrigins', 'page', 'maxClients'],
+    ['balance', 'trustedAddresses', 'proxyProtocolFrom', 'allowHosts', 'allowOrigins', 'page', 'maxClients'],
   )
 })
 
@@ -116,12 +117,15 @@ for (const [name, option] of tunable) {
     t.is(await settings([]), value)
     process.env[option.env!] = ''
     t.is(await settings([]), option.default, 'an empty variable counts as none')
-    process.env[option.env!] = 'nonsense'
-    const { message } = await t.throwsAsync(settings([]))
-    t.regex(
-      message,
-      new RegExp(option.kind.choices ? `--${option.flag}` : `--${option.flag}.*${option.env} is set`, 's'),
-    )
+    // Any text may be a command, a file or a name.
+    if (!/^<(command|file|text|claim)>$/.test(option.kind.placeholder ?? '')) {
+      process.env[option.env!] = 'nonsense'
+      const { message } = await t.throwsAsync(settings([]))
+      t.regex(
+        message,
+        new RegExp(option.kind.choices ? `--${option.flag}` : `--${option.flag}.*${option.env} is set`, 's'),
+      )
+    }
     const unset = option.default === undefined ? option.otherwise : option.kind.show(option.default)
     const { summary } = (flagsFrom(list) as FlagInput)[option.flag]!
     t.true(summary!.endsWith(`(default: ${unset}; env: ${option.env})`), summary)

@@ -5,7 +5,7 @@ export const operatorOptions = defineOptions({
   as: {
     flag: 'as',
     kind: text('<name>'),
-    env: 'JWP_OPERATOR_NAME',
+    env: 'JWP_AS',
     otherwise: 'your name on this machine',
     help: 'Who you are, for "jwp log --admin": servers take your word for it',
   },

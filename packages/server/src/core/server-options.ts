@@ -416,7 +416,6 @@ export const sharedServerOptions = defineOptions({
     otherwise: 'any',
     env: 'JWP_AUTH_JWT_ISSUER',
     group: groups.accounts,
-    needs: ['auth-jwt-key'],
     help: 'Take tokens of this issuer (iss) only',
   },
   authJwtAudience: {
@@ -425,7 +424,6 @@ export const sharedServerOptions = defineOptions({
     otherwise: 'any',
     env: 'JWP_AUTH_JWT_AUDIENCE',
     group: groups.accounts,
-    needs: ['auth-jwt-key'],
     help: 'Take tokens for this audience (aud) only: say it if the issuer makes tokens for other services as well',
   },
   authJwtName: {
@@ -434,7 +432,6 @@ export const sharedServerOptions = defineOptions({
     default: 'sub',
     env: 'JWP_AUTH_JWT_NAME',
     group: groups.accounts,
-    needs: ['auth-jwt-key'],
     help: 'The claim of a token that is the user name, such as preferred_username',
   },
   // No variable: a server that starts another one sets one of that name for a command, to be passed on as a flag.

@@ -18,6 +18,12 @@ export function openAccounts(
   const { authCommand, authUrl, authTimeoutMs: withinMs, authCacheMs: cacheMs } = settings
   if (authCommand !== undefined && authUrl !== undefined)
     throw new CannotStart('bad-option', 'either --auth-command or --auth-url is asked, not both')
+  const { authJwtKey, authJwtIssuer, authJwtAudience } = settings
+  if (authJwtKey === undefined && (authJwtIssuer ?? authJwtAudience) !== undefined)
+    throw new CannotStart(
+      'bad-option',
+      '--auth-jwt-issuer and --auth-jwt-audience need the key that tokens are checked with: --auth-jwt-key',
+    )
   const source =
     authCommand !== undefined
       ? new AccountProgram(authCommand)
