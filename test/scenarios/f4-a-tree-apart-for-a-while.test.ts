@@ -60,8 +60,8 @@ test('F4: a registered user whose server and program die logs in elsewhere, and 
 
   first.child.kill('SIGSTOP')
   await network.kill('b')
-  await kill(first)
-  await atA.send({ text: 'while apart' })
+  // At once: half a second after the death of her server she counts as gone, and is owed nothing new.
+  await Promise.all([atA.send({ text: 'while apart' }), kill(first)])
   t.is((await network.status('c'))?.role, 'orphan', 'c waits as it was told')
   await untilOnline(atA, 'ann', false)
   const next = await clients.start('ann', 'a', atA)

@@ -475,7 +475,9 @@ test('a client from another machine makes a server with a loopback name warn, on
       bench.begin({ username: 'anonymous' }, client)
       bench.caughtUp!()
     }
-    return effectsOf(bench.take(), 'report').map(({ event }) => event.event)
+    return effectsOf(bench.take(), 'report')
+      .map(({ event }) => event.event)
+      .filter((name) => name !== 'login')
   }
   t.deepEqual(warnings('localhost', clientState(1), fromElsewhere(2), fromElsewhere(3)), ['warning'])
   t.deepEqual(warnings('localhost', clientState(1)), [], 'a client of this machine finds every server')

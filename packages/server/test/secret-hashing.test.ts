@@ -12,11 +12,11 @@ test('who has waited too long is refused without a hash, so that who comes then 
     waiting.get(input.job)?.()
   }, 30)
   const answered = (job: number): Promise<void> => new Promise((resolve) => waiting.set(job, resolve))
-  const last = answered(200)
+  const all = Array.from({ length: 200 }, (_, k) => answered(k + 1))
   // Each takes a processor for some milliseconds: the last ones would come seconds later.
   for (let job = 1; job <= 200; job++)
     hashing.hash({ type: 'hash-secret', job, secret: 's', salt: undefined })
-  await last
+  await Promise.all(all)
   t.is(answers.get(1), 'secret-hashed')
   t.is(answers.get(200), 'job-failed')
   const next = answered(201)

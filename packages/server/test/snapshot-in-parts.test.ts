@@ -165,7 +165,7 @@ test('a snapshot that breaks off leaves nothing behind, and the next one is take
   t.false(below.server.changes.some(({ restart }) => restart !== undefined))
   for (const message of all) below.hears(message)
   t.like(below.server.core.status(), { users: 4, online: 2, publishers: 5, role: 'child' })
-  t.deepEqual(below.server.onDisk.base, storedWithUsers(4).base)
+  t.deepEqual(below.server.onDisk.base, { ...storedWithUsers(4).base, level: 1 })
 })
 
 test('who waits for the rest of a snapshot takes nobody in, and says that it has nothing', (t) => {

@@ -1,5 +1,6 @@
 /** Changes as a core could make them: what they cut, drop and take out of the queue is there. */
 import {
+  accountKeyOf,
   asEpoch,
   asPublisherId,
   countOf,
@@ -242,15 +243,15 @@ export function canonical(state: StoredState): unknown {
     ...entry,
     body: [...entry.body],
   })
-  const { level = 1, ...base } = state.base
+  const { level = 1, accounts = [], audit = [], ...base } = state.base
   return {
     ...state,
     base: {
       ...base,
       level,
       marks: [...state.base.marks].sort(byKey),
-      accounts: [...(state.base.accounts ?? [])].sort((a, b) => (a.account < b.account ? -1 : 1)),
-      audit: state.base.audit ?? [],
+      accounts: [...accounts].sort((a, b) => (accountKeyOf(a) < accountKeyOf(b) ? -1 : 1)),
+      audit,
       retained: state.base.retained
         .map(({ topic, line, publisher, n, epoch, index, timestamp }) => {
           const place = { epoch, index, timestamp }
