@@ -6,16 +6,21 @@ import { SecretHashing } from '#dist/shell/secret-hashing.js'
 test('who has waited too long is refused without a hash, so that who comes then is let in', async (t) => {
   const answers = new Map<number, string>()
   const waiting = new Map<number, () => void>()
-  const hashing = new SecretHashing((input: ServerInput) => {
-    if (!('job' in input)) return
-    answers.set(input.job, input.type)
-    waiting.get(input.job)?.()
-  }, 30)
+  let nowMs = 0
+  const hashing = new SecretHashing(
+    (input: ServerInput) => {
+      if (!('job' in input)) return
+      answers.set(input.job, input.type)
+      waiting.get(input.job)?.()
+    },
+    () => nowMs,
+  )
   const answered = (job: number): Promise<void> => new Promise((resolve) => waiting.set(job, resolve))
   const all = Array.from({ length: 200 }, (_, k) => answered(k + 1))
-  // Each takes a processor for some milliseconds: the last ones would come seconds later.
   for (let job = 1; job <= 200; job++)
     hashing.hash({ type: 'hash-secret', job, secret: 's', salt: undefined })
+  await all[0]
+  nowMs += 5_001
   await Promise.all(all)
   t.is(answers.get(1), 'secret-hashed')
   t.is(answers.get(200), 'job-failed')

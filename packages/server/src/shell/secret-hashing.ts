@@ -24,11 +24,11 @@ const longestWaitMs = 5_000
 export class SecretHashing {
   readonly #queue = new PQueue({ concurrency: 2 })
   readonly #done: (input: ServerInput) => void
-  readonly #longestWaitMs: number
+  readonly #nowMs: () => number
 
-  constructor(done: (input: ServerInput) => void, waitMs = longestWaitMs) {
+  constructor(done: (input: ServerInput) => void, nowMs = () => performance.now()) {
     this.#done = done
-    this.#longestWaitMs = waitMs
+    this.#nowMs = nowMs
   }
 
   get waiting(): number {
@@ -63,9 +63,9 @@ export class SecretHashing {
       })
       return
     }
-    const untilMs = performance.now() + this.#longestWaitMs
+    const untilMs = this.#nowMs() + longestWaitMs
     this.#queue
-      .add(async () => (performance.now() > untilMs ? refused : work()))
+      .add(async () => (this.#nowMs() > untilMs ? refused : work()))
       .catch((error: unknown): ServerInput => ({ type: 'job-failed', job, info: (error as Error).message }))
       .then((input) => {
         this.#done(input)
