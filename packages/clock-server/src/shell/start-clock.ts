@@ -7,7 +7,7 @@ import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
 import { clockProtocolVersions, softwareVersion, type ClockAddress } from '@jwp/protocol'
 import { defaultHost, faultAmong, settingsFrom, type GivenOptions, type Options } from '@jwp/protocol/options'
 import { certificateWarning, contextOf, type TlsIdentity } from '@jwp/lines'
-import { defaultAdmissionLimits, SharedPort, unauthenticatedLimit } from '@jwp/transport'
+import { defaultAdmissionLimits, loadPromClient, SharedPort, unauthenticatedLimit } from '@jwp/transport'
 import { AskerLinks } from './asker-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
@@ -110,7 +110,11 @@ class ClockShell implements RunningClock {
   async start(): Promise<void> {
     const { peers, file } = this.#options
     checkValues(clockOptions, this.#options, ['peers', 'tls', 'log'])
-    if (peers !== undefined) checkPeers(peers)
+    if (peers !== undefined) {
+      checkPeers(peers)
+      // On a busy machine this takes longer than a lease: the first request for /metrics must not cost the lead.
+      loadPromClient()
+    }
     this.#port = await this.#listen()
     if (peers !== undefined) this.#joinPeers(peers)
     else await this.#openFile(file ?? defaultCeilingPath(this.port))
