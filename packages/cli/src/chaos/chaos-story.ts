@@ -14,7 +14,7 @@ import type { EventBook } from './event-book.js'
 import type { FleetWatch } from './fleet-watch.js'
 import type { Fleet } from './fleet.js'
 import { healingFigures } from './healing-times.js'
-import { keepEvidence } from './keep-evidence.js'
+import { keepEvidence, keepLogs } from './keep-evidence.js'
 import type { MachineWatch } from './machine-watch.js'
 import { FreeOrder, whyOrderIsFree } from './order-promise.js'
 import { PauseMoves } from './pause-moves.js'
@@ -96,15 +96,16 @@ export async function tellStory(run: ChaosRun): Promise<ChaosReport> {
   }
 }
 
-async function startAll({ settings, fleet, watch, stage }: ChaosRun): Promise<void> {
+async function startAll({ settings, folder, fleet, watch, stage }: ChaosRun): Promise<void> {
   const clocks = fleet.etcd === undefined ? 'a clock' : `${fleet.clockNames.length} clocks over etcd`
   stage.say(`starting ${clocks} and ${settings.servers} servers, each behind a relay`)
   if (!fleet.cutsKnowSpeakers)
     stage.say('this system has one loopback address: a cut stops only what others opened to a server')
   await fleet.startAll()
   if ((await waitUntil(() => watch.isWhole(), { everyMs: 20, limitMs: startLimitMs })) !== undefined) return
+  const kept = await keepLogs(folder, settings.seed)
   throw new CliFailure(`the servers did not become one tree within ${startLimitMs / 1_000} seconds`, {
-    advice: 'again when the machine has less to do; if it stays, please report it',
+    advice: `again when the machine has less to do; if it stays, please report it with the logs in ${kept}`,
     exitCode: exitCodes.failed,
   })
 }

@@ -10,9 +10,8 @@ export async function keepEvidence(
   report: ChaosReport,
   witnesses: readonly Witness[],
 ): Promise<string> {
-  const kept = `jwp-chaos-${report.seed}`
+  const kept = await keepLogs(folder, report.seed)
   await mkdir(join(kept, 'deliveries'), { recursive: true })
-  await cp(join(folder, 'logs'), join(kept, 'logs'), { recursive: true })
   const began = `# in milliseconds since ${new Date(performance.timeOrigin).toISOString()}`
   for (const { name, story, received } of witnesses) {
     const lines = received.map(
@@ -22,5 +21,12 @@ export async function keepEvidence(
     await writeFile(join(kept, 'deliveries', `${name.replaceAll(/\W+/g, '-')}.txt`), `${text}\n`)
   }
   await writeFile(join(kept, 'report.json'), `${JSON.stringify(report, null, 2)}\n`)
+  return kept
+}
+
+/** All that there is of a network that did not come up. Returns the same folder. */
+export async function keepLogs(folder: string, seed: number): Promise<string> {
+  const kept = `jwp-chaos-${seed}`
+  await cp(join(folder, 'logs'), join(kept, 'logs'), { recursive: true })
   return kept
 }
