@@ -90,6 +90,8 @@ const withIdlePieces = {
       const idleMembers = members
         .filter((member) => member !== 'constructor')
         .map((member) => `${member}() {}`)
+      // It draws a number when it is made. Without that, all that its server draws later would be others.
+      if (name === 'IdleEnd') idleMembers.push('constructor(needs) { needs.random.between(1, 1.5) }')
       return { contents: `export class ${name} { ${idleMembers.join(' ')} }` }
     })
   },
