@@ -2,6 +2,8 @@
  * What accounts are, worked out from a log entry by entry in the plainest way: all that was ever said is kept, and looked
  * through at each question.
  */
+import { jsonOf } from './read-bytes.js'
+
 type Mark = readonly [publisher: string, n: number]
 
 interface Said {
@@ -44,8 +46,7 @@ export class AccountModel {
   /** @returns whose name has no owner any more with that, or another one */
   apply({ kind, publisher, n, body }: Entry): string | undefined {
     if (kind !== 'register' && kind !== 'account') return undefined
-    // Names are ASCII in every world, and a checker has no platform.
-    const said = JSON.parse(String.fromCharCode(...body)) as Said & Registered
+    const said = jsonOf(body) as Said & Registered
     const { username } = said
     const before = this.#ownerOf(username)
     if (kind === 'account') {

@@ -18,6 +18,7 @@ import { isVisit } from './is-visit.js'
 import { positionsByKey, type LogShadow, type ShadowLog } from './log-shadow.js'
 import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
 import type { Accuse } from './violation.js'
+import { asciiOf, jsonOf } from './read-bytes.js'
 
 /** One login of one visit. */
 interface Sitting {
@@ -92,7 +93,7 @@ export class Backlog implements Observer {
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void {
     const sitting = this.#open.get(server)?.get(client)
     if (sitting === undefined) return
-    const text = lines.map((line) => String.fromCharCode(...line)).join('')
+    const text = lines.map((line) => asciiOf(line)).join('')
     for (const line of text.split('\n')) {
       if (line === '') continue
       const said = JSON.parse(line) as Extract<ServerCommand, { command: 'ACTIVITY_BROADCAST' }>
@@ -304,7 +305,7 @@ const recipient = ({ account, plan }: User): string => recipientOf(account.usern
 const userOf = (visit: string): string => visit.slice(0, visit.indexOf('.'))
 
 function activityOf(body: Uint8Array): unknown {
-  const line = JSON.parse(String.fromCharCode(...body)) as { readonly activity: unknown }
+  const line = jsonOf(body) as { readonly activity: unknown }
   return line.activity
 }
 

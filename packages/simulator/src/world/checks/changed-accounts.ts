@@ -11,6 +11,7 @@ import { AccountModel, type ModelAccount } from './account-model.js'
 import { livesOn, type DurabilityWitnesses } from './durability-witnesses.js'
 import type { LogShadow, ShadowLog } from './log-shadow.js'
 import type { Accuse } from './violation.js'
+import { jsonOf } from './read-bytes.js'
 
 interface Since {
   readonly account: string
@@ -184,7 +185,7 @@ interface Said {
 
 type Mark = readonly [publisher: string, n: number]
 
-const bodyOf = (body: Uint8Array): Said => JSON.parse(String.fromCharCode(...body)) as Said
+const bodyOf = (body: Uint8Array): Said => jsonOf(body) as Said
 
 /** That one, or a later one of the same publisher, which knows it. */
 const isAt = ([publisher, n]: Mark, [by, last]: Mark): boolean => by === publisher && last >= n

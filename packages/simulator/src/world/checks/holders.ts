@@ -10,6 +10,7 @@ import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import type { Accuse } from './violation.js'
+import { jsonOf } from './read-bytes.js'
 
 export class Holders implements Observer {
   readonly #world: () => World
@@ -84,7 +85,7 @@ export class Holders implements Observer {
 
 /** Texts are ASCII in every world, and a checker has no platform. */
 function textOf(body: Uint8Array): string {
-  const { activity } = JSON.parse(String.fromCharCode(...body)) as { activity: { text?: unknown } }
+  const { activity } = jsonOf(body) as { activity: { text?: unknown } }
   // Long lines are their number with zeros in front.
   return typeof activity.text === 'string' ? activity.text.replace(/ says 0+/, ' says ') : ''
 }

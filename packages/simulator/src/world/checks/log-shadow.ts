@@ -8,6 +8,7 @@ import { epochAt, type LogEntry, type RegisterBody } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Accuse } from './violation.js'
+import { asciiOf } from './read-bytes.js'
 
 interface ShadowEntry {
   readonly key: string
@@ -158,8 +159,7 @@ export class LogShadow implements Observer {
 
 function shadowOf({ publisher, n, epoch, timestamp, kind, body, topic, retain }: LogEntry): ShadowEntry {
   const key = publisher === '' ? `marker ${epoch}` : entryKey(publisher, n)
-  // Names are ASCII in every world, and a checker has no platform.
-  const text = (): string => String.fromCharCode(...body)
+  const text = (): string => asciiOf(body)
   const marks = (): [string, number][] => JSON.parse(text()) as [string, number][]
   const skips = kind === 'skip' ? marks() : []
   const expires = kind === 'expire' ? marks() : []

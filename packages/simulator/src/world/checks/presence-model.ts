@@ -4,6 +4,7 @@
  */
 import { AccountModel } from './account-model.js'
 import type { ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
 
 type Place = readonly (readonly [epoch: string, last: number])[]
 
@@ -56,6 +57,8 @@ export const recipientOf = (username: string, device: string | undefined): strin
   device === undefined ? username : `${username}\n${device}`
 export const userOf = (recipient: string): string => recipient.split('\n')[0]!
 
+const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable'])
+
 export class PresenceModel {
   /** By user, and by device. */
   readonly users = new Map<string, ModelUser>()
@@ -86,8 +89,7 @@ export class PresenceModel {
       if (freed !== undefined) this.#free(freed)
       this.#lastOfEpoch.set(epoch, index)
       this.#timestamp = timestamp
-      if (/^(login|logout|gone|delivered|durable)$/.test(kind))
-        this.#apply(kind, publisher, JSON.parse(String.fromCharCode(...body)) as Said, index)
+      if (aboutPresence.has(kind)) this.#apply(kind, publisher, jsonOf(body) as Said, index)
     }
   }
 

@@ -15,6 +15,7 @@ import type { World } from '../world.js'
 import type { ShadowLog } from './log-shadow.js'
 import { PresenceModel, userOf } from './presence-model.js'
 import type { Accuse } from './violation.js'
+import { asciiOf } from './read-bytes.js'
 
 /** What happened to a server, or to another connection of this user, within this may still be on its way into the log. */
 const settledAfterMs = 3_000
@@ -64,7 +65,7 @@ export class QuietMoves implements Observer {
     for (const line of lines) {
       // {"command":"PRESENCE"…: the most of what is written is something else.
       if (line[12] !== 0x50) continue
-      const text = String.fromCharCode(...line)
+      const text = asciiOf(line)
       if (!text.startsWith('{"command":"PRESENCE"')) continue
       const { username, online, index } = JSON.parse(text) as Extract<ServerCommand, { command: 'PRESENCE' }>
       if (!online && index !== undefined)

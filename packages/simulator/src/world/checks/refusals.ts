@@ -5,6 +5,7 @@
 import type { RoomClient } from '../processes/room-client.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { Accuse } from './violation.js'
+import { asciiOf } from './read-bytes.js'
 
 export class Refusals {
   readonly #accuse: Accuse
@@ -25,7 +26,7 @@ export class Refusals {
           this.#accuse('what is refused reaches nobody', `${options.name} has heard "${text}"`)
     for (const { key, topic, body } of entries) {
       if (topic === undefined) continue
-      const [, text = ''] = /"text":"([^"]*)"/.exec(String.fromCharCode(...body)) ?? []
+      const [, text = ''] = /"text":"([^"]*)"/.exec(asciiOf(body)) ?? []
       if (refused.has(text)) this.#accuse('what is refused is in no log', `${key} says "${text}"`)
     }
   }

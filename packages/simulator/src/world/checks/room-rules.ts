@@ -1,5 +1,6 @@
 /** Who may read rooms, worked out from the log alone, change by change, without the table that servers keep. */
 import type { ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
 
 interface Change {
   readonly publisher: string
@@ -22,7 +23,7 @@ export class RoomRules {
     let changes: readonly Change[] = []
     for (const [k, { kind, topic, publisher, n, body }] of entries.entries()) {
       if (kind === 'access') {
-        const said = JSON.parse(String.fromCharCode(...body)) as Omit<Change, 'publisher' | 'n' | 'rule'> & {
+        const said = jsonOf(body) as Omit<Change, 'publisher' | 'n' | 'rule'> & {
           readonly may: string
         }
         if (said.may !== 'subscribe') continue

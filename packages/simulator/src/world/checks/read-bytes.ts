@@ -1,0 +1,14 @@
+/** Bytes as checkers read them. What they look for is ASCII in every world, and a checker has no platform. */
+
+/** Not by spreading them, which takes an iterator's step for each byte. */
+export const asciiOf = (bytes: Uint8Array): string =>
+  Reflect.apply(String.fromCharCode, undefined, bytes) as string
+
+const parsed = new WeakMap<Uint8Array, unknown>()
+
+/** Models read a log from its beginning again and again, so each body is parsed once. The value must not be changed. */
+export function jsonOf(body: Uint8Array): unknown {
+  let value = parsed.get(body)
+  if (value === undefined) parsed.set(body, (value = JSON.parse(asciiOf(body))))
+  return value
+}
