@@ -164,6 +164,11 @@ const keptSeeds: readonly KeptSeed[] = [
       'checker: topics that are chosen at a server that is behind bring older messages after newer ones of others',
   },
   {
+    seed: 2000678,
+    faults: 'processes',
+    found: 'simulator: a drain ended long after the harm, and clients moved when all should be calm',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

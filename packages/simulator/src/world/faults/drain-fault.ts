@@ -26,7 +26,9 @@ export function strikeDrain(scene: FaultScene, { target, forMs }: DrainFault): v
   const server = scene.find(target)
   if (server === undefined) return
   const end = scene.drain(server)
-  if (forMs !== undefined) scene.queue.after(forMs, end)
+  if (forMs === undefined) return
+  scene.queue.after(forMs, end)
+  scene.atHeal(end)
 }
 
 export const describeDrain = ({ target, forMs }: DrainFault): string =>
