@@ -169,6 +169,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'simulator: a drain ended long after the harm, and clients moved when all should be calm',
   },
   {
+    seed: 2000772,
+    faults: 'processes',
+    found: 'checker: a server that had just begun to leave counted as gone since an earlier one ended there',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -87,7 +87,7 @@ export class Redirects implements Observer {
   ): void {
     const target = `${hostname}:${port}`
     const { elapsedMs } = this.#world()
-    const sinceMs = Math.min(this.#endedMs.get(target) ?? Infinity, this.#leavingMs.get(target) ?? Infinity)
+    const sinceMs = this.#leavingMs.get(target) ?? this.#endedMs.get(target) ?? Infinity
     const isThere = this.#world().serverAt(target) !== undefined && !this.#leavingMs.has(target)
     if (!isThere && !(elapsedMs - sinceMs <= answersWithinMs))
       this.#complain(
