@@ -19,7 +19,6 @@ import {
   failed,
   hasLineSeparator,
   isDigit,
-  isNamed,
   openCurly,
   openSquare,
   plainText,
@@ -76,7 +75,9 @@ export function readActivityLines(bytes: Uint8Array): ActivityLines | undefined 
   let firstId: number | undefined
   let topic: string | undefined
   let end = 0
-  while (standsAt(bytes, end, opening)) {
+  // A line that has not ended is not begun: once V8 has seen a read beyond the end, it compiles each one for that case.
+  const lastLineFeed = bytes.lastIndexOf(lineFeed)
+  while (end < lastLineFeed && standsAt(bytes, end, opening)) {
     let at = end + opening.length
     let id: number | undefined
     if (standsAt(bytes, at, numbered)) {
@@ -181,7 +182,8 @@ function endOfMembers(bytes: Uint8Array, from: number): number {
 
 /** Escaped letters are left to whoever looks more closely. */
 function mayBeUserName(bytes: Uint8Array, from: number, to: number): boolean {
-  if (bytes[from] === userName[0] && isNamed(bytes, from, to, userName)) return true
+  // An escaped letter makes it longer.
+  if (to - from <= userName.length) return to - from === userName.length && standsAt(bytes, from, userName)
   for (let at = from; at < to; at++) if (bytes[at] === backslash) return true
   return false
 }

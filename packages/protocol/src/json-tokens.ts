@@ -9,31 +9,31 @@ export const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a]
 export const [openCurly, closeCurly, openSquare, closeSquare] = [0x7b, 0x7d, 0x5b, 0x5d]
 const [minus, plus, dot, zero, nine] = [0x2d, 0x2b, 0x2e, 0x30, 0x39]
 
-/** Of bytes inside strings: 0 as it is, 1 the end, 2 an escape, 3 not allowed. */
-const stringClass = new Uint8Array(256)
-stringClass.fill(3, 0, 0x20)
-stringClass[quote] = 1
-stringClass[backslash] = 2
-
 const escapable = new Set([...'"\\/bfnrt'].map((letter) => letter.charCodeAt(0)))
 const letterU = 0x75
 const words = { true: ascii('true'), false: ascii('false'), null: ascii('null') }
 
-/** From after the opening quote to after the closing one. */
+/**
+ * From after the opening quote to after the closing one. Most bytes of most messages pass this loop, so its numbers are
+ * written out: in a bundle a constant is a variable, which is fetched and checked for each byte.
+ */
 export function afterString(bytes: Uint8Array, from: number): number {
   const { length } = bytes
   let at = from
   while (at < length) {
-    const kind = stringClass[bytes[at++]!]
-    if (kind === 0) continue
-    if (kind === 1) return at
-    if (kind === 3) return failed
-    const escape = bytes[at++]!
-    if (escape === letterU) {
-      for (const end = at + 4; at < end; at++) if (hexDigit(bytes[at]) === failed) return failed
-    } else if (!escapable.has(escape)) return failed
+    const byte = bytes[at++]!
+    if (byte === 0x22 /* quote */) return at
+    if (byte >= 0x20 && byte !== 0x5c /* backslash */) continue
+    if (byte !== backslash || (at = afterEscape(bytes, at)) === failed) break
   }
   return failed
+}
+
+/** From after its backslash. */
+function afterEscape(bytes: Uint8Array, from: number): number {
+  if (bytes[from] !== letterU) return escapable.has(bytes[from]!) ? from + 1 : failed
+  for (let k = 1; k <= 4; k++) if (hexDigit(bytes[from + k]) === failed) return failed
+  return from + 5
 }
 
 /** A number, `true`, `false` or `null`. */
@@ -66,12 +66,13 @@ function afterDigits(bytes: Uint8Array, from: number): number {
 /** Whether this key, whose syntax is valid, is that name, whichever letters of it are escaped. */
 export function isNamed(bytes: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
   let at = from
-  for (const letter of name) {
+  for (let k = 0; k < name.length; k++) {
+    const letter = name[k]!
     if (at >= to) return false
     if (bytes[at] === letter) at++
     else if (bytes[at] === backslash && bytes[at + 1] === letterU) {
       let code = 0
-      for (let k = 2; k < 6; k++) code = code * 16 + hexDigit(bytes[at + k])
+      for (let digit = 2; digit < 6; digit++) code = code * 16 + hexDigit(bytes[at + digit])
       if (code !== letter) return false
       at += 6
     } else return false
@@ -81,7 +82,10 @@ export function isNamed(bytes: Uint8Array, from: number, to: number, name: Uint8
 
 /** Whether this text stands here. */
 export function standsAt(bytes: Uint8Array, from: number, what: Uint8Array): boolean {
-  for (let k = 0; k < what.length; k++) if (bytes[from + k] !== what[k]) return false
+  const { length } = what
+  // Reading beyond the end would be right, and make all reading here slow.
+  if (from + length > bytes.length) return false
+  for (let k = 0; k < length; k++) if (bytes[from + k] !== what[k]) return false
   return true
 }
 

@@ -104,6 +104,7 @@ test('whatever must be looked at more closely ends the pass', (t) => {
     '{"authenticated_user":"eve"}',
     '{"a":1,"authenticated_user":"eve"}',
     String.raw`{"\u0061uthenticated_user":"eve"}`,
+    String.raw`{"authenticated_use\u0072":"eve"}`,
     '{ }',
     '{"a":1,}',
     '{"a":01}',
