@@ -70,6 +70,8 @@ export interface Observer {
   /** A visitor has sent its LOGIN; it has got this answer. */
   visitBegins?(visit: Visit): void
   visitAnswered?(visit: Visit, answer: ServerCommand): void
+  /** Within one connection, and without a cut, a message has come whose number is not above all of its publisher. */
+  clientGotAgain?(client: ClientProcess, key: string): void
   clientComplains?(client: ClientProcess, info: string): void
   /**
    * One of another version was asked by the server at that host; it has got these answers at that address, until its
@@ -149,6 +151,8 @@ export class Observers {
   visitBegins = (visit: Visit): void => this.#each('visitBegins', (o) => o.visitBegins!(visit))
   visitAnswered = (visit: Visit, answer: ServerCommand): void =>
     this.#each('visitAnswered', (o) => o.visitAnswered!(visit, answer))
+  clientGotAgain = (client: ClientProcess, key: string): void =>
+    this.#each('clientGotAgain', (o) => o.clientGotAgain!(client, key))
   clientComplains = (client: ClientProcess, info: string): void =>
     this.#each('clientComplains', (o) => o.clientComplains!(client, info))
   foreignAsked = (foreign: ForeignServer, host: string, message: ServerMessage): void =>

@@ -174,6 +174,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'checker: a server that had just begun to leave counted as gone since an earlier one ended there',
   },
   {
+    seed: 2001082,
+    faults: 'people',
+    found: 'checker: what a forgotten publisher sends again is logged again, and comes again without a cut',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -218,7 +218,7 @@ export class Judge {
       ),
       new ClockHonesty(accuse),
       new Visits(world, accuse),
-      new NoCrash(accuse),
+      new NoCrash(this.#shadow, accuse),
     ]
   }
 

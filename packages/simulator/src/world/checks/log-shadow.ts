@@ -51,6 +51,8 @@ export class LogShadow implements Observer {
   cutApplied = 0
   /** Publishers forgotten, counted at every server. */
   forgotten = 0
+  /** What stands twice in some log: its publisher was forgotten in between, and came back with it. */
+  readonly loggedAgain = new Set<string>()
 
   constructor(accuse: Accuse) {
     this.#accuse = accuse
@@ -153,7 +155,8 @@ export class LogShadow implements Observer {
       this.#accuse('one epoch, one entry', `${server.id}: ${here}, elsewhere ${known.key} ${known.timestamp}`)
     }
     log.entries.push(entry)
-    if (!log.indexByKey.has(key)) log.indexByKey.set(key, index)
+    if (log.indexByKey.has(key)) this.loggedAgain.add(key)
+    else log.indexByKey.set(key, index)
   }
 }
 

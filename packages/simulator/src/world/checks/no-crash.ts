@@ -5,12 +5,15 @@ import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { isRefusedForItsVersion } from './foreign-versions.js'
 import { isRefusedForItsLevel } from './levels.js'
+import type { LogShadow } from './log-shadow.js'
 import type { Accuse } from './violation.js'
 
 export class NoCrash implements Observer {
+  readonly #shadow: LogShadow
   readonly #accuse: Accuse
 
-  constructor(accuse: Accuse) {
+  constructor(shadow: LogShadow, accuse: Accuse) {
+    this.#shadow = shadow
     this.#accuse = accuse
   }
 
@@ -30,6 +33,11 @@ export class NoCrash implements Observer {
     if (server.endInfo.startsWith('stopped') && !server.endInfo.startsWith('stopped (0)') && !isOwed) {
       this.#accuse('no server gives up', `${server.id} ${server.endInfo}`)
     }
+  }
+
+  clientGotAgain(client: ClientProcess, key: string): void {
+    if (!this.#shadow.loggedAgain.has(key))
+      this.clientComplains(client, `${key} twice in one connection, or out of order`)
   }
 
   clientComplains(client: ClientProcess, info: string): void {

@@ -264,7 +264,7 @@ export class VisitClient extends ClientProcess<Observers> {
     this.position = index
     this.#epoch = epoch
     if (n > (this.#highest.get(publisher) ?? 0)) this.had.push({ key: `${publisher}:${n}`, index })
-    else if (!this.#wasCut) this.complain(`${publisher}:${n} twice in one connection, or out of order`)
+    else if (!this.#wasCut) this.parts.observers.clientGotAgain(this, `${publisher}:${n}`)
     this.#highest.set(publisher, Math.max(n, this.#highest.get(publisher) ?? 0))
     if (++this.#unconfirmed >= confirmEvery) this.#confirm()
   }
