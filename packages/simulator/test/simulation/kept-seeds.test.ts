@@ -179,6 +179,12 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'checker: what a forgotten publisher sends again is logged again, and comes again without a cut',
   },
   {
+    seed: 2001032,
+    faults: 'disk',
+    found:
+      'checker: a side that was apart had dropped messages and forgotten their session, so no skip names them',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

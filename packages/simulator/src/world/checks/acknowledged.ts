@@ -69,7 +69,7 @@ export class AcknowledgedSurvive implements Observer {
         (level === 'held'
           ? this.#heldIsPromised(atMs, witnesses)
           : witnesses.some((server) => server.isAlive))
-      if (!isPromised) {
+      if (!isPromised || this.#shadow.goneWithoutTrace.has(key)) {
         this.notPromised++
         continue
       }

@@ -5,6 +5,7 @@
  * filled in from what others held at that place.
  */
 import { epochAt, type LogEntry, type RegisterBody } from '@jwp/protocol'
+import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Accuse } from './violation.js'
@@ -38,6 +39,8 @@ export interface ShadowLog {
   /** By index of a `skip` or `expire` entry: the numbers before it. */
   readonly beforeJumps: Map<number, readonly (readonly [string, number])[]>
   applied: number
+  /** The server keeps no entries up to here. Followed only once a publisher was forgotten. */
+  dropped: number
 }
 
 export const entryKey = (publisher: string, n: number): string => `${publisher}:${n}`
@@ -53,6 +56,8 @@ export class LogShadow implements Observer {
   forgotten = 0
   /** What stands twice in some log: its publisher was forgotten in between, and came back with it. */
   readonly loggedAgain = new Set<string>()
+  /** What a log that gave way to another had dropped, and whose publisher it had forgotten: no `skip` can name it. */
+  readonly goneWithoutTrace = new Set<string>()
 
   constructor(accuse: Accuse) {
     this.#accuse = accuse
@@ -69,6 +74,7 @@ export class LogShadow implements Observer {
           numbers: new Map(),
           beforeJumps: new Map(),
           applied: 0,
+          dropped: 0,
         }),
       )
     }
@@ -88,7 +94,7 @@ export class LogShadow implements Observer {
       last === entries.length &&
       (last === 0 || inspection.lineage.at(-1)![0] === entries[last - 1]!.epoch)
     ) {
-      this.#noteApplied(server, log, inspection.applied)
+      this.#noteApplied(server, log, inspection)
       return
     }
     // Where do the two part? Epochs at an index settle it.
@@ -96,6 +102,7 @@ export class LogShadow implements Observer {
     while (same > 0 && epochAt(inspection.lineage, same) !== entries[same - 1]!.epoch) same--
     if (same < log.applied) this.cutApplied += log.applied - same
     log.applied = Math.min(log.applied, same)
+    this.#noteGone(log, same)
     this.#cut(log, same)
     for (let index = same + 1; index <= last; index++) {
       const entry =
@@ -103,13 +110,26 @@ export class LogShadow implements Observer {
       if (entry === undefined) this.#accuse('whole log', `${server.id} has no entry at ${index} of ${last}`)
       else this.#append(server, log, 'skips' in entry ? entry : shadowOf(entry), index)
     }
-    this.#noteApplied(server, log, inspection.applied)
+    this.#noteApplied(server, log, inspection)
   }
 
-  #noteApplied(server: ServerProcess, log: ShadowLog, applied: number): void {
+  #noteApplied(server: ServerProcess, log: ShadowLog, { applied, entryAt }: Inspection): void {
     if (applied > log.entries.length)
       this.#accuse('whole log', `${server.id} has applied ${applied} of ${log.entries.length}`)
     log.applied = applied
+    if (this.forgotten > 0)
+      while (log.dropped < applied && entryAt(log.dropped + 1) === undefined) log.dropped++
+  }
+
+  /** The log is about to be cut to `end`. */
+  #noteGone(log: ShadowLog, end: number): void {
+    const forgotten = new Set<string>()
+    for (; log.dropped > end; log.dropped--) {
+      const { kind, key, publisher } = log.entries[log.dropped - 1]!
+      if (forgotten.has(publisher)) this.goneWithoutTrace.add(key)
+      if (kind === 'expire')
+        for (const [other] of log.beforeJumps.get(log.dropped) ?? []) forgotten.add(other)
+    }
   }
 
   #cut(log: ShadowLog, end: number): void {
