@@ -88,6 +88,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   #dispatch(input: ServerInput): void {
     const { turn, start, linkRouter, links, search, sequencer, calendar, clientRouter } = this.#pieces
     const { role, streams, serverList, provisioning, persistence, leaving, outbox } = this.#pieces
+    const { balance, capacity, draining } = this.#pieces
     switch (input.type) {
       case 'start':
         return start.begin()
@@ -114,7 +115,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'link-drained':
         return linkRouter.blocked(input.link, false)
       case 'calendar':
-        sequencer.calendarMoved()
+        // The machine may have slept: what others have granted or answered is older than our watch shows.
+        for (const piece of [sequencer, balance, capacity, draining]) piece.calendarMoved()
         return calendar.shows(input.unixMs)
       case 'clock-granted':
         return sequencer.granted(input)
@@ -155,7 +157,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'change-access':
         return this.#pieces.accessChanges.make(input.request, input.change)
       case 'drain':
-        return this.#pieces.draining.set(input.request, input.isOn)
+        return draining.set(input.request, input.isOn)
       case 'trace':
         return this.#pieces.tracing.begin(input.trace, input.wish)
       case 'end-trace':

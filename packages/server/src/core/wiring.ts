@@ -697,6 +697,7 @@ export function wire(given: ServerOptions, platform: Platform) {
       readFlow,
       serverList,
       balance,
+      capacity,
       provisioning,
       retained,
       options,

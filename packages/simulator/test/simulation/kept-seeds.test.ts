@@ -185,6 +185,11 @@ const keptSeeds: readonly KeptSeed[] = [
       'checker: a side that was apart had dropped messages and forgotten their session, so no skip names them',
   },
   {
+    seed: 2001156,
+    faults: 'people',
+    found: 'a machine woke up, read an old answer to its offer, and sent a client to a server that was dead',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

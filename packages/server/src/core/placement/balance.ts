@@ -125,6 +125,11 @@ export class Balance implements LinkOwner {
     this.#offers.lost(link)
   }
 
+  calendarMoved(): void {
+    this.#offers.endAll()
+    this.#seenVersion = -1
+  }
+
   tick(): void {
     this.#expected.tick()
     this.#offers.tick()

@@ -118,6 +118,10 @@ export class Capacity implements SessionListener, LinkOwner {
     this.#requests.lost(link)
   }
 
+  calendarMoved(): void {
+    this.#requests.endAll()
+  }
+
   tick(): void {
     this.#requests.tick()
   }

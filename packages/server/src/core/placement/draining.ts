@@ -84,6 +84,11 @@ export class Draining {
     else this.#look()
   }
 
+  calendarMoved(): void {
+    // A server that leaves has asked anew, and has no time to do so again.
+    if (!this.#needs.role.isLeaving) this.#stopAsking()
+  }
+
   nextDeadlineMs(): number | undefined {
     const { role, sessions, refuge } = this.#needs
     if (!role.isDraining || role.isLeaving || role.isOrphan) return undefined

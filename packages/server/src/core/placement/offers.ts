@@ -170,7 +170,7 @@ export class Offers {
     if (talk.offer !== undefined) this.#shun(talk.to)
   }
 
-  /** This server has no clients to give away any more: it looks for a parent, or leaves. */
+  /** No answer counts any more: this server looks for a parent, leaves, or has slept. */
   endAll(): void {
     if (this.#talks.size === 0) return
     for (const { link } of this.#talks.values()) this.#needs.links.close(link)

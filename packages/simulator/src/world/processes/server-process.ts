@@ -287,7 +287,10 @@ export class ServerProcess implements Listener {
   }
 
   #tellCalendar(): void {
-    this.receive({ type: 'calendar', unixMs: this.nowMs + this.#calendarMs })
+    const input = { type: 'calendar', unixMs: this.nowMs + this.#calendarMs } as const
+    // A real server looks at the calendar before it reads what has come meanwhile.
+    if (this.state !== 'paused') this.receive(input)
+    else this.#inbox = [input, ...this.#inbox.filter(({ type }) => type !== 'calendar')]
   }
 
   /** What leads to its parent breaks on the way: both sides are told so, and what was under way is lost. */
