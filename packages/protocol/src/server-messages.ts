@@ -115,6 +115,8 @@ export type ServerMessage =
       readonly everywhere: LogIndex
       readonly contacts: readonly Address[]
       readonly clock: ClockAddresses
+      /** The newest level that the sender's software speaks; absent: what its whole tree speaks. */
+      readonly speaks?: number | undefined
       /** Of the whole tree. */
       readonly levels?: TreeLevels | undefined
       /** The address under which the parent knows the child now (a loopback one is replaced by what it sees). */

@@ -209,6 +209,7 @@ const checks: Checks = {
     everywhere: count,
     contacts: list(address, 4 * maxContacts),
     clock,
+    speaks: maybe(count),
     levels,
     you: address,
   }),

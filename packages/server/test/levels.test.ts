@@ -83,8 +83,8 @@ test('old servers are refused in words by a raised network; who asks as a root f
 
 test('a child that cannot read what comes is sent away before it gets it', (t) => {
   const ground = new Ground()
-  const { children, links, outbox } = ground
-  const guard = new LevelGuard({ children, links, platform })
+  const { children, links, networkLevel, outbox } = ground
+  const guard = new LevelGuard({ children, links, networkLevel, platform, leaveParent: () => t.fail() })
   const old = ground.openLink('old', 'child')
   const other = ground.addChild('new')
   children.add({ link: old, ...ancestor('old'), speaks: 1 }, 1)

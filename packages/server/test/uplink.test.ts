@@ -46,6 +46,7 @@ class Bench extends Ground {
         },
       },
       receipts: this.receipts,
+      levelGuard: { letsUp: () => true },
       tracing: { arrived: () => undefined },
     })
     this.onChildLost = (child) => this.receipts.childLost(child)

@@ -155,6 +155,7 @@ export function wire(given: ServerOptions, platform: Platform) {
   /** A piece that stands further up has to find the tree as those further down have left it. */
   const treeListeners: TreeListeners = new TreeListeners(() => [
     spokenLevels,
+    levelGuard,
     takeovers,
     deadpool,
     merging,
@@ -360,11 +361,14 @@ export function wire(given: ServerOptions, platform: Platform) {
     demand,
   })
   const receipts = new BatchReceipts({ time, links, persistence })
+  const levelGuard: LevelGuard = new LevelGuard({
+    ...{ children, links, networkLevel, platform },
+    leaveParent: (why) => attachment.leaveParent(why),
+  })
   const uplink = new Uplink({
     ...{ queue, log, calendar, children, links, role, sequencer, sessions, acknowledgements, receipts },
-    ...{ demand, options, tracing },
+    ...{ demand, options, levelGuard, tracing },
   })
-  const levelGuard = new LevelGuard({ children, links, platform })
   const downlink = new Downlink({
     ...{ log, commit, role, links, receipts, inSync, directory, presence, stable, demand, options },
     ...{ amendments, auditTrail, permissions, retained, networkLevel, levelGuard },

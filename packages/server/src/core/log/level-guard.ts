@@ -1,6 +1,7 @@
 /**
  * The net under all questions of levels: no server is sent entries that it cannot read. One that has come in the very
- * moment in which the network rose to a new level is sent away in words.
+ * moment in which the network rose to a new level is sent away in words. A parent that was found while a new level was on
+ * its way up is left.
  */
 import {
   levelNeededBy,
@@ -8,24 +9,47 @@ import {
   newestLevel,
   versionsWithLevels,
   whyTooOld,
+  type EntryRun,
   type LinkId,
   type LogRun,
   type Platform,
 } from '@jwp/protocol'
+import type { NetworkLevel } from '../projections/network-level.js'
 import type { Children } from '../tree/children.js'
 import type { LinkTable } from '../tree/link-table.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 
 export interface LevelGuardNeeds {
   readonly children: Pick<Children, 'get' | 'drop'>
   readonly links: Pick<LinkTable, 'send'>
   readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly networkLevel: Pick<NetworkLevel, 'saw'>
+  readonly leaveParent: (why: string) => void
 }
 
-export class LevelGuard {
+export class LevelGuard implements TreeListener {
   readonly #needs: LevelGuardNeeds
+  #parent = { name: '', speaks: newestLevel }
 
   constructor(needs: LevelGuardNeeds) {
     this.#needs = needs
+  }
+
+  parentFound({ answer: { path, speaks, levels } }: ParentFound): void {
+    this.#parent = { name: path[0]?.address.name ?? '', speaks: speaks ?? levels?.speaks ?? 1 }
+  }
+
+  /** @returns whether the parent can read these; if not, it is our parent no more */
+  letsUp(runs: readonly EntryRun[]): boolean {
+    const { networkLevel, leaveParent, platform } = this.#needs
+    const { name, speaks } = this.#parent
+    if (speaks >= newestLevel) return true
+    const needed = levelNeededBy(runs, platform)
+    if (needed <= speaks) return true
+    // They have their numbers and cannot be taken back: from now on only a tree that can read them will do.
+    networkLevel.saw(needed)
+    leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
+    return false
   }
 
   /** @returns whether this child can read these; if not, it is our child no more */

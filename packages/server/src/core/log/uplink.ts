@@ -14,6 +14,7 @@ import type { TreeListener } from '../tree/tree-listener.js'
 import type { Tracing } from '../watch/tracing.js'
 import type { BatchReceipts } from './batch-receipts.js'
 import type { Calendar } from './calendar.js'
+import type { LevelGuard } from './level-guard.js'
 import type { Log } from './log.js'
 import type { OutboundQueue } from './outbound-queue.js'
 import type { Sequencer } from './sequencer.js'
@@ -41,6 +42,7 @@ export interface UplinkNeeds {
   readonly acknowledgements: Pick<Acknowledgements, 'held'>
   readonly demand: Pick<StabilityDemand, 'ask' | 'takePending'>
   readonly options: Pick<ServerOptions, 'limits'>
+  readonly levelGuard: Pick<LevelGuard, 'letsUp'>
   readonly tracing: Pick<Tracing, 'arrived'>
 }
 
@@ -150,12 +152,13 @@ export class Uplink implements TreeListener {
   }
 
   #sendUp(): void {
-    const { role, links, sessions, demand, options } = this.#needs
+    const { role, links, sessions, demand, options, levelGuard } = this.#needs
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
     if (parent === undefined || this.#fresh.length === 0) return
     // They are in the queue, where they count; in the socket they would lie a second time, and beyond every limit.
     if (links.get(parent)?.blockedSinceMs !== undefined) return
+    if (!levelGuard.letsUp(this.#fresh)) return
     const prompt = demand.takePending()
     const confirm = this.#isHeldAwaited
     this.#isHeldAwaited = false

@@ -79,7 +79,7 @@ export class Attachment {
     takeovers.sawStamp(resumedStamp)
     if (this.#hasSelf(path)) {
       search.backOff()
-      this.#leaveParent('its path to the root leads through this server')
+      this.leaveParent('its path to the root leads through this server')
       return
     }
     deadpool.pathChanged(path, succession)
@@ -115,7 +115,7 @@ export class Attachment {
   }
 
   /** The parent does not speak as a parent should: better none. */
-  #leaveParent(why: string): void {
+  leaveParent(why: string): void {
     const link = this.#needs.role.parentLink
     if (link === undefined) return
     this.#needs.links.close(link)

@@ -69,7 +69,7 @@ export interface JoinRequestsNeeds {
   readonly clocks: Pick<ClockChoice, 'known'>
   readonly otherNetworks: Pick<ForeignServers, 'note'>
   readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge'>
-  readonly spokenLevels: Pick<SpokenLevels, 'whole' | 'whyNotWith'>
+  readonly spokenLevels: Pick<SpokenLevels, 'newest' | 'whole' | 'whyNotWith'>
   readonly networkLevel: Pick<NetworkLevel, 'saw'>
   readonly listeners: Required<Pick<TreeListener, 'childJoined'>>
   readonly outbox: Pick<Outbox, 'report'>
@@ -233,6 +233,7 @@ export class JoinRequests {
         .filter((a) => !sameEndpoint(a, address))
         .slice(0, options.limits.maxChildren + 32),
       clock: clocks.known,
+      speaks: spokenLevels.newest,
       levels: spokenLevels.whole(),
       you: address,
     })
