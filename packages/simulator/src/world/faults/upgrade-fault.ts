@@ -3,6 +3,7 @@
  * first. When all have the newest, an operator raises the level of the network; then an old server may still come along.
  */
 import { newestLevel, type Random } from '@jwp/protocol'
+import type { ServerProcess } from '../processes/server-process.js'
 import type { FaultGround, FaultScene } from './fault-scene.js'
 import { isAnyLeft } from './last-server.js'
 
@@ -59,11 +60,16 @@ export function strikeUpgrade(scene: FaultScene, fault: UpgradeFault): void {
 function install(scene: FaultScene, host: string, speaks: number): void {
   scene.install(host, speaks)
   const running = scene.alive().find((server) => server.host === host)
-  // The last one lives: when all copies are gone there is nothing left to check.
-  if (running === undefined || !isAnyLeft(scene, running)) return
+  if (running !== undefined) restart(scene, running)
+}
+
+function restart(scene: FaultScene, running: ServerProcess): void {
+  if (!running.isAlive) return
+  // The last one waits for another: when all copies are gone there is nothing left to check.
+  if (!isAnyLeft(scene, running)) return void scene.queue.after(installMs, () => restart(scene, running))
   scene.observe({
     serverEnded: (ended) => {
-      if (ended === running) scene.queue.after(installMs, () => scene.startAgain(host))
+      if (ended === running) scene.queue.after(installMs, () => scene.startAgain(running.host))
     },
   })
   scene.leave(running)
