@@ -67,6 +67,13 @@ test('as long as an old server is there, an operator is told which one', (t) => 
   t.is(root.core.status().levels?.log, 2)
 })
 
+test('an orphan raises no level: it does not know who else is there', (t) => {
+  const orphan = new CoreAtHand({ disk: undefined, remote: address('parent') })
+  orphan.turn({ type: 'start' })
+  const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
+  t.regex(JSON.stringify(answers), /is looking for its network.*nothing was changed/)
+})
+
 test('old servers are refused in words by a raised network; who asks as a root finds no version in common', (t) => {
   const root = aRoot()
   raise(root, 2)

@@ -181,6 +181,16 @@ const keptSeeds: readonly KeptSeed[] = [
     found:
       'a client that was sent on right after its login was closed there by what the log told late of the first server, for ever',
   },
+  {
+    seed: 2000146,
+    faults: 'disk',
+    found: 'an orphan let an operator raise the level, and then joined a tree of old servers',
+  },
+  {
+    seed: 2000020,
+    faults: 'all',
+    found: 'world: the last living server never got the software that was installed for it',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

@@ -23,7 +23,7 @@ const lookEveryMs = 1_000
 export interface LevelChangesNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits'>
-  readonly role: Pick<RoleKeeper, 'isRoot'>
+  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan'>
   readonly children: Pick<Children, 'treeSize'>
   readonly networkLevel: Pick<NetworkLevel, 'now' | 'inLog'>
   readonly spokenLevels: Pick<SpokenLevels, 'newest' | 'whole'>
@@ -86,12 +86,14 @@ export class LevelChanges {
   }
 
   #whyNot(level: number): string | undefined {
-    const { networkLevel, spokenLevels } = this.#needs
+    const { role, networkLevel, spokenLevels } = this.#needs
     const { now } = networkLevel
     if (level <= now)
       return `the network is at level ${now} already${level < now ? ', and a level never falls' : ''}`
     if (level > spokenLevels.newest)
       return `this version of JWP knows no level above ${spokenLevels.newest}: install a newer one at all servers`
+    if (role.isOrphan)
+      return 'this server is looking for its network, and does not know what the others speak: nothing was changed'
     const whole = spokenLevels.whole()
     return whole.speaks < level ? whyTooOld(level, whole) : undefined
   }
