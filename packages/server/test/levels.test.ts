@@ -105,6 +105,7 @@ test('a child that cannot read what comes is sent away before it gets it', (t) =
   outbox.take()
   t.false(guard.lets(old, [run('activity'), run('level')]))
   t.is(children.get(old), undefined)
+  t.is(networkLevel.now, 2, 'it is not taken again')
   const [said, closed] = outbox.take()
   t.like(said, { type: 'send', link: old, message: { type: 'AUTHENTICATION_FAIL', versions: [3, 3] } })
   t.like(closed, { type: 'close', link: old })

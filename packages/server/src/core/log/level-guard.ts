@@ -54,11 +54,13 @@ export class LevelGuard implements TreeListener {
 
   /** @returns whether this child can read these; if not, it is our child no more */
   lets(link: LinkId, runs: readonly LogRun[]): boolean {
-    const { children, links, platform } = this.#needs
+    const { children, links, networkLevel, platform } = this.#needs
     const child = children.get(link)
     if (child === undefined || child.speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= child.speaks) return true
+    // A root may apply them only once no child comes any more: until then it would take this one again and again.
+    networkLevel.saw(needed)
     const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })
     children.drop(child, info)
