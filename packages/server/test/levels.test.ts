@@ -74,6 +74,17 @@ test('an orphan raises no level: it does not know who else is there', (t) => {
   t.regex(JSON.stringify(answers), /is looking for its network.*nothing was changed/)
 })
 
+test('a server takes up no level that it does not speak, whatever it hears', (t) => {
+  const root = aRoot()
+  const link = asLinkId(4)
+  const speaks = newestLevel + 1
+  joins(root, link, 'newer', { speaks, levels: { log: 1, speaks } })
+  const levels = { log: speaks, speaks }
+  const message = { type: 'REPORT', applied: 0, size: 1, members: [], levels } as const
+  root.turn({ type: 'link-message', link, message })
+  t.is(root.core.status().levels?.log, newestLevel)
+})
+
 test('old servers are refused in words by a raised network; who asks as a root finds no version in common', (t) => {
   const root = aRoot()
   raise(root, 2)

@@ -405,7 +405,6 @@ export function wire(given: ServerOptions, platform: Platform) {
     commit,
     onDrainingChanged: () => topology.announce(),
     spokenLevels,
-    networkLevel,
   })
   const sweep = new MembershipSweep({
     ...{ self, time, options, role, children, links, presence, tracker, ownEntries, log, platform, outbox },

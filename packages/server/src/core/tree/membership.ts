@@ -8,7 +8,6 @@ import type { Commit } from '../log/commit.js'
 import type { StabilityDemand } from '../log/stability-demand.js'
 import type { StableIndex } from '../log/stable-index.js'
 import type { ServerOptions } from '../options.js'
-import type { NetworkLevel } from '../projections/network-level.js'
 import type { Self } from '../self.js'
 import type { TurnNews } from '../turn-news.js'
 import type { TurnTime } from '../turn-time.js'
@@ -46,8 +45,7 @@ export interface MembershipNeeds {
   readonly news: Pick<TurnNews, 'note'>
   /** A child begins to be drained, or is so no more: others may be the first heirs now. */
   readonly onDrainingChanged: () => void
-  readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whole' | 'learned'>
-  readonly networkLevel: Pick<NetworkLevel, 'saw'>
+  readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whole' | 'learned' | 'heardOf'>
 }
 
 export class Membership implements TreeListener {
@@ -113,7 +111,7 @@ export class Membership implements TreeListener {
 
   /** REPORT, from a child. */
   received(link: LinkId, message: ServerMessageOf<'REPORT'>): void {
-    const { children, deadpool, stable, networkLevel, onDrainingChanged } = this.#needs
+    const { children, deadpool, stable, spokenLevels, onDrainingChanged } = this.#needs
     const child = children.get(link)
     if (child === undefined) return
     const { applied, members, strangers = [], draining: isDraining = false } = message
@@ -122,7 +120,7 @@ export class Membership implements TreeListener {
     const levels = levelsOf(child.address.name, message.levels)
     stable.reported(link, applied)
     children.reported(link, { size, members, unknownPeers: strangers, levels, isDraining })
-    networkLevel.saw(levels.log)
+    spokenLevels.heardOf(levels)
     if (isDraining !== wasDraining) onDrainingChanged()
     deadpool.met(members)
     deadpool.heardOf(strangers)

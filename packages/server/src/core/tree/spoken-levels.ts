@@ -60,7 +60,12 @@ export class SpokenLevels implements TreeListener {
   /** From the parent. */
   learned(parent: string, levels: TreeLevels | undefined): void {
     this.#above = levelsOf(parent, levels)
-    this.#needs.networkLevel.saw(this.#above.log)
+    this.heardOf(this.#above)
+  }
+
+  /** Of a neighbour's log. Never more than we speak: as a root we would write that into our own. */
+  heardOf({ log }: TreeLevels): void {
+    this.#needs.networkLevel.saw(Math.min(log, this.newest))
   }
 
   /**
