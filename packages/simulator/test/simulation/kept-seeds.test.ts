@@ -191,6 +191,11 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'all',
     found: 'world: the last living server never got the software that was installed for it',
   },
+  {
+    seed: 2000395,
+    faults: 'all',
+    found: 'servers blamed a second program for messages that their own client had withdrawn',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

@@ -58,6 +58,8 @@ export class Truncation implements TreeListener {
    * and are replaced by other messages now: those are in no log any more.
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
+    // Their own client has withdrawn them, and knows that their fate is open (decision 0034).
+    if (by.kind === 'barrier') return 0
     let count = 0
     for (const run of waiting)
       for (let k = 0; run.hadPlace && k < run.count; k++)

@@ -76,6 +76,8 @@ export class RoomClient {
   /** Refused, but an earlier server may have published them. */
   #doubtful = 0
   readonly #says = new Map<number, string>()
+  /** Of its present session: how far it has read that its messages are logged, and what it has withdrawn. */
+  #numbers = { publisher: '', logged: 0, withdrawn: new Set<number>() }
   #isPublishing = true
   /** Its first session, and the inbox of that, are its own no more: no server went on with them. */
   #hasBegunAnew = false
@@ -172,6 +174,7 @@ export class RoomClient {
       case 'dial':
         return this.#dial(`${effect.endpoint.hostname}:${effect.endpoint.port}`)
       case 'send':
+        if (effect.command.command === 'WITHDRAW') this.#withdraws(effect.command.id)
         this.late.say(effect.command)
         return this.#socket?.writeLine(JSON.stringify(effect.command))
       case 'disconnect':
@@ -220,6 +223,13 @@ export class RoomClient {
     }
   }
 
+  /** The empty entry may replace the message in the other half of a cut network. */
+  #withdraws(id: number): void {
+    const { logged, withdrawn } = this.#numbers
+    if (id <= logged && !withdrawn.has(id)) this.complaints.push(`withdrew ${id}, which was acknowledged`)
+    withdrawn.add(id)
+  }
+
   #hear(event: ClientEvent): void {
     if (event.event === 'gap') this.hasGap = true
     if (event.event !== 'warning') return
@@ -250,7 +260,11 @@ export class RoomClient {
   }
 
   #read(command: ServerCommand): void {
+    if (command.command === 'ACTIVITY_ACK' && command.level !== 'held')
+      this.#numbers.logged = Math.max(this.#numbers.logged, command.id)
     if (command.command === 'LOGIN_SUCCESS') {
+      if (command.publisher !== this.#numbers.publisher)
+        this.#numbers = { publisher: command.publisher!, logged: 0, withdrawn: new Set() }
       this.#position = command.at ?? 0
       this.since ??= { index: this.#position, epoch: command.lineage?.at(-1)?.[0] }
     } else if (command.command === 'GAP') this.#position = command.to
