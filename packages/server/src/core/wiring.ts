@@ -165,6 +165,7 @@ export function wire(given: ServerOptions, platform: Platform) {
     aloneCheck,
     snapshotInstall,
     truncation,
+    expiry,
     sweep,
     intake,
     downlink,

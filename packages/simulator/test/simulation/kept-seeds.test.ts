@@ -196,6 +196,11 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'all',
     found: 'servers blamed a second program for messages that their own client had withdrawn',
   },
+  {
+    seed: 2000354,
+    faults: 'disk',
+    found: 'a server came back with a queued message of a forgotten session: it waited at the root for ever',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

@@ -6,12 +6,13 @@
  * A session that is connected but silent is not forgotten: its server names it now and then in a `keep` entry.
  */
 import type { LogRun, Platform, PublisherId, PublisherMark, Timestamp } from '@jwp/protocol'
-import { noPublisher, unixMsOfTimestamp } from '@jwp/protocol'
+import { lineageEnd, noPublisher, unixMsOfTimestamp } from '@jwp/protocol'
 import type { Sessions } from '../clients/sessions.js'
 import type { ServerOptions } from '../options.js'
 import type { Self } from '../self.js'
 import type { SessionCursors } from '../storage/session-cursors.js'
 import type { RoleKeeper } from '../tree/role.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { TurnTime } from '../turn-time.js'
 import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
@@ -39,15 +40,18 @@ export interface SessionExpiryNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'timing'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly log: Pick<Log, 'keepsOf' | 'lastNumber' | 'lastTimestamp' | 'marksOf' | 'numbers' | 'publishers'>
-  readonly queue: Pick<OutboundQueue, 'lowest'>
+  readonly log: Pick<
+    Log,
+    'keepsOf' | 'last' | 'lastNumber' | 'lastTimestamp' | 'marksOf' | 'numbers' | 'publishers'
+  >
+  readonly queue: Pick<OutboundQueue, 'lowest' | 'publishers'>
   readonly sessions: Pick<Sessions, 'isLocal' | 'publishers'>
   readonly ownEntries: Pick<OwnEntries, 'publish' | 'skip'>
   readonly cursors: Pick<SessionCursors, 'forget'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
-export class SessionExpiry implements LogFollower {
+export class SessionExpiry implements LogFollower, TreeListener {
   readonly #needs: SessionExpiryNeeds
   readonly #heard = new Map<PublisherId, Heard>()
   #nextLookMs = 0
@@ -55,15 +59,23 @@ export class SessionExpiry implements LogFollower {
   #look: Iterator<PublisherMark> | undefined
   /** Our last `expire` entry is on its way until then, at the longest. */
   #busyUntilMs = 0
+  /** Whose entries went up to a new parent before we had its root's log, which was so long then. */
+  #sentBlind: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
   constructor(needs: SessionExpiryNeeds) {
     this.#needs = needs
+  }
+
+  parentFound({ answer }: ParentFound): void {
+    const publishers = new Set(this.#needs.queue.publishers())
+    this.#sentBlind = { publishers, logEnd: lineageEnd(answer.rootLineage) }
   }
 
   /** These entries came into our log. */
   appended(run: LogRun): void {
     if (run.publisher !== noPublisher) this.#hear(run.publisher, run.lastTimestamp)
     if (run.kind !== 'keep' && run.kind !== 'expire') return
+    if (this.#needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined
     for (let k = 0; k < run.count; k++) {
       const entry = run.entryAt(k)
       if (run.kind === 'keep')
@@ -165,7 +177,8 @@ export class SessionExpiry implements LogFollower {
     const isAlive =
       publisher === self.publisher || sessions.isLocal(publisher) || queue.lowest(publisher) !== undefined
     // It was forgotten while we were cut off and could not say that it lives: its numbers go on from where they were.
-    if (isAlive) ownEntries.skip([[publisher, n]])
+    // Or we have sent up again what was logged and forgotten meanwhile: it would wait there behind a gap for ever.
+    if (isAlive || this.#sentBlind?.publishers.has(publisher) === true) ownEntries.skip([[publisher, n]])
     else cursors.forget(publisher)
   }
 }
