@@ -201,6 +201,11 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'disk',
     found: 'a server came back with a queued message of a forgotten session: it waited at the root for ever',
   },
+  {
+    seed: 2000404,
+    faults: 'processes',
+    found: 'checker: a login cannot list what another program of its device subscribes to meanwhile',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

@@ -46,8 +46,11 @@ export class DurableDelivery implements Observer {
   readonly #isFoundedApart: () => boolean
   readonly #accuse: Accuse
   readonly #devices = new Map<string, Device>()
-  /** Programs that go on with what they had: their server may not know yet what the last one has promised. */
-  readonly #resuming = new Set<ClientProcess>()
+  /**
+   * What its device had been promised when a program began to log in. Nothing for one that goes on with what it had: its
+   * server may not know yet what the last one has promised.
+   */
+  readonly #promised = new Map<ClientProcess, readonly Span[]>()
   /** Messages that some device had to get, and got. */
   judged = 0
 
@@ -63,8 +66,8 @@ export class DurableDelivery implements Observer {
     if (device === undefined) return
     const here: Place = { epoch: undefined, index: client.position }
     if (command.command === 'LOGIN') {
-      if (command.resume === undefined) this.#resuming.delete(client)
-      else this.#resuming.add(client)
+      const promised = device.spans.filter(({ told }) => told !== undefined)
+      this.#promised.set(client, command.resume === undefined ? promised : [])
     } else if (command.command === 'SUBSCRIBE') {
       for (const filter of command.filters)
         if (openOf(device, filter) === undefined)
@@ -81,7 +84,7 @@ export class DurableDelivery implements Observer {
     if (device === undefined) return
     if (command.command === 'LOGIN_SUCCESS') {
       if ((command.missed ?? 0) > 0) device.missedUpTo = Math.max(device.missedUpTo, command.at ?? 0)
-      if (!this.#resuming.has(client)) this.#listed(client, device, command.durable ?? [])
+      this.#listed(client, command.durable ?? [])
     } else if (command.command === 'SUBSCRIBED' && command.durable === true)
       for (const filter of command.filters) {
         const span = openOf(device, filter)
@@ -138,9 +141,9 @@ export class DurableDelivery implements Observer {
   }
 
   /** A program that knows nothing was told what its device has: that is all, unless the device was forgotten. */
-  #listed(client: ClientProcess, device: Device, durable: readonly string[]): void {
-    for (const span of device.spans) {
-      if (!isOpen(span) || span.told === undefined || durable.includes(span.filter)) continue
+  #listed(client: ClientProcess, durable: readonly string[]): void {
+    for (const span of this.#promised.get(client) ?? []) {
+      if (!isOpen(span) || durable.includes(span.filter)) continue
       if (this.#mayBeForgotten()) span.isForgotten = true
       else
         this.#accuse(
