@@ -207,6 +207,31 @@ const keptSeeds: readonly KeptSeed[] = [
     found:
       'a client that was sent on right after its login was closed there by what the log told late of the first server, for ever',
   },
+  {
+    seed: 2000146,
+    faults: 'disk',
+    found: 'an orphan let an operator raise the level, and then joined a tree of old servers',
+  },
+  {
+    seed: 2000020,
+    faults: 'all',
+    found: 'world: the last living server never got the software that was installed for it',
+  },
+  {
+    seed: 2000395,
+    faults: 'all',
+    found: 'servers blamed a second program for messages that their own client had withdrawn',
+  },
+  {
+    seed: 2000354,
+    faults: 'disk',
+    found: 'a server came back with a queued message of a forgotten session: it waited at the root for ever',
+  },
+  {
+    seed: 2000404,
+    faults: 'processes',
+    found: 'checker: a login cannot list what another program of its device subscribes to meanwhile',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {
