@@ -181,6 +181,7 @@ export class World implements FaultScene {
         get servers() {
           return locate()
         },
+        isBanned: () => this.alive().some(({ core }) => core.inspect().user(name)?.ban !== undefined),
       }
       this.queue.after(startAtMs, () => this.members.push(new MemberClient(this.#parts, options)))
     }

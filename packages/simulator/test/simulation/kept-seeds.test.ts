@@ -190,6 +190,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'a machine woke up, read an old answer to its offer, and sent a client to a server that was dead',
   },
   {
+    seed: 2002358,
+    faults: 'people',
+    found: 'simulator: a banned user gave up for good, though what ended the ban was on its way',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -20,6 +20,7 @@ import { Registration } from './registration.js'
 /** Nobody listens there. */
 const topic = 'members/talk'
 const publishEveryMs = 300
+const lookAtBanEveryMs = 1_000
 
 /** Of the requests that operators make in worlds, those about accounts. */
 export const accountRequest = 1
@@ -28,6 +29,8 @@ export interface MemberClientOptions {
   readonly name: string
   /** `host:port` of servers to begin with. */
   readonly servers: readonly string[]
+  /** At some server. */
+  readonly isBanned: () => boolean
 }
 
 export class MemberClient {
@@ -172,13 +175,22 @@ export class MemberClient {
     this.#driver = undefined
     this.#wanted = undefined
     this.#hasGivenUp = !this.#isPublishing && info.endsWith(' is banned')
-    if (this.#hasGivenUp) return
+    if (this.#hasGivenUp) return this.#awaitEndOfBan()
     queue.after(random.between(200, 900), () => {
       if (/ is not registered$| was deleted$/.test(info)) return this.#register()
       // The one that was just tried is the last to be tried again.
       const next = this.#secrets.pop()!
       this.#secrets.unshift(next)
       this.#run(this.#secrets.at(-1)!)
+    })
+  }
+
+  /** What ends the ban may still have been on its way when the harm was over. */
+  #awaitEndOfBan(): void {
+    this.#parts.queue.after(lookAtBanEveryMs, () => {
+      if (this.options.isBanned()) return this.#awaitEndOfBan()
+      this.#hasGivenUp = false
+      this.#run(this.#secret)
     })
   }
 
