@@ -195,6 +195,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'simulator: a banned user gave up for good, though what ended the ban was on its way',
   },
   {
+    seed: 2002800,
+    faults: 'all',
+    found: 'a server warned of a lost message where a withdrawal gave way to its own message',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -61,8 +61,9 @@ export class Truncation implements TreeListener {
     // Their own client has withdrawn them, and knows that their fate is open (decision 0034).
     if (by.kind === 'barrier') return 0
     let count = 0
+    // Nor is anything lost where the empty entry gives way to the message that it stood for.
     for (const run of waiting)
-      for (let k = 0; run.hadPlace && k < run.count; k++)
+      for (let k = 0; run.hadPlace && run.kind !== 'barrier' && k < run.count; k++)
         if (!isSame(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++
     return count
   }
