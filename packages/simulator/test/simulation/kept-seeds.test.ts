@@ -200,6 +200,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'a server warned of a lost message where a withdrawal gave way to its own message',
   },
   {
+    seed: 2003181,
+    faults: 'all',
+    found: 'checker: what a reader of topics was told that it had missed got a later place in another log',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -178,7 +178,7 @@ export class Judge {
     this.#deliveryOrder = new DeliveryOrder(this.#missed, accuse)
     this.#untakeable = new Untakeable(this.#missed, accuse)
     this.#foreign = new ForeignVersions(world, accuse)
-    this.#topics = new TopicDelivery(accuse)
+    this.#topics = new TopicDelivery(this.#shadow, accuse)
     this.#durable = new DurableDelivery(world, () => this.#precondition.isFoundedApart, accuse)
     this.observers = [
       this.#topics,

@@ -4,7 +4,7 @@
  * numbers have no gap, timestamps rise. What a server has dropped, or never had because it began with a snapshot, is
  * filled in from what others held at that place.
  */
-import { epochAt, type LogEntry, type RegisterBody } from '@jwp/protocol'
+import { epochAt, type Lineage, type LogEntry, type RegisterBody } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -83,6 +83,11 @@ export class LogShadow implements Observer {
 
   has(server: ServerProcess, key: string): boolean {
     return this.of(server).indexByKey.has(key)
+  }
+
+  /** What stood at this index of such a log, whatever has become of that log. */
+  keyAt(lineage: Lineage, index: number): string | undefined {
+    return this.#written.get(`${epochAt(lineage, index)} ${index}`)?.key
   }
 
   serverTurnEnded(server: ServerProcess): void {

@@ -8,7 +8,7 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
 import { isRoom } from '../processes/room-client.js'
-import { entryKey, type ShadowLog } from './log-shadow.js'
+import { entryKey, type LogShadow, type ShadowLog } from './log-shadow.js'
 import { takes } from './takes.js'
 import type { Accuse } from './violation.js'
 
@@ -39,16 +39,20 @@ interface Record {
   readonly last: Map<string, number>
   /** It was told that something up to there is kept no longer. */
   missedUpTo: number
+  /** What was in those gaps: after a cut it may get a later place, and is dropped by who had what is newer. */
+  readonly missed: Set<string | undefined>
 }
 
 export class TopicDelivery implements Observer {
   readonly watchesTopics = true
+  readonly #shadow: LogShadow
   readonly #accuse: Accuse
   readonly #records = new Map<ClientProcess, Record>()
   /** Messages that some client had to get, and got. */
   judged = 0
 
-  constructor(accuse: Accuse) {
+  constructor(shadow: LogShadow, accuse: Accuse) {
+    this.#shadow = shadow
     this.#accuse = accuse
   }
 
@@ -71,8 +75,11 @@ export class TopicDelivery implements Observer {
     else if (command.command === 'UNSUBSCRIBED')
       for (const filter of command.filters)
         end(record, filter, { epoch: command.epoch, index: command.index })
-    else if (command.command === 'GAP') record.missedUpTo = Math.max(record.missedUpTo, command.to)
-    else if (command.command === 'ACTIVITY_BROADCAST') {
+    else if (command.command === 'GAP') {
+      record.missedUpTo = Math.max(record.missedUpTo, command.to)
+      for (let index = command.from; command.missed > 0 && index <= command.to; index++)
+        record.missed.add(this.#shadow.keyAt(command.lineage, index))
+    } else if (command.command === 'ACTIVITY_BROADCAST') {
       const { topic, publisher, n } = command
       if (![...record.open.keys()].some((filter) => takes(filter, topic)))
         this.#accuse(
@@ -98,7 +105,7 @@ export class TopicDelivery implements Observer {
   /** To be called when the world is whole, with the log that all servers have. */
   judge({ entries }: ShadowLog): void {
     const isThere = ({ epoch, index }: Place): boolean => index === 0 || entries[index - 1]?.epoch === epoch
-    for (const [client, { open, spans, got, missedUpTo }] of this.#records) {
+    for (const [client, { open, spans, got, missed, missedUpTo }] of this.#records) {
       if (!client.isAlive) continue
       const [wanted, held] = [[...client.chosen], [...open.keys()].filter((filter) => filter !== undefined)]
       if (wanted.sort().join(' ') !== held.sort().join(' '))
@@ -115,7 +122,7 @@ export class TopicDelivery implements Observer {
           if (!isActivity || isRoom(topic) || !takes(filter, topic) || n <= (had.get(publisher) ?? 0))
             continue
           this.judged++
-          if (!got.has(key))
+          if (!got.has(key) && !missed.has(key))
             this.#accuse(
               'readers of topics get everything that they chose',
               `${client.options.name} has not got ${key} of ${topic ?? 'no topic'} at ${index}; it takes ${filter ?? 'what has none'} after ${from.index}`,
@@ -128,7 +135,15 @@ export class TopicDelivery implements Observer {
   #of(client: ClientProcess): Record {
     let record = this.#records.get(client)
     if (record === undefined) {
-      record = { asked: [], open: new Map(), spans: [], got: new Set(), last: new Map(), missedUpTo: 0 }
+      record = {
+        asked: [],
+        open: new Map(),
+        spans: [],
+        got: new Set(),
+        last: new Map(),
+        missedUpTo: 0,
+        missed: new Set(),
+      }
       this.#records.set(client, record)
     }
     return record
