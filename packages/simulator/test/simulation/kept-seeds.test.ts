@@ -205,6 +205,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'checker: what a reader of topics was told that it had missed got a later place in another log',
   },
   {
+    seed: 2003558,
+    faults: 'people',
+    found: 'who had lost a name when two trees met stayed in under it until its own registration came back',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -2,7 +2,7 @@
  * Ends the sessions of users who may not be there any more: their account was banned, deleted or has another secret, it
  * has lost its name, or an operator sends them away. Each server does so at the same place of the log.
  */
-import type { AccountBody, LogEntry, LogIndex } from '@jwp/protocol'
+import type { AccountBody, ClientId, LogEntry, LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../clients/client-state.js'
 import type { Sessions } from '../clients/sessions.js'
 import type { Outbox } from '../outbox.js'
@@ -23,6 +23,8 @@ export interface DismissalsNeeds {
 
 export class Dismissals implements LogProjection {
   readonly #needs: DismissalsNeeds
+  /** By name: who was here when the log was last cut or replaced. The log that follows may give the name to another. */
+  readonly #fromBefore = new Map<string, ClientId[]>()
 
   constructor(needs: DismissalsNeeds) {
     this.#needs = needs
@@ -31,6 +33,13 @@ export class Dismissals implements LogProjection {
   /** What is known of this name has changed. */
   changed(username: string): void {
     this.#dismiss((member) => member.username === username)
+  }
+
+  /** This name has got an owner. */
+  taken(username: string): void {
+    const clients = this.#fromBefore.get(username)?.flatMap((id) => this.#needs.sessions.get(id) ?? [])
+    this.#fromBefore.delete(username)
+    this.#dismiss((member) => member.username === username, clients ?? [])
   }
 
   apply({ kind }: Pick<LogEntry, 'kind'>, index: LogIndex): void {
@@ -42,6 +51,7 @@ export class Dismissals implements LogProjection {
 
   cutTo(): void {
     // Who was sent away by what is cut may come back.
+    this.#noteWhoIsHere()
   }
 
   settle(): void {
@@ -54,11 +64,23 @@ export class Dismissals implements LogProjection {
 
   endRestart(): void {
     this.#dismiss(() => true)
+    this.#noteWhoIsHere()
   }
 
-  #dismiss(isMeant: (member: Member) => boolean): void {
-    const { sessions, memberRights } = this.#needs
-    for (const client of [...sessions.all()])
+  #noteWhoIsHere(): void {
+    this.#fromBefore.clear()
+    for (const client of this.#needs.sessions.all())
+      for (const member of [client.member, client.registered]) {
+        if (member?.account === undefined) continue
+        const ids = this.#fromBefore.get(member.username) ?? []
+        if (ids.at(-1) !== client.id) ids.push(client.id)
+        this.#fromBefore.set(member.username, ids)
+      }
+  }
+
+  #dismiss(isMeant: (member: Member) => boolean, clients = [...this.#needs.sessions.all()]): void {
+    const { memberRights } = this.#needs
+    for (const client of clients)
       // A client that is in as anonymous may have registered a name meanwhile.
       for (const member of [client.member, client.registered]) {
         const whyNot = member && isMeant(member) ? memberRights.whyNot(member) : undefined

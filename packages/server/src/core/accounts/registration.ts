@@ -26,7 +26,7 @@ import type { Outbox } from '../outbox.js'
 export interface RegistrationNeeds {
   readonly directory: Pick<Directory, 'find'>
   readonly amendments: Pick<Amendments, 'deletedOf'>
-  readonly dismissals: Pick<Dismissals, 'changed'>
+  readonly dismissals: Pick<Dismissals, 'changed' | 'taken'>
   readonly loginGuard: Pick<LoginGuard, 'whyNot'>
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines' | 'of'>
   readonly time: TurnTime
@@ -97,8 +97,9 @@ export class Registration implements LogProjection {
   /** A registration was applied: clients that are logged in with an account that lost its name must go. */
   applied({ body, won }: RegisterOutcome): void {
     const wasHeard = this.#needs.provisional.drop(body.username)
-    // A name without a provisional account has no such clients; it is not worth looking at all of them.
+    // A name without a provisional account has such clients only after a cut; it is not worth looking at all of them.
     if (!won || wasHeard) this.#needs.dismissals.changed(body.username)
+    else this.#needs.dismissals.taken(body.username)
   }
 
   apply(): void {

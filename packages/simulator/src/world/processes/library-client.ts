@@ -249,6 +249,7 @@ export class LibraryClient extends ClientProcess<Observers> {
       case 'failed':
         // Its account is lost; whether it may be is judged elsewhere.
         if (this.account !== undefined && effect.info === `${this.account.username} is not registered`) return
+        if (this.#hasLostName(effect.info)) return
         if (this.isShared && effect.info === 'this session was taken over') return
         return this.complain(`message ${effect.ticket} failed: ${effect.info}`)
       case 'report':
@@ -273,10 +274,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     if (error === undefined) return
     if (error.kind === 'taken-over' && this.isShared) return this.crash()
     const { account } = this
-    // The user had registered the name in two trees, and the registration of this login has lost. The name still
-    // belongs to the user.
-    const hasLost = account !== undefined && error.info.startsWith(`REGISTER_FAILED: ${account.username} `)
-    if (account === undefined || (error.kind !== 'login-failed' && !hasLost))
+    if (account === undefined || (error.kind !== 'login-failed' && !this.#hasLostName(error.info)))
       return this.complain(`the library gave up: ${error.info}`)
     // The name was registered where no server survived, or this server has not heard of it yet.
     if (error.info.includes('not registered')) account.state = 'wanted'
@@ -288,6 +286,14 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.#driver?.stop()
     this.#driver = undefined
     this.#register(account)
+  }
+
+  /**
+   * The user had registered the name in two trees, and the registration of this login has lost. The name still belongs
+   * to the user.
+   */
+  #hasLostName(info: string): boolean {
+    return this.account !== undefined && info.startsWith(`REGISTER_FAILED: ${this.account.username} `)
   }
 
   #isAway(): void {
