@@ -210,6 +210,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'who had lost a name when two trees met stayed in under it until its own registration came back',
   },
   {
+    seed: 2003756,
+    faults: 'people',
+    found: 'checker: of more than 16 visits with something undelivered the two oldest become one',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

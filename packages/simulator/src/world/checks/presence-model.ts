@@ -59,6 +59,16 @@ export const userOf = (recipient: string): string => recipient.split('\n')[0]!
 
 const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable'])
 
+const mostWindows = 16
+
+/** Of too many times with something undelivered the two oldest become one: what lay between them is owed, too. */
+function joinOldestWindows({ windows, cursor, since }: ModelUser): void {
+  const owed = windows.filter(({ after, upTo }) => upTo > cursor && after >= since)
+  if (owed.length <= mostWindows) return
+  owed[0]!.upTo = owed[1]!.upTo
+  windows.splice(windows.indexOf(owed[1]!), 1)
+}
+
 export class PresenceModel {
   /** By user, and by device. */
   readonly users = new Map<string, ModelUser>()
@@ -183,6 +193,7 @@ export class PresenceModel {
     if (user.connections.length === 0 && user.onTheWayFrom === undefined) {
       if (again === true) last.upTo = Infinity
       else user.windows.push({ after: index, upTo: Infinity })
+      joinOldestWindows(user)
     }
     user.connections = [...user.connections, { home, number, from: got }]
     user.onTheWayFrom = undefined
