@@ -215,6 +215,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'checker: of more than 16 visits with something undelivered the two oldest become one',
   },
   {
+    seed: 2003888,
+    faults: 'people',
+    found: 'checker: a new secret whose entry was cut, and on its way up again, counted as an old one',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -11,7 +11,7 @@ import { AccountModel, type ModelAccount } from './account-model.js'
 import { livesOn, type DurabilityWitnesses } from './durability-witnesses.js'
 import type { LogShadow, ShadowLog } from './log-shadow.js'
 import type { Accuse } from './violation.js'
-import { jsonOf } from './read-bytes.js'
+import { asciiOf, jsonOf } from './read-bytes.js'
 
 interface Since {
   readonly account: string
@@ -74,8 +74,20 @@ export class ChangedAccounts implements Observer {
       if (owner === undefined) continue
       if (owner.account !== account) this.#accuse('a name has one owner', isIn)
       else if (owner.isBanned) this.#accuse('who is banned is not in', isIn)
-      else if (owner.verifier !== verifier) this.#accuse('an old secret opens nothing', isIn)
+      else if (owner.verifier !== verifier && !this.#isAheadOfLog(server, verifier))
+        this.#accuse('an old secret opens nothing', isIn)
     }
+  }
+
+  /** A secret whose entry was cut is a newer one, not an old one. It is judged when it has its place again. */
+  #isAheadOfLog(server: ServerProcess, verifier: string | undefined): boolean {
+    if (this.#shadow.cutApplied === 0 || verifier === undefined) return false
+    const { entries, applied } = this.#shadow.of(server)
+    return !entries
+      .slice(0, applied)
+      .some(
+        ({ kind, body }) => (kind === 'account' || kind === 'register') && asciiOf(body).includes(verifier),
+      )
   }
 
   serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
