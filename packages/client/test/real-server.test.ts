@@ -4,7 +4,7 @@ import { connect, LoginFailed, register, RegisterFailed, type Broadcast, type Re
 import { startServer, type RunningServer } from '@jwp/server'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '@jwp/transport'
-import { addressOf, noClock, notes, quiet, start, startTree } from './support/real-tree.js'
+import { addressOf, join, noClock, notes, quiet, start, startTree } from './support/real-tree.js'
 
 test.serial('nothing is lost or doubled while servers are killed', async (t) => {
   const servers = await startTree(4)
@@ -206,3 +206,13 @@ test.serial(
     await Promise.all([publisher.close(), reader.close()])
   },
 )
+
+test.serial('who asks for held, and does not take its own topic, sends more than a window', async (t) => {
+  const servers = await startTree(2)
+  t.teardown(() => {
+    for (const server of servers) server.kill()
+  })
+  const publisher = await join(t, { servers: [addressOf(servers[1]!)], ackLevel: 'held' })
+  await Promise.all(Array.from({ length: 1_000 }, (_, n) => publisher.send({ n }, { topic: 'unread' })))
+  t.is(publisher.server?.port, servers[1]!.port)
+})

@@ -220,6 +220,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'checker: a new secret whose entry was cut, and on its way up again, counted as an old one',
   },
   {
+    seed: 2004322,
+    faults: 'disk',
+    found: 'a client that asks for held did not see its last message come back, and left a sound server',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -36,6 +36,8 @@ interface Progress {
   /** Logged, waiting for the stable index: [index, id], rising. Only kept for sessions that ask for `everywhere`. */
   readonly waiting: (readonly [LogIndex, number])[]
   told: number
+  /** Of a session that asks for `held`: it knows that all up to here are logged. */
+  toldLogged: number
   /** An id came again: say it again. */
   repeat: boolean
   /** Undefined: the client has not asked for places, or its messages are acknowledged before they have one. */
@@ -66,6 +68,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
       // When all servers have applied what is applied here now, they have all that was logged before.
       waiting: logged > 0 ? [[this.#needs.commit.applied, logged]] : [],
       told: 0,
+      toldLogged: logged,
       repeat: false,
       places:
         client.features.has('places') && client.session!.ackLevel !== 'held'
@@ -181,7 +184,19 @@ export class Acknowledgements implements LogProjection, SessionListener {
         progress.told = id
       }
       progress.repeat = false
+      if (level === 'held') this.#tellLogged(progress)
     }
+  }
+
+  /**
+   * A client that can resume keeps its messages until they are logged. It cannot count on seeing them come back: it may
+   * not take their topic, or miss them in a gap.
+   */
+  #tellLogged(progress: Progress): void {
+    const { client, logged, toldLogged } = progress
+    if (logged <= toldLogged || !client.features.has('resume')) return
+    progress.toldLogged = logged
+    this.#needs.outbox.sendToClient(client.id, { command: 'ACTIVITY_ACK', id: logged, level: 'logged' })
   }
 
   /** What this client has published elsewhere, and was not told of. */
