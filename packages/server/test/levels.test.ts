@@ -67,6 +67,24 @@ test('as long as an old server is there, an operator is told which one', (t) => 
   t.is(root.core.status().levels?.log, 2)
 })
 
+test('an orphan raises no level: it does not know who else is there', (t) => {
+  const orphan = new CoreAtHand({ disk: undefined, remote: address('parent') })
+  orphan.turn({ type: 'start' })
+  const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
+  t.regex(JSON.stringify(answers), /is looking for its network.*nothing was changed/)
+})
+
+test('a server takes up no level that it does not speak, whatever it hears', (t) => {
+  const root = aRoot()
+  const link = asLinkId(4)
+  const speaks = newestLevel + 1
+  joins(root, link, 'newer', { speaks, levels: { log: 1, speaks } })
+  const levels = { log: speaks, speaks }
+  const message = { type: 'REPORT', applied: 0, size: 1, members: [], levels } as const
+  root.turn({ type: 'link-message', link, message })
+  t.is(root.core.status().levels?.log, newestLevel)
+})
+
 test('old servers are refused in words by a raised network; who asks as a root finds no version in common', (t) => {
   const root = aRoot()
   raise(root, 2)
@@ -83,8 +101,8 @@ test('old servers are refused in words by a raised network; who asks as a root f
 
 test('a child that cannot read what comes is sent away before it gets it', (t) => {
   const ground = new Ground()
-  const { children, links, outbox } = ground
-  const guard = new LevelGuard({ children, links, platform })
+  const { children, links, networkLevel, outbox } = ground
+  const guard = new LevelGuard({ children, links, networkLevel, platform, leaveParent: () => t.fail() })
   const old = ground.openLink('old', 'child')
   const other = ground.addChild('new')
   children.add({ link: old, ...ancestor('old'), speaks: 1 }, 1)
@@ -98,6 +116,7 @@ test('a child that cannot read what comes is sent away before it gets it', (t) =
   outbox.take()
   t.false(guard.lets(old, [run('activity'), run('level')]))
   t.is(children.get(old), undefined)
+  t.is(networkLevel.now, 2, 'it is not taken again')
   const [said, closed] = outbox.take()
   t.like(said, { type: 'send', link: old, message: { type: 'AUTHENTICATION_FAIL', versions: [3, 3] } })
   t.like(closed, { type: 'close', link: old })
