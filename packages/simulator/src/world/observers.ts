@@ -14,7 +14,7 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import type { LogPlace } from '@jwp/client/core'
-import type { ServerEvent, TraceWord } from '@jwp/server/core'
+import type { Inspection, ServerEvent, TraceWord } from '@jwp/server/core'
 import type { ClientProcess } from './processes/client-process.js'
 import type { AccountHolder } from './processes/account-holder.js'
 import type { PlainClient } from './processes/plain-client.js'
@@ -28,7 +28,8 @@ export interface Observer {
   readonly watchesTopics?: true
   serverStarted?(server: ServerProcess): void
   serverTurnBegins?(server: ServerProcess): void
-  serverTurnEnded?(server: ServerProcess): void
+  /** `inspection`: of its core now. It is made once for all, since turns are many. */
+  serverTurnEnded?(server: ServerProcess, inspection: Inspection): void
   /** It begins to handle a grant of the clock. */
   serverGranted?(server: ServerProcess, start: Timestamp, count: number): void
   serverSends?(server: ServerProcess, link: LinkId, message: ServerMessage): void
@@ -99,8 +100,10 @@ export class Observers {
     this.#each('serverStarted', (o) => o.serverStarted!(server))
   serverTurnBegins = (server: ServerProcess): void =>
     this.#each('serverTurnBegins', (o) => o.serverTurnBegins!(server))
-  serverTurnEnded = (server: ServerProcess): void =>
-    this.#each('serverTurnEnded', (o) => o.serverTurnEnded!(server))
+  serverTurnEnded = (server: ServerProcess): void => {
+    let inspection: Inspection | undefined
+    this.#each('serverTurnEnded', (o) => o.serverTurnEnded!(server, (inspection ??= server.core.inspect())))
+  }
   serverGranted = (server: ServerProcess, start: Timestamp, count: number): void =>
     this.#each('serverGranted', (o) => o.serverGranted!(server, start, count))
   serverSends = (server: ServerProcess, link: LinkId, message: ServerMessage): void =>

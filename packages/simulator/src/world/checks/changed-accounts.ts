@@ -3,6 +3,7 @@
  * of the change, whoever has the right secret is let in, and what an operator was told to hold is never lost.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
+import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import { accountRequest } from '../processes/member-client.js'
 import type { OperatorAnswer, ServerProcess } from '../processes/server-process.js'
@@ -53,10 +54,10 @@ export class ChangedAccounts implements Observer {
     this.#accuse = accuse
   }
 
-  serverTurnEnded(server: ServerProcess): void {
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     if (this.#world().members.length === 0 || !server.isAlive) return
     const { model } = this.#modelOf(server)
-    const { members, user } = server.core.inspect()
+    const { members, user } = inspection
     for (const { username } of this.#world().members) {
       const found = user(username)
       const is = found && {

@@ -1,5 +1,5 @@
 /** Growth keeps its word: no server has more clients than it may, and none is started beyond the most. */
-import type { ServerEvent } from '@jwp/server/core'
+import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
@@ -16,9 +16,9 @@ export class GrowthBounds implements Observer {
     this.#accuse = accuse
   }
 
-  serverTurnEnded(server: ServerProcess): void {
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     const limit = server.options.growth?.maxClients ?? Infinity
-    const { taken } = server.core.inspect().places
+    const { taken } = inspection.places
     if (taken > limit) this.#complain(`${server.id} has ${taken} clients and may have ${limit}`)
   }
 

@@ -3,7 +3,7 @@
  * all servers name the same.
  */
 import { EntryRun, levelNeededBy, newestLevel } from '@jwp/protocol'
-import type { ServerEvent } from '@jwp/server/core'
+import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
@@ -33,10 +33,10 @@ export class Levels implements Observer {
     this.#accuse = accuse
   }
 
-  serverTurnEnded(server: ServerProcess): void {
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     // Where all have one software from the beginning to the end there is nothing to look for.
     if (!this.#world().plan.faults.some(({ kind }) => kind === 'install' || kind === 'raise-level')) return
-    const { applied, levels, entryAt } = server.core.inspect()
+    const { applied, levels, entryAt } = inspection
     const { now } = levels()
     const before = this.#seen.get(server)
     const speaks = server.options.newestLevel ?? newestLevel

@@ -85,8 +85,7 @@ export class LogShadow implements Observer {
     return this.of(server).indexByKey.has(key)
   }
 
-  serverTurnEnded(server: ServerProcess): void {
-    const inspection = server.core.inspect()
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     const log = this.of(server)
     const { entries } = log
     const last = inspection.lastIndex

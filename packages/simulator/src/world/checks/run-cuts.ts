@@ -1,6 +1,6 @@
 /** Counts where runs of the log are cut in their middle: nothing is wrong with that, but worlds in which it never happens show little. */
 import { placesContinue, type LinkId, type LogRun, type ServerMessage } from '@jwp/protocol'
-import type { ServerEvent } from '@jwp/server/core'
+import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { LogShadow } from './log-shadow.js'
@@ -40,8 +40,8 @@ export class RunCuts implements Observer {
     if (event.event === 'entries-cut' && this.#isInsideRun(server, event.from)) this.counts.truncation++
   }
 
-  serverTurnEnded(server: ServerProcess): void {
-    const { entryAt, applied } = server.core.inspect()
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
+    const { entryAt, applied } = inspection
     const before = this.#bases.get(server) ?? 0
     let base = before
     while (base < applied && entryAt(base + 1) === undefined) base++

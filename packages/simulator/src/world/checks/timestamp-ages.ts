@@ -3,6 +3,7 @@
  * time: whatever happened to that root meanwhile. And no granted timestamp is given to two entries, in whatever histories they are.
  */
 import type { Timestamp } from '@jwp/protocol'
+import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
@@ -50,8 +51,8 @@ export class TimestampAges implements Observer {
     if (grants.length > remembered) grants.shift()
   }
 
-  serverTurnEnded(server: ServerProcess): void {
-    const { role, lastIndex, clockMode } = server.core.inspect()
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
+    const { role, lastIndex, clockMode } = inspection
     const from = Math.min(this.#lookedUpTo.get(server) ?? 0, lastIndex)
     this.#lookedUpTo.set(server, lastIndex)
     if (role !== 'root' || clockMode !== 'clock' || from === lastIndex) return

@@ -2,6 +2,7 @@
  * `everywhere` is said within a bounded time: once all living servers have applied a message, and nothing happens to the tree any more, the
  * reports about it need a heartbeat for each level up and one for each level down, even if the wish for it was lost with a link.
  */
+import type { Inspection } from '@jwp/server/core'
 import { simulatedTiming } from '../simulated-timing.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -74,8 +75,8 @@ export class ToldEverywhere implements Observer {
     this.#disturbed()
   }
 
-  serverTurnEnded(server: ServerProcess): void {
-    const { applied } = server.core.inspect()
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
+    const { applied } = inspection
     const before = this.#applied.get(server)
     if (before === undefined || applied === before) return
     this.#applied.set(server, applied)

@@ -48,7 +48,7 @@ export class Network implements Carrier {
   readonly #shape: NetworkShape
   readonly #seed: number
   readonly #listeners = new Map<string, Listener>()
-  readonly #baseLatencies = new Map<string, number>()
+  readonly #baseLatencies = new Map<HostName, Map<HostName, number>>()
   readonly #cuts = new Set<(from: HostName, to: HostName) => boolean>()
   readonly #slow = new Map<HostName, number>()
   readonly #slowLinks = new Map<string, number>()
@@ -183,13 +183,15 @@ export class Network implements Carrier {
 
   /** Drawn from the seed and the pair alone, so that it does not depend on who spoke first. */
   #baseLatencyMs(from: HostName, to: HostName): number {
-    const key = pairOf(from, to)
-    let base = this.#baseLatencies.get(key)
+    let known = this.#baseLatencies.get(from)
+    if (known === undefined) this.#baseLatencies.set(from, (known = new Map<HostName, number>()))
+    let base = known.get(to)
     if (base === undefined) {
+      const key = pairOf(from, to)
       let hash = this.#seed
       for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193)
       const [low, high] = this.#shape.latencyMs
-      this.#baseLatencies.set(key, (base = new Random(hash).between(low, high)))
+      known.set(to, (base = new Random(hash).between(low, high)))
     }
     return base
   }

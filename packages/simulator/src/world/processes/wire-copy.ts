@@ -8,8 +8,12 @@ export function copyMessages(messages: readonly ServerMessage[]): ServerMessage[
   return messages.map((message) => fromWire(copyOf(toWire(message))) as ServerMessage)
 }
 
-const copyOf = (message: unknown): unknown =>
-  message instanceof PackedMessage ? message.toBytes() : JSON.parse(JSON.stringify(message, listed), unlisted)
+function copyOf(message: unknown): unknown {
+  if (message instanceof PackedMessage) return message.toBytes()
+  const text = JSON.stringify(message, listed)
+  // Few have bytes, and looking at each value costs several times the parsing.
+  return text.includes('"bytes":[') ? JSON.parse(text, unlisted) : JSON.parse(text)
+}
 
 /** JSON has no bytes. */
 const listed = (_name: string, value: unknown): unknown =>
