@@ -106,7 +106,7 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   apply(): void {
-    // As above.
+    // What is new follows in the streams.
   }
 
   settle(): void {

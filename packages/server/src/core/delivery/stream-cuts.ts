@@ -67,7 +67,7 @@ export class StreamCuts implements LogProjection {
   }
 
   apply(): void {
-    // As above.
+    // Entries are read from the log at the end of the turn, at the pace of each client.
   }
 
   settle(): void {
