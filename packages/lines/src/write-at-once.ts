@@ -12,6 +12,9 @@ interface SocketInside {
   readonly _handle?: { readonly fd?: number } | null
 }
 
+/** Why a connection broke, the system tells only the first who asks. The next one gets EPIPE. */
+const toldOnce = new Set(['ECONNRESET', 'ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH'])
+
 /**
  * As `socket.write`, and in order with it. What the system does not take at once waits in the stream, so that
  * `writableLength`, `drain` and `error` mean what they always do. What it takes is missing from `bytesWritten`, and is
@@ -25,8 +28,10 @@ export function writeAtOnce(socket: Socket, bytes: Uint8Array): void {
   if (descriptor >= 0 && socket.writableLength === 0 && socket.writable && !socket.connecting) {
     try {
       written = writeSync(descriptor, bytes, 0, bytes.length)
-    } catch {
-      // It is full, or broken. The stream finds the same, and waits, or tells its listeners.
+    } catch (error) {
+      const failure = error as NodeJS.ErrnoException
+      if (toldOnce.has(failure.code ?? '')) return void socket.destroy(failure)
+      // It is full, or closed. The stream finds the same, and waits, or tells its listeners.
     }
   }
   if (written === 0) socket.write(bytes)

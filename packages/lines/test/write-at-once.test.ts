@@ -64,7 +64,7 @@ test('a reset is an error of the socket, and is not thrown', async (t) => {
   theirs.resetAndDestroy()
   writeAtOnce(ours, Buffer.from('too late'))
   const [{ code }] = (await failed) as [{ code: string }]
-  t.regex(code, /ECONNRESET|EPIPE/)
+  t.regex(code, process.platform === 'linux' ? /ECONNRESET/ : /ECONNRESET|EPIPE/)
 })
 
 test('nothing is written to a socket that was destroyed', async (t) => {
