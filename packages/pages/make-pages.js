@@ -68,8 +68,8 @@ const idle = new RegExp(
     compiledFiles('server/dist/core', [
       'accounts/(authentication|login-flood|login-guard|login-inquiry|outside-accounts|registration)',
       'accounts/(access-changes|account-changes|dismissals|jobs|provisional-accounts|secret-change)',
-      'clients/(events-topic|login-ends|subscribing)',
-      'delivery/replays',
+      'clients/(durable-subscriptions|events-topic|login-ends|subscribing)',
+      'delivery/(replays|topic-readers)',
       'log/(level-changes|session-expiry)',
       'placement/(draining|idle-end|provisioning|refuge|start-permits)',
       'presence/(absent-devices|moves|presence-tracker)',
@@ -80,6 +80,14 @@ const idle = new RegExp(
   ].join('|'),
 )
 
+/** What even an idle piece has to do. */
+const stillDone = {
+  // It draws a number when it is made. Without that, all that its server draws later would be others.
+  'IdleEnd.constructor': 'constructor(needs) { needs.random.between(1, 1.5) }',
+  // Each login asks.
+  'DurableSubscriptions.of': 'of() { return [] }',
+}
+
 const withIdlePieces = {
   name: 'with-idle-pieces',
   setup({ onLoad }) {
@@ -87,11 +95,9 @@ const withIdlePieces = {
       const code = readFileSync(path, 'utf8')
       const [, name] = /^export class (\w+)/m.exec(code)
       const members = [...code.matchAll(/^    ((?:get )?\w+)\(.*\{$/gm)].map(([, member]) => member)
-      const idleMembers = members
-        .filter((member) => member !== 'constructor')
-        .map((member) => `${member}() {}`)
-      // It draws a number when it is made. Without that, all that its server draws later would be others.
-      if (name === 'IdleEnd') idleMembers.push('constructor(needs) { needs.random.between(1, 1.5) }')
+      const idleMembers = members.flatMap(
+        (member) => stillDone[`${name}.${member}`] ?? (member === 'constructor' ? [] : `${member}() {}`),
+      )
       return { contents: `export class ${name} { ${idleMembers.join(' ')} }` }
     })
   },

@@ -56,7 +56,7 @@ export interface SimulationOutcome extends SimulationSummary {
 
 /** Between worlds the process may serve signals and timers; not after each, since worlds are short. */
 const breatheEveryMs = 50
-/** A world takes some 50 ms; a shrunk one less. */
+/** A world takes some tenths of a second; a shrunk one less. */
 const maxShrinkRuns = 400
 
 export async function runSimulation(options: SimulationOptions = {}): Promise<SimulationOutcome> {
