@@ -90,8 +90,7 @@ export class LogShadow implements Observer {
     return this.#written.get(`${epochAt(lineage, index)} ${index}`)?.key
   }
 
-  serverTurnEnded(server: ServerProcess): void {
-    const inspection = server.core.inspect()
+  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     const log = this.of(server)
     const { entries } = log
     const last = inspection.lastIndex
