@@ -10,6 +10,7 @@ import { drawPlan } from './plan/draw-plan.js'
 import type { Violation } from './checks/violation.js'
 import { hasUsers } from './plan/has-users.js'
 import type { WorldPlan } from './plan/world-plan.js'
+import { simulatedTiming } from './simulated-timing.js'
 import { World } from './world.js'
 
 export interface RunResult extends Verdict {
@@ -111,6 +112,8 @@ function healed(world: World, judge: Judge): RunResult {
 
 /** Presence is settled: no server says anything more about it. */
 function watchPresence(world: World, judge: Judge): void {
+  // Who was sent on just now, and does not go there, is said to be gone only after a while.
+  world.advanceUntil(() => !isAnybodyMoving(world), simulatedTiming.movedWithinMs)
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
   world.advance(presenceWithinMs)
   const before = world.alive().map((server) => server.core.inspect().lastIndex)
@@ -120,6 +123,11 @@ function watchPresence(world: World, judge: Judge): void {
   const after = world.alive().map((server) => server.core.inspect().lastIndex)
   if (world.plan.limits?.sessionLifetimeMs === undefined && before.join() !== after.join())
     judge.accuse('the log falls silent', `it grew from ${before.join(' ')} to ${after.join(' ')}`)
+}
+
+function isAnybodyMoving(world: World): boolean {
+  const rows = world.alive().flatMap(({ core }) => core.inspect().presence().users)
+  return rows.some(([, { moving }]) => moving !== undefined)
 }
 
 function introduce(world: World): number {

@@ -225,6 +225,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'a client that asks for held did not see its last message come back, and left a sound server',
   },
   {
+    seed: 2005414,
+    faults: 'all',
+    found: 'checker: silence was expected before a user who was sent on, and never came, was given up',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:
