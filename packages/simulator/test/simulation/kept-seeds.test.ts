@@ -230,6 +230,12 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'checker: silence was expected before a user who was sent on, and never came, was given up',
   },
   {
+    seed: 2005952,
+    faults: 'disk',
+    found:
+      'the successor of a drained root left at once, and the next heir took over without asking the old root',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

@@ -49,7 +49,9 @@ interface Search {
   readonly pathKeys: readonly string[]
   readonly heirKeys: readonly string[]
   /** A parent that left in order: as good as dead. */
-  readonly left: Address | undefined
+  left: Address | undefined
+  /** Some poll has spoken against taking over. */
+  hasWaited: boolean
   poll: Poll | undefined
   /** Asked in the last poll, and not given up: their answers count for the next one. */
   unanswered: readonly Candidate[]
@@ -116,6 +118,7 @@ export class ParentSearch implements LinkOwner {
       pathKeys: deadpool.path.map((ancestor) => endpointKey(ancestor.address)),
       heirKeys: deadpool.heirs.filter((heir) => heir.id !== self.id).map((heir) => endpointKey(heir.address)),
       left: why.left,
+      hasWaited: false,
       poll: undefined,
       unanswered: [],
       attempt: undefined,
@@ -427,9 +430,12 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.picture = verdict.picture
+      // A drained root lives on. It may be the only heir of the one that we have waited for, and that is gone by now.
+      if (search.wasHeir && search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return
     }
+    search.hasWaited = true
     search.picture = undefined
     search.nextPollMs = time.nowMs + timers.retryMs()
   }
