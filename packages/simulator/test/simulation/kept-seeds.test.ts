@@ -236,6 +236,11 @@ const keptSeeds: readonly KeptSeed[] = [
       'the successor of a drained root left at once, and the next heir took over without asking the old root',
   },
   {
+    seed: 2006840,
+    faults: 'all',
+    found: 'simulator: a machine that was woken early had its monotonic watch set back',
+  },
+  {
     seed: 1002598,
     faults: 'disk',
     found:

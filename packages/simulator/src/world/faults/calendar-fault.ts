@@ -41,11 +41,13 @@ export function strikeCalendar(scene: FaultScene, { target, byMs, sleepsMs }: Ca
   if (sleepsMs === 0) return server.setCalendar(byMs)
   if (server.state !== 'running') return
   server.pause()
+  const sinceMs = scene.queue.nowMs
   let sleeps = true
   const wakeUp = (): void => {
     if (!sleeps) return
     sleeps = false
-    server.sleptFor(sleepsMs, byMs)
+    // The end of the harm may wake it early: its watch has stood for no longer, and must not go back.
+    server.sleptFor(Math.floor(scene.queue.nowMs - sinceMs), byMs)
     server.resume()
   }
   scene.queue.after(sleepsMs, wakeUp)
