@@ -68,7 +68,7 @@ export class World implements FaultScene {
   readonly members: MemberClient[] = []
   /** Those of another version, by the name of the server in whose place each is or was. */
   readonly #foreign = new Map<string, ForeignServer>()
-  #newcomers = 0
+  readonly newcomers = new Set<string>()
   readonly #parts: WorldParts
   readonly #observers = new Observers()
   readonly #topicObservers = new Observers()
@@ -407,7 +407,8 @@ export class World implements FaultScene {
   }
 
   startNewcomer(remote: string, speaks?: number): ServerProcess {
-    const name = `n${++this.#newcomers}`
+    const name = `n${this.newcomers.size + 1}`
+    this.newcomers.add(name)
     const plan = { name, remote, startAtMs: this.elapsedMs, skewMs: 0 }
     return this.addServer(speaks === undefined ? plan : { ...plan, speaks })
   }

@@ -232,6 +232,11 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'processes',
     found: 'checker: a login cannot list what another program of its device subscribes to meanwhile',
   },
+  {
+    seed: 2002290,
+    faults: 'disk',
+    found: 'world: the last server was ended, since a newcomer lived that was about to be refused',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

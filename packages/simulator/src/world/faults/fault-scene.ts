@@ -11,6 +11,8 @@ export interface FaultScene {
   readonly queue: EventQueue
   readonly network: Network
   readonly clock: ClockProcess
+  /** Names of the servers of `startNewcomer`. */
+  readonly newcomers: ReadonlySet<string>
   /** Servers that are not dead (paused ones included). */
   alive(): readonly ServerProcess[]
   find(target: Target): ServerProcess | undefined
