@@ -237,6 +237,11 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'disk',
     found: 'world: the last server was ended, since a newcomer lived that was about to be refused',
   },
+  {
+    seed: 2004324,
+    faults: 'people',
+    found: 'a few polls of an orphan made it shun a foreign address for a minute when it was the root',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

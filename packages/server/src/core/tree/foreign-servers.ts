@@ -7,7 +7,7 @@
 import type { Address } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
 
-/** The first pause after such a refusal, in milliseconds; each further one doubles it. */
+/** The first pause after such a refusal, in milliseconds; each one after a pause doubles it. */
 const firstPauseMs = 2_000
 /** The longest: so long a server that was replaced by one of our version may go unnoticed. */
 const longestPauseMs = 60_000
@@ -22,7 +22,9 @@ export class ForeignServers {
     const key = endpointKey(address)
     const before = this.#known.get(key)
     if (before === undefined && this.#known.size >= maxRemembered) this.#known.clear()
-    const pauseMs = before === undefined ? firstPauseMs : Math.min(2 * before.pauseMs, longestPauseMs)
+    // An orphan asks many times a second, which says nothing about how long this lasts.
+    const factor = this.isPausing(address, nowMs) ? 1 : 2
+    const pauseMs = before === undefined ? firstPauseMs : Math.min(factor * before.pauseMs, longestPauseMs)
     this.#known.set(key, { info, pauseMs, untilMs: nowMs + pauseMs })
     return before?.info !== info
   }
