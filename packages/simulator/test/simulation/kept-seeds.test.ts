@@ -242,6 +242,11 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'people',
     found: 'a few polls of an orphan made it shun a foreign address for a minute when it was the root',
   },
+  {
+    seed: 2004182,
+    faults: 'people',
+    found: 'world: old software was started on a folder of a newer level, which a real server refuses',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

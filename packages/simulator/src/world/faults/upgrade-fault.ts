@@ -24,13 +24,15 @@ export function drawUpgrade(
   random: Random,
   old: readonly string[],
   { fromMs, toMs }: Pick<FaultGround, 'fromMs' | 'toMs'>,
+  mayGoBack: boolean,
 ): UpgradeFault[] {
   const upgradedMs = fromMs + 0.7 * (toMs - fromMs)
   const installs = old.flatMap((server): UpgradeFault[] => {
+    const between = mayGoBack ? oldLevel : newestLevel
     const times = random.chance(0.25) ? 3 : 1
     return Array.from({ length: times }, () => Math.floor(random.between(fromMs, upgradedMs)))
       .sort((a, b) => a - b)
-      .map((atMs, k) => ({ kind: 'install', atMs, server, speaks: k % 2 === 0 ? newestLevel : oldLevel }))
+      .map((atMs, k) => ({ kind: 'install', atMs, server, speaks: k % 2 === 0 ? newestLevel : between }))
   })
   const later = (): number => Math.floor(random.between(upgradedMs, toMs))
   return [

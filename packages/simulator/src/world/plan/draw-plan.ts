@@ -62,6 +62,8 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   const ground: FaultGround = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
   const longLines = forgets || families.length === 0 ? [] : drawLongActivities(seed, named, ground)
   const upgraded = families.includes('restart') ? drawUpgraded(seed, servers) : []
+  // With members the level rises as soon as it can, and from then on old software does not open the folders.
+  const mayGoBack = members === undefined
   const rushes = forgets || families.length === 0 ? noRushes : drawRush(seed, ground, families)
   const faults = withMore(
     drawFaults(random, ground, families),
@@ -73,7 +75,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
       ...longLines,
       ...(families.length > 0 ? drawIdlePages(seed, ground, named) : []),
       ...rushes.faults,
-      ...(upgraded.length > 0 ? drawUpgrade(new Random(seed ^ 0x1e7e1), upgraded, ground) : []),
+      ...(upgraded.length > 0 ? drawUpgrade(new Random(seed ^ 0x1e7e1), upgraded, ground, mayGoBack) : []),
     ],
     ground,
   )
