@@ -283,6 +283,21 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'processes',
     found: 'checker: a login cannot list what another program of its device subscribes to meanwhile',
   },
+  {
+    seed: 2002290,
+    faults: 'disk',
+    found: 'world: the last server was ended, since a newcomer lived that was about to be refused',
+  },
+  {
+    seed: 2004324,
+    faults: 'people',
+    found: 'a few polls of an orphan made it shun a foreign address for a minute when it was the root',
+  },
+  {
+    seed: 2004182,
+    faults: 'people',
+    found: 'world: old software was started on a folder of a newer level, which a real server refuses',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {
