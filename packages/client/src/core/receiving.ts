@@ -90,6 +90,7 @@ export class Receiving {
       return search.leave('a gap without its place')
     if (readFlow.hasSkipped) return
     progress.jumpTo(standing)
+    progress.confirmIfDue()
     // Places that hold nothing for us are passed over in silence.
     if (missed > 0) outbox.report({ event: 'gap', from, to, missed })
   }

@@ -298,6 +298,7 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'people',
     found: 'world: old software was started on a folder of a newer level, which a real server refuses',
   },
+  { seed: 2007571, faults: 'people', found: 'a client confirmed the place after a gap only by chance' },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {
