@@ -30,7 +30,7 @@ export function runGrowth(argv: readonly string[]): void {
       servers,
       [
         { perLatency: 0.01, forMs: 20_000 },
-        { perLatency: 2, forMs: servers > 1_000 ? 500 : 2_000 },
+        { perLatency: 2, forMs: 2_000 },
         ...(servers > 1_000 ? [] : [{ perLatency: 20, forMs: 1_000 }]),
       ],
       nodePlatform,
