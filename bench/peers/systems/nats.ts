@@ -192,7 +192,7 @@ async function createStream(port: number, config: StreamConfig): Promise<void> {
   })
   const end = performance.now() + streamPatienceMs
   // A mesh needs a moment to choose who leads, and refuses until then.
-  while (!answer.includes('"did_create"') && !answer.includes('already in use')) {
+  while (!answer.includes('"created"') && !answer.includes('already in use')) {
     if (performance.now() > end) throw new Error(`the stream cannot be created: ${answer || 'no answer'}`)
     connection.publish(Buffer.from(JSON.stringify(config)))
     await pause(300)
