@@ -83,7 +83,6 @@ export class Holders implements Observer {
   }
 }
 
-/** Texts are ASCII in every world, and a checker has no platform. */
 function textOf(body: Uint8Array): string {
   const { activity } = jsonOf(body) as { activity: { text?: unknown } }
   // Long lines are their number with zeros in front.

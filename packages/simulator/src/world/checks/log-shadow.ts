@@ -9,7 +9,7 @@ import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Accuse } from './violation.js'
-import { asciiOf } from './read-bytes.js'
+import { jsonOf } from './read-bytes.js'
 
 interface ShadowEntry {
   readonly key: string
@@ -186,11 +186,10 @@ export class LogShadow implements Observer {
 
 function shadowOf({ publisher, n, epoch, timestamp, kind, body, topic, retain }: LogEntry): ShadowEntry {
   const key = publisher === '' ? `marker ${epoch}` : entryKey(publisher, n)
-  const text = (): string => asciiOf(body)
-  const marks = (): [string, number][] => JSON.parse(text()) as [string, number][]
+  const marks = (): [string, number][] => jsonOf(body) as [string, number][]
   const skips = kind === 'skip' ? marks() : []
   const expires = kind === 'expire' ? marks() : []
-  const registers = kind === 'register' ? (JSON.parse(text()) as RegisterBody) : undefined
+  const registers = kind === 'register' ? (jsonOf(body) as RegisterBody) : undefined
   const isActivity = kind === 'activity'
   return {
     key,
