@@ -3,6 +3,5 @@
  */
 exports.start = (argv) => require('./dist/start.js').start(argv)
 exports.commandTable = () => require('./dist/command-table.js')
+exports.serviceTable = () => require('./dist/service-table.js')
 exports.help = () => require('./dist/help/jwp-help.js')
-/** What a command loads when it runs; `make-bundle.js` keeps it compiled. */
-exports.programs = () => [require('./dist/server/run-server.js')]

@@ -1,11 +1,15 @@
-/** Writes what V8 makes of the bundle, once `jwp server` has loaded what it needs. Run by `make-bundle.js`, in a process of its own. */
+/**
+ * Writes what V8 makes of the bundle while `jwp server` starts. Run by `make-bundle.js`, in a process of its own.
+ * It ends where the port would be opened: a build talks to nobody.
+ */
 import { writeFileSync } from 'node:fs'
+import { Server } from 'node:net'
 import { loadBundle } from './bin/bundle.js'
 
+for (const name of Object.keys(process.env)) if (name.startsWith('JWP_')) delete process.env[name]
 const { script, exports } = loadBundle()
-process.stdout.write = () => true
-process.once('exit', () => {
-  exports.programs()
+Server.prototype.listen = () => {
   writeFileSync(process.argv[2], script.createCachedData())
-})
-void exports.start(['server', '--help'])
+  process.exit()
+}
+await exports.start(['server', '-lp', '3781', '-ms', 'secret'])

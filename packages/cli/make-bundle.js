@@ -34,9 +34,33 @@ const lmdbOfServer = {
   },
 }
 
+/** Imported on the way to each start, and used by few. Only modules that are plain collections of names may stand here. */
+const seldomUsed =
+  /^(node:(child_process|dns|dns\/promises|readline|tls|v8|zlib)|cli-spinners|ejs|fast-zlib|lilconfig|minimatch|tinyglobby|ws)$/
+
+/** They are in the bundle or in Node, and run when one of their names is first read: no file is opened for that. */
+const atFirstUse = {
+  name: 'at-first-use',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: seldomUsed }, ({ path, namespace, resolveDir }) =>
+      namespace === 'at-first-use'
+        ? undefined
+        : { path: `/node_modules/${path}`, namespace: 'at-first-use', pluginData: { path, resolveDir } },
+    )
+    onLoad({ filter: /./, namespace: 'at-first-use' }, ({ pluginData: { path, resolveDir } }) => ({
+      resolveDir,
+      // As a prototype, since esbuild copies the own names of a module for whoever imports it.
+      contents: `let loaded
+        const get = (_, name) => (name === '__esModule' ? undefined : (loaded ??= require('${path}'))[name])
+        module.exports = Object.create(new Proxy({}, { get }))`,
+    }))
+  },
+}
+
 /** oclif asks for these by the names of files. */
 const doors = {
   'command-table.cjs': "module.exports = require('./jwp.cjs').commandTable()\n",
+  'service-table.cjs': "module.exports = require('./jwp.cjs').serviceTable()\n",
   'help/jwp-help.cjs': "module.exports = require('../jwp.cjs').help()\n",
 }
 
@@ -104,6 +128,8 @@ if (!isBundleNew()) {
     define: {
       'import.meta.url': 'bundleUrl',
       'import.meta.resolve': 'resolveFromBundle',
+      // Or winston loads a library of colours for messages about itself.
+      'process.env.NODE_ENV': '"production"',
       // To find its binary takes ten files. It speeds up long lists of strings, and ours travel as bytes.
       'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"',
     },
@@ -113,7 +139,7 @@ const bundleUrl = require('node:url').pathToFileURL(__filename).href;
 const resolveFromBundle = (name) => require('node:url').pathToFileURL(require.resolve(name)).href;`,
     },
     footer: { js: '})' },
-    plugins: [earlySignals, lmdbOfServer],
+    plugins: [earlySignals, lmdbOfServer, atFirstUse],
   })
   mkdirSync(`${unfinished}help`)
   for (const [file, text] of Object.entries(doors)) writeFileSync(unfinished + file, text)

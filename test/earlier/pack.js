@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'jwp-pack-'))
 const target = join(folder, 'package')
 mkdirSync(join(target, 'bundle'), { recursive: true })
 for (const name of ['package.json', 'bin']) cpSync(join(cli, name), join(target, name), { recursive: true })
-for (const name of ['jwp.cjs', 'early-signals.cjs', 'command-table.cjs', 'help'])
+for (const name of ['jwp.cjs', 'early-signals.cjs', 'command-table.cjs', 'service-table.cjs', 'help'])
   cpSync(join(cli, 'bundle', name), join(target, 'bundle', name), { recursive: true })
 // It is new whatever is around it.
 writeFileSync(join(target, 'bundle/made-from.json'), '{}')

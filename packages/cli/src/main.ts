@@ -1,4 +1,5 @@
 // Parts of oclif rather than all of it: the rest would cost a fifth of the time in which a server starts.
+import type { Command } from '@oclif/core/command'
 import { flush } from '@oclif/core/flush'
 import type * as Interfaces from '@oclif/core/interfaces'
 import { run } from '@oclif/core/run'
@@ -8,7 +9,6 @@ import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rewriteArgv } from './argv/argv-rewriting.js'
 import { knownFlagsOf, singleDashFlagsOf } from './argv/known-flags.js'
-import { COMMANDS } from './command-table.js'
 import { explainFailure } from './failure/explain-failure.js'
 import { printFailure } from './failure/print-failure.js'
 import { guardOutput } from './run/output-guard.js'
@@ -19,16 +19,17 @@ export async function main(argv: readonly string[]): Promise<void> {
   settings.enableAutoTranspile = false
   guardOutput()
   const [id, ...words] = asFlags(argv)
-  const command = id !== undefined && Object.hasOwn(COMMANDS, id) ? COMMANDS[id] : undefined
+  const table = await tableFor(id)
+  const command = id !== undefined && Object.hasOwn(table.commands, id) ? table.commands[id] : undefined
   try {
     await run(
       id !== undefined && command ? [id, ...rewriteArgv(words, knownFlagsOf(command))] : asFlags(argv),
-      program(),
+      program(table),
     )
     await flush()
   } catch (thrown) {
     const failure = explainFailure(thrown, id, {
-      commands: [...Object.keys(COMMANDS), 'help', 'version'],
+      commands: [...Object.keys(table.commands), 'help', 'version'],
       flags: command === undefined ? [] : [...knownFlagsOf(command).keys(), 'help'],
       singleDash: command === undefined ? [] : singleDashFlagsOf(command),
     })
@@ -36,6 +37,20 @@ export async function main(argv: readonly string[]): Promise<void> {
     printFailure(failure)
     process.exitCode = failure.exitCode
   }
+}
+
+/** Commands, and the file and the name under which oclif finds them. */
+interface Table {
+  readonly module: string
+  readonly identifier: string
+  readonly commands: Readonly<Record<string, Command.Class>>
+}
+
+async function tableFor(id: string | undefined): Promise<Table> {
+  if (id === 'server' || id === 'clock')
+    return { module: 'service-table', identifier: id, commands: (await import('./service-table.js'))[id] }
+  const { COMMANDS } = await import('./command-table.js')
+  return { module: 'command-table', identifier: 'COMMANDS', commands: COMMANDS }
 }
 
 /** `jwp help`, `jwp help server` and `jwp version`, as in other command lines. */
@@ -50,7 +65,7 @@ function asFlags(argv: readonly string[]): string[] {
  * Where oclif finds commands and help: beside this file. That is in `dist`, or in the bundle, which must not load `dist` as
  * well.
  */
-function program(): Interfaces.LoadOptions {
+function program({ module, identifier }: Table): Interfaces.LoadOptions {
   const about = createRequire(import.meta.url)('../package.json') as Interfaces.PJSON
   const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
   const ending = extname(file(''))
@@ -62,8 +77,8 @@ function program(): Interfaces.LoadOptions {
         ...about.oclif,
         commands: {
           strategy: 'explicit',
-          target: file(`./command-table${ending}`),
-          identifier: 'COMMANDS',
+          target: file(`./${module}${ending}`),
+          identifier,
         },
         helpClass: file(`./help/jwp-help${ending}`),
       },

@@ -35,7 +35,7 @@ async function loadedBy(t: ExecutionContext, program: readonly string[]): Promis
 }
 
 const needless =
-  /\/(packages\/(simulator|client)|cli\/dist\/(demo|sim|tree|up|client)|etcd|node_modules\/(lmdb|prom-client|fs-native-extensions|typescript|log-update))\//
+  /\/(packages\/(simulator|client)|cli\/dist\/(chaos|demo|sim|tree|up|client)|etcd|node_modules\/(lmdb|prom-client|fs-native-extensions|typescript|log-update))\//
 
 test('module by module: no other program, no disk, no figures', async (t) => {
   const start = `import(${JSON.stringify(new URL('../../dist/start.js', import.meta.url).href)})`
@@ -54,7 +54,7 @@ test('from the bundle: it, and what is left outside on purpose', async (t) => {
     return
   }
   const files = await loadedBy(t, [script])
-  t.true(files.some((file) => file.endsWith('/packages/cli/bundle/command-table.cjs')))
+  t.true(files.some((file) => file.endsWith('/packages/cli/bundle/service-table.cjs')))
   t.deepEqual(
     files.filter((file) => needless.test(file) || (file.includes('/dist/') && file.includes('/packages/'))),
     [],

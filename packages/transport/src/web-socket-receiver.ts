@@ -19,7 +19,7 @@ interface ReceiverOptions {
   readonly skipUTF8Validation: true
 }
 
-const { Receiver: WsReceiver } = ws as unknown as {
+interface Library {
   Receiver: new (options: ReceiverOptions) => Writable
 }
 
@@ -38,7 +38,7 @@ export interface Receiver {
 }
 
 export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers): Receiver {
-  const receiver = new WsReceiver({
+  const receiver = new (ws as unknown as Library).Receiver({
     isServer: true,
     maxPayload: maxMessageBytes,
     maxBufferedChunks: mostChunks,

@@ -13,7 +13,6 @@ export async function runServer(
   options: ServerProcessOptions,
   filesOf: (server: RunningServer) => readonly FromFiles[],
 ): Promise<void> {
-  paceGarbage()
   const { exitCode, info } = await runUntilEnded(
     () => start(options),
     (server) => server.leave(),
@@ -29,7 +28,9 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
     if (remote) await checkPort(options)
     if (remote && !isLoopbackHost(remote.host)) await checkHost(remote.host)
     else if (remote && remote.secret === undefined) await awaitLocalSecret(remote.port)
-    return await startServer(options)
+    const server = await startServer(options)
+    paceGarbage()
+    return server
   } catch (error) {
     throw explainStart(error, options)
   }

@@ -116,7 +116,7 @@ export function secretText(placeholder: string, maxLength = maxSecretBytes): Opt
 }
 
 /** A name that a name service may know, or an IP address without brackets. */
-const hostPattern = /^(?:[\p{L}\p{M}\p{N}_.-]+|[\da-f:.]*:[\da-f:.]*(?:%[\w.-]+)?)$/iu
+const hostPattern = /^(?:[\p{L}\p{M}\p{N}_.-]+|[\dA-Fa-f:.]*:[\dA-Fa-f:.]*(?:%[\w.-]+)?)$/u
 
 export function host(placeholder: string): OptionKind<string> {
   return checkedText(placeholder, hostFault)
