@@ -39,6 +39,8 @@ interface Entry {
 }
 
 export class AccountModel {
+  /** Of all secrets that the log tells, whether they hold or not. */
+  readonly verifiers = new Set<string>()
   readonly #owners = new Map<string, Registered>()
   readonly #deleted = new Set<string>()
   readonly #changes: (Said & { readonly mark: Mark })[] = []
@@ -48,6 +50,8 @@ export class AccountModel {
     if (kind !== 'register' && kind !== 'account') return undefined
     const said = jsonOf(body) as Said & Registered
     const { username } = said
+    const verifier = kind === 'register' ? said.verifier : said.secret?.verifier
+    if (verifier !== undefined) this.verifiers.add(verifier)
     const before = this.#ownerOf(username)
     if (kind === 'account') {
       if (said.does === 'delete') this.#deleted.add(`${username} ${said.account}`)

@@ -12,7 +12,7 @@ import { AccountModel, type ModelAccount } from './account-model.js'
 import { livesOn, type DurabilityWitnesses } from './durability-witnesses.js'
 import type { LogShadow, ShadowLog } from './log-shadow.js'
 import type { Accuse } from './violation.js'
-import { asciiOf, jsonOf } from './read-bytes.js'
+import { jsonOf } from './read-bytes.js'
 
 interface Since {
   readonly account: string
@@ -23,6 +23,8 @@ interface Known {
   upTo: number
   epoch: string | undefined
   model: AccountModel
+  /** Of the secrets that this server had applied before any cut of its log. */
+  readonly verifiersBeforeCuts: ReadonlySet<string>
   /** By name: since when its account is as it is. */
   readonly sinceMs: Map<string, Since>
 }
@@ -80,15 +82,10 @@ export class ChangedAccounts implements Observer {
     }
   }
 
-  /** A secret whose entry was cut is a newer one, not an old one. It is judged when it has its place again. */
+  /** A secret whose entry was cut here is a newer one, not an old one. It is judged when it has its place again. */
   #isAheadOfLog(server: ServerProcess, verifier: string | undefined): boolean {
-    if (this.#shadow.cutApplied === 0 || verifier === undefined) return false
-    const { entries, applied } = this.#shadow.of(server)
-    return !entries
-      .slice(0, applied)
-      .some(
-        ({ kind, body }) => (kind === 'account' || kind === 'register') && asciiOf(body).includes(verifier),
-      )
+    const { model, verifiersBeforeCuts } = this.#modelOf(server)
+    return verifier !== undefined && verifiersBeforeCuts.has(verifier) && !model.verifiers.has(verifier)
   }
 
   serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
@@ -158,6 +155,7 @@ export class ChangedAccounts implements Observer {
         upTo: 0,
         epoch: undefined,
         model: new AccountModel(),
+        verifiersBeforeCuts: new Set(known && [...known.verifiersBeforeCuts, ...known.model.verifiers]),
         sinceMs: known?.sinceMs ?? new Map<string, Since>(),
       }
       this.#known.set(server, known)

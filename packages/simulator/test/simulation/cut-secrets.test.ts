@@ -1,0 +1,76 @@
+/** A test of a checker: a secret that is not the account's is excused only while its own entry is cut. */
+import { asEpoch, asPublisherId, type LogEntry } from '@jwp/protocol'
+import type { Inspection } from '@jwp/server/core'
+import type { World } from '@jwp/simulator/world'
+import test from 'ava'
+import { ChangedAccounts } from '#dist/world/checks/changed-accounts.js'
+import { DurabilityWitnesses } from '#dist/world/checks/durability-witnesses.js'
+import { LogShadow } from '#dist/world/checks/log-shadow.js'
+import type { ServerProcess } from '#dist/world/processes/server-process.js'
+
+const ann = { username: 'ann', account: 'a', salt: 's' }
+const [here, elsewhere] = ['here', 'elsewhere'].map((id) => ({ id, isAlive: true })) as [
+  ServerProcess,
+  ServerProcess,
+]
+const accused = ['an old secret opens nothing']
+
+/** Ann registers with the first secret and changes to each further one. Each entry has a term of its own. */
+function logOf(secrets: readonly string[]): LogEntry[] {
+  return secrets.map((verifier, k) => {
+    const said = k === 0 ? { verifier } : { does: 'secret', secret: { salt: ann.salt, verifier } }
+    return {
+      epoch: asEpoch(`${k + 1}.${verifier}#1`),
+      timestamp: k + 1,
+      publisher: asPublisherId(verifier),
+      n: 1,
+      kind: k === 0 ? 'register' : 'account',
+      body: new TextEncoder().encode(JSON.stringify({ ...ann, ...said })),
+    }
+  })
+}
+
+/** @returns what ends a turn of a server that has applied these secrets, and tells which promises that breaks */
+function checker(): (server: ServerProcess, secrets: readonly string[], isInWith: string) => string[] {
+  const broken: string[] = []
+  const accuse = (promise: string): void => void broken.push(promise)
+  const world = (): World => ({ members: [ann], queue: { nowMs: 0 } }) as unknown as World
+  const shadow = new LogShadow(accuse)
+  const accounts = new ChangedAccounts(world, shadow, new DurabilityWitnesses(world), accuse)
+  return (server, secrets, isInWith) => {
+    const log = logOf(secrets)
+    const inspection = {
+      lineage: log.map(({ epoch }, k) => [epoch, k + 1]),
+      lastIndex: log.length,
+      applied: log.length,
+      entryAt: (index: number) => log[index - 1],
+      user: () => ({ ...ann, verifier: secrets.at(-1) }),
+      members: () => [{ ...ann, verifier: isInWith }],
+    } as unknown as Inspection
+    shadow.serverTurnEnded(server, inspection)
+    accounts.serverTurnEnded(server, inspection)
+    return broken.splice(0)
+  }
+}
+
+test('a secret that was cut is excused, through further cuts, until it has its place again', (t) => {
+  const turn = checker()
+  turn(here, ['red', 'green', 'blue'], 'blue')
+  t.deepEqual(turn(here, ['red', 'green'], 'blue'), [])
+  t.deepEqual(turn(here, ['red'], 'blue'), [])
+  t.deepEqual(turn(here, ['red', 'blue', 'pink'], 'blue'), accused)
+})
+
+test('a cut excuses no other secret', (t) => {
+  const turn = checker()
+  turn(here, ['red', 'green', 'blue'], 'blue')
+  t.deepEqual(turn(here, ['red', 'green'], 'red'), accused)
+  t.deepEqual(turn(here, ['red', 'green'], 'never logged'), accused)
+})
+
+test('a cut excuses nothing at another server', (t) => {
+  const turn = checker()
+  turn(elsewhere, ['red', 'green'], 'green')
+  turn(elsewhere, ['red'], 'green')
+  t.deepEqual(turn(here, ['red'], 'green'), accused)
+})
