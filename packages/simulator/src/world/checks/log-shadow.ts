@@ -39,8 +39,10 @@ export interface ShadowLog {
   /** By index of a `skip` or `expire` entry: the numbers before it. */
   readonly beforeJumps: Map<number, readonly (readonly [string, number])[]>
   applied: number
-  /** The server keeps no entries up to here. Followed only once a publisher was forgotten. */
+  /** The server keeps no entries up to here. */
   dropped: number
+  /** `dropped` has risen in the server's last turn. */
+  hasJustDropped: boolean
 }
 
 export const entryKey = (publisher: string, n: number): string => `${publisher}:${n}`
@@ -75,6 +77,7 @@ export class LogShadow implements Observer {
           beforeJumps: new Map(),
           applied: 0,
           dropped: 0,
+          hasJustDropped: false,
         }),
       )
     }
@@ -121,8 +124,9 @@ export class LogShadow implements Observer {
     if (applied > log.entries.length)
       this.#accuse('whole log', `${server.id} has applied ${applied} of ${log.entries.length}`)
     log.applied = applied
-    if (this.forgotten > 0)
-      while (log.dropped < applied && entryAt(log.dropped + 1) === undefined) log.dropped++
+    const before = log.dropped
+    while (log.dropped < applied && entryAt(log.dropped + 1) === undefined) log.dropped++
+    log.hasJustDropped = log.dropped > before
   }
 
   /** The log is about to be cut to `end`. */

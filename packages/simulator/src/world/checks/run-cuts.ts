@@ -1,6 +1,6 @@
 /** Counts where runs of the log are cut in their middle: nothing is wrong with that, but worlds in which it never happens show little. */
 import { placesContinue, type LinkId, type LogRun, type ServerMessage } from '@jwp/protocol'
-import type { Inspection, ServerEvent } from '@jwp/server/core'
+import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { LogShadow } from './log-shadow.js'
@@ -18,7 +18,6 @@ export class RunCuts implements Observer {
   readonly counts: CutsInRuns = { batches: 0, truncation: 0, retention: 0 }
   readonly #shadow: LogShadow
   readonly #lastSent = new Map<string, LogRun>()
-  readonly #bases = new Map<ServerProcess, number>()
 
   /** @param shadow observes before this does, but for reports of a turn, which come before its end */
   constructor(shadow: LogShadow) {
@@ -40,14 +39,9 @@ export class RunCuts implements Observer {
     if (event.event === 'entries-cut' && this.#isInsideRun(server, event.from)) this.counts.truncation++
   }
 
-  serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
-    const { entryAt, applied } = inspection
-    const before = this.#bases.get(server) ?? 0
-    let base = before
-    while (base < applied && entryAt(base + 1) === undefined) base++
-    if (base === before) return
-    this.#bases.set(server, base)
-    if (this.#isInsideRun(server, base + 1)) this.counts.retention++
+  serverTurnEnded(server: ServerProcess): void {
+    const { dropped, hasJustDropped } = this.#shadow.of(server)
+    if (hasJustDropped && this.#isInsideRun(server, dropped + 1)) this.counts.retention++
   }
 
   #isInsideRun(server: ServerProcess, index: number): boolean {
