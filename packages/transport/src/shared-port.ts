@@ -106,6 +106,9 @@ const busy = (info: string): Refusal => ({
   info: `not decided: ${info}`,
 })
 
+/** One for all: a function made where it is needed keeps all that was in reach there for as long as the socket lives. */
+const ignore = (): void => undefined
+
 const socketOptions = {
   allowHalfOpen: true,
   noDelay: true,
@@ -252,7 +255,7 @@ export class SharedPort {
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, limitMs)
         for (const socket of this.#sockets) {
-          socket.once('close', () => {
+          socket.on('close', () => {
             if (this.#sockets.size > 0) return
             clearTimeout(timer)
             resolve()
@@ -266,7 +269,7 @@ export class SharedPort {
   /** Every connection begins here, which is the place to count them. */
   #meet(socket: Socket): void {
     this.#sockets.add(socket)
-    socket.once('close', () => {
+    socket.on('close', () => {
       this.#sockets.delete(socket)
     })
     if (this.#options.proxies?.has(hostOf(socket)) === true) this.#meetProxy(socket)
@@ -278,7 +281,7 @@ export class SharedPort {
     const proxy = hostOf(socket)
     this.#undecided.add(socket)
     const decided = (): void => void this.#undecided.delete(socket)
-    socket.once('close', decided)
+    socket.on('close', decided)
     const { firstByteTimeoutMs: withinMs = headerWithinMs } = this.#options
     takeProxyHeader(socket, withinMs, {
       onTaken: () => {
@@ -305,7 +308,7 @@ export class SharedPort {
     // A socket that is closed has no name any more.
     const name = nameOf(socket)
     const verdict = admission.opened(host, performance.now())
-    socket.once('close', () => {
+    socket.on('close', () => {
       this.#noClients.delete(name)
       admission.closed(host, performance.now(), this.#proved.delete(name))
     })
@@ -335,7 +338,7 @@ export class SharedPort {
 
   #enterLobby(socket: Socket): void {
     this.#lobby.add(socket)
-    socket.once('close', () => {
+    socket.on('close', () => {
       this.#lobby.delete(socket)
     })
   }
@@ -347,11 +350,11 @@ export class SharedPort {
 
   /** A client that connects too fast is not read before its turn, and so slows down by itself. */
   #beginLater(socket: Socket, waitMs: number): void {
-    socket.on('error', () => undefined)
+    socket.on('error', ignore)
     const timer = setTimeout(() => {
       this.#begin(socket)
     }, waitMs)
-    socket.once('close', () => {
+    socket.on('close', () => {
       clearTimeout(timer)
     })
   }
@@ -362,13 +365,13 @@ export class SharedPort {
    */
   #turnAway(socket: Socket, info: string): void {
     if (this.#tls !== undefined || this.#lobby.size >= this.#lobbyPlaces) {
-      socket.on('error', () => undefined)
+      socket.on('error', ignore)
       socket.destroy()
       return
     }
     this.#enterLobby(socket)
     const timer = setTimeout(() => socket.destroy(), turnAwayWithinMs)
-    socket.once('close', () => {
+    socket.on('close', () => {
       clearTimeout(timer)
     })
     this.#awaitDialect(socket, (dialect) => {
@@ -440,9 +443,9 @@ export class SharedPort {
       this.#undecided.delete(socket)
       clearTimeout(timer)
     }
-    socket.once('close', decided)
+    socket.on('close', decided)
     // Until the socket has an owner, its errors are ignored.
-    socket.on('error', () => undefined)
+    socket.on('error', ignore)
     awaitFirstBytes(socket, tell, (told) => {
       socket.off('close', decided)
       decided()
@@ -493,7 +496,7 @@ export class SharedPort {
   }
 
   #takeClient(socket: Socket, options: Pick<LineConnectionOptions, 'dialect' | 'framing'>): void {
-    socket.once('close', () => {
+    socket.on('close', () => {
       this.#admission?.clientLeft()
     })
     const { maxLineBytes } = this.#options
@@ -509,7 +512,7 @@ export class SharedPort {
   /** A request over HTTP asks for another protocol. */
   #upgrade(request: IncomingMessage, gate: HttpGate): void {
     const socket = gate.release()
-    socket.on('error', () => undefined)
+    socket.on('error', ignore)
     if (socket.destroyed) return
     if (this.#handlers.whyNoWebSocket === undefined || !asksForWebSocket(request)) {
       socket.unshift(withoutUpgrade(request))
