@@ -20,6 +20,7 @@ import {
   readModifiedUtf8ClientLine,
   readUtf8ClientLine,
 } from './parse-json.js'
+import { readAtOnce } from './read-at-once.js'
 import { hostOf, reachedAtOf } from './socket-facts.js'
 import type { TurnReader, TurnShare } from './turn-share.js'
 import { writeAtOnce } from './write-at-once.js'
@@ -149,7 +150,7 @@ export class LineConnection implements TurnReader {
     this.#turns = options.turns
     this.#framing = options.framing
     socket.setNoDelay(true)
-    socket.on('data', (chunk: Buffer) => {
+    readAtOnce(socket, (chunk) => {
       if (this.#closed) return
       if (this.#framing === undefined) this.#chunks.push(chunk)
       else this.#framed.push(chunk)

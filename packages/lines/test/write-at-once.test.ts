@@ -1,27 +1,11 @@
 /** Writing past the stream of a socket changes nothing that its users rely on. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { buffer, text } from 'node:stream/consumers'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { writeAtOnce } from '@jwp/lines'
-import test, { type ExecutionContext } from 'ava'
-
-async function pair(t: ExecutionContext): Promise<[ours: Socket, theirs: Socket]> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const theirs = connect((server.address() as AddressInfo).port, '127.0.0.1')
-  const [[ours]] = (await Promise.all([once(server, 'connection'), once(theirs, 'connect')])) as [
-    [Socket],
-    [],
-  ]
-  server.close()
-  t.teardown(() => {
-    ours.destroy()
-    theirs.destroy()
-  })
-  return [ours, theirs]
-}
+import test from 'ava'
+import { pair } from './socket-pair.js'
 
 test('what the system takes at once does not pass the stream', async (t) => {
   const [ours, theirs] = await pair(t)

@@ -1,6 +1,6 @@
 /** A link over net-ipc: one frame per flush, closed sockets noticed at once, memory bounded in both directions. */
 import type { Socket } from 'node:net'
-import { endSoon, hostOf, writeAtOnce } from '@jwp/lines'
+import { endSoon, hostOf, readAtOnce, writeAtOnce } from '@jwp/lines'
 import { maxFrameBytes } from '@jwp/protocol'
 import { packFrame, unpackFrame } from './frame.js'
 import { FrameSplitter } from './frame-splitter.js'
@@ -18,6 +18,7 @@ export const defaultLinkLimits: LinkLimits = {
 
 export class NetLink implements Link {
   onMessages: ((messages: readonly unknown[]) => void) | undefined
+  onAllRead: (() => void) | undefined
   onClosed: ((info: string) => void) | undefined
   onBlocked: (() => void) | undefined
   onDrained: (() => void) | undefined
@@ -40,7 +41,7 @@ export class NetLink implements Link {
     this.remoteHost = hostOf(socket)
     socket.setNoDelay(true)
     socket.removeAllListeners('readable')
-    socket.on('data', (chunk: Buffer) => {
+    readAtOnce(socket, (chunk) => {
       if (!this.#closed) this.#read(chunk)
     })
     socket.on('end', () => {
@@ -119,6 +120,7 @@ export class NetLink implements Link {
       // A handler may have closed it.
       if (this.#closed) return
     }
+    this.onAllRead?.()
     if (this.#splitter.flaw !== undefined) this.fail(this.#splitter.flaw)
   }
 

@@ -27,6 +27,8 @@ export class AskerLinks {
   readonly #spoken = new WeakMap<Link, number>()
   /** Links whose last question was packed. */
   readonly #packed = new WeakSet<Link>()
+  /** Its questions are being read: the answers leave when that is done. */
+  #asking: Link | undefined
   #nextAsker = 1
 
   constructor(handle: (input: AskerInput) => void) {
@@ -43,7 +45,12 @@ export class AskerLinks {
     link.onMessages = (messages) => {
       if (messages.length > maxQuestionsPerFrame)
         return this.#refuse(asker, link, `more than ${maxQuestionsPerFrame} questions in one frame`)
-      for (const raw of messages) if (!this.#received(asker, link, raw)) return
+      this.#asking = link
+      for (const raw of messages) if (!this.#received(asker, link, raw)) break
+      this.#asking = undefined
+    }
+    link.onAllRead = () => {
+      link.flush()
     }
     link.onClosed = () => {
       this.#gone(asker)
@@ -64,7 +71,8 @@ export class AskerLinks {
         ? packClockMessage(message)
         : clockMessageToWire(message, this.#spoken.get(link)),
     )
-    // After what was read of one socket at once: all answers to that are one frame.
+    if (link === this.#asking) return
+    // It has waited for the disk, and others may have with it.
     if (this.#unflushed.size === 0) process.nextTick(this.#flush)
     this.#unflushed.add(link)
   }
