@@ -11,12 +11,13 @@ class Bench extends Ground {
   stored = Infinity
   isAlone = false
   dropped = 0
-  news = 0
+  readonly news: string[] = []
   inSync = true
   readonly heard: (readonly [LinkId, number, number])[] = []
   readonly count = { count: 0 }
   readonly commit = new Commit({
-    ...{ log: this.log, role: this.role, children: this.count, news: { note: () => this.news++ } },
+    ...{ log: this.log, role: this.role, children: this.count },
+    news: { note: () => this.news.push('news'), noteTraffic: () => this.news.push('traffic') },
     inSync: {
       acknowledged: (link, index, commit) => this.heard.push([link, index, commit]),
       acknowledgedByAll: () => this.slowest,
@@ -146,16 +147,16 @@ test('a root wakes for laggards, or for the end of the grace while something is 
   t.is(child.commit.nextDeadlineMs(), undefined)
 })
 
-test('an acknowledgement is news when it commits something, or brings a child in sync', (t) => {
+test('an acknowledgement is traffic when it commits something, and news when it brings a child in sync', (t) => {
   const bench = rootWith(2)
   bench.slowest = 0
   bench.commit.acknowledged(asLinkId(4), 3)
-  t.is(bench.news, 0, 'the other child in sync has not got it yet')
+  t.deepEqual(bench.news, [], 'the other child in sync has not got it yet')
   bench.slowest = 3
   bench.commit.acknowledged(asLinkId(6), 3)
-  t.is(bench.news, 1)
+  t.deepEqual(bench.news, ['traffic'])
   bench.inSync = false
   bench.slowest = 0
   bench.commit.acknowledged(asLinkId(8), 0)
-  t.is(bench.news, 2)
+  t.deepEqual(bench.news, ['traffic', 'news'])
 })

@@ -1,4 +1,4 @@
-/** A turn that brings nothing but heartbeats is not a whole one; one that brings anything else is. */
+/** A turn that brings nothing but heartbeats or traffic is not a whole one; one that brings anything else is. */
 import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'
@@ -17,7 +17,7 @@ function turnWithCounts() {
       get: (piece, name: string) =>
         name in piece
           ? piece[name]
-          : /^has/.test(name)
+          : /^(has|is)/.test(name)
             ? false
             : name === 'advanceApplied'
               ? () => 0
@@ -30,10 +30,18 @@ function turnWithCounts() {
       get: (own, name: string) => (name in own ? own[name] : idle),
     },
   )
+  const chores = { beforeTraffic() {}, afterTraffic() {}, hasMore: false, areAtRest: true }
+  const fanOut = {
+    flushes: 0,
+    atMs: undefined as number | undefined,
+    flush: (): void => void fanOut.flushes++,
+    nextDeadlineMs: () => fanOut.atMs,
+  }
   Object.assign(rest, {
-    ...{ time, news },
+    ...{ time, news, chores, fanOut },
+    timedByTraffic: [fanOut],
     linkRouter: { tick: () => void counts.linkTicks++, nextDeadlineMs: () => due.linksAtMs },
-    timed: [{ tick: () => void counts.ticks++, nextDeadlineMs: () => due.atMs }],
+    timed: [{ tick: () => void counts.ticks++, nextDeadlineMs: () => due.atMs }, fanOut],
     leaving: { advance: () => void counts.ends++ },
     retention: {
       get isDue() {
@@ -45,7 +53,8 @@ function turnWithCounts() {
   const turn = new Turn(rest as unknown as TurnNeeds)
   turn.end()
   Object.assign(counts, { ticks: 0, ends: 0, linkTicks: 0 })
-  return { turn, counts, due, time, news }
+  fanOut.flushes = 0
+  return { turn, counts, due, time, news, chores, fanOut }
 }
 
 test('without news neither the end of the turn nor a heartbeat that is due calls the other pieces', (t) => {
@@ -85,6 +94,43 @@ test('now and then a quiet turn is a whole one all the same', (t) => {
   due.isRetentionDue = true
   turn.end()
   t.deepEqual(counts, { ticks: 1, ends: 1, linkTicks: 0 })
+})
+
+test('traffic is delivered, and moves its own deadlines, without the chores', (t) => {
+  const { turn, counts, news, fanOut } = turnWithCounts()
+  news.noteTraffic()
+  fanOut.atMs = 30
+  turn.end()
+  t.deepEqual([fanOut.flushes, counts.ends, turn.nextDeadlineMs()], [1, 0, 30])
+})
+
+test('chores that wait for the log are done after traffic, until they rest', (t) => {
+  const { turn, counts, news, chores } = turnWithCounts()
+  chores.areAtRest = false
+  news.note()
+  turn.end()
+  chores.areAtRest = true
+  for (let k = 0; k < 3; k++) {
+    news.noteTraffic()
+    turn.end()
+  }
+  t.is(counts.ends, 2)
+})
+
+test('news that a delivery makes is looked after in the same turn', (t) => {
+  const { turn, counts, news, fanOut } = turnWithCounts()
+  fanOut.flush = () => news.note()
+  news.noteTraffic()
+  turn.end()
+  t.is(counts.ends, 1)
+})
+
+test('traffic without a break does not starve what looks at something now and then', (t) => {
+  const { turn, counts, due, news } = turnWithCounts()
+  due.isRetentionDue = true
+  news.noteTraffic()
+  turn.end()
+  t.like(counts, { ticks: 1, ends: 1 })
 })
 
 test('a line of a client, or a link that comes in, is news', (t) => {

@@ -1,12 +1,22 @@
 /** A whole server without its sockets: hands each input to the piece that it concerns. Nothing is decided here. */
-import type { AuditRow, Epoch, Lineage, LogIndex, Machine, Platform, ServerStatus } from '@jwp/protocol'
+import type {
+  AuditRow,
+  EntryRun,
+  Epoch,
+  Lineage,
+  LogIndex,
+  Machine,
+  Platform,
+  ServerStatus,
+} from '@jwp/protocol'
 import { backupMessages, type BackupMessage } from './backup/backup-messages.js'
 import type { ServerEffect } from './effects.js'
 import { figuresOf, type ServerFigures } from './figures.js'
-import type { ServerInput } from './inputs.js'
+import type { ServerInput, ServerInputOf } from './inputs.js'
 import type { ServerOptions } from './options.js'
 import type { DrainProgress } from './placement/draining.js'
 import { inspectionOf, statusOf, type Inspection } from './status.js'
+import type { TurnNews } from './turn-news.js'
 import type { Users } from './users.js'
 import { loadReportOf, type LoadReport } from './watch/load-report.js'
 import { wire, type Wiring } from './wiring.js'
@@ -26,7 +36,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   handle(input: ServerInput, nowMs: number): readonly ServerEffect[] {
     const { time, news, liveness, outbox } = this.#pieces
     time.nowMs = nowMs
-    if (!mayBeNone(input)) news.note()
+    noteInput(news, input)
     liveness.wake(this.#promisedMs)
     this.#deadlineIsKnown = false
     this.#dispatch(input)
@@ -82,109 +92,129 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   }
 
   inspect(): Inspection {
-    return inspectionOf(this.#pieces)
+    return inspectionOf(this.#pieces, this.#pieces.turn.timed)
   }
 
   #dispatch(input: ServerInput): void {
-    const { turn, start, linkRouter, links, search, sequencer, calendar, clientRouter } = this.#pieces
-    const { role, streams, serverList, provisioning, persistence, leaving, outbox } = this.#pieces
-    const { balance, capacity, draining } = this.#pieces
+    const pieces = this.#pieces
     switch (input.type) {
       case 'start':
-        return start.begin()
+        return pieces.start.begin()
       case 'tick':
-        return turn.tick()
+        return pieces.turn.tick()
       case 'turn-ended':
-        return turn.end()
+        return pieces.turn.end()
       case 'link-accepted':
-        return links.accepted(input.link, input.remoteHost)
+        return pieces.links.accepted(input.link, input.remoteHost)
       case 'link-connected':
-        return search.connected(input.link)
+        return pieces.search.connected(input.link)
       case 'link-opened':
-        return linkRouter.opened(input.link, input.roundTripMs)
+        return pieces.linkRouter.opened(input.link, input.roundTripMs)
       case 'link-failed':
-        return linkRouter.failed(input.link, input.why, input.info)
+        return pieces.linkRouter.failed(input.link, input.why, input.info)
       case 'link-closed':
-        return linkRouter.closed(input.link, input.info)
+        return pieces.linkRouter.closed(input.link, input.info)
       case 'link-message':
-        return linkRouter.message(input.link, input.message)
+        return pieces.linkRouter.message(input.link, input.message)
       case 'link-progress':
-        return linkRouter.progressed(input.link)
+        return pieces.linkRouter.progressed(input.link)
       case 'link-blocked':
-        return linkRouter.blocked(input.link, true)
+        return pieces.linkRouter.blocked(input.link, true)
       case 'link-drained':
-        return linkRouter.blocked(input.link, false)
+        return pieces.linkRouter.blocked(input.link, false)
       case 'calendar':
         // The machine may have slept: what others have granted or answered is older than our watch shows.
-        for (const piece of [sequencer, balance, capacity, draining]) piece.calendarMoved()
-        return calendar.shows(input.unixMs)
+        for (const piece of [pieces.sequencer, pieces.balance, pieces.capacity, pieces.draining])
+          piece.calendarMoved()
+        return pieces.calendar.shows(input.unixMs)
       case 'clock-granted':
-        return sequencer.granted(input)
+        return pieces.sequencer.granted(input)
       case 'clock-refused':
-        return sequencer.refused(input)
+        return pieces.sequencer.refused(input)
       case 'clock-elsewhere':
-        return sequencer.elsewhere(input)
+        return pieces.sequencer.elsewhere(input)
       case 'client-opened':
-        if (role.isLeaving) return outbox.push({ type: 'close-client', client: input.client })
-        return clientRouter.opened(input)
+        if (pieces.role.isLeaving) return pieces.outbox.push({ type: 'close-client', client: input.client })
+        return pieces.clientRouter.opened(input)
       case 'client-line':
-        return clientRouter.line(input)
+        return pieces.clientRouter.line(input)
       case 'client-activities':
-        return clientRouter.activities(input)
+        return pieces.clientRouter.activities(input)
       case 'client-garbled':
-        return clientRouter.garbled(input)
+        return pieces.clientRouter.garbled(input)
       case 'client-closed':
-        return clientRouter.closed(input)
+        return pieces.clientRouter.closed(input)
       case 'client-ended':
-        return clientRouter.ended(input.client)
+        return pieces.clientRouter.ended(input.client)
       case 'client-blocked':
-        return streams.blocked(input.client)
+        return pieces.streams.blocked(input.client)
       case 'client-drained':
-        streams.drained(input.client)
-        clientRouter.drained(input.client)
-        return serverList.drained(input.client)
+        pieces.streams.drained(input.client)
+        pieces.clientRouter.drained(input.client)
+        return pieces.serverList.drained(input.client)
       case 'secret-hashed':
       case 'secret-checked':
       case 'accounts-answered':
       case 'job-failed':
-        return clientRouter.jobFinished(input)
+        return pieces.clientRouter.jobFinished(input)
       case 'start-failed':
-        return provisioning.failed(input)
+        return pieces.provisioning.failed(input)
       case 'stored':
-        return persistence.stored(input.number)
+        return pieces.persistence.stored(input.number)
       case 'store-failed':
-        return persistence.failed(input.info)
+        return pieces.persistence.failed(input.info)
       case 'change-access':
-        return this.#pieces.accessChanges.make(input.request, input.change)
+        return pieces.accessChanges.make(input.request, input.change)
       case 'drain':
-        return draining.set(input.request, input.isOn)
+        return pieces.draining.set(input.request, input.isOn)
       case 'trace':
-        return this.#pieces.tracing.begin(input.trace, input.wish)
+        return pieces.tracing.begin(input.trace, input.wish)
       case 'end-trace':
-        return this.#pieces.tracing.end(input.trace)
+        return pieces.tracing.end(input.trace)
       case 'raise-level':
-        return this.#pieces.levelChanges.make(input.request, { level: input.level, by: input.by })
+        return pieces.levelChanges.make(input.request, { level: input.level, by: input.by })
       case 'change-account':
-        return this.#pieces.accountChanges.make(input.request, input.change)
+        return pieces.accountChanges.make(input.request, input.change)
       case 'limits':
-        return this.#pieces.limitsInForce.change(input.limits)
+        return pieces.limitsInForce.change(input.limits)
       case 'leave':
-        return leaving.begin()
+        return pieces.leaving.begin()
     }
   }
 }
 
-/** Whether this input is news, only the pieces can tell that it concerns. */
-function mayBeNone(input: ServerInput): boolean {
+/** What an input brings at least. The pieces that it concerns may find that it is more. */
+function noteInput(news: TurnNews, input: ServerInput): void {
   switch (input.type) {
     case 'tick':
     case 'turn-ended':
     case 'link-progress':
     case 'stored':
-      return true
+      return
     case 'link-message':
-      return input.message.type === 'HEARTBEAT' || input.message.type === 'ACK'
+      return noteMessage(news, input.message)
+    case 'client-activities':
+    case 'clock-granted':
+      return news.noteTraffic()
     default:
-      return false
+      return news.note()
   }
 }
+
+function noteMessage(news: TurnNews, message: ServerInputOf<'link-message'>['message']): void {
+  switch (message.type) {
+    case 'HEARTBEAT':
+    case 'ACK':
+      return
+    case 'LOG':
+    case 'UP':
+      return message.runs.every(isActivity) ? news.noteTraffic() : news.note()
+    case 'HELD':
+    case 'EVERYWHERE':
+      return news.noteTraffic()
+    default:
+      return news.note()
+  }
+}
+
+const isActivity = (run: EntryRun): boolean => run.kind === 'activity'

@@ -37,6 +37,7 @@ import type { LinkTable } from './tree/link-table.js'
 import type { RoleKeeper } from './tree/role.js'
 import type { SpokenLevels } from './tree/spoken-levels.js'
 import type { Topology } from './tree/topology.js'
+import type { Timed } from './turn.js'
 
 /** Everything a checker needs, and nothing that it could break. */
 export interface Inspection {
@@ -72,6 +73,8 @@ export interface Inspection {
   readonly access: () => readonly AccessRow[]
   /** Of the network: as it has heard of it, and as of what is applied. */
   readonly levels: () => { readonly now: number; readonly inLog: number }
+  /** The pieces that do something when a time has come. */
+  readonly timed: readonly Timed[]
   /** Entries that can still be undone in that table. */
   readonly presenceSteps: number
   /** What it has heard of others' clients. */
@@ -105,7 +108,7 @@ export interface StatusNeeds {
   readonly networkLevel: NetworkLevel
 }
 
-export function inspectionOf(needs: StatusNeeds): Inspection {
+export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspection {
   const { role, log, commit, children, queue, stable, deadpool, directory, presence, loads, capacity } = needs
   return {
     role: role.now.name,
@@ -137,6 +140,7 @@ export function inspectionOf(needs: StatusNeeds): Inspection {
     levels: () => ({ now: needs.networkLevel.now, inLog: needs.networkLevel.inLog }),
     accounts: () => needs.amendments.rowsAt(commit.applied),
     members: () => [...needs.sessions.all()].flatMap(({ member }) => (member === undefined ? [] : [member])),
+    timed,
     presenceSteps: presence.stepCount,
     loads: () => ({ totals: loads.totals, known: loads.known() }),
   }

@@ -23,6 +23,7 @@ import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
 import { Registration } from './accounts/registration.js'
 import { SecretChange } from './accounts/secret-change.js'
 import { Welcome } from './accounts/welcome.js'
+import { Chores } from './chores.js'
 import { Acknowledgements } from './clients/acknowledgements.js'
 import { CatchingUp } from './clients/catching-up.js'
 import { ClientRouter } from './clients/client-router.js'
@@ -145,7 +146,10 @@ export function wire(given: ServerOptions, platform: Platform) {
   const limitsInForce = new LimitsInForce(given.disk === undefined ? given : { ...given, disk: {} })
   const { options } = limitsInForce
   const random = new Random(given.seed)
-  const outbox = new Outbox((event) => eventsTopic.noted(event))
+  const outbox = new Outbox((event) => {
+    news.note()
+    eventsTopic.noted(event)
+  })
   const self = new Self(serverId(given.self.name, given.incarnation), given.self)
   const time = { nowMs: 0 }
   const news = new TurnNews()
@@ -533,7 +537,7 @@ export function wire(given: ServerOptions, platform: Platform) {
   })
   const clientRouter = new ClientRouter({
     ...{ time, sessions, decisions, silence, capacity, login, registration, jobs, publishing, streams, log },
-    ...{ secretChange, tracker, cursors, subscribing, clientWindows, readFlow, outbox },
+    ...{ secretChange, tracker, cursors, subscribing, clientWindows, readFlow, outbox, news },
   })
   /** How far a client had been served is asked for before its stream is gone. */
   const sessionListeners: readonly SessionListener[] = [
@@ -550,6 +554,8 @@ export function wire(given: ServerOptions, platform: Platform) {
     acknowledgements,
     ownRules,
     loginEnds,
+    // Deliveries end connections, too.
+    { clientLeft: () => news.note() },
   ]
 
   // The way into a tree
@@ -624,19 +630,13 @@ export function wire(given: ServerOptions, platform: Platform) {
 
   const turn = new Turn({
     ...{ time, news, linkRouter, log, queue, sequencer, commit, uplink, intake, downlink, retention },
-    ...{ projections, persistence },
-    ...{
-      membership,
-      sweep,
-      leaving,
-      fanOut,
-      acknowledgements,
-      publishing,
-      catchingUp,
-      takeovers,
-      serverList,
-    },
-    ...{ capacity, provisioning, balance, draining, loads, idleEnd, tracing, eventsTopic },
+    ...{ projections, persistence, membership, leaving, fanOut, acknowledgements, publishing, catchingUp },
+    tracing,
+    chores: new Chores({
+      ...{ role, provisioning, capacity, takeovers, eventsTopic, serverList },
+      ...{ balance, draining, loads, sweep, idleEnd },
+    }),
+    timedByTraffic: [sequencer, receipts, persistence, commit, retention, membership, tracker, fanOut],
     timed: [
       search,
       merging,

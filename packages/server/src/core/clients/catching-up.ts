@@ -41,6 +41,10 @@ export class CatchingUp {
     this.#needs = needs
   }
 
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0
+  }
+
   /**
    * Continues at once, or when this server knows as much.
    * @param decide begins the decision that the client then waits for

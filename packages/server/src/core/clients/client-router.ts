@@ -13,6 +13,7 @@ import type { Outbox } from '../outbox.js'
 import type { Capacity } from '../placement/capacity.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { SessionCursors } from '../storage/session-cursors.js'
+import type { TurnNews } from '../turn-news.js'
 import type { TurnTime } from '../turn-time.js'
 import type { ClientState } from './client-state.js'
 import { commandOf, InvalidCommand, type Fields } from './command-shapes.js'
@@ -27,6 +28,7 @@ import type { ClientWindows } from './client-windows.js'
 
 export interface ClientRouterNeeds {
   readonly time: TurnTime
+  readonly news: Pick<TurnNews, 'note'>
   readonly sessions: Pick<Sessions, 'add' | 'get' | 'remove' | 'close'>
   readonly decisions: Pick<Decisions, 'of' | 'keepLine'>
   readonly readFlow: Pick<ReadFlow, 'resume'>
@@ -100,6 +102,7 @@ export class ClientRouter {
     if (state === undefined) return
     silence.heard(state)
     if (decisions.of(state) === undefined && publishing.publishLines(state, lines)) return
+    this.#needs.news.note()
     for (const line of linesOneByOne(lines)) this.line({ type: 'client-line', client, ...line })
   }
 

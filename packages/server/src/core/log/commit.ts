@@ -15,7 +15,7 @@ export interface CommitNeeds {
   readonly log: Pick<Log, 'last'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly children: Pick<Children, 'count'>
-  readonly news: Pick<TurnNews, 'note'>
+  readonly news: Pick<TurnNews, 'note' | 'noteTraffic'>
   readonly inSync: Pick<
     InSyncChildren,
     'acknowledged' | 'acknowledgedByAll' | 'dropLaggards' | 'isInSync' | 'nextDeadlineMs'
@@ -64,20 +64,21 @@ export class Commit implements LogFollower {
     this.#applied = index
   }
 
-  /** Root: a child's log equals ours up to `index`. It is news when that commits something, or brings the child in sync. */
+  /** Root: a child's log equals ours up to `index`. */
   acknowledged(link: LinkId, index: LogIndex): void {
     const { role, log, inSync, news } = this.#needs
     if (!role.isRoot || index > log.last) return
     const wasInSync = inSync.isInSync(link)
     inSync.acknowledged(link, index, this.#index)
-    if (!wasInSync || this.#committable() > this.#index) news.note()
+    if (!wasInSync) news.note()
+    else if (this.#committable() > this.#index) news.noteTraffic()
   }
 
-  /** Our own disk has more. It is news when that commits something. */
+  /** Our own disk has more. */
   stored(): void {
     const { role, children, log, news } = this.#needs
     if (!role.isRoot) return
-    if (this.#index < (children.count === 0 ? log.last : this.#committable())) news.note()
+    if (this.#index < (children.count === 0 ? log.last : this.#committable())) news.noteTraffic()
   }
 
   /** What all children in sync have, and our own disk. */

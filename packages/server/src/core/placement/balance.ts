@@ -78,6 +78,11 @@ export class Balance implements LinkOwner {
     )
   }
 
+  /** It has considered all clients and all loads. */
+  get isAtRest(): boolean {
+    return !this.#isActive || (this.#newcomers.size === 0 && this.#needs.loads.version === this.#seenVersion)
+  }
+
   /** Clients that others were promised room for. */
   get expectedCount(): number {
     return this.#expected.count

@@ -47,6 +47,11 @@ export class IdleEnd {
     this.#limitMs = Math.ceil(endWhenIdleMs * needs.random.between(1, 1.5))
   }
 
+  /** This server ends when it is not needed. */
+  get isOn(): boolean {
+    return this.#limitMs !== Infinity
+  }
+
   /** End of a turn. */
   advance(): void {
     if (this.#limitMs === Infinity) return

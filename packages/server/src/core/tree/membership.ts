@@ -42,7 +42,7 @@ export interface MembershipNeeds {
   readonly stable: Pick<StableIndex, 'index' | 'moveTo' | 'reported' | 'appliedBy' | 'appliedBelow'>
   readonly demand: Pick<StabilityDemand, 'upTo'>
   readonly commit: Pick<Commit, 'applied'>
-  readonly news: Pick<TurnNews, 'note'>
+  readonly news: Pick<TurnNews, 'noteTraffic'>
   /** A child begins to be drained, or is so no more: others may be the first heirs now. */
   readonly onDrainingChanged: () => void
   readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whole' | 'learned' | 'heardOf'>
@@ -81,7 +81,7 @@ export class Membership implements TreeListener {
     const isParent = peer.purpose === 'parent'
     const isAwaited = demand.upTo > stable.index
     if (applied === (isParent ? stable.index : stable.appliedBy(peer.link)) && !isAwaited) return
-    news.note()
+    news.noteTraffic()
     if (isParent) return stable.moveTo(applied)
     stable.reported(peer.link, applied)
     this.#hasToLook = true
@@ -168,7 +168,7 @@ export class Membership implements TreeListener {
     if (!role.isRoot || applied === stable.index) return
     stable.moveTo(applied)
     // Acknowledgements of it leave with the next turn.
-    news.note()
+    news.noteTraffic()
   }
 
   #reportUp(): void {

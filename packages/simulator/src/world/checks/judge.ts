@@ -18,6 +18,7 @@ import { GrowthBounds } from './growth-bounds.js'
 import { ForeignVersions } from './foreign-versions.js'
 import { DurabilityWitnesses } from './durability-witnesses.js'
 import { HeardPeers } from './heard-peers.js'
+import { KeptDeadlines } from './kept-deadlines.js'
 import { Holders } from './holders.js'
 import { Letters } from './letters.js'
 import { Levels } from './levels.js'
@@ -210,6 +211,7 @@ export class Judge {
       new FairOffers(accuse),
       new GrowthBounds(world, accuse),
       new HeardPeers(world, accuse),
+      new KeptDeadlines(accuse),
       new TreeShape(world, accuse),
       this.#accounts,
       new PlainDelivery(

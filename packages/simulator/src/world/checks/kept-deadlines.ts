@@ -1,0 +1,26 @@
+/** A server does not ask all of its pieces for their deadlines after each turn. It must not sleep through one for that. */
+import type { Inspection } from '@jwp/server/core'
+import type { Observer } from '../observers.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import type { Accuse } from './violation.js'
+
+export class KeptDeadlines implements Observer {
+  readonly #accuse: Accuse
+
+  constructor(accuse: Accuse) {
+    this.#accuse = accuse
+  }
+
+  serverTurnEnded(server: ServerProcess, { timed }: Inspection): void {
+    const wakesMs = server.core.nextDeadlineMs() ?? Infinity
+    if (wakesMs <= server.nowMs) return
+    for (const piece of timed) {
+      const lateMs = wakesMs - (piece.nextDeadlineMs?.() ?? Infinity)
+      if (lateMs > 0)
+        this.#accuse(
+          'deadlines are kept',
+          `${server.id} wakes ${lateMs} ms late for ${piece.constructor.name}`,
+        )
+    }
+  }
+}
