@@ -4,6 +4,9 @@
  * Messages are in buffers outside of V8's heap. V8 counts what was allocated there against a limit that it derives from the
  * heap alone, and that is small: under load it looked through all of it six times a second, which was half of what a server
  * cost. So while the heap is small, it may grow by more before V8 looks.
+ *
+ * The space for young objects stays as the start has left it. V8 doubles it whenever much survives, as when many clients log
+ * in: 19 MB for 2,000 of them, twice what they take themselves. What a turn makes is garbage at its end, and needs no more.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
@@ -18,7 +21,9 @@ const mostPercent = 1_600
 /** What is in use changes slowly. */
 const checkEveryMs = 30_000
 
+/** After the start: with other flags V8 refuses what was compiled of Node's own modules. */
 export function paceGarbage(): void {
+  setFlagsFromString('--semi-space-growth-factor=1')
   follow()
   setInterval(follow, checkEveryMs).unref()
 }
