@@ -146,7 +146,6 @@ const resolveFromBundle = (name) => require('node:url').pathToFileURL(require.re
   writeFileSync(`${unfinished}made-from.json`, JSON.stringify(timesOf(Object.keys(metafile.inputs), readMs)))
   rmSync(`${here}bundle`, { recursive: true, force: true })
   renameSync(unfinished, `${here}bundle`)
-  const compiled = `${here}bundle/jwp.compiled`
-  execFileSync(process.execPath, [`${here}compile-bundle.js`, `${compiled}-new`], { stdio: 'inherit' })
-  renameSync(`${compiled}-new`, compiled)
+  for (const argv of [['--help'], ['server', '-lp', '3781', '-ms', 'secret']])
+    execFileSync(process.execPath, [`${here}compile-bundle.js`, ...argv], { stdio: 'inherit' })
 }

@@ -12,7 +12,13 @@ const path = require('node:path')
 const vm = require('node:vm')
 
 const bundle = path.join(__dirname, '../bundle/jwp.cjs')
-const compiled = path.join(__dirname, '../bundle/jwp.compiled')
+
+/** To read what was compiled takes time, too: servers and clocks have a file without the other commands and the help. */
+exports.compiledFor = (command) =>
+  path.join(
+    __dirname,
+    `../bundle/${command === 'server' || command === 'clock' ? 'service' : 'jwp'}.compiled`,
+  )
 
 /** When the files that tell of a change were written (`../make-bundle.js`). */
 const madeFrom = path.join(__dirname, '../bundle/made-from.json')
@@ -36,10 +42,10 @@ exports.watchSignalsEarly = (command) => {
 }
 
 /** As `require` would load it, but compiled already, if this is the Node that compiled it. */
-exports.loadBundle = () => {
+exports.loadBundle = (command) => {
   const script = new vm.Script(readFileSync(bundle, 'latin1'), {
     filename: bundle,
-    cachedData: read(compiled),
+    cachedData: read(exports.compiledFor(command)),
   })
   const module = new Module(bundle)
   module.filename = bundle

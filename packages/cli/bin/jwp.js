@@ -7,5 +7,5 @@ const { isBundleNew, loadBundle, watchSignalsEarly } = require('./bundle.js')
 const argv = process.argv.slice(2)
 if (isBundleNew()) {
   watchSignalsEarly(argv[0])
-  loadBundle().exports.start(argv)
+  loadBundle(argv[0]).exports.start(argv)
 } else void import('../dist/start.js').then(({ start }) => start(argv))

@@ -1,6 +1,6 @@
 /** What `jwp server` loads before it listens: nothing that another command needs, or that is needed later. */
 import test, { type ExecutionContext } from 'ava'
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -66,3 +66,18 @@ test('from the bundle: it, and what is left outside on purpose', async (t) => {
     [],
   )
 })
+
+for (const command of ['server', '--help'])
+  test(`V8 takes what the build has compiled for jwp ${command}`, (t) => {
+    if (!isBundleNew()) {
+      t.pass('npm run build makes the bundle')
+      return
+    }
+    const asked = `require(process.argv[1]).loadBundle('${command}').script.cachedDataRejected`
+    t.is(
+      execFileSync(process.execPath, ['-p', `String(${asked})`, beside('../../bin/bundle.js')], {
+        encoding: 'utf8',
+      }),
+      'false\n',
+    )
+  })
