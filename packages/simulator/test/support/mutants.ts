@@ -575,4 +575,11 @@ export const mutants: readonly Mutant[] = [
     to: 'if (!isRight)',
     in: 'people',
   },
+  {
+    title: 'traffic does not move the deadline of a receipt',
+    file: 'server/dist/core/wiring.js',
+    from: 'timedByTraffic: [sequencer, receipts,',
+    to: 'timedByTraffic: [sequencer,',
+    in: 'processes',
+  },
 ]
