@@ -142,3 +142,23 @@ test('a line of a client, or a link that comes in, is news', (t) => {
   t.deepEqual(opened, [])
   t.true((server.core.nextDeadlineMs() ?? Infinity) < Infinity, 'the stranger has to say who it is in time')
 })
+
+test('a root acknowledges everywhere in the turn in which it finds that all have it', (t) => {
+  const server = new CoreAtHand()
+  server.turn({ type: 'start' })
+  server.logIn({ ackLevel: 'everywhere' })
+  server.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' }, id: 1 })
+  const isStable = (): boolean => {
+    const { entryAt, everywhere } = server.core.inspect()
+    return entryAt(everywhere)?.kind === 'activity'
+  }
+  for (let k = 0; k < 400 && !isStable(); k++) {
+    server.rest()
+    if (!isStable()) server.stored()
+  }
+  t.true(
+    server.effects.some(
+      (effect) => effect.type === 'send-to-client' && effect.command.command === 'ACTIVITY_ACK',
+    ),
+  )
+})

@@ -113,7 +113,7 @@ export class Turn {
 
   end(): void {
     const { time, news, timed, timedByTraffic, retention, chores, catchingUp } = this.#needs
-    const { membership, persistence, leaving } = this.#needs
+    const { membership, acknowledgements, persistence, leaving } = this.#needs
     let isWhole = news.has
     if (!isWhole && retention.isDue) {
       // Once in a while: what looks at something now and then has no deadline for it.
@@ -137,6 +137,8 @@ export class Turn {
     }
     // What others are sent describes the state at the end of the turn.
     membership.tick()
+    // At a root that may have moved the stable index, and no other turn need follow.
+    acknowledgements.flush()
     if (isWhole) chores.afterTraffic()
     // What the steps above have changed is stored with this turn, not with the next.
     persistence.collect()

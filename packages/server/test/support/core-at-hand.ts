@@ -55,10 +55,10 @@ export class CoreAtHand {
     return this.turn(...commands.map((value) => ({ type: 'client-line', client: ann, value }) as const))
   }
 
-  logIn(): void {
+  logIn(fields: object = {}): void {
     const freshToken = asSessionToken('0'.repeat(32))
     this.turn({ type: 'client-opened', client: ann, freshToken, dialect: 'lines' })
-    this.say({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'] })
+    this.say({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'], ...fields })
   }
 
   get now(): number {
