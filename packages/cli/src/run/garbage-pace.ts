@@ -5,7 +5,7 @@
  * heap alone, and that is small: under load it looked through all of it six times a second, which was half of what a server
  * cost. So while the heap is small, it may grow by more before V8 looks.
  *
- * The space for young objects stays as the start has left it. V8 doubles it whenever much survives, as when many clients log
+ * The space for young objects may shrink, but not grow. V8 doubles it whenever much survives, as when many clients log
  * in: 19 MB for 2,000 of them, twice what they take themselves. What a turn makes is garbage at its end, and needs no more.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
