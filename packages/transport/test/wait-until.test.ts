@@ -9,7 +9,8 @@ test('what comes is waited for, and nothing is waited for when it is there', asy
   t.true((await waitUntil(() => true, { everyMs: 60_000, limitMs: 0 }))! >= 0)
 })
 
-test('what never comes is given up, and was looked for until then', async (t) => {
+// Alone: the test below computes, and may use up the limit before the first answer is looked at.
+test.serial('what never comes is given up, and was looked for until then', async (t) => {
   let looks = 0
   t.is(await waitUntil(() => ++looks < 0, { everyMs: 1, limitMs: 20 }), undefined)
   t.true(looks > 1)
