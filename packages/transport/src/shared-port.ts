@@ -255,7 +255,7 @@ export class SharedPort {
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, limitMs)
         for (const socket of this.#sockets) {
-          socket.on('close', () => {
+          socket.once('close', () => {
             if (this.#sockets.size > 0) return
             clearTimeout(timer)
             resolve()
@@ -269,7 +269,7 @@ export class SharedPort {
   /** Every connection begins here, which is the place to count them. */
   #meet(socket: Socket): void {
     this.#sockets.add(socket)
-    socket.on('close', () => {
+    socket.once('close', () => {
       this.#sockets.delete(socket)
     })
     if (this.#options.proxies?.has(hostOf(socket)) === true) this.#meetProxy(socket)
@@ -281,7 +281,7 @@ export class SharedPort {
     const proxy = hostOf(socket)
     this.#undecided.add(socket)
     const decided = (): void => void this.#undecided.delete(socket)
-    socket.on('close', decided)
+    socket.once('close', decided)
     const { firstByteTimeoutMs: withinMs = headerWithinMs } = this.#options
     takeProxyHeader(socket, withinMs, {
       onTaken: () => {
@@ -308,7 +308,7 @@ export class SharedPort {
     // A socket that is closed has no name any more.
     const name = nameOf(socket)
     const verdict = admission.opened(host, performance.now())
-    socket.on('close', () => {
+    socket.once('close', () => {
       this.#noClients.delete(name)
       admission.closed(host, performance.now(), this.#proved.delete(name))
     })
@@ -338,7 +338,7 @@ export class SharedPort {
 
   #enterLobby(socket: Socket): void {
     this.#lobby.add(socket)
-    socket.on('close', () => {
+    socket.once('close', () => {
       this.#lobby.delete(socket)
     })
   }
@@ -354,7 +354,7 @@ export class SharedPort {
     const timer = setTimeout(() => {
       this.#begin(socket)
     }, waitMs)
-    socket.on('close', () => {
+    socket.once('close', () => {
       clearTimeout(timer)
     })
   }
@@ -371,7 +371,7 @@ export class SharedPort {
     }
     this.#enterLobby(socket)
     const timer = setTimeout(() => socket.destroy(), turnAwayWithinMs)
-    socket.on('close', () => {
+    socket.once('close', () => {
       clearTimeout(timer)
     })
     this.#awaitDialect(socket, (dialect) => {
@@ -443,7 +443,7 @@ export class SharedPort {
       this.#undecided.delete(socket)
       clearTimeout(timer)
     }
-    socket.on('close', decided)
+    socket.once('close', decided)
     // Until the socket has an owner, its errors are ignored.
     socket.on('error', ignore)
     awaitFirstBytes(socket, tell, (told) => {
@@ -496,7 +496,7 @@ export class SharedPort {
   }
 
   #takeClient(socket: Socket, options: Pick<LineConnectionOptions, 'dialect' | 'framing'>): void {
-    socket.on('close', () => {
+    socket.once('close', () => {
       this.#admission?.clientLeft()
     })
     const { maxLineBytes } = this.#options
