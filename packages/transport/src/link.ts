@@ -30,8 +30,6 @@ export interface Link {
    * was given to you: what comes while it is unset is lost.
    */
   onMessages: ((messages: readonly unknown[]) => void) | undefined
-  /** After the last of the frames that came together: the moment to flush the answers to all of them. */
-  onAllRead: (() => void) | undefined
   /** Once, when the other end or the network has ended the link. `info` says why, for people. */
   onClosed: ((info: string) => void) | undefined
   onBlocked: (() => void) | undefined

@@ -7,7 +7,6 @@ type InFlight = readonly unknown[] | 'end'
 
 export class MemoryLink implements Link {
   onMessages: ((messages: readonly unknown[]) => void) | undefined
-  onAllRead: (() => void) | undefined
   onClosed: ((info: string) => void) | undefined
   onBlocked: (() => void) | undefined
   onDrained: (() => void) | undefined
@@ -119,7 +118,6 @@ export class MemoryLink implements Link {
         this.onMessages?.(frame)
       }
     }
-    if (!this.#closed) this.onAllRead?.()
     if (this.#arriving.length === 0) this.#other.#drained()
   }
 

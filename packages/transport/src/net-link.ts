@@ -18,7 +18,6 @@ export const defaultLinkLimits: LinkLimits = {
 
 export class NetLink implements Link {
   onMessages: ((messages: readonly unknown[]) => void) | undefined
-  onAllRead: (() => void) | undefined
   onClosed: ((info: string) => void) | undefined
   onBlocked: (() => void) | undefined
   onDrained: (() => void) | undefined
@@ -120,7 +119,6 @@ export class NetLink implements Link {
       // A handler may have closed it.
       if (this.#closed) return
     }
-    this.onAllRead?.()
     if (this.#splitter.flaw !== undefined) this.fail(this.#splitter.flaw)
   }
 

@@ -27,8 +27,6 @@ export class AskerLinks {
   readonly #spoken = new WeakMap<Link, number>()
   /** Links whose last question was packed. */
   readonly #packed = new WeakSet<Link>()
-  /** Its questions are being read: the answers leave when that is done. */
-  #asking: Link | undefined
   #nextAsker = 1
 
   constructor(handle: (input: AskerInput) => void) {
@@ -45,12 +43,7 @@ export class AskerLinks {
     link.onMessages = (messages) => {
       if (messages.length > maxQuestionsPerFrame)
         return this.#refuse(asker, link, `more than ${maxQuestionsPerFrame} questions in one frame`)
-      this.#asking = link
-      for (const raw of messages) if (!this.#received(asker, link, raw)) break
-      this.#asking = undefined
-    }
-    link.onAllRead = () => {
-      link.flush()
+      for (const raw of messages) if (!this.#received(asker, link, raw)) return
     }
     link.onClosed = () => {
       this.#gone(asker)
@@ -71,8 +64,7 @@ export class AskerLinks {
         ? packClockMessage(message)
         : clockMessageToWire(message, this.#spoken.get(link)),
     )
-    if (link === this.#asking) return
-    // It has waited for the disk, and others may have with it.
+    // After what was read of one socket at once: all answers to that are one frame.
     if (this.#unflushed.size === 0) process.nextTick(this.#flush)
     this.#unflushed.add(link)
   }
