@@ -17,9 +17,10 @@ import { guardOutput } from './run/output-guard.js'
 export async function main(argv: readonly string[]): Promise<void> {
   // dist is what runs, always: oclif must not look for TypeScript sources.
   settings.enableAutoTranspile = false
-  guardOutput()
   const [id, ...words] = asFlags(argv)
   const table = await tableFor(id)
+  // Not earlier: with the first command, oclif loads the listener that the guard replaces.
+  guardOutput()
   const command = id !== undefined && Object.hasOwn(table.commands, id) ? table.commands[id] : undefined
   try {
     await run(
