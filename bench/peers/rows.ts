@@ -103,7 +103,7 @@ const topicsRow = (id: string, title: string, options: Row['options']): Row => (
 export const rows: readonly Row[] = [
   fanOutRow('w1', '60 readers', whole, { readers: 60 }),
   {
-    ...fanOutRow('message', '6 readers: what a message costs', small, { readers: 6 }),
+    ...fanOutRow('message', '6 readers: what a message costs', durable, { readers: 6 }),
     columns: perMessage,
   },
   fanOutRow('readers-300', '300 readers', small, { readers: 300 }),
@@ -128,12 +128,12 @@ export const rows: readonly Row[] = [
     title: 'chain of 3, 10 publishers, 3 readers',
     workload: ingest,
     options: {},
-    systems: pick(systems, `${small} jwp-data`),
+    systems: pick(systems, durable),
     columns: perMessage,
     ratios,
   },
   allToAllRow('w2', '2,000 messages/s', whole, { rate: 2_000 }),
-  allToAllRow('w2-100', '100 messages/s', `${small} jwp-data`, { rate: 100 }),
+  allToAllRow('w2-100', '100 messages/s', durable, { rate: 100 }),
   {
     id: 'w3',
     title: 'chain of 3, 12 clients, 1,000 messages/s, kill -9 of the middle server',
