@@ -54,7 +54,7 @@ export class IdleEnd {
 
   /** End of a turn. */
   advance(): void {
-    if (this.#limitMs === Infinity) return
+    if (!this.isOn) return
     const { time, role, leaving, outbox, capacity, loads } = this.#needs
     this.#hasNothing = this.#hasNothing !== false && this.#isAloneWithNothing()
     this.#sayThatWeStay()
