@@ -163,12 +163,8 @@ export class Membership implements TreeListener {
 
   /** Heartbeats of the children have told a root that all have come further; its own tell them so. */
   #lookAtStable(): void {
-    const { role, stable, news } = this.#needs
-    const applied = stable.appliedBelow()
-    if (!role.isRoot || applied === stable.index) return
-    stable.moveTo(applied)
-    // Acknowledgements of it leave with the next turn.
-    news.noteTraffic()
+    const { role, stable } = this.#needs
+    if (role.isRoot) stable.moveTo(stable.appliedBelow())
   }
 
   #reportUp(): void {
