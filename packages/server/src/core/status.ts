@@ -51,6 +51,8 @@ export interface Inspection {
   /** Servers that it would ask, beyond path, heirs and its configured parent. */
   readonly contacts: () => readonly Address[]
   readonly lineage: Lineage
+  /** The log is dropped up to here. */
+  readonly base: LogIndex
   readonly lastIndex: LogIndex
   readonly commit: LogIndex
   readonly applied: LogIndex
@@ -125,6 +127,7 @@ export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspe
     },
     contacts: () => deadpool.contacts,
     lineage: log.lineage,
+    base: log.base,
     lastIndex: log.last,
     commit: commit.index,
     applied: commit.applied,

@@ -4,7 +4,7 @@
  * of the log no more than the retention asks to keep, and no less.
  */
 import { maxContacts, type LogIndex } from '@jwp/protocol'
-import type { ServerEvent } from '@jwp/server/core'
+import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
@@ -29,6 +29,7 @@ export class MemoryBounds implements Observer {
   readonly #shadow: LogShadow
   readonly #accuse: Accuse
   readonly #seen = new Map<ServerProcess, Sighting[]>()
+  readonly #bases = new Map<ServerProcess, LogIndex>()
 
   constructor(world: () => World, shadow: LogShadow, accuse: Accuse) {
     this.#world = world
@@ -41,6 +42,12 @@ export class MemoryBounds implements Observer {
     if (event.event !== 'entries-cut') return
     const kept = this.#seen.get(server)?.filter(({ index }) => index < event.from)
     if (kept !== undefined) this.#seen.set(server, kept)
+  }
+
+  /** A snapshot may begin before what the server had dropped. It gets those places anew, and ages count from then. */
+  serverTurnEnded(server: ServerProcess, { base }: Inspection): void {
+    if (base < (this.#bases.get(server) ?? 0)) this.#seen.delete(server)
+    this.#bases.set(server, base)
   }
 
   watch(): void {
