@@ -44,7 +44,7 @@ export class ToldEverywhere implements Observer {
   }
 
   watch(): void {
-    // What lasts, such as a slow line, is over when the harm is.
+    // What lasts, such as a partition, is over when the harm is.
     this.#mayLast = this.#world().plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)
   }
 
@@ -97,7 +97,12 @@ export class ToldEverywhere implements Observer {
     const step = this.#steps.find((other) => index !== undefined && other.index >= index)
     if (step === undefined) return
     this.judged++
-    const waitedMs = this.#world().elapsedMs - Math.max(step.atMs, this.#troubleMs)
+    const { elapsedMs, queue, network } = this.#world()
+    // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
+    const waitedMs = Math.min(
+      elapsedMs - Math.max(step.atMs, this.#troubleMs),
+      queue.nowMs - network.slowedUntilMs,
+    )
     const limitMs = this.#limitMs()
     this.most = Math.max(this.most, waitedMs / limitMs)
     if (waitedMs > limitMs)

@@ -57,6 +57,8 @@ export class Network implements Carrier {
   readonly #hurries = new Set<() => void>()
 
   frameSent: Carrier['frameSent']
+  /** What set out to or from a slow host is under way until then, even if the host is slow no more. */
+  slowedUntilMs = 0
 
   constructor(queue: EventQueue, shape: NetworkShape, seed: number) {
     this.queue = queue
@@ -133,7 +135,9 @@ export class Network implements Carrier {
     while (loss > 0 && this.random.chance(loss))
       base += Math.max(leastRetransmissionMs, 2 * this.#baseLatencyMs(from, to))
     if (this.#slowLinks.size > 0) base *= this.#slowLinks.get(pairOf(from, to)) ?? 1
-    return base * (this.#slow.get(from) ?? 1) * (this.#slow.get(to) ?? 1)
+    const takesMs = base * (this.#slow.get(from) ?? 1) * (this.#slow.get(to) ?? 1)
+    if (takesMs > base) this.slowedUntilMs = Math.max(this.slowedUntilMs, this.queue.nowMs + takesMs)
+    return takesMs
   }
 
   /** @returns a function that gives the attempt up; nothing is reported afterwards. */
