@@ -299,6 +299,22 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'world: old software was started on a folder of a newer level, which a real server refuses',
   },
   { seed: 2007571, faults: 'people', found: 'a client confirmed the place after a gap only by chance' },
+  {
+    seed: 4007422,
+    faults: 'all',
+    found:
+      'checker: entries that came after a snapshot were taken to be as old as those once dropped at their places',
+  },
+  {
+    seed: 4007664,
+    faults: 'all',
+    found: 'checker: the same, with a snapshot of a log from which nothing was dropped',
+  },
+  {
+    seed: 4009226,
+    faults: 'all',
+    found: 'checker: an acknowledgement that left in time was still on a slow line when the harm was over',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {
