@@ -286,3 +286,16 @@ test('a server answers for its branch when all below have, and names itself only
   bench.sweep.asked({ type: 'ROLL_CALL', number: 8 })
   t.deepEqual(bench.take(), [[up, { type: 'ROLL_ANSWER', number: 8, homes: [self] }]])
 })
+
+test('a server whose time jumps during a call still answers: the root waits by its own watch', (t) => {
+  const bench = new Bench()
+  bench.isRoot = false
+  bench.parentLink = up
+  bench.sweep.asked({ type: 'ROLL_CALL', number: 7 })
+  bench.take()
+  bench.answer(left, 7, x)
+  bench.pass(3_600_000)
+  t.is(bench.sweep.nextDeadlineMs(), undefined)
+  bench.answer(right, 7, y)
+  t.deepEqual(bench.take(), [[up, { type: 'ROLL_ANSWER', number: 7, homes: [self, x, y] }]])
+})

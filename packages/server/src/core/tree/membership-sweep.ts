@@ -131,14 +131,14 @@ export class MembershipSweep implements TreeListener {
 
   tick(): void {
     const { time, role } = this.#needs
+    // Only the root gives a call up. If a server below did, whose time has jumped, the root would wait in vain.
+    if (!role.isRoot) return
     if (this.#call !== undefined && time.nowMs >= this.#call.deadlineMs) {
       // A server below is slow, or hostile. To declare it gone would be a guess.
-      const isOurs = this.#call.asker === undefined
       this.#call = undefined
-      if (isOurs) this.serverLeft()
+      this.serverLeft()
     }
-    if (this.#dueMs === undefined || time.nowMs < this.#dueMs || !role.isRoot || this.#call !== undefined)
-      return
+    if (this.#dueMs === undefined || time.nowMs < this.#dueMs || this.#call !== undefined) return
     this.#dueMs = undefined
     const { presence, self } = this.#needs
     const expected = [...presence.homes()].filter((home) => home !== self.publisher)
@@ -146,7 +146,7 @@ export class MembershipSweep implements TreeListener {
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#call === undefined ? this.#dueMs : this.#call.deadlineMs
+    return this.#needs.role.isRoot ? (this.#call?.deadlineMs ?? this.#dueMs) : undefined
   }
 
   #begin(number: number, asker: LinkId | undefined, expected: readonly PublisherId[]): void {
