@@ -160,3 +160,15 @@ test('what was to be confirmed and is cut leaves no deadline behind', (t) => {
   const deadlineMs = bench.core.nextDeadlineMs() ?? Infinity
   t.true(deadlineMs > bench.nowMs, `a tick is wanted for ${deadlineMs}, and it is ${bench.nowMs}`)
 })
+
+for (const line of [
+  { command: 'PRESENCE', username: 'ben', online: true, timestamp: 1, epoch, index: 6 },
+  { command: 'EPOCH', epoch: '2.b#1', index: 6 },
+])
+  test(`the place of ${line.command} is confirmed half a second later, also if nothing follows`, (t) => {
+    const bench = new CoreBench({ username: 'aaron', secret: 'x', presence: true })
+    bench.logIn({ lineage: [[epoch, 4]], at: 4 })
+    bench.say(line)
+    bench.advance(500)
+    t.deepEqual(confirmed(bench), [6])
+  })

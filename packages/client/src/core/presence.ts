@@ -10,7 +10,7 @@ export interface PresenceNeeds {
   readonly options: Pick<ClientOptions, 'presence'>
   readonly outbox: Pick<Outbox, 'report'>
   readonly search: Pick<ServerSearch, 'leave'>
-  readonly progress: Pick<LogProgress, 'arrivedAt'>
+  readonly progress: Pick<LogProgress, 'arrivedAt' | 'confirmIfDue'>
 }
 
 export class Presence {
@@ -36,6 +36,7 @@ export class Presence {
     const line = presenceOf(fields)
     if (line === undefined) return search.leave('a presence without its place')
     progress.arrivedAt(line)
+    progress.confirmIfDue()
     const { username, online, timestamp } = line
     if (this.#online.change(username, online))
       outbox.report({ event: 'presence', username, online, timestamp })

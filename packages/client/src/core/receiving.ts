@@ -81,6 +81,7 @@ export class Receiving {
     const place = epochOf(fields)
     if (place === undefined) return this.#needs.search.leave('an epoch without its place')
     this.#needs.progress.arrivedAt(place)
+    this.#needs.progress.confirmIfDue()
   }
 
   gap({ from, to, missed, lineage }: Fields): void {
