@@ -293,3 +293,17 @@ test('a user has so many devices with names, and one more that comes is not ther
   t.deepEqual([presence.hasRoomFor('ann\n16'), presence.hasRoomFor('ann\n15')], [false, true])
   t.true(presence.hasRoomFor('ann'))
 })
+
+test('a subscription from before the first login counts from there, also if its server was declared gone', (t) => {
+  const device = 'bob\nphone'
+  const activity = entryOf(1, 'activity', {})
+  const login = entryOf(0, 'login', { connections: [[1, device]] })
+  const gone = entryOf(1, 'gone', { server: homes[0]! })
+  const durable = (filter: string, after: number): LogEntry =>
+    entryOf(0, 'durable', { device, filters: [filter], after: [[epoch, after]] })
+  const cursorAfter = (...log: LogEntry[]): number =>
+    applyAll(fresh(), [activity, activity, login, ...log]).deliveredTo(device)
+  t.is(cursorAfter(durable('a', 1)), 1)
+  t.is(cursorAfter(gone, durable('a', 1)), 1)
+  t.is(cursorAfter(durable('b', 3), gone, durable('a', 1)), 3, 'other filters may have had their messages')
+})

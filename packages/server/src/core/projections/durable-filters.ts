@@ -32,11 +32,15 @@ export function durableStart({ durable, cursor }: Pick<PresenceRow, 'durable' | 
 /**
  * In a log that was healed otherwise, a device's first login may have come to stand after what was sent to it since. As
  * long as its row tells of nothing but that login, it counts from where the subscription does.
+ *
+ * That login may be over: its server was cut off, and declared gone before the subscription came up. A later login that
+ * got nothing leaves the same row, so this holds only where no other filter would bring its messages again.
  */
 function knownSince(row: PresenceRow, after: LogIndex): PresenceRow {
-  const { cursor, windows, connections } = row
+  const { cursor, windows, connections, durable } = row
   const [first, ...others] = windows
-  const isAtFirstLogin = first?.[0] === cursor && first[1] === openEnd && others.length === 0
+  const isAtFirstLogin =
+    first?.[0] === cursor && (first[1] === openEnd || durable === undefined) && others.length === 0
   if (after >= cursor || !isAtFirstLogin) return row
   return {
     ...row,
