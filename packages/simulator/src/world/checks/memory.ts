@@ -56,7 +56,8 @@ export class MemoryBounds implements Observer {
     const { servers, roomClients } = world
     const programs = [...world.clients, ...world.topicClients]
     const runs = world.members.reduce((sum, member) => sum + member.runs, 0)
-    const processes = servers.length + programs.length + roomClients.length + runs
+    const sessions = roomClients.reduce((sum, client) => sum + client.sessions, 0)
+    const processes = servers.length + programs.length + sessions + runs
     const living =
       programs.filter((client) => client.isAlive).length + roomClients.length + world.members.length
     const { limits } = world.plan
@@ -84,7 +85,7 @@ export class MemoryBounds implements Observer {
       this.#accuse('memory is bounded', `servers hold ${clients} clients, ${living} are alive`)
   }
 
-  /** Publishers that the log names and has not forgotten, and no others. Each is one process, or one `skip` entry. */
+  /** Publishers that the log names and has not forgotten, and no others. Each is a server, a session or a `skip`. */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()
     const { numbers, entries } = this.#shadow.of(server)

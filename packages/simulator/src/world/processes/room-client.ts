@@ -63,6 +63,8 @@ export class RoomClient {
   hasGap = false
   /** Of what was said before a subscription, something is kept no longer. */
   isPastCut = false
+  /** One more each time that no server went on with its session. Its first inbox is its own no more then. */
+  sessions = 1
   readonly late: LateSubscriptions
   /** What no program should have to hear. */
   readonly complaints: string[] = []
@@ -79,8 +81,6 @@ export class RoomClient {
   /** Of its present session: how far it has read that its messages are logged, and what it has withdrawn. */
   #numbers = { publisher: '', logged: 0, withdrawn: new Set<number>() }
   #isPublishing = true
-  /** Its first session, and the inbox of that, are its own no more: no server went on with them. */
-  #hasBegunAnew = false
 
   constructor(parts: Surroundings, options: RoomClientOptions) {
     this.options = options
@@ -198,7 +198,7 @@ export class RoomClient {
         this.#settled++
         return
       case 'denied':
-        if (this.#hasBegunAnew && effect.filters.every(isInbox)) return
+        if (this.sessions > 1 && effect.filters.every(isInbox)) return
         if (effect.filters.some((filter) => !isInbox(filter) || filter === inboxFilter(this.session!)))
           this.complaints.push(`denied: ${effect.info}`)
         return
@@ -234,8 +234,10 @@ export class RoomClient {
     if (event.event === 'gap') this.hasGap = true
     if (event.event !== 'warning') return
     if (/kept no longer$|this place is not in the log/.test(event.info)) this.isPastCut = true
-    else if (event.info.endsWith('a new session begins')) this.hasGap = this.#hasBegunAnew = true
-    else this.complaints.push(event.info)
+    else if (event.info.endsWith('a new session begins')) {
+      this.hasGap = true
+      this.sessions++
+    } else this.complaints.push(event.info)
   }
 
   #dial(endpoint: string): void {
