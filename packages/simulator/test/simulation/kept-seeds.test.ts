@@ -299,6 +299,27 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'world: old software was started on a folder of a newer level, which a real server refuses',
   },
   { seed: 2007571, faults: 'people', found: 'a client confirmed the place after a gap only by chance' },
+  {
+    seed: 4006538,
+    faults: 'all',
+    found: 'a server whose time jumped dropped a membership sweep, and the root waited 10 s for its answer',
+  },
+  {
+    seed: 4008066,
+    faults: 'all',
+    found: 'checker: a client that has to begin a new session is one more publisher',
+  },
+  {
+    seed: 4002183,
+    faults: 'people',
+    found: 'a client confirmed the place of a PRESENCE only after its next PING',
+  },
+  {
+    seed: 4005125,
+    faults: 'people',
+    found:
+      'a durable subscription counted from too late, since its server was declared gone before it came up',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {
