@@ -314,6 +314,25 @@ const keptSeeds: readonly KeptSeed[] = [
     seed: 4009226,
     faults: 'all',
     found: 'checker: an acknowledgement that left in time was still on a slow line when the harm was over',
+    seed: 4006538,
+    faults: 'all',
+    found: 'a server whose time jumped dropped a membership sweep, and the root waited 10 s for its answer',
+  },
+  {
+    seed: 4008066,
+    faults: 'all',
+    found: 'checker: a client that has to begin a new session is one more publisher',
+  },
+  {
+    seed: 4002183,
+    faults: 'people',
+    found: 'a client confirmed the place of a PRESENCE only after its next PING',
+  },
+  {
+    seed: 4005125,
+    faults: 'people',
+    found:
+      'a durable subscription counted from too late, since its server was declared gone before it came up',
   },
 ]
 
