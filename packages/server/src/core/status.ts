@@ -3,6 +3,7 @@ import type {
   AccessRow,
   AccountRow,
   Address,
+  ClientId,
   LogEntry,
   Lineage,
   LogIndex,
@@ -24,6 +25,7 @@ import type { Sequencer } from './log/sequencer.js'
 import type { StableIndex } from './log/stable-index.js'
 import type { Capacity } from './placement/capacity.js'
 import type { Loads, LoadTotals } from './placement/loads.js'
+import type { PresenceTracker } from './presence/presence-tracker.js'
 import type { Amendments } from './projections/amendments.js'
 import type { Directory } from './projections/directory.js'
 import type { NetworkLevel } from './projections/network-level.js'
@@ -69,6 +71,8 @@ export interface Inspection {
   readonly entryAt: (index: LogIndex) => LogEntry | undefined
   /** Where users are connected, as of what is applied. */
   readonly presence: () => PresenceTable
+  /** The number under which the log knows the connection of this user. */
+  readonly numberOf: (client: ClientId) => number | undefined
   /** Who may publish and read what, as of what is applied. */
   readonly access: () => readonly AccessRow[]
   /** Of the network: as it has heard of it, and as of what is applied. */
@@ -95,6 +99,7 @@ export interface StatusNeeds {
   readonly amendments: Amendments
   readonly directory: Directory
   readonly presence: Presence
+  readonly tracker: PresenceTracker
   readonly permissions: Permissions
   readonly loads: Loads
   readonly capacity: Capacity
@@ -136,6 +141,7 @@ export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspe
     knowsUser: (username) => directory.find(username) !== undefined,
     entryAt: (index) => log.at(index),
     presence: () => presence.tableAt(commit.applied),
+    numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),
     levels: () => ({ now: needs.networkLevel.now, inLog: needs.networkLevel.inLog }),
     accounts: () => needs.amendments.rowsAt(commit.applied),

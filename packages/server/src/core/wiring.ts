@@ -600,7 +600,7 @@ export function wire(given: ServerOptions, platform: Platform) {
   const status: StatusNeeds = {
     ...{ self, role, log, commit, stable, queue, children, inSync, deadpool, topology, directory, presence },
     ...{ amendments, loads, capacity, sessions, sequencer, clocks, calendar, permissions, links, lastSearch },
-    ...{ spokenLevels, networkLevel },
+    ...{ spokenLevels, networkLevel, tracker },
   }
   const neighbours = new NeighbourMessages({ liveness, membership, loads, loginFlood })
   const linkRouter = new LinkRouter({

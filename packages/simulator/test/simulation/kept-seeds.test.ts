@@ -299,6 +299,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found: 'world: old software was started on a folder of a newer level, which a real server refuses',
   },
   { seed: 2007571, faults: 'people', found: 'a client confirmed the place after a gap only by chance' },
+  {
+    seed: 4002802,
+    faults: 'people',
+    found: 'checker: of two logins of a user in one turn it took the end of the one for that of the other',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

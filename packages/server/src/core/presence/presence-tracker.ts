@@ -99,6 +99,10 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return this.#byNumber.get(number)?.client.id
   }
 
+  numberOf(client: ClientId): number | undefined {
+    return this.#locals.get(client)?.number
+  }
+
   /**
    * A user is connected, or one of its devices.
    * @param again it only changes its connection, and has missed nothing meanwhile

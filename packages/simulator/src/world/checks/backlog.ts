@@ -24,6 +24,9 @@ import { asciiOf, jsonOf } from './read-bytes.js'
 interface Sitting {
   readonly server: ServerProcess
   readonly visit: string
+  /** Of its connection: one turn may let a user in twice. Undefined: it ended in the turn in which it began. */
+  readonly number: number | undefined
+  readonly beganAtMs: number
   /** By the library, which knew where it was, so that what the log tells of this user does not count. */
   readonly isResumed: boolean
   /** What the server had applied at the login: all before was a backlog. */
@@ -136,11 +139,13 @@ export class Backlog implements Observer {
   }
 
   #began(server: ServerProcess, client: ClientId, visit: string): void {
-    const { applied } = server.core.inspect()
+    const { applied, numberOf } = server.core.inspect()
     const isResumed = this.#hasSession(visit)
     const sitting: Sitting = {
       server,
       visit,
+      number: numberOf(client),
+      beganAtMs: this.#world().queue.nowMs,
       isResumed,
       appliedUpTo: applied,
       written: [],
@@ -233,7 +238,7 @@ export class Backlog implements Observer {
   /**
    * A confirmation that was sent long enough before the end was heard by a server, and is in the log unless that dies.
    * The log may hear of the next login before it hears of this end, since lines differ: then the user seems to have
-   * been there all along, and may get the last of it twice.
+   * been there all along, and may get the last of it twice. But not from the same server, which needs no log to know.
    */
   #judgeOnce(user: User, model: PresenceModel): void {
     for (const visit of user.visits) {
@@ -244,15 +249,17 @@ export class Backlog implements Observer {
       const login = loginOf(user, sitting[0]!, model)
       if (login === undefined) continue
       const leftAt = model.logoutOf(login)
+      const { endedAtMs } = visit
       const later = this.#sittings.filter(
         (other) =>
           userOf(other.visit) === user.plan.name &&
           !other.isResumed &&
-          (loginOf(user, other, model)?.index ?? 0) > leftAt,
+          ((other.server === server && other.beganAtMs > endedAtMs) ||
+            (loginOf(user, other, model)?.index ?? 0) > leftAt),
       )
       if (later.length === 0) continue
       // It may have been sent on before.
-      const endedMs = Math.min(visit.endedAtMs, visit.lostAtMs ?? Infinity)
+      const endedMs = Math.min(endedAtMs, visit.lostAtMs ?? Infinity)
       const confirmed = visit.confirmed.findLast(({ atMs }) => atMs + heardWithinMs < endedMs)?.index ?? 0
       const had = new Set(visit.had.filter(({ index }) => index <= confirmed).map(({ key }) => key))
       this.once += had.size
@@ -285,11 +292,12 @@ const heardWithinMs = 250
 /** The entry that says so; undefined: the log was cut meanwhile, or another one has taken its place. */
 function loginOf(
   user: User,
-  { server, appliedUpTo }: Sitting,
+  { server, number: its, appliedUpTo }: Sitting,
   { logins }: PresenceModel,
 ): PresenceModel['logins'][number] | undefined {
   return logins.findLast(
-    ({ name, home, index }) => name === recipient(user) && home === server.id && index <= appliedUpTo,
+    ({ name, home, number, index }) =>
+      name === recipient(user) && home === server.id && number === its && index <= appliedUpTo,
   )
 }
 
