@@ -253,6 +253,30 @@ test('who comes back while an older connection seems alive is owed what was writ
   t.deepEqual(owedTo(10, 7, { hasLeft: true })?.after, 7)
 })
 
+for (const hasLeft of [false, true])
+  test(`what a connection that ${hasLeft ? 'is over' : 'lives'} has confirmed counts, though its server was declared gone`, (t) => {
+    const bench = new Bench()
+    const first = bench.come(1, 10, 'resume')
+    bench.applyAll()
+    bench.tracker.confirmed(first, 10)
+    bench.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
+    t.plan(1)
+    bench.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 10) })
+    if (hasLeft) bench.tracker.leave(first)
+    bench.applyAll(12)
+  })
+
+test('a connection too many got no backlog, so it takes none from the next one', (t) => {
+  const bench = new Bench()
+  bench.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
+  t.plan(2)
+  bench.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 8) })
+  bench.applyAll(8)
+  bench.written.set(asClientId(1), 10)
+  bench.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
+  bench.applyAll(12)
+})
+
 /** A plain client and one that confirms are there, the log written to both, and of it the plain one has had 7 for certain. */
 function twoThatEnd(): Bench {
   const bench = new Bench()

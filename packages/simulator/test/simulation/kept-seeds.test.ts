@@ -304,6 +304,12 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'people',
     found: 'checker: of two logins of a user in one turn it took the end of the one for that of the other',
   },
+  {
+    seed: 4001225,
+    faults: 'people',
+    found:
+      'a server that was declared gone by mistake gave a user again what an older connection to it had confirmed',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

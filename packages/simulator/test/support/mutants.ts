@@ -242,15 +242,15 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a second connection to a server begins with what comes',
     file: 'server/dist/core/presence/presence-tracker.js',
-    from: 'Math.max(connection[2], this.#hadHere(row))',
+    from: 'Math.max(connection[2], this.#hadHere(recipient))',
     to: 'row.connections.length > 1 ? index : connection[2]',
     in: 'people',
   },
   {
     title: 'a second connection to a server begins after what was written to the first, read or not',
     file: 'server/dist/core/presence/presence-tracker.js',
-    from: 'Math.max(had, this.#certainOf(local))',
-    to: 'Math.max(had, this.#positionOf(local))',
+    from: 'local.had ?? this.#certainOf(local)',
+    to: 'local.had ?? this.#positionOf(local)',
     in: 'who-comes-back-before-a-killed-line-is-noticed.json',
   },
   {

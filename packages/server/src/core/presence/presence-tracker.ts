@@ -12,7 +12,6 @@ import {
   type DeliveredBody,
   type LogoutBody,
   type LogPosition,
-  type PresenceRow,
   type Platform,
 } from '@jwp/protocol'
 import type { ClientState } from '../clients/client-state.js'
@@ -58,6 +57,8 @@ interface Local {
   confirmed: LogIndex | undefined
   /** The server ends its connection, and it is not known yet how that ends. */
   ending?: Ending
+  /** It has left, and had received this. */
+  had?: LogIndex
 }
 
 interface Ending {
@@ -76,8 +77,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
   readonly #ending = new Map<ClientId, Local>()
   /** All of both. */
   readonly #byNumber = new Map<number, Local>()
-  /** By number: what those had received who have left, until the log says that they have. */
-  readonly #lastHad = new Map<number, LogIndex>()
+  /** Those whose progress counts for their recipient, until the log says that they have left. */
+  readonly #byRecipient = new Map<string, Set<Local>>()
   #count = 0
   #nextConfirmMs = 0
   /** An activity was applied since the progress of the users was last published. */
@@ -117,6 +118,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const local: Local = { number, recipient, client, logged: false, confirmed: undefined }
     this.#locals.set(client.id, local)
     this.#byNumber.set(number, local)
+    this.#byRecipient.set(recipient, (this.#byRecipient.get(recipient) ?? new Set<Local>()).add(local))
     const body: LoginBody = { connections: [[number, recipient]], ...(again === true ? { again } : {}) }
     this.#publish('login', body, (index) => {
       local.logged = true
@@ -191,7 +193,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
         ending.written = Math.min(ending.written, end)
         ending.certain = Math.min(ending.certain, end)
       }
-    for (const [number, had] of this.#lastHad) this.#lastHad.set(number, Math.min(had, end))
+    for (const locals of this.#byRecipient.values())
+      for (const local of locals) if (local.had !== undefined) local.had = Math.min(local.had, end)
     for (const local of this.#locals.values())
       if (local.confirmed !== undefined) local.confirmed = Math.min(local.confirmed, end)
   }
@@ -302,43 +305,48 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const { number: connection, recipient } = local
     this.#byNumber.delete(connection)
     const had = isReset ? this.#certainOf(local) : this.#positionOf(local)
-    this.#lastHad.set(connection, had)
+    local.had = had
     const { presence, self } = this.#needs
     const body: LogoutBody = {
       ...{ connection, at: this.#positionAt(had) },
       ...(isMoving ? { moving: true } : {}),
       ...(presence.isConnected(self.publisher, connection) ? { recipient } : {}),
     }
-    this.#publish('logout', body, () => this.#lastHad.delete(connection))
+    this.#publish('logout', body, () => this.#countNoMore(local))
+  }
+
+  #countNoMore(local: Local): void {
+    const locals = this.#byRecipient.get(local.recipient)
+    locals?.delete(local)
+    if (locals?.size === 0) this.#byRecipient.delete(local.recipient)
   }
 
   #positionAt(index: LogIndex): LogPosition {
     return this.#needs.log.lineageUpTo(index).slice(-maxPositionTerms)
   }
 
-  #backlogOf({ number, recipient }: Local, index: LogIndex): Backlog {
+  #backlogOf(local: Local, index: LogIndex): Backlog {
+    const { number, recipient } = local
     const { presence, self, options } = this.#needs
     const row = presence.row(recipient)
     const connection = row?.connections.find(([home, its]) => home === self.publisher && its === number)
     // Too many connections of one name: this one is served from here on, and not listed.
-    if (row === undefined || connection === undefined) return { after: index, skippedRanges: [] }
-    const from = Math.max(connection[2], this.#hadHere(row))
+    if (row === undefined || connection === undefined) {
+      this.#countNoMore(local)
+      return { after: index, skippedRanges: [] }
+    }
+    const from = Math.max(connection[2], this.#hadHere(recipient))
     return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index)
   }
 
   /**
    * What the connections of this user to this server have certainly received: they may be dead, or over, and the log
-   * may not say so yet.
+   * may not say so yet. Nor need the log list them: this server may have been declared gone by mistake.
    */
-  #hadHere({ connections }: PresenceRow): LogIndex {
-    const { self } = this.#needs
+  #hadHere(recipient: string): LogIndex {
     let had = 0
-    for (const [home, number] of connections) {
-      if (home !== self.publisher) continue
-      const local = this.#byNumber.get(number)
-      if (local !== undefined) had = Math.max(had, this.#certainOf(local))
-      else had = Math.max(had, this.#lastHad.get(number) ?? 0)
-    }
+    for (const local of this.#byRecipient.get(recipient) ?? [])
+      if (local.logged) had = Math.max(had, local.had ?? this.#certainOf(local))
     return had
   }
 
