@@ -47,6 +47,18 @@ test('a server that dies right after it has told of a gap has told enough', (t) 
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, lineage)
 })
 
+test('a gap that leads back is a cut: of the new log it confirms what is handled, no less and no more', (t) => {
+  const bench = new CoreBench({ limits: { confirmEvery: 1 } })
+  bench.logIn({ at: 50, lineage: [['1.a#1', 50]] })
+  bench.say(broadcastLine({ epoch: '1.a#1', index: 51, n: 1 }))
+  bench.take()
+  bench.say({ command: 'GAP', from: 1, to: 2, missed: 0, lineage: [['1.b#1', 2]] })
+  bench.say(broadcastLine({ epoch: '1.b#1', index: 3, n: 2 }))
+  bench.say(broadcastLine({ epoch: '1.b#1', index: 4, n: 3 }))
+  bench.give({ type: 'handled', epoch: asEpoch('1.b#1'), index: 3 })
+  t.deepEqual(linesIn(bench.take()), [{ command: 'DELIVERED', index: 3, epoch: '1.b#1' }])
+})
+
 /** Ten logged messages of which the last two are still kept, and one that is not acknowledged. */
 function benchWithForgottenMessages(): { bench: CoreBench; open: number } {
   const bench = new CoreBench({

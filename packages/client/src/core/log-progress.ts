@@ -68,19 +68,19 @@ export class LogProgress {
     this.#confirmations.begin(isUnconfirmed ? 0 : this.#handled.end)
   }
 
-  /** The server goes on from there: what was between is kept no longer. */
-  jumpTo(lineage: Lineage): void {
+  /**
+   * The server goes on from there: what was between is kept no longer.
+   * @param from where the gap begins: it may be the only word of a cut, since a log that is cut to nothing has no epoch
+   */
+  jumpTo(lineage: Lineage, from: LogIndex): void {
+    this.#cutFrom(from)
     this.#seen.startAt(lineage)
   }
 
   /** The entry at this place has come, and so all before it. */
   arrivedAt({ epoch, index }: LogPosition): void {
     if (this.#needs.readFlow.hasSkipped) return
-    if (index <= this.#seen.end) {
-      this.#furthest = this.furthest
-      this.#handled.cutTo(index - 1)
-      this.#confirmations.cutTo(index - 1)
-    }
+    this.#cutFrom(index)
     this.#seen.reached(epoch, index)
   }
 
@@ -122,5 +122,13 @@ export class LogProgress {
 
   nextDeadlineMs(): number {
     return this.#confirmations.nextDeadlineMs()
+  }
+
+  /** What we had seen from this place on, if anything, is in the log no longer. */
+  #cutFrom(index: LogIndex): void {
+    if (index > this.#seen.end) return
+    this.#furthest = this.furthest
+    this.#handled.cutTo(index - 1)
+    this.#confirmations.cutTo(index - 1)
   }
 }

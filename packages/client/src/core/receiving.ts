@@ -89,7 +89,7 @@ export class Receiving {
     if (!isCount(from) || !isCount(to) || !isCount(missed) || standing === undefined)
       return search.leave('a gap without its place')
     if (readFlow.hasSkipped) return
-    progress.jumpTo(standing)
+    progress.jumpTo(standing, from)
     progress.confirmIfDue()
     // Places that hold nothing for us are passed over in silence.
     if (missed > 0) outbox.report({ event: 'gap', from, to, missed })

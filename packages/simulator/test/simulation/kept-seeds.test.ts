@@ -310,6 +310,11 @@ const keptSeeds: readonly KeptSeed[] = [
     found:
       'a server that was declared gone by mistake gave a user again what an older connection to it had confirmed',
   },
+  {
+    seed: 4009902,
+    faults: 'people',
+    found: 'a gap was the only word of a cut of the whole log, and clients did not take it for one',
+  },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {

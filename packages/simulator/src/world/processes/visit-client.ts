@@ -208,6 +208,10 @@ export class VisitClient extends ClientProcess<Observers> {
         this.#epoch = message.epoch
         return
       case 'GAP':
+        if (message.from <= this.position) {
+          this.#wasCut = true
+          this.#presenceAt = Math.min(this.#presenceAt, message.from)
+        }
         this.position = message.to
         this.#epoch = message.lineage.at(-1)?.[0]
         return
