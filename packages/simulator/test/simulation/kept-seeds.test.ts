@@ -333,6 +333,20 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'people',
     found:
       'a durable subscription counted from too late, since its server was declared gone before it came up',
+    seed: 4002802,
+    faults: 'people',
+    found: 'checker: of two logins of a user in one turn it took the end of the one for that of the other',
+  },
+  {
+    seed: 4001225,
+    faults: 'people',
+    found:
+      'a server that was declared gone by mistake gave a user again what an older connection to it had confirmed',
+  },
+  {
+    seed: 4009902,
+    faults: 'people',
+    found: 'a gap was the only word of a cut of the whole log, and clients did not take it for one',
   },
 ]
 
