@@ -314,6 +314,8 @@ const keptSeeds: readonly KeptSeed[] = [
     seed: 4009226,
     faults: 'all',
     found: 'checker: an acknowledgement that left in time was still on a slow line when the harm was over',
+  },
+  {
     seed: 4006538,
     faults: 'all',
     found: 'a server whose time jumped dropped a membership sweep, and the root waited 10 s for its answer',
@@ -333,6 +335,8 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'people',
     found:
       'a durable subscription counted from too late, since its server was declared gone before it came up',
+  },
+  {
     seed: 4002802,
     faults: 'people',
     found: 'checker: of two logins of a user in one turn it took the end of the one for that of the other',
@@ -348,6 +352,7 @@ const keptSeeds: readonly KeptSeed[] = [
     faults: 'people',
     found: 'a gap was the only word of a cut of the whole log, and clients did not take it for one',
   },
+  { seed: 4100044, faults: 'people', found: 'the same, in another world of two founded trees' },
 ]
 
 for (const { seed, faults, found } of keptSeeds) {
