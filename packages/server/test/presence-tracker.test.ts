@@ -360,3 +360,14 @@ test('what was confirmed of a log that starts over is not confirmed of the next 
   bench.tracker.confirmed(client, 30)
   t.like(bench.confirm(), { at: at(30) })
 })
+
+test('a connection too many takes no backlog from the next one, also if it only resumes', (t) => {
+  const bench = new Bench()
+  bench.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
+  t.plan(1)
+  bench.tracker.arrive(clientState(1), 'user1', { again: true })
+  bench.applyAll(8)
+  bench.written.set(asClientId(1), 10)
+  bench.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
+  bench.applyAll(12)
+})

@@ -122,7 +122,9 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const body: LoginBody = { connections: [[number, recipient]], ...(again === true ? { again } : {}) }
     this.#publish('login', body, (index) => {
       local.logged = true
-      whenLogged?.(this.#backlogOf(local, index))
+      // Also if nobody asks: it finds a connection that is one too many.
+      const backlog = this.#backlogOf(local, index)
+      whenLogged?.(backlog)
     })
   }
 
@@ -332,7 +334,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const connection = row?.connections.find(([home, its]) => home === self.publisher && its === number)
     // Too many connections of one name: this one is served from here on, and not listed.
     if (row === undefined || connection === undefined) {
-      this.#countNoMore(local)
+      // Without a row there is no backlog that it could take from others.
+      if (row !== undefined) this.#countNoMore(local)
       return { after: index, skippedRanges: [] }
     }
     const from = Math.max(connection[2], this.#hadHere(recipient))
