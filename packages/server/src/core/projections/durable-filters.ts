@@ -34,7 +34,8 @@ export function durableStart({ durable, cursor }: Pick<PresenceRow, 'durable' | 
  * long as its row tells of nothing but that login, it counts from where the subscription does.
  *
  * That login may be over: its server was cut off, and declared gone before the subscription came up. A later login that
- * got nothing leaves the same row, so this holds only where no other filter would bring its messages again.
+ * got nothing leaves the same row, so this holds only where no other filter would bring its messages again. With the
+ * offline policy `all`, messages without a topic may then come again: after a partition that is better than a loss.
  */
 function knownSince(row: PresenceRow, after: LogIndex): PresenceRow {
   const { cursor, windows, connections, durable } = row
