@@ -43,6 +43,8 @@ export class BenchNetwork {
   /** @param patienceMs how long a server may take until it is attached: on a busy machine, longer */
   constructor(patienceMs = 15_000) {
     this.#patienceMs = patienceMs
+    // An error in a callback ends a bench without passing any `finally`.
+    process.once('exit', this.#killAll)
   }
 
   async startClock(): Promise<void> {
@@ -118,9 +120,14 @@ export class BenchNetwork {
   }
 
   async end(): Promise<void> {
-    for (const child of this.#children) child.kill('SIGKILL')
+    process.off('exit', this.#killAll)
+    this.#killAll()
     await Promise.all(this.#children.map((child) => gone(child)))
     rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  readonly #killAll = (): void => {
+    for (const child of this.#children) child.kill('SIGKILL')
   }
 
   #spawn(argv: readonly string[], nodeFlags: readonly string[] = []): ChildProcess {
