@@ -1,6 +1,8 @@
 /** Three clocks over etcd; the one that leads is killed with SIGKILL, again and again: how long does nobody serve? */
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
-import { dialLink, type Link } from '@jwp/transport'
+import { clockMessageFromWire } from '@jwp/protocol'
+import type { Link } from '@jwp/transport'
+import { ask, dial } from './clock-link.js'
 import { BenchNetwork, pause, until, type PeerClockProcess } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
@@ -53,16 +55,17 @@ class Asker {
     this.#links = links
     for (const [i, link] of links.entries()) {
       link.onMessages = (messages) => {
-        for (const message of messages as { type: string; start: number }[])
+        for (const message of messages.map(clockMessageFromWire))
           if (message.type === 'GRANT') this.#granted(ports[i]!, message.start)
       }
     }
     let nonce = 1
     this.#timer = setInterval(() => {
       for (const link of links) {
-        link.send({ type: 'TIME', nonce: nonce++, count: 1, atLeast: 0 })
+        ask(link, nonce, 1)
         link.flush()
       }
+      nonce++
     }, askEveryMs)
   }
 
@@ -84,18 +87,4 @@ class Asker {
     this.servedBy = port
     this.#lastOf.set(port, nowMs)
   }
-}
-
-export function dial(port: number): Promise<Link> {
-  return new Promise((resolve, reject) => {
-    dialLink(
-      { host: '127.0.0.1', port },
-      {
-        onOpen: resolve,
-        onFailure: (_why, info) => {
-          reject(new Error(info))
-        },
-      },
-    )
-  })
 }

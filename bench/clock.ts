@@ -3,7 +3,8 @@
  * out at a time, a batch in each. And how long nobody gives any when the leader is killed.
  */
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
-import { dial, measureFailover } from './clock-failover.js'
+import { measureFailover } from './clock-failover.js'
+import { ask, dial, startOf } from './clock-link.js'
 import { BenchNetwork, pause } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
@@ -45,20 +46,20 @@ async function oneRound(peers: number | undefined, askers: number, seconds: numb
     const links = await Promise.all(Array.from({ length: askers }, () => dial(network.clockPort)))
     for (const link of links) {
       let nonce = 1
-      const ask = (): void => {
-        link.send({ type: 'TIME', nonce: nonce++, count: batch, atLeast: 0 })
+      const askAgain = (): void => {
+        ask(link, nonce++, batch)
         link.flush()
       }
       link.onMessages = (messages) => {
-        for (const message of messages as { start?: number }[]) {
-          if (message.start === undefined) throw new Error('the clock gives nothing')
-          if (message.start <= last && askers === 1) throw new Error('a timestamp went back')
-          last = message.start
+        for (const message of messages) {
+          const start = startOf(message)
+          if (start <= last && askers === 1) throw new Error('a timestamp went back')
+          last = start
           answered++
         }
-        ask()
+        askAgain()
       }
-      ask()
+      askAgain()
     }
     await pause(300)
     answered = 0

@@ -24,6 +24,13 @@ onLinux('a tiny cell of JWP and of the reference loses nothing and is in the tab
   t.regex(cell('jwp ÷ ref-node-ordered', 'messages/s') ?? '', /^\d/, stdout)
 })
 
+onLinux('a clock answers the questions that benches ask', async (t) => {
+  t.timeout(600_000)
+  const argv = '--rows w4 --systems jwp-clock --seconds 0.5 --quiet 0'
+  const { stdout } = await promisify(execFile)(process.execPath, [bench, ...argv.split(' ')])
+  t.regex(stdout, /^\| jwp-clock +\| +[1-9]/m)
+})
+
 onLinux('a row or system that is not there is refused in words', async (t) => {
   for (const [flag, words] of [
     ['--rows', /no such row: nothing/],

@@ -1,10 +1,10 @@
 /** JWP: a clock and linked servers, real processes of this checkout. */
 import { connect as connectClient } from '@jwp/client'
-import { clockMessageFromWire, clockMessageToWire, packClockMessage } from '@jwp/protocol'
-import { dialLink, freePort, type Link } from '@jwp/transport'
+import { freePort } from '@jwp/transport'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { ask, dial, startOf } from '../../clock-link.js'
 import { until } from '../../processes.js'
 import { host, parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
@@ -169,30 +169,6 @@ async function startClock(): Promise<PeerProcesses> {
   processes.start(0, process.execPath, [jwpFile, 'clock', ...flags], jwpEnvironment(folder))
   await untilOpen(processes.portOf(0))
   return processes
-}
-
-function dial(port: number): Promise<Link> {
-  return new Promise((resolve, reject) => {
-    dialLink(
-      { host, port },
-      {
-        onOpen: (link) => resolve(link),
-        onFailure: (_why, info) => reject(new Error(info)),
-      },
-    )
-  })
-}
-
-/** As a server does: the first question of a link in named fields, later ones in bytes. */
-const ask = (link: Link, nonce: number, count: number): void => {
-  const question = { type: 'TIME', nonce, count, atLeast: 0 } as const
-  link.send(nonce === 1 ? clockMessageToWire(question) : packClockMessage(question))
-}
-
-const startOf = (raw: unknown): number => {
-  const answer = clockMessageFromWire(raw)
-  if (answer.type !== 'GRANT') throw new Error(`the clock says ${answer.type}`)
-  return answer.start
 }
 
 export const jwpClocks: readonly ClockSystem[] = [
