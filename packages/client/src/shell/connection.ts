@@ -245,8 +245,21 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       this.#hasSubscribed = true
       this.#subscriptions.offer([...this.#resumedFilters])
     }
-    this.#brake.set(this, true)
-    afterThisTurn(() => this.#brake.set(this, false))
+    this.#pauseOneTurn()
+  }
+
+  /**
+   * Delivers no broadcast until the next turn of the event loop.
+   * @deprecated `connect` does this itself, and buffers broadcasts for the first reader.
+   */
+  holdForOneTurn(): void {
+    this.#pauseOneTurn()
+  }
+
+  #pauseOneTurn(): void {
+    const holder = {}
+    this.#brake.set(holder, true)
+    afterThisTurn(() => this.#brake.set(holder, false))
   }
 
   /**
