@@ -1,5 +1,5 @@
 # A clock and three servers: docker compose -f deploy/compose.yaml up
-# Then: npx jwp client -rp 3781. docs/deploy.md tells more.
+# Then: npx jwp client -rp 3781. docs/operate/deployment.md tells more.
 # --no-balance: a client outside could not follow to a server's name, which only the containers know.
 x-server: &server
   image: jwp

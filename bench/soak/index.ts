@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- soak`: a real network under churn for as long as you like. Users, sessions, topics and servers come
  * and go, and what the servers take is written down: what still grows at the end is a leak, or has a reason. Every
- * message is accounted for. docs/soak.md tells what is seen.
+ * message is accounted for. docs/internals/testing.md tells what is seen.
  */
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'

@@ -1,4 +1,4 @@
-# Rules for Prometheus. What each means, and what to do: docs/operations.md.
+# Rules for Prometheus. What each means, and what to do: docs/operate/monitoring.md.
 groups:
   - name: jwp
     rules:

@@ -1,6 +1,6 @@
 /**
  * Makes the bundle that `jwp` runs from, out of what the compiler has written to `dist`: one file instead of some 650, and
- * what V8 made of it (docs/decisions/0028). Part of `npm run build`.
+ * what V8 made of it (docs/internals/decisions/0028). Part of `npm run build`.
  */
 import { build } from 'esbuild'
 import { execFileSync } from 'node:child_process'

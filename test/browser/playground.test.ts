@@ -8,7 +8,7 @@ import { axeFaults, watchFaults } from '../support/page-faults.js'
 import { views, wide } from '../support/page-views.js'
 import { RealNetwork } from '../support/real-network.js'
 
-const docs = fileURLToPath(new URL('../../../docs/', import.meta.url))
+const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 
 interface Playground {
   readonly address: string

@@ -33,7 +33,7 @@ test('dashboard and alerts ask for figures that exist', async (t) => {
 })
 
 test('the commands of units, containers and the guide have the flags that they are given', (t) => {
-  const files = ['deploy/compose.yaml', 'deploy/kubernetes.yaml', 'docs/deploy.md']
+  const files = ['deploy/compose.yaml', 'deploy/kubernetes.yaml', 'docs/operate/deployment.md']
   const units = ['deploy/systemd/jwp-clock.service', 'deploy/systemd/jwp-server.service']
   for (const file of [...files, ...units]) {
     const lines = read(file)
@@ -120,6 +120,6 @@ test('the containers of one machine know each other', (t) => {
 test('the files fit what the guide says of tokens, images and the job of Prometheus', (t) => {
   t.regex(read('deploy/compose.yaml'), /^ +JWP_HTTP_TOKEN:/m)
   t.notRegex(read('deploy/kubernetes.yaml'), /image: jwp\n(?! +imagePullPolicy: IfNotPresent)/)
-  const [, job] = /job_name: (\w+)/.exec(read('docs/deploy.md'))!
+  const [, job] = /job_name: (\w+)/.exec(read('docs/operate/deployment.md'))!
   t.true(read('deploy/monitoring/alerts.yaml').includes(`up{job="${job}"} == 0`))
 })

@@ -100,8 +100,8 @@ test('a full disk: readable words, exit code 1, and nothing that was acknowledge
   shell.child.kill('SIGTERM')
   t.is(await shell.ended, 0, shell.printed())
   // Every line is from the log, an error of JWP, or from the script. Three are LMDB's, printed in C, where they cannot
-  // be filtered (the first has no end of line of its own): docs/data-folder.md tells what they mean. No stack stands
-  // beside them.
+  // be filtered (the first has no end of line of its own): docs/operate/storage.md tells what they mean. No stack
+  // stands beside them.
   const lmdb = /^(Write error: [\w ]+ position \d+, size \d+)?(mdb_page_spill (flushing )?error \d+)?$/
   const strange = shell
     .printed()

@@ -40,7 +40,7 @@ test('every link leads to a file of the site, and to a place in it', (t) => {
       .map((link) => `${file}: ${link}`),
   )
   t.deepEqual(broken, [])
-  t.true(places.get('docs/topics.html')?.has('who-may-do-what'))
+  t.true(places.get('docs/build/topics.html')?.has('who-may-do-what'))
   for (const name of ['connect', 'Connection'])
     t.true([...files].some((file) => file.endsWith(`/${name}.html`)))
   // A page of a folder that is not on the site is no page that somebody wrote for it.
@@ -77,13 +77,13 @@ test('the search finds places by keyboard, and the playground runs', async (t) =
     const context = await browser.newContext(wide)
     watchFaults(context, home, faults)
     const page = await context.newPage()
-    await page.goto(`${home}docs/class/index.html`)
+    await page.goto(`${home}docs/course/index.html`)
     await page.keyboard.press('/')
     await page.keyboard.type('who may do what')
     await page.getByRole('link', { name: 'Who may do what Topics' }).waitFor()
     await page.keyboard.press('ArrowDown')
     await page.keyboard.press('Enter')
-    await page.waitForURL(`${home}docs/topics.html#who-may-do-what`)
+    await page.waitForURL(`${home}docs/build/topics.html#who-may-do-what`)
     const playground = page.getByRole('link', { name: 'Open the playground' })
     // Browsers let no file start workers, and the page says so.
     if (home.startsWith('file:')) t.is(await playground.count(), 0)
@@ -99,8 +99,8 @@ test('the search finds places by keyboard, and the playground runs', async (t) =
 /** Among them: long tables, code, the reference, and a menu that opens. */
 const looked = {
   light: ['index.html', 'reference/classes/Connection.html'],
-  dark: ['deploy/compose.yaml.html', 'docs/topics.html'],
-  phone: ['docs/failure-model.html', 'docs/decisions/index.html'],
+  dark: ['deploy/compose.yaml.html', 'docs/build/topics.html'],
+  phone: ['docs/reference/guarantees.html', 'docs/internals/decisions/index.html'],
 }
 
 test('axe finds nothing to complain about', async (t) => {

@@ -82,7 +82,7 @@ export class RealNetwork {
     return port
   }
 
-  /** `jwp server` as SCENARIOS.md writes it: the secret is its letter three times; with a parent it names that one. */
+  /** `jwp server`: the secret is its letter three times; with a parent it names that one. */
   async startServer(
     letter: string,
     parent?: string,

@@ -22,7 +22,7 @@ export class Checkout {
     private readonly made: ReadonlyMap<string, string>,
   ) {}
 
-  /** Links may say `docs/decisions` and `docs/decisions/`; a folder that has a README is that. */
+  /** Links may say `docs/internals/decisions` and `docs/internals/decisions/`; a folder that has a README is that. */
   sourceOf(path: string): string {
     if (this.made.has(path)) return path
     const absolute = join(this.root, path)
@@ -38,8 +38,8 @@ export class Checkout {
   }
 
   guides(): string[] {
-    return readdirSync(join(this.root, 'docs'))
-      .filter((name) => name.endsWith('.md'))
+    return readdirSync(join(this.root, 'docs'), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.md') && !name.includes('decisions/'))
       .map((name) => `docs/${name}`)
   }
 

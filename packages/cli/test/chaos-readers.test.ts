@@ -11,7 +11,7 @@ import { isMeant } from '#dist/chaos/readers/topic-filter.js'
 import { mayRepeatFrom } from '#dist/chaos/readers/what-may-repeat.js'
 import { timestampFaults } from '#dist/chaos/timestamp-promise.js'
 
-test('filters mean what docs/topics.md says', (t) => {
+test('filters mean what docs/build/topics.md says', (t) => {
   const meant: readonly [filter: string, topics: string, others: string][] = [
     ['team/red', 'team/red', 'team/red/chat Team/red team'],
     ['team/+', 'team/red team/blue', 'team team/red/chat'],

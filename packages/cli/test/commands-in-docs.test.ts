@@ -6,8 +6,8 @@ import { knownFlagsOf } from '#dist/argv/known-flags.js'
 import { COMMANDS } from '#dist/command-table.js'
 
 const root = new URL('../../../../', import.meta.url)
-const files = ['', 'docs/', 'docs/class/'].flatMap((folder) =>
-  readdirSync(new URL(folder, root))
+const files = ['', 'docs/'].flatMap((folder) =>
+  readdirSync(new URL(folder, root), { recursive: folder !== '', encoding: 'utf8' })
     .filter((name) => name.endsWith('.md') && name !== 'CHANGELOG.md')
     .map((name) => folder + name),
 )
@@ -48,7 +48,7 @@ for (const file of files) {
 }
 
 test('the lab sheets have commands, and a wrong one is noticed', (t) => {
-  t.true(files.some((file) => /^docs\/class\/1/.test(file)))
+  t.true(files.some((file) => /^docs\/course\/1/.test(file)))
   const markdown = "```sh\nA=b npx jwp sub 'x #' -rp 1 --josn >a # jwp b\nls | jwp pubb x\njwp tree &\n```"
   t.deepEqual(commandsIn(markdown).map(faultOf), [
     'jwp sub has no --josn',

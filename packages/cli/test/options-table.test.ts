@@ -1,4 +1,4 @@
-/** docs/operations.md lists every option as `--help` has it. `npm run docs:options` writes the list. */
+/** docs/reference/cli.md lists every option as `--help` has it. `npm run docs:options` writes the list. */
 import test from 'ava'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,11 +8,11 @@ import { optionOf } from '#dist/flags/flags-from.js'
 import { optionsTable } from './support/options-table.js'
 
 const docs = fileURLToPath(new URL('../../../../docs/', import.meta.url))
-const path = join(docs, 'operations.md')
+const path = join(docs, 'reference/cli.md')
 const begin = '<!-- options: written by "npm run docs:options", do not edit -->'
 const end = '<!-- end of options -->'
 
-test('the options in docs/operations.md are those of the commands', (t) => {
+test('the options in docs/reference/cli.md are those of the commands', (t) => {
   const text = readFileSync(path, 'utf8')
   const [before = '', ...rest] = text.split(begin)
   const [written = '', ...after] = rest.join(begin).split(end)
@@ -31,7 +31,8 @@ const asTyped = (words: string): string => words.replace(/minutes?/, 'min').repl
 
 test('a default that the docs name beside a flag is the default that the flag has', (t) => {
   let named = 0
-  for (const file of readdirSync(docs).filter((name) => name.endsWith('.md'))) {
+  const files = readdirSync(docs, { recursive: true, encoding: 'utf8' })
+  for (const file of files.filter((name) => name.endsWith('.md'))) {
     const text = readFileSync(join(docs, file), 'utf8')
     for (const [words, flag, value = ''] of text.matchAll(/`--?([\w-]+)`\s\(default:\s([^),]+)[),]/g)) {
       named++

@@ -1,6 +1,7 @@
 /**
  * Reading from a socket without the work of its stream. After each chunk a stream asks in the next tick whether it should read
- * more, though a socket goes on by itself. For a short frame that costs as much as to unpack it (docs/decisions/0043).
+ * more, though a socket goes on by itself. For a short frame that costs as much as to unpack it
+ * (docs/internals/hot-path.md).
  */
 import { Socket } from 'node:net'
 

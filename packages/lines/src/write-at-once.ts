@@ -1,7 +1,7 @@
 /**
  * Writing to a socket without its stream. For each write a stream makes a request object, a callback for the next tick
  * and some thirty calls, also when the system takes all bytes at once, as it nearly always does. That was a fifth of
- * all calls that a server made for a message (docs/decisions/0043).
+ * all calls that a server made for a message (docs/internals/hot-path.md).
  */
 import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'

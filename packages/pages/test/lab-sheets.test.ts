@@ -8,7 +8,7 @@ import type { Place } from '#dist/play/plan/place.js'
 import { exercisesOf, isSo, type Moment, type Seen } from './support/claims.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
-const folder = new URL('../../../../docs/class/', import.meta.url)
+const folder = new URL('../../../../docs/course/', import.meta.url)
 const sheets = readdirSync(folder)
   .filter((name) => name.endsWith('.md'))
   .map((name) => ({ name, exercises: exercisesOf(readFileSync(new URL(name, folder), 'utf8')) }))

@@ -1,6 +1,6 @@
 /**
- * Every message between two servers, one union. `docs/protocol.md` has a page on each; the words are those of
- * the source design where it had one (AUTHENTICATE, AUTHENTICATION_SUCCESS, AUTHENTICATION_FAIL).
+ * Every message between two servers, one union. `docs/reference/cluster-protocol.md` has a page on each; the words are
+ * those of the source design where it had one (AUTHENTICATE, AUTHENTICATION_SUCCESS, AUTHENTICATION_FAIL).
  *
  * C→P: child to parent. P→C: parent to child.
  */

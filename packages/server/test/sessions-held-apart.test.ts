@@ -65,7 +65,10 @@ class Pair {
   }
 }
 
-/** Everything that a client has heard, and what of it was new: as docs/protocol.md tells clients to keep book. */
+/**
+ * Everything that a client has heard, and what of it was new: as docs/reference/client-protocol.md tells clients to
+ * keep book.
+ */
 class Reader {
   readonly heard: Line[] = []
   readonly texts: string[] = []

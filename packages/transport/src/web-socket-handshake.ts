@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from './refuse-socket.js'
 
-/** What clients speak over a WebSocket: the lines of docs/protocol.md. */
+/** What clients speak over a WebSocket: the lines of docs/reference/client-protocol.md. */
 export const subprotocol = 'jwp.v1'
 /** Fixed by the standard. */
 const standardSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'

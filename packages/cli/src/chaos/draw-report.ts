@@ -118,7 +118,7 @@ function notes(report: ChaosReport): string[] {
       : []),
     ...(busy > 0
       ? [
-          `In ${counted(busy, 'round')} the machine itself left the bounds of docs/failure-model.md: it had too much ` +
+          `In ${counted(busy, 'round')} the machine itself left the bounds of docs/reference/guarantees.md: it had too much ` +
             'to do.',
         ]
       : []),

@@ -1,5 +1,5 @@
 /**
- * Which messages have one order at all clients (docs/failure-model.md). When living servers were partitioned for
+ * Which messages have one order at all clients (docs/reference/guarantees.md). When living servers were partitioned for
  * longer than the limit, each side may have continued with an order of its own: what was sent then is judged for
  * loss, doubles and its sender's order only. Computed from the schedule as it happened, so that no mistake of a
  * server can excuse itself.

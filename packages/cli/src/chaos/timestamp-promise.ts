@@ -1,6 +1,6 @@
 /**
- * Timestamps rise along the one order, and a message has the same at every client (docs/failure-model.md). Judged from
- * what the clients were told, where one order is promised.
+ * Timestamps rise along the one order, and a message has the same at every client (docs/reference/guarantees.md).
+ * Judged from what the clients were told, where one order is promised.
  */
 import { keyOf, type Receipt, type ReceiverNotes } from '../demo/delivery-audit.js'
 

@@ -16,7 +16,7 @@ message by message, what was acknowledged with what every client received.
 The seed also draws what else is there: several clocks over an etcd (if one is installed), topics, devices that come and go,
 clients with a WebSocket, far lines. --with says it instead.
 
-The verdict is on the promises in docs/failure-model.md. Always: nothing lost, nothing twice, each sender in order. One
+The verdict is on the promises in docs/reference/guarantees.md. Always: nothing lost, nothing twice, each sender in order. One
 order for all clients, unless living servers were cut off for longer than it is promised for. A server is spared when it is
 the last of the root and its in-sync children. The same seed draws the same faults; how processes race depends on the machine.
 

@@ -10,7 +10,7 @@ export interface TlsFiles {
   readonly ca: string | undefined
 }
 
-export const tlsAdvice = 'docs/security.md shows how the three files are made'
+export const tlsAdvice = 'docs/operate/security.md shows how the three files are made'
 
 /** A group may read it: that is how systems hand keys to services. */
 const everybodyMayReadOrWrite = 0o007
@@ -49,7 +49,8 @@ export function readPem(path: string, { isKey = false } = {}): Buffer {
   } catch (error) {
     if (error instanceof CliFailure) throw error
     throw new CliFailure(`${path} cannot be read: ${(error as Error).message}`, {
-      advice: 'files in PEM, as --tls-cert, --tls-key and --tls-ca; docs/security.md shows how they are made',
+      advice:
+        'files in PEM, as --tls-cert, --tls-key and --tls-ca; docs/operate/security.md shows how they are made',
       exitCode: exitCodes.usage,
     })
   } finally {

@@ -1,21 +1,21 @@
-/** The options of all commands as Markdown, for docs/operations.md. */
+/** The options of all commands as Markdown, for docs/reference/cli.md. */
 import { defaultInWords, flagName, helpInWords, rangeInWords, type Option } from '@jwp/protocol/options'
 import { COMMANDS } from '#dist/command-table.js'
 import { optionOf } from '#dist/flags/flags-from.js'
 
-/** Those that have the most options explain them; the others come as `jwp --help` shows them. */
+/** The commands with the most options come first; the others follow in the order of `jwp --help`. */
 const commands = [...new Set(['server', 'clock', 'up', ...Object.keys(COMMANDS)])].filter(
   (command) => Object.keys(COMMANDS[command]!.flags).length > 0,
 )
 
-/** An option that a command shares with an earlier one is explained there. */
+/** An option whose row already stands under an earlier command is only named. */
 export function optionsTable(): string {
-  const explained = new Map<Option, string>()
+  const explained = new Map<string, string>()
   const sections = commands.map((command) => {
     const options = Object.values(COMMANDS[command]!.flags).flatMap((flag) => optionOf(flag) ?? [])
-    const fresh = options.filter((option) => !explained.has(option))
-    const shared = options.filter((option) => explained.has(option))
-    for (const option of fresh) explained.set(option, command)
+    const fresh = options.filter((option) => !explained.has(row(option)))
+    const shared = options.filter((option) => explained.has(row(option)))
+    for (const option of fresh) explained.set(row(option), command)
     const tables = [...grouped(fresh, ({ group }) => group)].map(([group, ofGroup]) =>
       [...(group === undefined ? [] : [`**${capitalized(group)}**`, '']), ...rows(ofGroup)].join('\n'),
     )
@@ -25,29 +25,32 @@ export function optionsTable(): string {
 }
 
 const rows = (options: readonly Option[]): string[] => [
-  '| flag | default | in the environment | |',
-  '|---|---|---|---|',
-  ...options.map((option) => `| ${cells(option).map(escaped).join(' | ')} |`),
+  '| Flag | Default | Description |',
+  '|---|---|---|',
+  ...options.map(row),
 ]
+
+const row = (option: Option): string => `| ${cells(option).map(escaped).join(' | ')} |`
 
 function cells(option: Option): string[] {
   const { kind, char, env, negatable, required } = option
   const name = negatable ? `--[no-]${option.flag}` : flagName(option)
   const value = kind.placeholder === undefined ? '' : `=${kind.placeholder}`
   const range = kind.unit === undefined ? undefined : rangeInWords(option)
+  const spellings = [char === undefined ? undefined : `-${char}`, name + value, env]
   return [
-    `${char === undefined ? '' : `\`-${char}\`, `}\`${name}${value}\``,
+    spellings.flatMap((spelling) => (spelling === undefined ? [] : `\`${spelling}\``)).join(', '),
     `${required ? 'required' : defaultInWords(option)}${range === undefined ? '' : ` (${range})`}`,
-    env === undefined ? '' : `\`${env}\``,
     helpInWords(option).replaceAll('<', '&lt;'),
   ]
 }
 
-function sharedWords(shared: readonly Option[], explained: ReadonlyMap<Option, string>): string[] {
-  const byCommand = [...grouped(shared, (option) => explained.get(option)!)]
-  return byCommand.map(([command, options]) =>
-    wrapped(`As for \`jwp ${command}\`: ${options.map((option) => `\`${flagName(option)}\``).join(', ')}.`),
+function sharedWords(shared: readonly Option[], explained: ReadonlyMap<string, string>): string[] {
+  const sentences = [...grouped(shared, (option) => explained.get(row(option))!)].map(
+    ([command, options]) =>
+      `As for \`${command}\`: ${options.map((option) => `\`${flagName(option)}\``).join(', ')}.`,
   )
+  return sentences.length === 0 ? [] : [wrapped(sentences.join(' '))]
 }
 
 const longestLine = 119

@@ -370,7 +370,7 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_AUTH_COMMAND',
     group: groups.accounts,
     excludes: ['auth-url'],
-    help: 'Ask a program who a user is: this line for the shell starts it, and it answers questions line by line (docs/accounts.md); the same for all servers',
+    help: 'Ask a program who a user is: this line for the shell starts it, and it answers questions line by line (docs/operate/authentication.md); the same for all servers',
   },
   authUrl: {
     flag: 'auth-url',
@@ -379,7 +379,7 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_AUTH_URL',
     group: groups.accounts,
     excludes: ['auth-command'],
-    help: 'Ask a web service who a user is (docs/accounts.md); the same for all servers',
+    help: 'Ask a web service who a user is (docs/operate/authentication.md); the same for all servers',
   },
   authTimeoutMs: {
     flag: 'auth-timeout',
@@ -544,7 +544,7 @@ export const autoscaleOptions = defineOptions({
     otherwise: 'a process on this machine',
     group: groups.growth,
     needs: ['autoscale'],
-    help: 'Start servers with this line for the shell; JWP_PARENT_HOST, JWP_PARENT_PORT and more are in its environment (docs/operations.md)',
+    help: 'Start servers with this line for the shell; JWP_PARENT_HOST, JWP_PARENT_PORT and more are in its environment (docs/operate/scaling.md)',
   },
 })
 

@@ -1,5 +1,5 @@
 /**
- * What this turn has brought, which decides how much of its end is needed (docs/decisions/0044):
+ * What this turn has brought, which decides how much of its end is needed (docs/internals/hot-path.md):
  *
  * - nothing, as the heartbeats of neighbours that have nothing to say. In an idle network there are no other turns;
  * - traffic: activities have moved on their way, and no server, client or account has changed. Most turns under load;

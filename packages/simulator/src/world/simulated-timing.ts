@@ -1,4 +1,4 @@
-/** The timers of a world whose links take about 10 ms: ALGORITHM.md, section 4, column "simulated". */
+/** The timers of a world whose links take about 10 ms: docs/internals/replication.md, "Timers", scaled down. */
 import type { Timing } from '@jwp/server/core'
 
 export const simulatedTiming: Timing = {
@@ -30,7 +30,7 @@ export const simulatedTiming: Timing = {
 }
 
 /**
- * How long a partition may last before total order is no longer promised. ALGORITHM.md says silence limit and grace.
+ * How long a partition may last before total order is no longer promised.
  * But an heir without its parent does not wait for the lost root, which may only sleep: silence limit and two polls
  * are enough for it to take over, and here that is less (a root that slept for 1,500 ms woke up 28 ms after its heir's
  * term had begun, and ordered on). The silence may have begun up to a heartbeat before the partition.

@@ -49,7 +49,7 @@ const keptSeeds: readonly KeptSeed[] = [
   {
     seed: 20006,
     faults: 'all',
-    found: 'ALGORITHM.md: a root may sleep no longer than a silence limit and two polls without two orders',
+    found: 'a root may sleep no longer than a silence limit and two polls without two orders',
   },
   {
     seed: 20447,

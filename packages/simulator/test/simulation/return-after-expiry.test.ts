@@ -1,6 +1,6 @@
 /**
- * A limit that docs/failure-model.md states: a server returns with a message in its queue that was logged without its
- * knowledge. If the session is forgotten by then, nothing tells that message from one that never arrived.
+ * A limit that docs/reference/guarantees.md states: a server returns with a message in its queue that was logged
+ * without its knowledge. If the session is forgotten by then, nothing tells that message from one that never arrived.
  */
 import { nodePlatform } from '@jwp/simulator'
 import { whyNotConverged, World, type ClientPlan, type WorldPlan } from '@jwp/simulator/world'

@@ -1,6 +1,6 @@
 /**
- * What readers of topics are owed (docs/topics.md): what their filters mean, all of it, once and in order. That holds
- * for a device over all its visits. Judged from the notes of the clients alone.
+ * What readers of topics are owed (docs/build/topics.md): what their filters mean, all of it, once and in order. That
+ * holds for a device over all its visits. Judged from the notes of the clients alone.
  */
 import { keyOf, type PublisherNotes, type Receipt } from '../../demo/delivery-audit.js'
 import { areMeant } from './topic-filter.js'
@@ -36,7 +36,7 @@ export interface ReadingResult {
   readonly outOfOrder: number
   /** No filter of the reader means them. */
   readonly unasked: number
-  /** Came again after a return, as docs/failure-model.md allows. */
+  /** Came again after a return, as docs/reference/guarantees.md allows. */
   readonly repeated: number
   /** The first few flaws, in words. */
   readonly examples: readonly string[]

@@ -1,4 +1,4 @@
-/** Which topics a filter means (docs/topics.md), written apart from the servers: their matching is on trial. */
+/** Which topics a filter means (docs/build/topics.md), written apart from the servers: their matching is on trial. */
 export function isMeant(filter: string, topic: string): boolean {
   const wanted = filter.split('/')
   const levels = topic.split('/')

@@ -1,6 +1,6 @@
 /**
- * How much a device may get again when it returns (docs/failure-model.md, "Users who return"): what the network did not
- * know yet that it had received.
+ * How much a device may get again when it returns (docs/reference/guarantees.md, "Users who return"): what the network
+ * did not know yet that it had received.
  */
 import { overlap, type Span } from '../span.js'
 

@@ -1,6 +1,6 @@
 /**
- * Accounts that are kept outside of the network (docs/accounts.md): the shell asks whoever keeps them. A name has one
- * owner: one that is registered in the log stays with its secret, and the outside is asked for all others.
+ * Accounts that are kept outside of the network (docs/operate/authentication.md): the shell asks whoever keeps them. A
+ * name has one owner: one that is registered in the log stays with its secret, and the outside is asked for all others.
  */
 import type { ClientState, Member } from '../clients/client-state.js'
 import type { ServerOptions } from '../options.js'

@@ -1,8 +1,8 @@
 /**
  * A user who was told that a name is registered can log in under it for as long as a `logged` message is safe: while
  * one of {the root, its in-sync children, the server that said so} at that time lives, or comes back with its disk.
- * Accounts that were lost with all of those are beyond what docs/failure-model.md promises; and no user is denied
- * while its branch of the network knows it.
+ * Accounts that were lost with all of those are beyond what docs/reference/guarantees.md promises; and no user is
+ * denied while its branch of the network knows it.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'

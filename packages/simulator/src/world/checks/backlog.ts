@@ -61,7 +61,8 @@ export class Backlog implements Observer {
   /**
    * To be called after the shadow in the list of observers.
    * @param isFoundedApart trees had histories of their own: the other tree has let the user in by what it knew of that
-   * user. Of publishers of which it has sent higher numbers, the client drops lower ones, as docs/protocol.md says
+   * user. Of publishers of which it has sent higher numbers, the client drops lower ones, as
+   * docs/reference/client-protocol.md says
    * @param isOneHistory nothing that was applied anywhere was ever cut, or lost
    */
   constructor(

@@ -336,7 +336,7 @@ export class Judge {
 
 /**
  * After a blackout servers that are back sooner than the others, by more than the grace, may found a tree with what
- * they have: docs/failure-model.md promises no order then, and the others attach to them.
+ * they have: docs/reference/guarantees.md promises no order then, and the others attach to them.
  */
 function cameBackApart(faults: readonly Fault[]): boolean {
   return faults.some(

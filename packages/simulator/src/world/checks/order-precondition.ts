@@ -1,7 +1,7 @@
 /**
- * When one order for all clients is promised (docs/failure-model.md): nothing lasting that separates living servers,
- * and of {the root, its in-sync children} at least one survives each burst of crashes. One more exception: a further
- * crash inside an election. What kind of run this was is decided here from the outside.
+ * When one order for all clients is promised (docs/reference/guarantees.md): nothing lasting that separates living
+ * servers, and of {the root, its in-sync children} at least one survives each burst of crashes. One more exception: a
+ * further crash inside an election. What kind of run this was is decided here from the outside.
  */
 import type { ServerEvent } from '@jwp/server/core'
 import { partitionsOf, type Partition } from '../faults/partitions.js'

@@ -1,6 +1,6 @@
 /** Whether a filter takes a topic, written apart from the servers' own code. */
 
-/** The words of docs/protocol.md, level by level. */
+/** The words of docs/reference/client-protocol.md, level by level. */
 function isChosen([chosen, ...others]: readonly string[], [level, ...rest]: readonly string[]): boolean {
   if (chosen === '#') return true
   if (chosen === undefined || level === undefined) return chosen === level

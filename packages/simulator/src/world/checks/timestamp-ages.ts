@@ -17,7 +17,7 @@ interface Grant {
   readonly atMs: number
 }
 
-/** How long a root may keep a granted timestamp: docs/failure-model.md. */
+/** How long a root may keep a granted timestamp: docs/reference/guarantees.md. */
 const reserveMs = 5
 /** Watches of servers show whole milliseconds. */
 const roundingMs = 1

@@ -26,8 +26,8 @@ export interface ServerPlan {
 export interface ClientPlan {
   readonly name: string
   /**
-   * Uses `@jwp/client`, was written from docs/protocol.md without its code (default), knows no features at all, or
-   * only logs in, everywhere.
+   * Uses `@jwp/client`, was written from docs/reference/client-protocol.md without its code (default), knows no
+   * features at all, or only logs in, everywhere.
    */
   readonly program?: 'library' | 'independent' | 'plain' | 'visitor'
   /** Library and plain clients: the name that it registers first. Absent: anonymous. */
@@ -74,7 +74,7 @@ export interface GrowthPlan {
 export interface VisitPlan {
   /**
    * Speaks the old protocol, or asks for log positions and presence and confirms what it has received: written from
-   * docs/protocol.md, or with `@jwp/client`.
+   * docs/reference/client-protocol.md, or with `@jwp/client`.
    */
   readonly program: 'plain' | 'careful' | 'library'
   /** Names of the servers that it tries, in this order. */

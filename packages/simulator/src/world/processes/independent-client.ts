@@ -1,8 +1,8 @@
 /**
- * A client as an independent programmer would write it from docs/protocol.md, with the features `ack`, `resume` and
- * `servers`: it keeps its own messages until they are logged, goes to another server when its own dies or falls
- * silent, and drops what it has had before. It shares no code with `@jwp/client`, so that neither hides the other's
- * mistakes.
+ * A client as an independent programmer would write it from docs/reference/client-protocol.md, with the features `ack`,
+ * `resume` and `servers`: it keeps its own messages until they are logged, goes to another server when its own dies or
+ * falls silent, and drops what it has had before. It shares no code with `@jwp/client`, so that neither hides the
+ * other's mistakes.
  */
 import type { ClientCommand, Epoch, LogIndex, PublisherId, ServerCommand, SessionToken } from '@jwp/protocol'
 import { cutLineage, extendLineage, type Lineage } from '@jwp/protocol'

@@ -1,6 +1,6 @@
 /**
  * Four promises, judged while a world goes on for as long as somebody looks. What is promised depends on what was done to
- * the network (docs/failure-model.md): when it has been whole again for a while, an account of that begins anew.
+ * the network (docs/reference/guarantees.md): when it has been whole again for a while, an account of that begins anew.
  */
 import type { ServerEvent } from '@jwp/server/core'
 import type { Fault } from '../../faults/fault.js'
