@@ -1,31 +1,47 @@
-// Runs every compiled test (or those named on the command line) with ava and ends with `N passed, N failed`.
+// Runs compiled tests with ava and ends with `N passed, N failed`.
+//   node test/run.mjs [--suite NAME] [FILE...] [AVA FLAGS]     the suites are in suites.mjs
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
+import { missingPrograms, suites } from './suites.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const ava = fileURLToPath(new URL('cli.mjs', import.meta.resolve('ava')))
+const say = (line) => process.stdout.write(`${line}\n`)
+
+function fail(message) {
+  say(`error: ${message}\n\n0 passed, 1 failed`)
+  process.exit(1)
+}
+
+const argv = process.argv.slice(2)
+if (argv[0] === '--suite') {
+  const [, name] = argv.splice(0, 2)
+  const suite = suites[name] ?? fail(`--suite takes one of: ${Object.keys(suites).join(', ')}`)
+  const missing = missingPrograms(suite)
+  if (missing !== undefined) fail(missing)
+  argv.unshift(...suite.files)
+}
 
 // What tests print goes to stderr, so stdout holds ava's report alone: a line per test, then rules (a lone ─) around
 // the details of failures, then a summary. (Its --tap would be easier to count, but falls over when a test times out.)
-const child = spawn(process.execPath, [ava, ...process.argv.slice(2)], {
-  cwd: root,
-  stdio: ['ignore', 'pipe', 'inherit'],
-})
+const child = spawn(process.execPath, [ava, ...argv], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] })
 const ended = new Promise((resolve) => child.once('close', (code, signal) => resolve({ code, signal })))
 
 let passed = 0
 let failed = 0
+let skipped = 0
 let rules = 0
 for await (const line of createInterface({ input: child.stdout })) {
-  process.stdout.write(`${line}\n`)
+  say(line)
   const text = stripVTControlCharacters(line).trim()
   if (text === '─') {
     rules += 1
     failed = 0 // what follows the last rule is the summary
   } else if (rules === 0) {
     if (/^[✔√] /.test(text)) passed += 1
+    else if (text.startsWith('- [skip] ')) skipped += 1
   } else {
     const trouble =
       /^(\d+) (hooks? failed|tests? failed|unhandled rejections?|uncaught exceptions?|tests? remained pending after a timeout)$/
@@ -34,11 +50,10 @@ for await (const line of createInterface({ input: child.stdout })) {
 }
 
 const { code, signal } = await ended
-const say = (line) => process.stdout.write(`${line}\n`)
 if (code !== 0 && failed === 0) {
   failed = 1
   say(`\nava itself failed (${signal ?? `exit code ${code}`}); counted as one failure.`)
 }
 if (passed + failed === 0) say('\nNo test ran, which is no success.')
-say(`\n${passed} passed, ${failed} failed`)
+say(`\n${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0

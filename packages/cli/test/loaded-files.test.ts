@@ -47,12 +47,10 @@ test('module by module: no other program, no disk, no figures', async (t) => {
   )
 })
 
-test('from the bundle: it, and what is left outside on purpose', async (t) => {
-  // It is older where only the compiler has run.
-  if (!isBundleNew()) {
-    t.pass('npm run build makes the bundle')
-    return
-  }
+// The bundle is out of date when only the compiler has run; `npm run build` makes it.
+const withBundle = isBundleNew() ? test : test.skip
+
+withBundle('from the bundle: it, and what is left outside on purpose', async (t) => {
   const files = await loadedBy(t, [script])
   t.true(files.some((file) => file.endsWith('/packages/cli/bundle/service-table.cjs')))
   t.deepEqual(
@@ -68,11 +66,7 @@ test('from the bundle: it, and what is left outside on purpose', async (t) => {
 })
 
 for (const command of ['server', '--help'])
-  test(`V8 takes what the build has compiled for jwp ${command}`, (t) => {
-    if (!isBundleNew()) {
-      t.pass('npm run build makes the bundle')
-      return
-    }
+  withBundle(`V8 takes what the build has compiled for jwp ${command}`, (t) => {
     const asked = `require(process.argv[1]).loadBundle('${command}').script.cachedDataRejected`
     t.is(
       execFileSync(process.execPath, ['-p', `String(${asked})`, beside('../../bin/bundle.js')], {

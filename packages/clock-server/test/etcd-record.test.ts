@@ -1,4 +1,4 @@
-/** What can be at the other end of `--peers`, besides an etcd that is well. (With a real one: `test/scenarios/clocks.test.ts`.) */
+/** What can be at the other end of `--peers`, besides an etcd that is well. (With a real one: `test/scenarios/clocks.system.test.ts`.) */
 import test, { type ExecutionContext } from 'ava'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,4 @@
-/** That servers without a rule break a promise is seen in a browser (test/browser/playground.test.ts). */
+/** That servers without a rule break a promise is seen in a browser (test/browser/playground.system.test.ts). */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { PlayWorld } from '@jwp/simulator/play'

@@ -1,5 +1,4 @@
 /** Clients that are curl: POST /publish and GET /events. */
-import { spawn } from 'node:child_process'
 import { Agent, request, type IncomingMessage } from 'node:http'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -69,27 +68,6 @@ async function register(t: ExecutionContext, server: RunningServer, username: st
   await client.ask({ command: 'REGISTER', username, secret: 'sesame' })
   client.socket.destroy()
 }
-
-test('curl publishes and listens', async (t) => {
-  const server = await serve(t)
-  const url = `http://localhost:${server.port}`
-  const reader = spawn('curl', ['-sN', `${url}/events`])
-  let heard = ''
-  reader.stdout.on('data', (chunk: Buffer) => (heard += chunk.toString()))
-  t.teardown(() => reader.kill('SIGKILL'))
-  await eventually('it listens', () => (heard.startsWith(':') ? true : undefined))
-  const writer = spawn('curl', ['-s', '--json', '{"text":\n"hello"}', `${url}/publish`])
-  let answer = ''
-  writer.stdout.on('data', (chunk: Buffer) => (answer += chunk.toString()))
-  await new Promise((resolve) => writer.on('close', resolve))
-  const { epoch, index } = JSON.parse(answer) as Line
-  await eventually('it hears', () => (heard.includes('data:') ? true : undefined))
-  t.true(
-    heard.includes(`id: ${String(index)} ${String(epoch)}\ndata: {"command":"ACTIVITY_BROADCAST"`),
-    heard,
-  )
-  t.regex(heard, /"text": ?"hello","authenticated_user":"anonymous"/)
-})
 
 test('who publishes over HTTP is the user that it says, and does not count as present', async (t) => {
   const server = await serve(t)

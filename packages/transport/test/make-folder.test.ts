@@ -33,7 +33,7 @@ test('folders are made as deep as need be, with their mode, and nothing happens 
 })
 
 // Node's mkdirSync with `recursive` never returns from this one.
-test('where no folder can be made, the system says so once', (t) => {
-  if (process.platform === 'linux') t.is(codeOf(t, '/proc/jwp/x'), 'ENOENT')
-  else t.pass()
+const onLinux = process.platform === 'linux' ? test : test.skip
+onLinux('where no folder can be made, the system says so once', (t) => {
+  t.is(codeOf(t, '/proc/jwp/x'), 'ENOENT')
 })

@@ -1,9 +1,11 @@
-/** A certificate authority for one test, made by the openssl program: no key is kept beyond it. */
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+/** A certificate authority for one test. No key outlives it. */
+import { generateKeyPairSync, randomBytes, sign, X509Certificate, type KeyObject } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TlsIdentity } from '@jwp/lines'
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
+import * as x509 from '@peculiar/asn1-x509'
 
 /** Paths, for command lines. */
 export interface CertificateFiles {
@@ -12,37 +14,77 @@ export interface CertificateFiles {
   readonly ca: string
 }
 
-const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
+const dayMs = 86_400_000
+const ecdsaWithSha256 = new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' })
+const newKeys = () => generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
+
+function commonName(utf8String: string): x509.Name {
+  const value = new x509.AttributeValue({ utf8String })
+  const attribute = new x509.AttributeTypeAndValue({ type: '2.5.4.3', value })
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])])
+}
+
+const extension = (extnID: string, value: object): x509.Extension =>
+  new x509.Extension({ extnID, extnValue: new OctetString(AsnConvert.serialize(value)) })
+
+/** `DNS:localhost` or `IP:::1`. */
+const generalName = (name: string): x509.GeneralName =>
+  new x509.GeneralName(name.startsWith('IP:') ? { iPAddress: name.slice(3) } : { dNSName: name.slice(4) })
 
 export class TestAuthority {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-ca-'))
+  readonly ca = join(this.folder, 'ca.crt')
+  readonly #keys = newKeys()
+  readonly #name: string
   #issued = 0
 
   constructor(name = 'a CA for tests') {
-    this.#openssl('req', '-x509', ...newKey, '-keyout', 'ca.key', '-out', 'ca.crt', '-subj', `/CN=${name}`)
+    this.#name = name
+    const isCa = extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }))
+    writeFileSync(this.ca, this.#sign(name, this.#keys.publicKey, 30, isCa))
   }
 
-  get ca(): string {
-    return join(this.folder, 'ca.crt')
-  }
-
-  /** @param days until it expires; below 0: it has. */
+  /** @param days until it expires; negative for an expired certificate. */
   issue({ days = 2, names = 'DNS:localhost,IP:127.0.0.1,IP:::1' } = {}): CertificateFiles {
     const name = `issued-${++this.#issued}`
-    const [key, request, cert] = [`${name}.key`, `${name}.csr`, `${name}.crt`]
-    const san = `subjectAltName=${names}`
-    this.#openssl('req', ...newKey, '-keyout', key, '-out', request, '-subj', `/CN=${name}`, '-addext', san)
-    const signed = ['-CA', 'ca.crt', '-CAkey', 'ca.key', '-copy_extensions', 'copy', '-days', String(days)]
-    this.#openssl('x509', '-req', '-in', request, ...signed, '-out', cert)
-    return { cert: join(this.folder, cert), key: join(this.folder, key), ca: this.ca }
+    const [key, cert] = [join(this.folder, `${name}.key`), join(this.folder, `${name}.crt`)]
+    const { publicKey, privateKey } = newKeys()
+    const altNames = new x509.SubjectAlternativeName(names.split(',').map(generalName))
+    writeFileSync(key, privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 })
+    writeFileSync(cert, this.#sign(name, publicKey, days, extension(x509.id_ce_subjectAltName, altNames)))
+    return { cert, key, ca: this.ca }
   }
 
   end(): void {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
-  #openssl(...argv: string[]): void {
-    execFileSync('openssl', argv, { cwd: this.folder, stdio: 'pipe' })
+  /** Returns the certificate as PEM. */
+  #sign(subject: string, publicKey: KeyObject, days: number, only: x509.Extension): string {
+    const nowMs = Math.floor(Date.now() / 1000) * 1000
+    const tbsCertificate = new x509.TBSCertificate({
+      version: x509.Version.v3,
+      serialNumber: new Uint8Array([1, ...randomBytes(8)]).buffer,
+      signature: ecdsaWithSha256,
+      issuer: commonName(this.#name),
+      subject: commonName(subject),
+      validity: new x509.Validity({
+        notBefore: new Date(nowMs + Math.min(0, days - 1) * dayMs),
+        notAfter: new Date(nowMs + days * dayMs),
+      }),
+      subjectPublicKeyInfo: AsnConvert.parse(
+        publicKey.export({ type: 'spki', format: 'der' }),
+        x509.SubjectPublicKeyInfo,
+      ),
+      extensions: new x509.Extensions([only]),
+    })
+    const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), this.#keys.privateKey)
+    const certificate = new x509.Certificate({
+      tbsCertificate,
+      signatureAlgorithm: ecdsaWithSha256,
+      signatureValue: new Uint8Array(signature).buffer,
+    })
+    return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString()
   }
 }
 

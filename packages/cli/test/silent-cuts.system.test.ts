@@ -2,16 +2,19 @@
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { cutApart, cutOff, cutPair } from '#dist/chaos/cuts.js'
+import { loopbackAddresses } from '#dist/chaos/loopback-addresses.js'
 import { isFlawless } from '#dist/demo/delivery-audit.js'
 import { FleetUnderTest } from './support/fleet-under-test.js'
 import { runJwp } from './support/run-jwp.js'
 
-test.serial(
+// macOS has only one loopback address, so a relay cannot tell who has dialled.
+const withOwnAddresses = (await loopbackAddresses()).areOwn ? test.serial : test.serial.skip
+
+withOwnAddresses(
   'the line between a server and its parent falls silent: it moves, and messages go on',
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
-    if (!six.fleet.cutsKnowSpeakers) return void t.pass('this system has one loopback address only')
     await six.talk('a', 'b', 'c', 'd', 'e', 'f')
     const fromMs = performance.now()
     const end = six.fleet.cut(cutPair('d', 'b', 'both'))
@@ -34,12 +37,11 @@ test.serial(
 )
 
 for (const way of ['deaf', 'mute'] as const) {
-  test.serial(
+  withOwnAddresses(
     `the root's line is cut one way (${way}): another root takes over, then all are one tree`,
     async (t) => {
       t.timeout(900_000)
       const six = await FleetUnderTest.startSix(t)
-      if (!six.fleet.cutsKnowSpeakers) return void t.pass('this system has one loopback address only')
       await six.talk('b', 'c', 'd', 'e', 'f')
       const end = six.fleet.cut(cutOff('a', way))
       await eventually('b and c have another root', async () => {
@@ -56,12 +58,11 @@ for (const way of ['deaf', 'mute'] as const) {
   )
 }
 
-test.serial(
+withOwnAddresses(
   'the network is cut in two: both halves go on, and become one tree with every message',
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
-    if (!six.fleet.cutsKnowSpeakers) return void t.pass('this system has one loopback address only')
     await six.talk('a', 'c', 'd', 'e', 'f')
     const end = six.fleet.cut(cutApart(['d', 'e', 'f'], six.fleet.names))
     await eventually('both halves have a root', async () => {

@@ -1,5 +1,5 @@
 /**
- * A user who is sent to another server has not gone, and no client is told so. Where nothing goes wrong, smoke.test.ts looks at the same.
+ * A user who is sent to another server has not gone, and no client is told so. Where nothing goes wrong, smoke.system.test.ts looks at the same.
  */
 import test from 'ava'
 import { keepsItsPromises } from '../support/worlds.js'

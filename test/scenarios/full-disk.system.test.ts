@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { connect, register } from '@jwp/client'
@@ -25,20 +26,14 @@ df -k "$folder" | tail -n 1
 mount -o remount,size=64m "$folder" || exit 98
 exec "$@"`
 
-function mayMount(folder: string): boolean {
-  const { status } = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', '-o', 'size=1m', 'none', folder])
-  return status === 0
-}
+// Some machines do not let users mount in a namespace of their own.
+const mount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', '-o', 'size=1m', 'none', tmpdir()])
+const withMount = mount.status === 0 ? test : test.skip
 
-test('a full disk: readable words, exit code 1, and nothing that was acknowledged is lost', async (t) => {
+withMount('a full disk: readable words, exit code 1, and nothing that was acknowledged is lost', async (t) => {
   const network = new RealNetwork(t)
   const folder = join(network.folder, 'small')
   mkdirSync(folder)
-  if (!mayMount(folder)) {
-    t.log('skipped: on this machine users cannot mount in a namespace of their own (unshare -rm)')
-    t.pass()
-    return
-  }
   const port = await freePort()
   const server = [
     'server',

@@ -1,0 +1,54 @@
+// Which test files make a suite, and which programs it needs. `quick` and `system` together are all tests.
+import { accessSync, constants } from 'node:fs'
+import { delimiter, resolve } from 'node:path'
+
+const systemTests = '**/*.system.test.js'
+
+export const suites = {
+  /** `npm test`: needs only Node and git. */
+  quick: { files: [`!${systemTests}`], programs: {} },
+  /** `npm run test:system`. Each program is listed with its Debian package. */
+  system: {
+    files: [systemTests],
+    programs: {
+      [process.env.JWP_CHROMIUM ?? 'chromium']: 'chromium',
+      bash: 'bash',
+      curl: 'curl',
+      etcd: 'etcd-server',
+      mandoc: 'mandoc',
+      nginx: 'nginx-light',
+      script: 'bsdutils',
+      'systemd-analyze': 'systemd',
+    },
+  },
+  /** The tests that depend on Node's sockets and HTTP server. CI repeats them on each supported version of Node. */
+  runtime: {
+    files: [
+      'packages/{lines,transport}/test/dist/**/*.test.js',
+      'packages/server/test/dist/**/{http,sse,web-socket}*.test.js',
+      'test/dist/scenarios/{j[1-8],f1,d1,m3,http}*.test.js',
+    ],
+    programs: { curl: 'curl' },
+  },
+}
+
+function isInstalled(program) {
+  // Debian keeps nginx outside the PATH of ordinary users.
+  return [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin'].some((folder) => {
+    try {
+      accessSync(resolve(folder, program), constants.X_OK)
+      return true
+    } catch {
+      return false
+    }
+  })
+}
+
+/** An error message that names the install command; undefined if nothing is missing. */
+export function missingPrograms({ programs }) {
+  const missing = Object.entries(programs).filter(([program]) => !isInstalled(program))
+  if (missing.length === 0) return undefined
+  const names = missing.map(([program]) => program).join(', ')
+  const packages = missing.map(([, debianPackage]) => debianPackage).join(' ')
+  return `this suite needs ${names}. On Debian or Ubuntu: sudo apt-get install ${packages}`
+}
