@@ -57,6 +57,8 @@ export interface LineConnectionOptions {
   readonly framing?: LineFraming | undefined
   /** Shares the turns of the event loop with others. Undefined: with none, what comes is handled at once. */
   readonly turns?: TurnShare | undefined
+  /** With `turns`: handling the input threw, and the connection is closed. Absent: the exception is thrown on. */
+  readonly onError?: ((error: unknown) => void) | undefined
 }
 
 /**
@@ -115,6 +117,7 @@ export class LineConnection implements TurnReader {
   #isPaused = false
   #closed = false
   readonly #turns: TurnShare | undefined
+  readonly #onError: LineConnectionOptions['onError']
   readonly #framing: LineFraming | undefined
   /** What has come in frames and was not taken out of them. */
   #framed: Buffer[] = []
@@ -148,6 +151,7 @@ export class LineConnection implements TurnReader {
     this.#halfOpenMs = options.halfOpenMs ?? 1_000
     this.#lingerMs = options.lingerMs ?? 2_000
     this.#turns = options.turns
+    this.#onError = options.onError
     this.#framing = options.framing
     socket.setNoDelay(true)
     readAtOnce(socket, (chunk) => {
@@ -238,6 +242,12 @@ export class LineConnection implements TurnReader {
     if (this.#hasUnread() && !this.#isStopped()) return true
     this.#adjust()
     return false
+  }
+
+  abort(error: unknown): void {
+    if (this.#onError === undefined) throw error
+    this.#onError(error)
+    this.#gone(true)
   }
 
   #handNext(): void {

@@ -8,6 +8,8 @@ import { performance } from 'node:perf_hooks'
 export interface TurnReader {
   /** Handles one piece of what has come (a line, a request). False: there is none, or none may be handled now. */
   step(): boolean
+  /** `step` threw: closes the connection. Absent: the exception goes to the caller. */
+  abort?(error: unknown): void
 }
 
 export interface TurnLimits {
@@ -59,7 +61,7 @@ export class TurnShare {
     let nowMs = startedMs
     let hasMore = true
     for (let pieces = 0; pieces < this.#readerPieces && nowMs - startedMs < this.#readerMs; pieces++) {
-      hasMore = reader.step()
+      hasMore = stepOf(reader)
       nowMs = performance.now()
       if (!hasMore) break
     }
@@ -88,5 +90,15 @@ export class TurnShare {
       this.#serveOne(reader)
     }
     if (this.#behind.size > 0 || this.#usedMs > 0) this.#queueEnd()
+  }
+}
+
+function stepOf(reader: TurnReader): boolean {
+  try {
+    return reader.step()
+  } catch (error) {
+    if (reader.abort === undefined) throw error
+    reader.abort(error)
+    return false
   }
 }

@@ -30,8 +30,16 @@ test('curl --http2 asks for h2c and is answered over HTTP/1.1', async (t) => {
   const server = await serve(t)
   for (const text of ['short', 'x'.repeat(60_000)]) {
     const url = `http://localhost:${server.port}/publish`
-    const argv = ['-s', '--http2', '--json', JSON.stringify({ text }), '-w', '%{http_code} %{http_version}', url]
+    const argv = [
+      '-s',
+      '--http2',
+      '--json',
+      JSON.stringify({ text }),
+      '-w',
+      '%{http_code} %{http_version}',
+      url,
+    ]
     const { stdout } = await promisify(execFile)('curl', argv)
-    t.regex(stdout, /"index":\d+.*200 1\.1$/s)
+    t.regex(stdout, /"index": \d+.*200 1\.1$/s)
   }
 })

@@ -17,6 +17,7 @@ const carriageReturn = 0x0d
 export class HttpGate extends Duplex implements TurnReader {
   readonly #socket: Socket
   readonly #turns: TurnShare
+  readonly reportError: (error: unknown) => void
   /** What has come and was not let through. */
   #waiting: Buffer[] = []
   readonly #blankLines = new BlankLines()
@@ -45,10 +46,11 @@ export class HttpGate extends Duplex implements TurnReader {
     close: (): void => void this.destroy(),
   }
 
-  constructor(socket: Socket, turns: TurnShare) {
+  constructor(socket: Socket, turns: TurnShare, reportError: (error: unknown) => void) {
     super({ allowHalfOpen: true })
     this.#socket = socket
     this.#turns = turns
+    this.reportError = reportError
     copyOrigin(socket, this)
     // From now on what is pushed is handed on at once, and not collected.
     this.read(0)
@@ -131,6 +133,11 @@ export class HttpGate extends Duplex implements TurnReader {
     return false
   }
 
+  abort(error: unknown): void {
+    this.reportError(error)
+    this.destroy()
+  }
+
   /** What was let through has been taken, or is about to be. */
   override _read(): void {
     if (this.#waiting.length > 0) {
@@ -199,6 +206,15 @@ export function answerWithoutEnd(request: IncomingMessage, response: ServerRespo
   // On a port that speaks nothing but HTTP there is no gate.
   const socket: unknown = request.socket
   if (socket instanceof HttpGate) socket.answersWithoutEnd()
+}
+
+/** The handler of a request threw: reports the error, answers 500 if that is still possible, and closes the connection. */
+export function failRequest(response: ServerResponse, error: unknown): void {
+  const socket: unknown = response.req.socket
+  if (socket instanceof HttpGate) socket.reportError(error)
+  if (response.headersSent) return void response.destroy()
+  response.writeHead(500, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' })
+  response.end("internal error: the server's log has the details\n")
 }
 
 /** Finds the ends of heads. Bodies may hold blank lines, too: then they come through in more pieces. */

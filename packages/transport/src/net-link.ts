@@ -126,8 +126,7 @@ export class NetLink implements Link {
     try {
       return unpackFrame(frame)
     } catch (error) {
-      if (!(error instanceof MalformedFrame)) throw error
-      this.fail(error.message)
+      this.fail(error instanceof MalformedFrame ? error.message : `a frame cannot be read: ${String(error)}`)
       return undefined
     }
   }

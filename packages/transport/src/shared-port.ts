@@ -21,7 +21,7 @@ import { Admission, type AdmissionLimits } from './admission.js'
 import { awaitFirstBytes } from './await-first-bytes.js'
 import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
 import { FullPools } from './full-pools.js'
-import { HttpGate } from './http-gate.js'
+import { failRequest, HttpGate } from './http-gate.js'
 import type { Link, LinkLimits } from './link.js'
 import { defaultLinkLimits } from './net-link.js'
 import { isProxyHeader } from './proxy-header.js'
@@ -37,7 +37,6 @@ import { WebSocketFraming } from './web-socket-framing.js'
 import { answerHandshake, asksForWebSocket } from './web-socket-handshake.js'
 import { headerWithinMs, takeProxyHeader } from './take-proxy-header.js'
 import { pingOften } from './web-socket-pings.js'
-import { withoutUpgrade } from './without-upgrade.js'
 
 export interface SharedPortHandlers {
   /** A process of the network has connected. Set the link's handlers before returning. */
@@ -56,6 +55,8 @@ export interface SharedPortHandlers {
    * follows. Absent: there are no WebSockets here.
    */
   whyNoWebSocket?(request: IncomingMessage): string | undefined
+  /** Handling the input of one connection threw. That connection is closed; all others continue. */
+  onError?(error: unknown): void
   /** Given to Node's HTTP server. */
   onHttp: NonNullable<Parameters<typeof createHttpServer>[1]>
 }
@@ -153,12 +154,22 @@ export class SharedPort {
     this.#admission = options.admission && new Admission(options.admission)
     const reserve = options.admission?.unauthenticated?.reserve
     this.#lobbyPlaces = Math.max(2, Math.min(mostInLobby, Math.floor((reserve ?? Infinity) / 8)))
+    // Without a listener for 'upgrade', every version of Node treats an Upgrade header as part of an ordinary request. So
+    // a client that offers h2c (Java, curl --http2) is answered over HTTP/1.1, and WebSockets begin in the same handler.
     this.#http = createHttpServer(options.httpTimeouts ?? defaultHttpTimeouts, (request, response) => {
-      ;(request.socket as unknown as HttpGate).begins(request, response)
-      handlers.onHttp(request, response)
-    })
-    this.#http.on('upgrade', (request, gate) => {
-      this.#upgrade(request, gate as unknown as HttpGate)
+      const gate = request.socket as unknown as HttpGate
+      if (handlers.whyNoWebSocket !== undefined && asksForWebSocket(request)) {
+        const socket = gate.release()
+        return this.#contain(socket, () => {
+          this.#upgrade(request, socket)
+        })
+      }
+      try {
+        gate.begins(request, response)
+        handlers.onHttp(request, response)
+      } catch (error) {
+        failRequest(response, error)
+      }
     })
     // It never listens itself, and only this makes it enforce its timeouts.
     this.#http.emit('listening')
@@ -449,8 +460,23 @@ export class SharedPort {
     awaitFirstBytes(socket, tell, (told) => {
       socket.off('close', decided)
       decided()
-      onTold(told)
+      this.#contain(socket, () => {
+        onTold(told)
+      })
     })
+  }
+
+  #contain(socket: Socket, handle: () => void): void {
+    try {
+      handle()
+    } catch (error) {
+      this.#reportError(error)
+      socket.destroy()
+    }
+  }
+
+  readonly #reportError = (error: unknown): void => {
+    this.#handlers.onError?.(error)
   }
 
   /** @param flaw why the peer may not be a process of the network; undefined: it may be */
@@ -473,7 +499,7 @@ export class SharedPort {
         )
         return
       case 'http':
-        this.#http.emit('connection', new HttpGate(socket, this.#turns))
+        this.#http.emit('connection', new HttpGate(socket, this.#turns, this.#reportError))
         socket.resume()
         return
       case 'lines':
@@ -503,23 +529,19 @@ export class SharedPort {
     const connection = new LineConnection(socket, {
       ...options,
       turns: this.#turns,
+      onError: this.#reportError,
       ...(maxLineBytes === undefined ? {} : { maxLineBytes }),
     })
     this.#handlers.onLines(connection)
     socket.resume()
   }
 
-  /** A request over HTTP asks for another protocol. */
-  #upgrade(request: IncomingMessage, gate: HttpGate): void {
-    const socket = gate.release()
+  /** An HTTP request asks for a WebSocket. */
+  #upgrade(request: IncomingMessage, socket: Socket): void {
     socket.on('error', ignore)
     if (socket.destroyed) return
-    if (this.#handlers.whyNoWebSocket === undefined || !asksForWebSocket(request)) {
-      socket.unshift(withoutUpgrade(request))
-      return this.#handOver(socket, 'http', undefined)
-    }
     const answer = answerHandshake(request)
-    const info = typeof answer === 'string' ? this.#handlers.whyNoWebSocket(request) : undefined
+    const info = typeof answer === 'string' ? this.#handlers.whyNoWebSocket?.(request) : undefined
     const refusal =
       typeof answer !== 'string'
         ? answer

@@ -238,6 +238,7 @@ export function flawOfPeer(socket: TLSSocket): string | undefined {
     case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
     case 'DEPTH_ZERO_SELF_SIGNED_CERT':
     case 'SELF_SIGNED_CERT_IN_CHAIN':
+    case 'CERT_SIGNATURE_FAILURE':
       return 'your certificate is not signed by the CA of this network'
     case 'CERT_HAS_EXPIRED':
       return 'your certificate has expired'

@@ -10,8 +10,14 @@ const standardSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
 type HttpRefusal = Pick<Refusal, 'status' | 'info'>
 
-export const asksForWebSocket = ({ headers, method }: IncomingMessage): boolean =>
-  method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket'
+export const asksForWebSocket = ({ headers, method, httpVersion }: IncomingMessage): boolean =>
+  method === 'GET' &&
+  httpVersion === '1.1' &&
+  hasToken(headers.upgrade, 'websocket') &&
+  hasToken(headers.connection, 'upgrade')
+
+const hasToken = (list: string | undefined, token: string): boolean =>
+  list?.split(',').some((each) => each.trim().toLowerCase() === token) === true
 
 /** The answer's head, or why there is no WebSocket. */
 export function answerHandshake({ headers, url = '/' }: IncomingMessage): string | HttpRefusal {

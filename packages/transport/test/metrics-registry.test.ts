@@ -76,6 +76,7 @@ process.stdout.write(first + ' ' + tryIt())
 test('a library that could not be loaded while no descriptor was free is loaded later', async (t) => {
   const module = new URL('../../dist/prom-client.js', import.meta.url).href
   const node = [process.execPath, '--input-type=module', '--eval', program, module]
-  const { stdout } = await promisify(execFile)('prlimit', ['--nofile=100', ...node])
-  t.is(stdout, 'EMFILE function')
+  const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$@"', ...node])
+  // Node 26 reports a package.json that it cannot open as invalid.
+  t.regex(stdout, /^(EMFILE|ERR_INVALID_PACKAGE_CONFIG) function$/)
 })

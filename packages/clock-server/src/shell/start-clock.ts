@@ -226,6 +226,11 @@ class ClockShell implements RunningClock {
           onFull: (info) => {
             this.#log.warn(info)
           },
+          onError: (error) => {
+            this.#log.error(
+              `closed a connection after an internal error: ${(error as Error).stack ?? String(error)}`,
+            )
+          },
           onHttp: http.answer,
         },
       )

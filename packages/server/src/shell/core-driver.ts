@@ -3,7 +3,7 @@
  * What a turn produces leaves in one piece per receiver.
  */
 import { nodeAlarmClock, steadyUnixMs } from '@jwp/lines'
-import { MachineDriver } from '@jwp/protocol'
+import { MachineDriver, type Machine } from '@jwp/protocol'
 import { ServerCore, type ServerEffect, type ServerInput, type ServerOptions } from '@jwp/server/core'
 import { nodePlatform } from './platform.js'
 
@@ -15,9 +15,14 @@ export interface CoreDriverHandlers {
   /** A deadline has come, and the core has not heard of it yet. */
   beforeTick(): void
   turnEnded(): void
-  /** The core threw: better no server than one whose state is wrong. The network heals without it. */
+  /** The core threw on the input of one client. That client is closed: its retries must not end one server after another. */
+  clientFailed(error: unknown): void
+  /** The core threw on any other input: better no server than one whose state is wrong. The network heals without it. */
   failed(error: unknown, input: ServerInput): void
 }
+
+const isSentByClient = (input: ServerInput) =>
+  input.type === 'client-line' || input.type === 'client-activities' || input.type === 'client-garbled'
 
 export class CoreDriver {
   readonly core: ServerCore
@@ -27,7 +32,19 @@ export class CoreDriver {
 
   constructor(options: ServerOptions, handlers: CoreDriverHandlers) {
     this.core = new ServerCore(options, nodePlatform)
-    this.#driver = new MachineDriver<ServerInput, ServerEffect>(this.core, {
+    const machine: Machine<ServerInput, ServerEffect> = {
+      nextDeadlineMs: () => this.core.nextDeadlineMs(),
+      handle: (input, nowMs) => {
+        try {
+          return this.core.handle(input, nowMs)
+        } catch (error) {
+          if (!isSentByClient(input)) throw error
+          handlers.clientFailed(error)
+          return [{ type: 'close-client', client: input.client }]
+        }
+      },
+    }
+    this.#driver = new MachineDriver(machine, {
       clock: nodeAlarmClock(),
       execute: (effects) => {
         handlers.execute(effects)

@@ -305,6 +305,9 @@ class ServerShell implements RunningServer {
         onFull: (info) => {
           this.#log.warn(info)
         },
+        onError: (error) => {
+          this.#logClientError(error)
+        },
         whyNoWebSocket: (request) => whyForeign(request, webAccess),
         onHttp: (request, response) => {
           const isAnswered = [operators, httpClients, watchDoor].some((door) =>
@@ -438,6 +441,9 @@ class ServerShell implements RunningServer {
         turnEnded: () => {
           this.#links.flush()
         },
+        clientFailed: (error) => {
+          this.#logClientError(error)
+        },
         failed: (error, input) => {
           this.#log.error(
             `a defect, while handling ${input.type}: ${(error as Error).stack ?? String(error)}`,
@@ -451,6 +457,10 @@ class ServerShell implements RunningServer {
     } catch (error) {
       throw this.#disk?.cannotGoOn(error) ?? error
     }
+  }
+
+  #logClientError(error: unknown): void {
+    this.#log.error(`closed a connection after an internal error: ${(error as Error).stack ?? String(error)}`)
   }
 
   #makeStarter({ clock }: ServerOptions): ServerStarter | undefined {

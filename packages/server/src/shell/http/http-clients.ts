@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { maxLineBytes } from '@jwp/protocol'
-import { Pace, type HttpAnswer } from '@jwp/transport'
+import { failRequest, Pace, type HttpAnswer } from '@jwp/transport'
 import type { ClientConnection } from '../client-connection.js'
 import { streamEvents, type EventStreamNeeds } from './event-stream.js'
 import { Publisher } from './publisher.js'
@@ -54,7 +54,7 @@ export class HttpClients {
       request.resume()
       end(response, refusal)
     } else if (path === '/events') streamEvents(request, response, this.#needs)
-    else void this.#publish(request, response)
+    else this.#publish(request, response).catch((error: unknown) => failRequest(response, error))
     return true
   }
 

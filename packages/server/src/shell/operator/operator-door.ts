@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import { isFromThisMachine } from '@jwp/lines'
-import { answerWithoutEnd, bearerOf, isSameText, jsonAnswer } from '@jwp/transport'
+import { answerWithoutEnd, bearerOf, failRequest, isSameText, jsonAnswer } from '@jwp/transport'
 import type { OpenFeeds } from '../open-feeds.js'
 
 /** Of what comes with a POST: its texts have bounds of their own. */
@@ -50,9 +50,9 @@ export class OperatorDoor {
       this.#feeds.add(response, () => whyNoOperator(request, this.#token()))
       route.stream(new URLSearchParams(query), response)
     } else
-      void answerOf(route, request, new URLSearchParams(query)).then((answer) => {
-        send(response, answer)
-      })
+      answerOf(route, request, new URLSearchParams(query))
+        .then((answer) => send(response, answer))
+        .catch((error: unknown) => failRequest(response, error))
     return true
   }
 }

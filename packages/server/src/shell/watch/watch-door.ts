@@ -3,7 +3,7 @@
  * servers, that.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { bearerOf, whyNoAccess, type HttpAccessOptions } from '@jwp/transport'
+import { bearerOf, failRequest, whyNoAccess, type HttpAccessOptions } from '@jwp/transport'
 import type { Passes } from './passes.js'
 import type { TreeWatch } from './tree-watch.js'
 import type { OpenFeeds } from '../open-feeds.js'
@@ -48,9 +48,9 @@ export class WatchDoor {
     else if (request.method !== method) end(request, response, [405, { error: `${path} is for ${method}` }])
     else if (path === '/tree/events') this.#stream(request, response)
     else
-      void this.#post(path, request).then((answer) => {
-        end(request, response, answer)
-      })
+      this.#post(path, request)
+        .then((answer) => end(request, response, answer))
+        .catch((error: unknown) => failRequest(response, error))
     return true
   }
 
