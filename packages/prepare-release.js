@@ -31,6 +31,7 @@ function prepare() {
   const { version } = JSON.parse(read('lerna.json'))
   const versions = 'packages/protocol/src/versions.ts'
   write(versions, read(versions).replace(/(?<=softwareVersion = ')[^']+/, version))
+  write('package.json', read('package.json').replace(/(?<="version": ")[^"]+/, version))
   const today = new Date().toISOString().slice(0, 10)
   write('CHANGELOG.md', read('CHANGELOG.md').replace(unreleased, `${unreleased}\n## ${version}, ${today}\n`))
 }

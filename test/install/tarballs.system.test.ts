@@ -1,20 +1,15 @@
-/** What a stranger gets who installs the packages: from tarballs, in an empty folder. */
+/** Installs the packages from tarballs, in an empty folder. */
 import { execFile } from 'node:child_process'
-import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { checkInstallation, emptyProject } from '../support/installation.js'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
-
-interface Lock {
-  readonly packages: Readonly<Record<string, { readonly version?: string; readonly link?: boolean }>>
-}
 
 test('the packages install from tarballs, run, and have their types', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'jwp-install-'))
@@ -41,10 +36,7 @@ test('the packages install from tarballs, run, and have their types', async (t) 
     t.notRegex(stdout, /tsbuildinfo|\/test\//)
   }
 
-  const home = join(folder, 'home')
-  mkdirSync(home)
-  // The versions that we test with: a release of somebody else must not fail our tests.
-  writeFileSync(join(home, 'package.json'), JSON.stringify({ type: 'module', overrides: versionsInUse() }))
+  const home = emptyProject(t)
   await run(
     'npm',
     [
@@ -85,32 +77,5 @@ test('the packages install from tarballs, run, and have their types', async (t) 
       resolution,
     )
   }
-  const asCommonJs = await run(process.execPath, ['-p', "typeof require('@jwp/client').connect"], {
-    cwd: home,
-  })
-  t.is(asCommonJs.stdout.trim(), 'function')
-
-  const environment = { ...process.env, JWP_RUNTIME_DIR: join(folder, 'runtime') }
-  const jwp = join(home, 'node_modules/.bin/jwp')
-  const demo = await run(jwp, ['demo', '--rate', '100', '--json'], { cwd: home, env: environment })
-  t.like(JSON.parse(demo.stdout), { ok: true })
-
-  // What is not in the bundle: the libraries for the disk, its lock, tokens and metrics.
-  const network = new RealNetwork(t)
-  const key = join(network.folder, 'issuer.pem')
-  writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))
-  const flags = ['--data', join(network.folder, 'data'), '--auth-jwt-key', key]
-  await network.startServer('a', undefined, flags, { program: jwp })
-  t.is((await network.metrics('a'))['jwp_is_root'], 1)
+  await checkInstallation(t, home)
 })
-
-/** By name; of several versions the one that our packages get. */
-function versionsInUse(): Record<string, string> {
-  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lock
-  return Object.fromEntries(
-    Object.entries(packages).flatMap(([path, { version, link }]) => {
-      const name = /^node_modules\/((?:@[^/]+\/)?[^/]+)$/.exec(path)?.[1]
-      return name === undefined || link === true || version === undefined ? [] : [[name, version]]
-    }),
-  )
-}

@@ -92,6 +92,7 @@ test('lerna makes a version of all packages, and what belongs to it, and would p
     const ours = Object.entries(manifest.dependencies ?? {}).filter(([other]) => other.startsWith('@jwp/'))
     t.deepEqual([...new Set([manifest.version, ...ours.map(([, range]) => range)])], ['7.8.9'], name)
   }
+  t.like(JSON.parse(repository.read('package.json')), { version: '7.8.9' })
   t.true(repository.read('packages/protocol/src/versions.ts').includes("softwareVersion = '7.8.9'"))
   t.regex(repository.read('CHANGELOG.md'), /^## Unreleased\n\n## 7\.8\.9, \d{4}-\d\d-\d\d\n\n./m)
   t.is(await repository.run('git', 'status', '--porcelain'), '')

@@ -30,82 +30,85 @@ exec "$@"`
 const mount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', '-o', 'size=1m', 'none', tmpdir()])
 const withMount = mount.status === 0 ? test : test.skip
 
-withMount('a full disk: readable words, exit code 1, and nothing that was acknowledged is lost', async (t) => {
-  const network = new RealNetwork(t)
-  const folder = join(network.folder, 'small')
-  mkdirSync(folder)
-  const port = await freePort()
-  const server = [
-    'server',
-    '-lp',
-    String(port),
-    '-ms',
-    'aaa',
-    '--offline',
-    'all',
-    '--data',
-    join(folder, 'data'),
-  ]
-  const shell = network.startCommand('a', port, [
-    ...['unshare', '-rm', 'sh', '-c', script, 'sh', folder],
-    ...[process.execPath, jwp, ...server],
-  ])
-  const says = (what: RegExp): Promise<true> =>
-    eventually(`it says ${what}`, () => {
-      if (shell.child.exitCode !== null) throw new Error(shell.printed())
-      return what.test(shell.printed()) ? true : undefined
-    })
-  await says(/root of the tree/)
+withMount(
+  'a full disk: readable words, exit code 1, and nothing that was acknowledged is lost',
+  async (t) => {
+    const network = new RealNetwork(t)
+    const folder = join(network.folder, 'small')
+    mkdirSync(folder)
+    const port = await freePort()
+    const server = [
+      'server',
+      '-lp',
+      String(port),
+      '-ms',
+      'aaa',
+      '--offline',
+      'all',
+      '--data',
+      join(folder, 'data'),
+    ]
+    const shell = network.startCommand('a', port, [
+      ...['unshare', '-rm', 'sh', '-c', script, 'sh', folder],
+      ...[process.execPath, jwp, ...server],
+    ])
+    const says = (what: RegExp): Promise<true> =>
+      eventually(`it says ${what}`, () => {
+        if (shell.child.exitCode !== null) throw new Error(shell.printed())
+        return what.test(shell.printed()) ? true : undefined
+      })
+    await says(/root of the tree/)
 
-  // A user who is away all the time, and whose backlog is everything.
-  const servers = [`localhost:${port}`]
-  await register({ servers, username: 'reader', secret: 'sesame' })
-  const reading = { servers, username: 'reader', secret: 'sesame' }
-  await (await connect(reading)).close()
+    // A user who is away all the time, and whose backlog is everything.
+    const servers = [`localhost:${port}`]
+    await register({ servers, username: 'reader', secret: 'sesame' })
+    const reading = { servers, username: 'reader', secret: 'sesame' }
+    await (await connect(reading)).close()
 
-  const publisher = await connect({ servers, withinMs: 120_000 })
-  t.teardown(() => publisher.close({ now: true }))
-  const padding = 'x'.repeat(2_000)
-  const acknowledged: number[] = []
-  const underWay: Promise<void>[] = []
-  for (let n = 0; !/ended with/.test(shell.printed()); n++) {
-    underWay.push(publisher.send({ n, padding }).then(() => void acknowledged.push(n)))
-    if (n - acknowledged.length > 200) await new Promise((resolve) => setTimeout(resolve, 5))
-    if (n > 100_000) throw new Error(`the disk does not fill up\n${shell.printed()}`)
-  }
-  const acknowledgedBefore = acknowledged.length
-  t.true(acknowledgedBefore > 100, String(acknowledgedBefore))
-  t.regex(shell.printed(), /cannot write to .*data: the disk is full: make room/)
-  await says(/ended with 1\n/)
+    const publisher = await connect({ servers, withinMs: 120_000 })
+    t.teardown(() => publisher.close({ now: true }))
+    const padding = 'x'.repeat(2_000)
+    const acknowledged: number[] = []
+    const underWay: Promise<void>[] = []
+    for (let n = 0; !/ended with/.test(shell.printed()); n++) {
+      underWay.push(publisher.send({ n, padding }).then(() => void acknowledged.push(n)))
+      if (n - acknowledged.length > 200) await new Promise((resolve) => setTimeout(resolve, 5))
+      if (n > 100_000) throw new Error(`the disk does not fill up\n${shell.printed()}`)
+    }
+    const acknowledgedBefore = acknowledged.length
+    t.true(acknowledgedBefore > 100, String(acknowledgedBefore))
+    t.regex(shell.printed(), /cannot write to .*data: the disk is full: make room/)
+    await says(/ended with 1\n/)
 
-  await says(/root of the tree[^]*root of the tree/)
-  await Promise.all(underWay)
-  const reader = await connect(reading)
-  t.teardown(() => reader.close({ now: true }))
-  const got: unknown[] = []
-  reader.on('broadcast', ({ activity }) => got.push(activity['n']))
-  await eventually('the user who was away has everything', () =>
-    got.length >= underWay.length ? true : undefined,
-  )
-  t.deepEqual(
-    got,
-    underWay.map((_, n) => n),
-    'each once, in order',
-  )
-  shell.child.kill('SIGTERM')
-  t.is(await shell.ended, 0, shell.printed())
-  // Every line is from the log, an error of JWP, or from the script. Three are LMDB's, printed in C, where they cannot
-  // be filtered (the first has no end of line of its own): docs/operate/storage.md tells what they mean. No stack
-  // stands beside them.
-  const lmdb = /^(Write error: [\w ]+ position \d+, size \d+)?(mdb_page_spill (flushing )?error \d+)?$/
-  const strange = shell
-    .printed()
-    .trimEnd()
-    .split('\n')
-    .filter(
-      (line) =>
-        !/^(\d\d:\d\d:\d\d\.\d{3} |error: |try: |ended with 1$|none +\d+ )/.test(line) && !lmdb.test(line),
+    await says(/root of the tree[^]*root of the tree/)
+    await Promise.all(underWay)
+    const reader = await connect(reading)
+    t.teardown(() => reader.close({ now: true }))
+    const got: unknown[] = []
+    reader.on('broadcast', ({ activity }) => got.push(activity['n']))
+    await eventually('the user who was away has everything', () =>
+      got.length >= underWay.length ? true : undefined,
     )
-  t.deepEqual(strange, [])
-  t.notRegex(shell.printed(), /MDB_|node_modules|^\s+at /m)
-})
+    t.deepEqual(
+      got,
+      underWay.map((_, n) => n),
+      'each once, in order',
+    )
+    shell.child.kill('SIGTERM')
+    t.is(await shell.ended, 0, shell.printed())
+    // Every line is from the log, an error of JWP, or from the script. Three are LMDB's, printed in C, where they cannot
+    // be filtered (the first has no end of line of its own): docs/operate/storage.md tells what they mean. No stack
+    // stands beside them.
+    const lmdb = /^(Write error: [\w ]+ position \d+, size \d+)?(mdb_page_spill (flushing )?error \d+)?$/
+    const strange = shell
+      .printed()
+      .trimEnd()
+      .split('\n')
+      .filter(
+        (line) =>
+          !/^(\d\d:\d\d:\d\d\.\d{3} |error: |try: |ended with 1$|none +\d+ )/.test(line) && !lmdb.test(line),
+      )
+    t.deepEqual(strange, [])
+    t.notRegex(shell.printed(), /MDB_|node_modules|^\s+at /m)
+  },
+)

@@ -1,0 +1,66 @@
+/** An empty project outside the checkout, and what must work in it once JWP is installed. */
+import { execFile } from 'node:child_process'
+import { generateKeyPairSync } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import type { ExecutionContext } from 'ava'
+import { RealNetwork } from './real-network.js'
+
+const run = promisify(execFile)
+
+interface Lock {
+  readonly packages: Readonly<Record<string, { readonly version?: string; readonly link?: boolean }>>
+}
+
+/** Third-party packages are pinned to the versions of our lock file, so their releases cannot fail our tests. */
+export function emptyProject(t: ExecutionContext): string {
+  const home = mkdtempSync(join(tmpdir(), 'jwp-project-'))
+  t.teardown(() => rmSync(home, { recursive: true, force: true }))
+  writeFileSync(join(home, 'package.json'), JSON.stringify({ type: 'module', overrides: versionsInUse() }))
+  return home
+}
+
+export async function checkInstallation(t: ExecutionContext, home: string): Promise<void> {
+  const node = async (...argv: string[]): Promise<string> =>
+    (await run(process.execPath, argv, { cwd: home })).stdout.trim()
+  t.is(await node('-p', "typeof require('@jwp/client').connect"), 'function')
+  t.is(await node('-p', "require('./node_modules/@jwp/cli/bin/bundle.js').isBundleNew()"), 'true')
+
+  const network = new RealNetwork(t)
+  const jwp = join(home, 'node_modules/.bin/jwp')
+  const env = { ...process.env, JWP_RUNTIME_DIR: join(home, 'runtime') }
+  const demo = await run(jwp, ['demo', '--rate', '100', '--json'], { cwd: home, env })
+  t.like(JSON.parse(demo.stdout), { ok: true })
+
+  // What is not in the bundle: the libraries for the disk, its lock, tokens and metrics, and the files for browsers.
+  const key = join(network.folder, 'issuer.pem')
+  writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))
+  const flags = ['--data', join(network.folder, 'data'), '--auth-jwt-key', key]
+  const { port } = await network.startServer('a', undefined, flags, { program: jwp })
+  t.is((await network.metrics('a'))['jwp_is_root'], 1)
+  for (const path of ['/client.js', '/tree', '/play'])
+    t.is((await fetch(`http://localhost:${port}${path}`)).status, 200, path)
+
+  const program = `
+    import { connect } from '@jwp/client'
+    const connection = await connect({ servers: ['localhost:${port}'] })
+    await connection.send({ text: 'hello' })
+    for await (const { activity } of connection) { console.log(activity.text); break }
+    await connection.close()`
+  t.is(await node('--input-type=module', '--eval', program), 'hello')
+}
+
+/** By name; of several versions the one that our packages get. */
+function versionsInUse(): Record<string, string> {
+  const { packages } = JSON.parse(
+    readFileSync(new URL('../../../package-lock.json', import.meta.url), 'utf8'),
+  ) as Lock
+  return Object.fromEntries(
+    Object.entries(packages).flatMap(([path, { version, link }]) => {
+      const name = /^node_modules\/((?:@[^/]+\/)?[^/]+)$/.exec(path)?.[1]
+      return name === undefined || link === true || version === undefined ? [] : [[name, version]]
+    }),
+  )
+}
