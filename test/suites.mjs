@@ -6,7 +6,7 @@ const systemTests = '**/*.system.test.js'
 
 export const suites = {
   /** `npm test`: needs only Node and git. */
-  quick: { files: [`!${systemTests}`], programs: {} },
+  quick: { files: ['**/*.test.js', `!${systemTests}`], programs: {} },
   /** `npm run test:system`. Each program is listed with its Debian package. */
   system: {
     files: [systemTests],
