@@ -4,7 +4,7 @@
  *
  * The lock is the kernel's, on an open file beside the path. It ends with the process, however that ends, and it holds
  * between containers that cannot see each other's processes. The file itself means nothing and stays: removing it would
- * let a second process lock a new one. What is written in it is for words only.
+ * let a second process lock a new one. Its content only names the holder (but see `pid-file.ts`).
  */
 import {
   closeSync,
@@ -19,6 +19,7 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { hostname } from 'node:os'
+import { liveOwnerOf } from './pid-file.js'
 
 export class LockedByProcess extends Error {
   /**
@@ -49,6 +50,8 @@ export function lockForProcess(path: string): () => void {
     const file = openSync(lockPath, constants.O_RDWR | constants.O_CREAT, 0o600)
     try {
       if (!kernelLocks().tryLock(file)) throw new LockedByProcess(holderOf(lockPath), lockPath)
+      const owner = liveOwnerOf(file)
+      if (owner !== undefined) throw new LockedByProcess(`process ${owner}`, lockPath)
       if (isStillAt(lockPath, file)) return hold(file)
     } catch (error) {
       closeSync(file)
