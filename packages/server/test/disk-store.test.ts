@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
@@ -244,6 +245,19 @@ test('bodies that are not what was written are found by their checksum', async (
   await refusal(t, path, /is damaged \(block 1 of the queue does not match its checksum\)/)
 })
 
+for (const name of ['alpha.lan', 'tmp.Xq3 b', '.hidden', 'a.b/', 'data.mdb', 'link.d', 'mount.1'])
+  test(`a folder named "${name}" stores data, and nothing appears beside it`, async (t) => {
+    const parent = newFolder(t)
+    mkdirSync(join(parent, 'mount.1', 'lost+found'), { recursive: true })
+    symlinkSync('mount.1', join(parent, 'link.d'))
+    const path = join(parent, name)
+    const store = await openAndBegin(path)
+    store.store({ number: 1, highestEpochNumber: 7 })
+    await store.close()
+    t.is((await restoredFrom(path, checkFile)).highestEpochNumber, 7)
+    t.deepEqual(readdirSync(parent).sort(), [...new Set(['mount.1', 'link.d', name.replace('/', '')])].sort())
+  })
+
 test('a folder of another format is refused in words, and stays as it is', async (t) => {
   const path = newFolder(t)
   await written(path)
@@ -252,7 +266,7 @@ test('a folder of another format is refused in words, and stays as it is', async
   await tables.root.close()
   const before = readFileSync(join(path, 'data.mdb'))
   const words = new RegExp(
-    `written by another version of JWP \\(its format is ${firstFormat - 1}, this one reads ${firstFormat} to ${newestFormat}\\)`,
+    `written by another version of JWP \\(its format is ${firstFormat - 1}, this one reads 1 and ${firstFormat} to ${newestFormat}\\)`,
   )
   for (let attempt = 0; attempt < 2; attempt++) await refusal(t, path, words)
   t.true(readFileSync(join(path, 'data.mdb')).equals(before))

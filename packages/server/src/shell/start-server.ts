@@ -287,7 +287,7 @@ class ServerShell implements RunningServer {
     const { data } = this.#options
     // Before the port opens: reading takes a while, and a folder that cannot be used is known at once.
     if (data !== undefined)
-      this.#disk = await DiskStore.open({ path: data.path, sync: data.sync ?? dataOptions.sync.default })
+      this.#disk = await this.#openDisk(data.path, data.sync ?? dataOptions.sync.default)
     let port: SharedPort | undefined
     try {
       const parent = this.#parent()
@@ -322,6 +322,23 @@ class ServerShell implements RunningServer {
       port?.close()
       await this.#disk?.abandon()
       throw error
+    }
+  }
+
+  /** The server's own log does not exist yet: its name may depend on the port that it gets. */
+  async #openDisk(path: string, sync: boolean): Promise<DiskStore> {
+    const { advertisedHost = defaultHost, listenPort, advertisedPort = listenPort } = this.#options
+    const name =
+      this.#options.name ?? (advertisedPort === 0 ? undefined : `${advertisedHost}:${advertisedPort}`)
+    let log: ServerLog | undefined
+    const onProgress = (progress: string): void => {
+      log ??= new ServerLog(name ?? advertisedHost, this.#options.log)
+      log.info(progress)
+    }
+    try {
+      return await DiskStore.open({ path, sync, name, onProgress })
+    } finally {
+      await log?.close()
     }
   }
 

@@ -27,7 +27,7 @@ const leastRoomBytes = 262_144
  * files.
  */
 const harmless =
-  /^(clock\.json.*|lost\+found|\.DS_Store|server\.lock.*|folder\.json.*|journal-[12]|aside-.*)$/
+  /^(clock\.json.*|lost\+found|\.DS_Store|server\.lock.*|folder\.json.*|journal-[12]|aside-.*|migration|format-1\.mdb)$/
 
 export class DataFolder {
   readonly path: string
@@ -77,29 +77,6 @@ export class DataFolder {
     this.#unlock()
   }
 
-  /**
-   * LMDB reports a full disk as any other error. The system's answer to an attempt to make the file grow tells more;
-   * the attempt leaves nothing behind. Only after a failure, when no transaction writes any more.
-   */
-  whyNoGrowth(): unknown {
-    try {
-      const file = openSync(join(this.path, 'data.mdb'), 'r+')
-      try {
-        const { size } = fstatSync(file)
-        try {
-          writeTrial(file, size)
-        } finally {
-          ftruncateSync(file, size)
-        }
-      } finally {
-        closeSync(file)
-      }
-      return undefined
-    } catch (error) {
-      return error
-    }
-  }
-
   #refuseForeign(): void {
     if (existsSync(join(this.path, 'data.mdb'))) return
     const foreign = readdirSync(this.path).find((name) => name !== 'lock.mdb' && !harmless.test(name))
@@ -123,6 +100,29 @@ export class DataFolder {
     } finally {
       rmSync(trial, { force: true })
     }
+  }
+}
+
+/**
+ * LMDB reports a full disk as any other error. The system's answer to an attempt to make the file grow tells more;
+ * the attempt leaves nothing behind. Only after a failure, when no transaction writes any more.
+ */
+export function whyNoGrowth(folder: string): unknown {
+  try {
+    const file = openSync(join(folder, 'data.mdb'), 'r+')
+    try {
+      const { size } = fstatSync(file)
+      try {
+        writeTrial(file, size)
+      } finally {
+        ftruncateSync(file, size)
+      }
+    } finally {
+      closeSync(file)
+    }
+    return undefined
+  } catch (error) {
+    return error
   }
 }
 

@@ -9,11 +9,11 @@ import { CannotStart } from '../server-process-options.js'
 import { ChangeKeeper } from './change-keeper.js'
 import { ChangeWriter } from './change-writer.js'
 import { DamagedFolder } from './damaged-folder.js'
-import { DataFolder } from './data-folder.js'
+import { DataFolder, whyNoGrowth } from './data-folder.js'
 import { describeTrouble } from './disk-trouble.js'
 import { Journal, makeJournal, readJournal } from './journal.js'
 import { checkFile } from './lmdb-file.js'
-import { fact, readContents, type FolderContents } from './read-state.js'
+import { fact, identify, readContents, type FolderContents } from './read-state.js'
 import { DamagedData, encodeRecord } from './record.js'
 import {
   firstFormat,
@@ -29,6 +29,10 @@ const groupBytes = 4_194_304
 
 export interface DiskStoreOptions extends TablesOptions {
   readonly path: string
+  /** The server's name, if it is known already: another server's folder is then refused before it is migrated. */
+  readonly name?: string | undefined
+  /** Receives the progress of a migration. */
+  readonly onProgress?: (progress: string) => void
 }
 
 export class DiskStore {
@@ -63,23 +67,31 @@ export class DiskStore {
   }
 
   /**
-   * Reads what the last run has left. Nothing of it changes; what only the journal had is in the tables afterwards.
+   * Reads what the last run has left. Replays the journal into the tables, and migrates a folder of format 1.
    * @param check looks for damage that would end this process when it reads
    * @throws CannotStart in words
    */
-  static async open({ path, sync }: DiskStoreOptions, check = checkFile): Promise<DiskStore> {
+  static async open(
+    { path, sync, name, onProgress = () => undefined }: DiskStoreOptions,
+    check = checkFile,
+  ): Promise<DiskStore> {
     const folder = new DataFolder(path)
     let tables: Tables | undefined
     try {
       await check(path)
-      tables = await openTables(path, { sync })
-      const version = fact(tables, 'format', count)
-      if (version !== undefined && !isReadable(version))
+      const { format: version, owner } = await identify(path)
+      if (version !== undefined && version !== 1 && !isReadable(version))
         throw new CannotStart(
           'data',
-          `${path} was written by another version of JWP (its format is ${version}, this one reads ${firstFormat} to ${newestFormat}): start that version, or give --data another folder`,
+          `${path} was written by another version of JWP (its format is ${version}, this one reads 1 and ${firstFormat} to ${newestFormat}): start that version, or give --data another folder`,
         )
       if (version === undefined && folder.isInUse) throw new DamagedData('nothing of a server is in data.mdb')
+      if (name !== undefined) refuseOtherOwner(path, owner, name)
+      if (version === 1) {
+        const { migrate } = await import('./format-1/migrate.js')
+        await migrate(path, onProgress)
+      }
+      tables = await openTables(path, { sync })
       let contents = readContents(tables)
       if (version !== undefined && (await bringIntoTables(folder, tables, contents)))
         contents = readContents(tables)
@@ -110,11 +122,7 @@ export class DiskStore {
    * @throws CannotStart when it is another server's
    */
   begin({ name, secret }: Address, handle: (input: ServerInput) => void): number {
-    if (this.#owner !== undefined && this.#owner !== name)
-      throw new CannotStart(
-        'data',
-        `${this.#folder.path} belongs to the server ${this.#owner}, not to ${name}: give --data another folder, or start it as --name ${this.#owner}`,
-      )
+    refuseOtherOwner(this.#folder.path, this.#owner, name)
     this.#handle = handle
     try {
       const starts = (fact(this.#tables, 'starts', count) ?? 0) + 1
@@ -224,6 +232,14 @@ export class DiskStore {
   }
 }
 
+function refuseOtherOwner(path: string, owner: string | undefined, name: string): void {
+  if (owner !== undefined && owner !== name)
+    throw new CannotStart(
+      'data',
+      `${path} belongs to the server ${owner}, not to ${name}: give --data another folder, or start it as --name ${owner}`,
+    )
+}
+
 /** @returns whether there was anything that only the journal had */
 async function bringIntoTables(
   folder: DataFolder,
@@ -242,7 +258,7 @@ async function bringIntoTables(
 
 /** In words. */
 function whyNotWritten(folder: DataFolder, error: unknown): string {
-  return describeTrouble(folder.whyNoGrowth() ?? error)
+  return describeTrouble(whyNoGrowth(folder.path) ?? error)
 }
 
 /** How many changes go into one transaction: at least one. */

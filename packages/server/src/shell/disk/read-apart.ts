@@ -5,15 +5,22 @@
  */
 import { writeSync } from 'node:fs'
 import { ABORT } from 'lmdb'
-import { count } from '@jwp/protocol'
-import { fact, readContents } from './read-state.js'
+import { identify, readContents } from './read-state.js'
 import { DamagedData, damagedCode, encodeRecord } from './record.js'
-import { isReadable, openTables } from './tables.js'
+import { isReadable, openEnvironment, openTables } from './tables.js'
 
 try {
-  const tables = await openTables(process.argv[2]!, { sync: false })
-  // Data of another version cannot be judged here.
-  if (isReadable(fact(tables, 'format', count) ?? 0)) {
+  const folder = process.argv[2]!
+  const { format = 0 } = await identify(folder)
+  if (format === 1) {
+    const { rawTables, rowsOf } = await import('./format-1/rows.js')
+    const root = await openEnvironment(folder, { sync: false })
+    // Touching every page is enough: the migration checks the content, and never writes to this file.
+    for (const _ of rowsOf(rawTables(root, { create: false })));
+  }
+  // Data of an unknown format cannot be judged here.
+  if (isReadable(format)) {
+    const tables = await openTables(folder, { sync: false })
     readContents(tables)
     // A write that needs a new page walks through the list of free pages.
     tables.root.transactionSync(() => {

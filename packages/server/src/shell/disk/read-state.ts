@@ -35,7 +35,7 @@ import { LogBlocks } from './log-blocks.js'
 import { OtherBlocks } from './other-blocks.js'
 import { QueueBlocks } from './queue-blocks.js'
 import { DamagedData, decodeBlock, decodeRecord } from './record.js'
-import { firstFormat, type FactName, type Tables } from './tables.js'
+import { firstFormat, openEnvironment, type FactName, type Tables } from './tables.js'
 
 export interface FolderContents {
   /** Undefined: nothing was stored yet. */
@@ -91,12 +91,29 @@ export function readContents(tables: Tables): FolderContents {
 
 /** @throws DamagedData */
 export function fact<Value>(
-  { facts }: Tables,
+  { facts }: Pick<Tables, 'facts'>,
   name: FactName,
   check: (value: unknown, where: string) => Value,
 ): Value | undefined {
   const stored = facts.get(name)
   return stored === undefined ? undefined : check(decodeRecord(stored, name), name)
+}
+
+/**
+ * The format of a folder and the server that it belongs to; undefined in a new one. Changes nothing in a folder that
+ * has a format, whichever it is.
+ * @throws DamagedData
+ */
+export async function identify(
+  folder: string,
+): Promise<{ format: number | undefined; owner: string | undefined }> {
+  const root = await openEnvironment(folder, { sync: true })
+  try {
+    const tables = { facts: root.openDB<Buffer, FactName>('facts', { encoding: 'binary' }) }
+    return { format: fact(tables, 'format', count), owner: fact(tables, 'server', String) }
+  } finally {
+    await root.close()
+  }
 }
 
 function readOthers(tables: Tables): { places: LogIndex[]; blocks: OtherBlocks } {

@@ -70,7 +70,7 @@ export interface TablesOptions {
 }
 
 /** @throws Error of the system or of LMDB */
-export async function openTables(folder: string, { sync }: TablesOptions): Promise<Tables> {
+export async function openEnvironment(folder: string, { sync }: TablesOptions): Promise<RootDatabase> {
   // Most servers keep nothing on disk and need not load LMDB.
   const { open } = await import('lmdb')
   quietLmdb()
@@ -81,7 +81,16 @@ export async function openTables(folder: string, { sync }: TablesOptions): Promi
   // The batches here are transactions already. A turn's own batch would add a promise that no code can reach, and its
   // failure would end the process.
   const batching = { eventTurnBatching: false }
-  const root = open({ path: folder, maxDbs: 16, ...durability, ...batching, ...privately })
+  // Without `noSubdir`, lmdb takes a path with a dot in its last part for the name of a file.
+  return open({ path: folder, noSubdir: false, maxDbs: 16, ...durability, ...batching, ...privately })
+}
+
+/**
+ * Creates the tables that are missing.
+ * @throws Error of the system or of LMDB
+ */
+export async function openTables(folder: string, options: TablesOptions): Promise<Tables> {
+  const root = await openEnvironment(folder, options)
   const binary = { encoding: 'binary' } as const
   return {
     root,
