@@ -31,4 +31,7 @@ test('a server that keeps its state on disk starts others that do, each in a fol
     '--data-sync=off',
     '--data=/var/lib/jwp-4000',
   ])
+  t.deepEqual(handedOn('--data /var/lib/alpha.lan/', '/var/lib/alpha.lan/'), [
+    '--data=/var/lib/alpha.lan-4000',
+  ])
 })

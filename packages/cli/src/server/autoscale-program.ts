@@ -1,5 +1,6 @@
 /** How a server starts another one on this machine: as it was started itself, but for what belongs to one server only. */
 import type { AutoscaleOptions } from '@jwp/server'
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { knownFlagsOf } from '../argv/known-flags.js'
 import { wordsThatSet } from '../argv/words-that-set.js'
@@ -27,7 +28,7 @@ export function autoscaleProgram(
       jwpScript,
       'server',
       ...handedOn,
-      ...(dataFolder === undefined ? [] : [`--data=${dataFolder}-${port}`]),
+      ...(dataFolder === undefined ? [] : [`--data=${resolve(dataFolder)}-${port}`]),
     ],
   })
 }
