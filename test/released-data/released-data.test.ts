@@ -1,0 +1,70 @@
+/** Data that a release has stored opens whole. `write-fixture.ts` says which release wrote each fixture. */
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { connect } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test from 'ava'
+import { Content } from './content.js'
+import { Unpacked } from './unpacked.js'
+
+for (const name of [
+  'format-1-clean',
+  'format-1-killed',
+  'format-1-cluster',
+  'format-5',
+  'backup-2',
+  'format-6-and-backup-3',
+])
+  test.serial(`the data folders of ${name} open with all their content`, async (t) => {
+    const fixture = new Unpacked(t, name)
+    await fixture.startAll()
+    await new Content(t, fixture).assertFolder()
+  })
+
+for (const [name, protocol] of [
+  ['backup-2', 2],
+  ['format-6-and-backup-3', 3],
+] as const)
+  test.serial(`backup ${protocol} is restored with all its content`, async (t) => {
+    const fixture = new Unpacked(t, name)
+    const [backup, folder] = [join(fixture.network.folder, 'backup'), fixture.folderOf('r')]
+    t.regex(readFileSync(backup, 'latin1'), new RegExp(`^JWP backup {"protocol":${protocol},`))
+    t.regex(await fixture.jwp('restore', backup, '--data', folder), /^0 /)
+    await fixture.network.startClock()
+    await fixture.start('r')
+    await new Content(t, fixture, ['r']).assertBackup()
+  })
+
+test.serial(
+  'a backup is restored into a mount point with a dot and a space, named through a symlink',
+  async (t) => {
+    const fixture = new Unpacked(t, 'backup-2')
+    const { folder } = fixture.network
+    mkdirSync(join(folder, 'my disk.1', 'lost+found'), { recursive: true })
+    symlinkSync('my disk.1', join(folder, 'alpha.lan'))
+    const before = readdirSync(folder)
+    t.regex(await fixture.jwp('restore', join(folder, 'backup'), '--data', `${folder}/alpha.lan/`), /^0 /)
+    t.deepEqual(readdirSync(folder), before)
+    await fixture.network.startClock()
+    await fixture.start('r', join(folder, 'my disk.1'))
+    await new Content(t, fixture, ['r']).assertBackup()
+  },
+)
+
+test.serial('the clock continues above the ceiling in the file of fe26327', async (t) => {
+  const { network } = new Unpacked(t, 'format-1-killed')
+  const file = join(network.folder, 'clock.json')
+  const ceiling = (): number => (JSON.parse(readFileSync(file, 'utf8')) as { ceiling: number }).ceiling
+  const released = ceiling()
+  // With the wall clock in the past, only the file can keep timestamps from repeating.
+  const setBack = encodeURIComponent('const { now } = Date, by = now() - 1e12; Date.now = () => now() - by')
+  await network.startClock({ NODE_OPTIONS: `--import=data:text/javascript,${setBack}` })
+  const { port } = await network.startServer('n')
+  const connection = await connect({ servers: [`localhost:${port}`], broadcasts: false })
+  t.teardown(() => connection.close({ now: true }))
+  await eventually('the clock reserves timestamps', async () => {
+    await connection.send({})
+    return ceiling() !== released
+  })
+  t.true(ceiling() > released)
+})

@@ -1,0 +1,85 @@
+/** A fixture in a temporary folder, and this checkout's servers running on it. */
+import { join } from 'node:path'
+import { asServerName, type Address } from '@jwp/protocol'
+import type { ExecutionContext } from 'ava'
+import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
+import type * as RecordModule from '../../packages/server/src/shell/disk/record.js'
+import type * as TablesModule from '../../packages/server/src/shell/disk/tables.js'
+import { RealNetwork, type JwpProcess, type ProcessLimits } from '../support/real-network.js'
+import { keepEverything, unpack, type Manifest } from './fixture.js'
+
+const diskModule = (name: string): Promise<unknown> =>
+  import(new URL(`disk/${name}.js`, import.meta.resolve('@jwp/server')).href)
+const { DiskStore } = (await diskModule('disk-store')) as typeof StoreModule
+const { decodeRecord, encodeRecord } = (await diskModule('record')) as typeof RecordModule
+const { openEnvironment } = (await diskModule('tables')) as typeof TablesModule
+
+export class Unpacked {
+  readonly network: RealNetwork
+  readonly manifest: Manifest
+
+  constructor(t: ExecutionContext, name: string) {
+    this.network = new RealNetwork(t)
+    this.manifest = unpack(name, this.network.folder)
+  }
+
+  folderOf(server: string): string {
+    return join(this.network.folder, `data-${server}`)
+  }
+
+  /** Starts the clock and all servers. None is given a parent: they find each other by their stored contacts. */
+  async startAll(): Promise<void> {
+    const { servers } = this.manifest
+    if (servers.length > 1) for (const server of servers) await this.#moveContacts(server)
+    await this.network.startClock()
+    await Promise.all(servers.map((server) => this.start(server)))
+    await this.network.untilOneTree(...servers)
+  }
+
+  start(server: string, folder = this.folderOf(server), more: readonly string[] = []): Promise<JwpProcess> {
+    return this.network.startServer(server, undefined, [
+      '--name',
+      server,
+      '--data',
+      folder,
+      ...keepEverything,
+      ...more,
+    ])
+  }
+
+  /** Starts server `a` without waiting for it. */
+  async attempt(more: readonly string[] = ['--name', 'a'], limits: ProcessLimits = {}): Promise<JwpProcess> {
+    const port = await this.network.portFor('a')
+    const argv = ['server', '-lp', String(port), '--data', this.folderOf('a'), ...keepEverything, ...more]
+    return this.network.start('a', port, argv, limits.environment, limits)
+  }
+
+  /** Runs a command to its end. @returns its exit code, a space, and its output */
+  async jwp(...argv: string[]): Promise<string> {
+    const command = this.network.start(argv[0]!, 0, argv)
+    return `${await command.ended} ${command.printed()}`
+  }
+
+  /** The ports of the run that wrote the fixture may belong to another test. */
+  async #moveContacts(server: string): Promise<void> {
+    const path = this.folderOf(server)
+    const moved = (contacts: readonly Address[]): Promise<Address[]> =>
+      Promise.all(contacts.map(async (each) => ({ ...each, port: await this.network.portFor(each.name) })))
+    for (const each of this.manifest.servers) await this.network.portFor(each)
+    const root = await openEnvironment(path, { sync: false })
+    const facts = root.openDB<Buffer, string>('facts', { encoding: 'binary' })
+    const read = (name: string): unknown => decodeRecord(facts.get(name)!, name)
+    const isFormat1 = read('format') === 1
+    if (isFormat1) facts.putSync('contacts', encodeRecord(await moved(read('contacts') as Address[])))
+    await root.close()
+    if (isFormat1) return
+    // Later formats may have their contacts in the journal.
+    const store = await DiskStore.open({ path, sync: false }, () => Promise.resolve())
+    store.begin(
+      { name: asServerName(server), host: 'localhost', port: 0, secret: store.secret! },
+      () => undefined,
+    )
+    store.remember(await moved(store.contacts))
+    await store.close()
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * Writes one fixture by running a built checkout of a release:
+ *
+ *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup] [--level-2]
+ *
+ * | NAME                  | CHECKOUT | flags                               |
+ * | format-1-clean        | fe26327  |                                     |
+ * | format-1-killed       | fe26327  | --kill                              |
+ * | format-1-cluster      | fe26327  | --kill --cluster                    |
+ * | format-5              | b8ee1cac | --kill --cluster --topics           |
+ * | backup-2              | 244615e6 | --topics --backup                   |
+ * | format-6-and-backup-3 | cc1a9ffd | all                                 |
+ */
+import { mkdirSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { parseArgs } from 'node:util'
+import type * as ClientLibrary from '@jwp/client'
+import type { ServerStatus } from '@jwp/protocol'
+import { eventually, freePort } from '@jwp/transport'
+import type { ExecutionContext } from 'ava'
+import { LineClient, type Line } from '../support/line-client.js'
+import { RealNetwork } from '../support/real-network.js'
+import { fixtures, keepEverything, pack } from './fixture.js'
+
+const flag = { type: 'boolean', default: false } as const
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { kill: flag, cluster: flag, topics: flag, backup: flag, 'level-2': flag },
+})
+const [checkout, name] = positionals
+if (checkout === undefined || name === undefined)
+  throw new Error('usage: write-fixture.js CHECKOUT NAME [flags]')
+
+const teardowns: (() => unknown)[] = []
+const t = { teardown: (step: () => unknown) => teardowns.push(step), log: console.error, passed: false }
+const context = t as unknown as ExecutionContext
+const network = new RealNetwork(context)
+const program = resolve(checkout, 'packages/cli/bin/jwp.js')
+const library = (await import(
+  pathToFileURL(resolve(checkout, 'packages/client/dist/shell/index.js')).href
+)) as typeof ClientLibrary
+const out = join(network.folder, 'out')
+const servers = flags.cluster ? ['a', 'b', 'c'] : ['a']
+/** The server that clients use. */
+const home = flags.cluster ? 'b' : 'a'
+const accounts: Record<string, string> = { ann: 'correct horse', zoë: 'pässwört 🔑' }
+
+async function startServers(more: readonly string[]): Promise<void> {
+  for (const [k, letter] of servers.entries()) {
+    const argv = ['--name', letter, '--data', join(out, `data-${letter}`), ...more]
+    await network.startServer(letter, servers[k - 1], argv, { program })
+  }
+  await network.untilOneTree(...servers)
+}
+
+async function stopServers(): Promise<void> {
+  for (const letter of servers.toReversed()) {
+    network.server(letter).child.kill('SIGTERM')
+    await network.server(letter).ended
+  }
+}
+
+const until = (what: string, holds: (status: ServerStatus) => boolean): Promise<true> =>
+  eventually(what, async () => (holds((await network.status(home))!) ? true : undefined))
+
+async function ask(command: object, answer: string): Promise<[LineClient, Line]> {
+  const client = new LineClient(context, network.server(home).port)
+  client.say(command)
+  return [client, await client.take(answer)]
+}
+
+async function register(username: string): Promise<void> {
+  const [client] = await ask(
+    { command: 'REGISTER', username, secret: accounts[username] },
+    'REGISTER_SUCCESS',
+  )
+  client.say({ command: 'LOGOUT' })
+}
+
+async function jwp(...argv: string[]): Promise<void> {
+  const withPort = [...argv, '-rp', String(network.server(home).port)]
+  const command = network.start(argv[0]!, 0, withPort, { JWP_AS: 'operator' }, { program })
+  if ((await command.ended) !== 0) throw new Error(command.printed())
+}
+
+async function writeFixture(name: string): Promise<void> {
+  mkdirSync(out)
+  const clockPort = await freePort()
+  const clockArgv = ['clock', '-lp', String(clockPort), '--file', join(out, 'clock.json')]
+  network.clock = network.start('clock', clockPort, clockArgv, {}, { program })
+
+  // The first run compacts its log, so that one account exists only in the tables below the log.
+  await startServers(['--retention-age', '1s'])
+  await register('ann')
+  await until('the log is compacted', ({ log }) => log.first > log.last)
+  await stopServers()
+
+  await startServers(keepEverything)
+  await register('zoë')
+  const options = { servers: [`localhost:${network.server(home).port}`], broadcasts: false }
+  if (flags['level-2']) {
+    await jwp('level', '2')
+    await jwp('users', 'passwd', 'ann', '--new-secret', (accounts['ann'] = 'battery staple'))
+    await library.register({ servers: options.servers, username: 'mallory', secret: 'mallory' })
+    await jwp('users', 'ban', 'mallory')
+    const phone = await library.connect({
+      ...options,
+      username: 'ann',
+      secret: accounts['ann'],
+      device: 'phone',
+    })
+    await phone.subscribe('mail/ann', { durable: true }).ready
+    await phone.close()
+  }
+  if (flags.topics) {
+    const [writer] = await ask(
+      { command: 'LOGIN', username: 'anonymous', features: ['ack', 'topics'] },
+      'LOGIN_SUCCESS',
+    )
+    for (const message of [
+      { id: 1, activity: { is: 'on' }, topic: 'lamp', retain: true },
+      { id: 2, activity: { text: 'a letter' }, topic: 'mail/ann' },
+    ]) {
+      writer.say({ command: 'ACTIVITY_MESSAGE', ...message })
+      await writer.take('ACTIVITY_ACK')
+    }
+    writer.say({ command: 'LOGOUT' })
+    await jwp('access', 'deny', 'publish', 'secret/#')
+  }
+  let savedSession: string | undefined
+  if (flags['level-2']) {
+    const reader = await library.connect({ ...options, broadcasts: true })
+    savedSession = reader.save()
+    await reader.close({ now: true })
+  }
+  const [ann] = await ask({ command: 'LOGIN', username: 'ann', secret: accounts['ann'] }, 'LOGIN_SUCCESS')
+  await until('ann is online', ({ online }) => online === 1)
+  ann.say({ command: 'LOGOUT' })
+  await until('ann is offline', ({ online }) => online === 0)
+
+  const [zoe, login] = await ask(
+    { command: 'LOGIN', username: 'zoë', secret: accounts['zoë'], features: ['ack', 'resume'] },
+    'LOGIN_SUCCESS',
+  )
+  let id = 0
+  const publish = (activity: object): void => zoe.say({ command: 'ACTIVITY_MESSAGE', id: ++id, activity })
+  const delivered: Line[] = []
+  for (const activity of [
+    { text: 'first' },
+    {},
+    { authenticated_user: 'ann', text: 'forwarded', nested: { authenticated_user: 'ann' } },
+    { text: 'Grüße 🌍 \u2028 "quoted"\n' },
+    { text: 'larger than a page '.repeat(300) },
+  ]) {
+    // One server of a cluster lags behind.
+    if (flags.cluster && id === 3) await network.kill('c')
+    publish(activity)
+    delivered.push(await zoe.take('ACTIVITY_BROADCAST'))
+  }
+  const confirmed = 2
+  const { epoch, index } = delivered[confirmed - 1]!
+  zoe.say({ command: 'DELIVERED', epoch, index })
+  if (flags.backup) await jwp('backup', join(out, 'backup'))
+
+  const queued = flags.cluster ? [{ text: 'queued 1' }, { text: 'queued 2' }] : []
+  if (flags.cluster) network.server('a').child.kill('SIGSTOP')
+  queued.forEach(publish)
+  await until('the messages are queued', ({ pending }) => pending >= queued.length)
+  // A release does not report when its writes have finished.
+  await setTimeout(300)
+  if (flags.kill) await network.killEverything()
+  else await stopServers()
+
+  rmSync(join(fixtures, name), { recursive: true, force: true })
+  const features = { hasTopics: flags.topics, hasLevel2: flags['level-2'], savedSession }
+  pack(out, name, { servers, accounts, login, delivered, confirmed, queued, ...features })
+}
+
+try {
+  await writeFixture(name)
+  t.passed = true
+} finally {
+  for (const step of teardowns.toReversed()) await step()
+}
