@@ -40,7 +40,7 @@ test('every link leads to a file of the site, and to a place in it', (t) => {
       .map((link) => `${file}: ${link}`),
   )
   t.deepEqual(broken, [])
-  t.true(places.get('docs/build/topics.html')?.has('who-may-do-what'))
+  t.true(places.get('docs/build/topics.html')?.has('retained-messages'))
   for (const name of ['connect', 'Connection'])
     t.true([...files].some((file) => file.endsWith(`/${name}.html`)))
   // A page of a folder that is not on the site is no page that somebody wrote for it.
@@ -79,11 +79,11 @@ test('the search finds places by keyboard, and the playground runs', async (t) =
     const page = await context.newPage()
     await page.goto(`${home}docs/course/index.html`)
     await page.keyboard.press('/')
-    await page.keyboard.type('who may do what')
-    await page.getByRole('link', { name: 'Who may do what Topics' }).waitFor()
+    await page.keyboard.type('retained messages')
+    await page.getByRole('link', { name: 'Retained messages Topics' }).waitFor()
     await page.keyboard.press('ArrowDown')
     await page.keyboard.press('Enter')
-    await page.waitForURL(`${home}docs/build/topics.html#who-may-do-what`)
+    await page.waitForURL(`${home}docs/build/topics.html#retained-messages`)
     const playground = page.getByRole('link', { name: 'Open the playground' })
     // Browsers let no file start workers, and the page says so.
     if (home.startsWith('file:')) t.is(await playground.count(), 0)
