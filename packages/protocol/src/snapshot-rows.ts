@@ -88,8 +88,10 @@ export const rowBytes = {
 }
 
 /** Length of all of them, in bytes, roughly. */
-export function bytesOfRows(rows: SnapshotRows): number {
-  const { marks, others, users, presence, access, retained, accounts = [], audit = [] } = rows
+export function bytesOfRows(
+  rows: Pick<SnapshotRows, 'marks' | 'others' | 'users' | 'presence'> & Partial<SnapshotRows>,
+): number {
+  const { marks, others, users, presence, access = [], retained = [], accounts = [], audit = [] } = rows
   return (
     sum(marks, rowBytes.mark) +
     sum(others, rowBytes.other) +

@@ -41,6 +41,8 @@ export interface LinkLimits {
   readonly maxFrameBytes: number
   /** The same for a link that came in, until `trust()`. Raise: unauthenticated peers can take up more memory. */
   readonly unauthenticatedFrameBytes: number
+  /** @deprecated Use `unauthenticatedFrameBytes`. */
+  readonly strangerFrameBytes?: number
   /** Frames are split above this, in bytes. Far below `maxFrameBytes`, since sizes are estimates. */
   readonly frameTargetBytes: number
   /** Send buffer above which the link is blocked, in bytes. Raise: faster over long lines. Lower: less memory per link. */

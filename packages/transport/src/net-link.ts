@@ -7,13 +7,28 @@ import { FrameSplitter } from './frame-splitter.js'
 import type { Link, LinkLimits } from './link.js'
 import { MalformedFrame } from './message-pack-guard.js'
 
-export const defaultLinkLimits: LinkLimits = {
+const defaultUnauthenticatedFrameBytes = 1_048_576
+
+export const defaultLinkLimits: Required<LinkLimits> = {
   maxFrameBytes,
-  unauthenticatedFrameBytes: 1_048_576,
+  unauthenticatedFrameBytes: defaultUnauthenticatedFrameBytes,
+  strangerFrameBytes: defaultUnauthenticatedFrameBytes,
   frameTargetBytes: maxFrameBytes / 8,
   highWaterBytes: 4_194_304,
   handshakeTimeoutMs: 10_000,
   lingerMs: 1_000,
+}
+
+/** Programs override either name in a copy of the defaults: the one that was changed counts. */
+function unauthenticatedFrameBytesOf(limits: {
+  unauthenticatedFrameBytes?: number
+  strangerFrameBytes?: number
+}): number {
+  const given = [limits.unauthenticatedFrameBytes, limits.strangerFrameBytes]
+  return (
+    given.find((bytes) => bytes !== undefined && bytes !== defaultUnauthenticatedFrameBytes) ??
+    defaultUnauthenticatedFrameBytes
+  )
 }
 
 export class NetLink implements Link {
@@ -36,7 +51,7 @@ export class NetLink implements Link {
   constructor(socket: Socket, limits: LinkLimits) {
     this.#socket = socket
     this.#limits = limits
-    this.#splitter = new FrameSplitter(limits.unauthenticatedFrameBytes)
+    this.#splitter = new FrameSplitter(unauthenticatedFrameBytesOf(limits))
     this.remoteHost = hostOf(socket)
     socket.setNoDelay(true)
     socket.removeAllListeners('readable')

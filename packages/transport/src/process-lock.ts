@@ -22,15 +22,22 @@ import { hostname } from 'node:os'
 import { liveOwnerOf } from './pid-file.js'
 
 export class LockedByProcess extends Error {
+  readonly holder: string
+  /** @deprecated Use `holder`: the process may be in another container or on another machine. NaN: unknown. */
+  readonly pid: number
+
   /**
-   * @param holder in words: `process 17`
+   * @param holder in words (`process 17`), or its process id
    * @param path the lock's own file
    */
   constructor(
-    readonly holder: string,
+    holder: string | number,
     readonly path: string,
   ) {
-    super(`${holder} holds ${path}`)
+    const words = typeof holder === 'number' ? `process ${holder}` : holder
+    super(`${words} holds ${path}`)
+    this.holder = words
+    this.pid = Number(/^process (\d+)/.exec(words)?.[1])
   }
 }
 

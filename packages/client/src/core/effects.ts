@@ -52,6 +52,9 @@ export type ClientEffect =
   /** Do not read the connection for now; its successor is read again. */
   | { readonly type: 'pause' }
   | { readonly type: 'resume' }
+  /** Deprecated names of `pause` and `resume`, for drivers written against release fe26327. */
+  | { readonly type: 'hold' }
+  | { readonly type: 'release' }
   /** `bytes`: length of the line that it came in, in bytes. `subscription`: who gets what is past. */
   | {
       readonly type: 'deliver'

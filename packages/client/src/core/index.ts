@@ -1,5 +1,5 @@
 /** The core of a client: pure, the same under TCP, in the simulator and in a browser. */
-export * from './client-core.js'
+export { ClientCore } from './compat.js'
 export * from './effects.js'
 export * from './inputs.js'
 export * from './options.js'

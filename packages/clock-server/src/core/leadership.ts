@@ -119,6 +119,11 @@ export class Leadership {
     return this.#terms
   }
 
+  /** @deprecated Use `terms`. */
+  get reigns(): number {
+    return this.#terms
+  }
+
   /** What keeps us from the store, in words. */
   get trouble(): string | undefined {
     return this.#trouble

@@ -45,6 +45,8 @@ export interface ServerFigures {
   readonly unstoredBytes: number
   /** Clients that got a GAP since the start because the retention has passed them by. */
   readonly gapsSent: number
+  /** @deprecated Use `gapsSent`. */
+  readonly gapsTold: number
   /** What those clients missed, all together. */
   readonly activitiesMissed: number
   /** Clients sent on to a server with fewer: at their login… */
@@ -77,6 +79,7 @@ export function figuresOf(needs: FiguresNeeds): ServerFigures {
     queueBytes: queue.bytes,
     unstoredBytes: persistence.unstoredBytes,
     gapsSent: gaps.sentCount,
+    gapsTold: gaps.sentCount,
     activitiesMissed: gaps.activitiesMissed,
     redirectedClients: balance.redirectedCount,
     movedClients: balance.movedCount,

@@ -3,6 +3,7 @@ import {
   asLinkId,
   bytesOfRows,
   fromWire,
+  serverProtocolVersions,
   MalformedMessage,
   packMessage,
   toWire,
@@ -144,7 +145,7 @@ export class LinkShell {
     if (this.#links.get(id) !== link) return false
     let message: ServerMessage | ForeignMessage
     try {
-      message = fromWire(raw)
+      message = fromWire(raw, serverProtocolVersions)
       // What is packed is said again and again, and never first.
       const spoken = raw instanceof Uint8Array ? undefined : versionSpoken(raw)
       if (spoken !== undefined) this.#spoken.set(link, spoken)

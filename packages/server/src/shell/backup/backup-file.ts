@@ -144,7 +144,7 @@ async function* messagesIn(
   for await (const chunk of createReadStream(path, range))
     for (const frame of frames.push(chunk as Buffer))
       for (const raw of unpackFrame(frame) ?? []) {
-        const message = fromWire(raw)
+        const message = fromWire(raw, serverProtocolVersions)
         if (message.type === 'FOREIGN') throw new MalformedMessage('it has messages of another version')
         yield message
       }
