@@ -118,7 +118,7 @@ test('an undecided login is tried again', (t) => {
 
 test('a server that speaks no version that we know, or names none, is no server for us: the end, in words', (t) => {
   for (const [version, words] of [
-    [undefined, 'the server no version that it names'],
+    [undefined, 'the server the unversioned protocol of JWP release fe26327'],
     [2, 'the server version 2'],
   ] as const) {
     const bench = new CoreBench()

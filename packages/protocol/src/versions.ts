@@ -35,9 +35,9 @@ export function versionRangeFrom(value: unknown): VersionRange | undefined {
   return [oldest, newest]
 }
 
-/** For people: `version 1`, `versions 1 to 3`, or that it names none. */
+/** For people: `version 1`, `versions 1 to 3`, or the one release that sends none. */
 export function versionsInWords(range: VersionRange | undefined): string {
-  if (range === undefined) return 'no version that it names'
+  if (range === undefined) return 'the unversioned protocol of JWP release fe26327'
   return range[0] === range[1] ? `version ${range[0]}` : `versions ${range[0]} to ${range[1]}`
 }
 

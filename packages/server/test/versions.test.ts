@@ -56,7 +56,7 @@ test('who asks in no version that we know is told so, if it knows our secret', (
       link: asLinkId(2),
       message: {
         type: 'AUTHENTICATION_FAIL',
-        info: 'no protocol version in common: this server speaks versions 2 to 3, you no version that it names',
+        info: 'no protocol version in common: this server speaks versions 2 to 3, you the unversioned protocol of JWP release fe26327; there is no rolling upgrade from that release: stop all servers and clocks, upgrade them, then start them again',
         versions: serverProtocolVersions,
       },
     },

@@ -21,6 +21,12 @@ export function explainLogin(error: unknown, who: Who): unknown {
       exitCode: exitCodes.refused,
     })
   }
+  if (message.includes('no protocol version in common')) {
+    return new CliFailure(message, {
+      advice: 'upgrade the servers, or use a client of the same version of JWP as the server',
+      exitCode: exitCodes.refused,
+    })
+  }
   if (error instanceof Refused) {
     return new CliFailure(`what listens there rejects logins: ${message}`, {
       advice: 'the port of a server (-rp); jwp tree shows those of this machine',

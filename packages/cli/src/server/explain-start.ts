@@ -47,12 +47,19 @@ export function explainStart(error: unknown, { listenPort: port, bindHost, remot
 /** A server that ended by itself, e.g. since the network refused it. */
 export function explainStop(exitCode: number, info: string, { remote }: JoinSettings): CliFailure {
   const place = remote ? `${remote.host}:${remote.port}` : 'the network'
-  const advice = /TLS|certificate/.test(info)
-    ? `--tls-cert, --tls-key and --tls-ca: a certificate signed by the CA that ${place} trusts`
-    : /secret/.test(info)
-      ? `-s <secret>: the -ms that ${place} was started with`
-      : /name/.test(info)
-        ? 'another --name (or -lp), or wait until the network has noticed that the old server is gone'
-        : undefined
+  // The first match counts: a refusal for a version or level quotes host names, which may contain any of the later words.
+  const hints: readonly (readonly [RegExp, string])[] = [
+    [
+      /no protocol version in common|a log at level \d+ cannot go to/,
+      `the same version of JWP here and at ${place}`,
+    ],
+    [
+      /TLS|certificate/,
+      `--tls-cert, --tls-key and --tls-ca: a certificate signed by the CA that ${place} trusts`,
+    ],
+    [/secret/, `-s <secret>: the -ms that ${place} was started with`],
+    [/name/, 'another --name (or -lp), or wait until the network has noticed that the old server is gone'],
+  ]
+  const advice = hints.find(([pattern]) => pattern.test(info))?.[1]
   return new CliFailure(info, { ...(advice && { advice }), exitCode: exitCode as ExitCode })
 }

@@ -2,13 +2,7 @@
  * Entry point for all that concerns links: chooses the piece that handles it by the purpose of the link. A message
  * that does not belong on its link closes it; the peer is broken or hostile, and either way no peer of this network.
  */
-import {
-  noVersionInCommon,
-  serverProtocolVersions,
-  type ForeignMessage,
-  type LinkId,
-  type ServerMessage,
-} from '@jwp/protocol'
+import { type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { Outbox } from '../outbox.js'
 import type { TurnNews } from '../turn-news.js'
 import type { TurnTime } from '../turn-time.js'
@@ -19,6 +13,7 @@ import type { LinkPurpose, LinkTable, PeerLink } from './link-table.js'
 import type { Liveness } from './liveness.js'
 import type { RetryBudget } from './retry-budget.js'
 import { asSeenFrom } from './seen-addresses.js'
+import { versionRefusal } from './version-refusal.js'
 
 export interface LinkRouterNeeds {
   readonly time: TurnTime
@@ -99,7 +94,7 @@ export class LinkRouter {
   #foreign(peer: PeerLink, message: ForeignMessage): void {
     const { foreign, outbox, time } = this.#needs
     const owner = this.#ownerOf(peer)
-    const info = noVersionInCommon('this server', serverProtocolVersions, 'that one', message.versions)
+    const info = versionRefusal('that one', message.versions)
     const at = peer.dialled
     if (at !== undefined && foreign.note(at, info, time.nowMs))
       outbox.report({ event: 'warning', info: `${endpointKey(at)}: ${info}` })

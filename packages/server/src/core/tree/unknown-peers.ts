@@ -1,6 +1,5 @@
 /** Links that were accepted, and whose peer has not proved yet that it knows the secret of this server. */
 import {
-  noVersionInCommon,
   serverProtocolVersions,
   type ForeignMessage,
   type LinkId,
@@ -15,6 +14,7 @@ import type { LinkOwner } from './link-owner.js'
 import type { LinkTable, PeerLink } from './link-table.js'
 import type { Merging } from './merging.js'
 import type { RoleKeeper } from './role.js'
+import { versionRefusal } from './version-refusal.js'
 
 const questionsExpected = 'expected AUTHENTICATE, PROBE, OFFER or STATUS first'
 
@@ -61,7 +61,7 @@ export class UnknownPeers implements LinkOwner {
     if (secret === undefined) return this.#deny(link, questionsExpected)
     if (!this.#isSecret(secret)) return this.#deny(link, 'wrong secret')
     const { links } = this.#needs
-    const info = noVersionInCommon('this server', serverProtocolVersions, 'you', versions)
+    const info = versionRefusal('you', versions)
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: serverProtocolVersions })
     links.close(link)
   }
