@@ -8,7 +8,7 @@ test('users are listed, put out, given secrets and removed; the log names who di
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, other, clock] = await freePorts(3)
-  const flags = `--clock localhost:${clock} --level newest`
+  const flags = `--clock localhost:${clock}`
   await jwp.startUntil(`server -lp ${port} -ms aaa ${flags}`, /root of the tree/)
   await jwp.startUntil(`server -lp ${other} -rp ${port} -ms bbb ${flags}`, /attached to/)
   const servers = [`localhost:${other}`]

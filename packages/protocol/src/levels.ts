@@ -80,12 +80,15 @@ export interface TreeLevels {
   readonly speaks: number
   /** Names of some that speak no newer one; none where all speak the newest that is known there. */
   readonly by?: readonly string[] | undefined
+  /** The lowest level spoken by any past or present server of the cluster. Absent: `speaks`, or the log is at that level. */
+  readonly oldest?: number | undefined
 }
 
 export const treeLevelsShape: Check<TreeLevels> = record({
   log: count,
   speaks: count,
   by: maybe(list(text(maxServerNameLength), maxNamed)),
+  oldest: maybe(count),
 })
 
 /**

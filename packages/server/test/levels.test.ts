@@ -1,10 +1,10 @@
 /** One server and its network's level: when it rises, who is refused then, and what an operator is told. */
 import { asLinkId, asPublisherId, LogRun, newestLevel, type EntryKind, type LinkId } from '@jwp/protocol'
-import type { ServerEffect } from '@jwp/server/core'
+import { nothingStored, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
 import { LevelGuard } from '#dist/core/log/level-guard.js'
 import { authenticate } from './support/authenticate.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { CoreAtHand, type CoreSettings } from './support/core-at-hand.js'
 import { address } from './support/make-core.js'
 import { ancestor, bytes, Ground, platform, term } from './support/pieces.js'
 
@@ -65,6 +65,61 @@ test('as long as an old server is there, an operator is told which one', (t) => 
   root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
   t.is(answersIn(raise(root, 2)).length, 1)
   t.is(root.core.status().levels?.log, 2)
+})
+
+/** The answer to a ban; with external authentication any name can be banned. */
+function ban(server: CoreAtHand): string | undefined {
+  const change = { does: 'ban', username: 'ann', by: 'operator' } as const
+  const effects = [...server.turn({ type: 'change-account', request: 1, change })]
+  for (let k = 0; k < 200; k++) {
+    server.pass(50)
+    effects.push(...server.turn({ type: 'tick' }))
+    if (server.changes.length > 0) effects.push(...server.stored())
+  }
+  const [answer] = answersIn(effects)
+  return answer?.type === 'answer-operator' ? (answer.info ?? 'done') : undefined
+}
+
+function started(settings: CoreSettings = {}): CoreAtHand {
+  const server = new CoreAtHand({ outsideAccounts: true, ...settings })
+  server.turn({ type: 'start' })
+  return server
+}
+
+const needsOperator = /this needs level 2: once all servers are upgraded, "jwp level 2" raises it/
+
+test('a new cluster raises its level on first need, also after a restart', (t) => {
+  const first = started()
+  first.rest()
+  const second = started({ restored: first.onDisk, incarnation: '2' })
+  t.is(second.core.status().levels?.log, 1)
+  t.is(ban(second), 'done')
+  t.is(second.core.status().levels?.log, 2)
+})
+
+test('an older server is remembered after it has left, and after a restart', (t) => {
+  const root = started()
+  joins(root, asLinkId(4), 'old')
+  root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
+  t.regex(ban(root)!, needsOperator)
+  t.regex(ban(started({ restored: root.onDisk, incarnation: '2' }))!, needsOperator)
+  t.is(root.core.status().levels?.log, 1)
+})
+
+test('an older server is remembered by servers that only heard of it', (t) => {
+  const root = started()
+  joins(root, asLinkId(4), 'upgraded', { speaks: 2, levels: { log: 1, speaks: 2, oldest: 1 } })
+  root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
+  t.regex(ban(root)!, needsOperator)
+  t.is(root.core.status().levels?.oldest, 1)
+})
+
+test('state written by an older release counts as an older server', (t) => {
+  t.regex(ban(started({ restored: nothingStored }))!, needsOperator)
+})
+
+test('an orphan does not raise the level on first need', (t) => {
+  t.regex(ban(started({ remote: address('parent') }))!, /not connected to its cluster/)
 })
 
 test('an orphan raises no level: it does not know who else is there', (t) => {

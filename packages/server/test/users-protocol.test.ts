@@ -5,7 +5,7 @@ import { askServer, type OperatorAnswer } from './support/ask-server.js'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
 
 const operatorToken = 'only operators know this'
-const options = { operatorToken, level: 'newest' } as const
+const options = { operatorToken }
 
 const change = (server: RunningServer, does: string, more: object = {}): Promise<OperatorAnswer> =>
   askServer(server, '/users', operatorToken, { username: 'ann', does, by: 'bob', ...more })
@@ -171,7 +171,7 @@ test('nonsense, strangers and old networks are answered in words, and change not
     t.regex(String(answer.body['error']), says)
   }
   await logIn(t, root, 'horse')
-  const old = await serve(t, { operatorToken })
+  const old = await serve(t, { operatorToken, level: 'keep' })
   await register(t, old, 'horse')
   t.regex(String((await change(old, 'ban')).body['error']), /jwp level 2/)
 })

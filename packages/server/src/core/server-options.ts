@@ -174,11 +174,11 @@ export const sharedServerOptions = defineOptions({
   level: {
     flag: 'level',
     kind: choice(...levelPolicies),
-    default: 'keep',
+    default: 'needed',
     env: 'JWP_LEVEL',
     group: groups.tree,
     core: 'limits.level',
-    help: 'When the network takes up what only newer servers know, and older ones are refused: keep, when "jwp level" says so; auto, once all servers have known it for a minute; newest, as soon as all know it; the same for all servers',
+    help: 'When the cluster raises its feature level, after which older servers are refused: needed, when a feature first needs it and the cluster has never had an older server; keep, only with "jwp level"; auto, as needed, or once all servers have supported it for a minute; newest, as soon as all support it; the same for all servers',
   },
   retentionMs: {
     flag: 'retention-age',

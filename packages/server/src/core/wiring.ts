@@ -60,6 +60,7 @@ import { Commit } from './log/commit.js'
 import { Downlink } from './log/downlink.js'
 import { InSyncChildren } from './log/in-sync-children.js'
 import { LevelChanges } from './log/level-changes.js'
+import { LevelGate } from './log/level-gate.js'
 import { LevelGuard } from './log/level-guard.js'
 import { LogFollowers } from './log/log-follower.js'
 import { LogIntake } from './log/log-intake.js'
@@ -298,6 +299,7 @@ export function wire(given: ServerOptions, platform: Platform) {
   const persistence: Persistence = new Persistence({
     ...{ time, news, options, role, log, queue, commit, terms, directory, presence },
     ...{ amendments, auditTrail, permissions, retained, networkLevel, projections, cursors, outbox },
+    spokenLevels,
     followers: logFollowers,
     onFailed: (info) => leaving.begin({ exitCode: 1, info: `left the network in order, since ${info}` }),
   })
@@ -458,8 +460,18 @@ export function wire(given: ServerOptions, platform: Platform) {
   const loginGuard = new LoginGuard({ time, options, directory, provisional, decisions })
   const jobs = new Jobs(outbox)
   const barrier = new Barrier({ time, options, ownEntries })
+  const levelGate = new LevelGate({
+    options,
+    role,
+    log,
+    commit,
+    networkLevel,
+    spokenLevels,
+    ownEntries,
+    platform,
+  })
   const authentication = new Authentication({
-    ...{ directory, provisional, loginFlood, barrier, jobs, networkLevel },
+    ...{ directory, provisional, loginFlood, barrier, jobs, levelGate },
   })
   const memberRights = new MemberRights({ directory, amendments })
   const dismissals = new Dismissals({ self, amendments, memberRights, sessions, tracker, outbox })
@@ -530,10 +542,10 @@ export function wire(given: ServerOptions, platform: Platform) {
     ...{ time, options, role, children, networkLevel, spokenLevels, ownEntries, platform, outbox },
   })
   const accountChanges = new AccountChanges({
-    ...{ options, directory, amendments, presence, networkLevel, jobs, ownEntries, platform, outbox },
+    ...{ options, directory, amendments, presence, levelGate, jobs, ownEntries, platform, outbox },
   })
   const secretChange = new SecretChange({
-    ...{ time, options, loginGuard, decisions, jobs, amendments, networkLevel, ownEntries, platform, outbox },
+    ...{ time, options, loginGuard, decisions, jobs, amendments, levelGate, ownEntries, platform, outbox },
   })
   const clientRouter = new ClientRouter({
     ...{ time, sessions, decisions, silence, capacity, login, registration, jobs, publishing, streams, log },

@@ -7,10 +7,10 @@ import {
   utf8Length,
   type AccountBody,
   type AccountDeed,
-  type EntryKind,
   type LogIndex,
   type Platform,
 } from '@jwp/protocol'
+import type { LevelGate } from '../log/level-gate.js'
 import type { OwnEntries } from '../log/own-entries.js'
 import type { ServerOptions } from '../options.js'
 import type { Outbox } from '../outbox.js'
@@ -27,7 +27,7 @@ export interface AccountChangesNeeds {
   readonly directory: Pick<Directory, 'find'>
   readonly amendments: Pick<Amendments, 'rowOf'>
   readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
-  readonly networkLevel: { readonly whyNot: (kind: EntryKind) => string | undefined }
+  readonly levelGate: Pick<LevelGate, 'whyNot' | 'open'>
   readonly jobs: Pick<Jobs, 'hashSecret'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
@@ -43,11 +43,11 @@ export class AccountChanges {
 
   /** @param request the shell's number of this change, which the answer names */
   make(request: number, change: AccountChange): void {
-    const { directory, networkLevel } = this.#needs
+    const { directory, levelGate } = this.#needs
     const { username } = change
     const user = directory.find(username) ?? this.#outsideUser(username)
     const whyNot =
-      networkLevel.whyNot('account') ??
+      levelGate.whyNot('account') ??
       (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
     if (whyNot !== undefined) this.#refuse(request, whyNot)
     else if (change.does === 'passwd') this.#setSecret(request, user!, change)
@@ -124,7 +124,9 @@ export class AccountChanges {
   }
 
   #publish(request: number, user: AccountOwner, by: string, deed: AccountDeed): void {
-    const { ownEntries, platform, outbox } = this.#needs
+    const { levelGate, ownEntries, platform, outbox } = this.#needs
+    const whyNot = levelGate.open('account')
+    if (whyNot !== undefined) return this.#refuse(request, whyNot)
     const body: AccountBody = { username: user.username, account: user.account, by, ...deed }
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(body)), (index: LogIndex) => {
       const info = this.#whyElse(user, deed)

@@ -3,7 +3,8 @@
  * branches of the tree are asked. So a registration that was made anywhere a moment ago counts, and a server that
  * lags or is cut off accepts users that its neighbours know.
  */
-import { accountOf, type EntryKind, type RegisterBody } from '@jwp/protocol'
+import { accountOf, type RegisterBody } from '@jwp/protocol'
+import type { LevelGate } from '../log/level-gate.js'
 import type { User } from '../projections/directory.js'
 import { LoginInquiry, type Finding, type LoginInquiryNeeds } from './login-inquiry.js'
 import { whyNoName } from './name-rules.js'
@@ -14,7 +15,7 @@ import type { ProvisionalAccounts } from './provisional-accounts.js'
 export interface AuthenticationNeeds extends LoginInquiryNeeds {
   readonly provisional: Pick<ProvisionalAccounts, 'drop' | 'find'>
   readonly jobs: Pick<Jobs, 'checkSecret' | 'hashSecret'>
-  readonly networkLevel: { readonly whyNot: (kind: EntryKind) => string | undefined }
+  readonly levelGate: Pick<LevelGate, 'mayOccur'>
 }
 
 /** Of an account, what a session is known by. */
@@ -77,7 +78,7 @@ export class Authentication {
   }
 
   get #maySecretsChange(): boolean {
-    return this.#needs.networkLevel.whyNot('account') === undefined
+    return this.#needs.levelGate.mayOccur('account')
   }
 
   /** The secret may have been changed elsewhere a moment ago, and this server has not heard of it yet. */

@@ -2,11 +2,12 @@
  * PASSWD: a user changes its own secret. The change is an entry of the log. Where that is, all sessions end that have come
  * with the old secret, but for the one that has asked for the new one.
  */
-import { anonymous, type AccountBody, type EntryKind, type Platform } from '@jwp/protocol'
+import { anonymous, type AccountBody, type Platform } from '@jwp/protocol'
 import type { ClientState, Member } from '../clients/client-state.js'
 import { InvalidCommand, newSecretOf, secretOf, type Fields } from '../clients/command-shapes.js'
 import type { Decisions } from '../clients/decisions.js'
 import { equalInConstantTime } from '../equal-in-constant-time.js'
+import type { LevelGate } from '../log/level-gate.js'
 import type { OwnEntries } from '../log/own-entries.js'
 import type { ServerOptions } from '../options.js'
 import type { Outbox } from '../outbox.js'
@@ -24,7 +25,7 @@ export interface SecretChangeNeeds {
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines' | 'of'>
   readonly jobs: Pick<Jobs, 'hashSecret'>
   readonly amendments: Pick<Amendments, 'rowOf'>
-  readonly networkLevel: { readonly whyNot: (kind: EntryKind) => string | undefined }
+  readonly levelGate: Pick<LevelGate, 'whyNot' | 'open'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
@@ -71,11 +72,11 @@ export class SecretChange {
     given: string | undefined,
     newSecret: string,
   ): string | undefined {
-    const { loginGuard, networkLevel } = this.#needs
+    const { loginGuard, levelGate } = this.#needs
     const { username, secret = '', verifier } = member
     if (verifier === undefined) return `the secret was not changed: ${keptElsewhere(username)}`
     const whyNot =
-      loginGuard.whyNot(client, username) ?? whyNoSecret(newSecret) ?? networkLevel.whyNot('account')
+      loginGuard.whyNot(client, username) ?? whyNoSecret(newSecret) ?? levelGate.whyNot('account')
     if (whyNot !== undefined) return `the secret was not changed: ${whyNot}`
     if (given !== undefined && equalInConstantTime(given, secret)) return undefined
     loginGuard.failed(client, username, true)
@@ -83,7 +84,10 @@ export class SecretChange {
   }
 
   #enter(client: ClientState, secret: string, { salt, verifier }: { salt: string; verifier: string }): void {
-    const { ownEntries, platform, amendments, decisions } = this.#needs
+    const { levelGate, ownEntries, platform, amendments, decisions } = this.#needs
+    const whyNot = levelGate.open('account')
+    if (whyNot !== undefined)
+      return this.#decided(client, 'PASSWD_FAILED', `the secret was not changed: ${whyNot}`)
     const member = client.member!
     const { username } = member
     const account = member.account!

@@ -67,7 +67,8 @@ export class LevelChanges {
 
   nextDeadlineMs(): number | undefined {
     const { role, options, networkLevel, spokenLevels } = this.#needs
-    const mayRise = options.limits.level !== 'keep' && networkLevel.inLog < spokenLevels.newest
+    const { level: policy } = options.limits
+    const mayRise = (policy === 'auto' || policy === 'newest') && networkLevel.inLog < spokenLevels.newest
     const isAhead = networkLevel.now > networkLevel.inLog
     return role.isRoot && !this.#isUnderWay && (mayRise || isAhead) ? this.#nextLookMs : undefined
   }

@@ -2,15 +2,7 @@
  * The level of this network: which kinds of entries its log may hold. It is the highest that an entry of the log needs,
  * and it never falls.
  */
-import {
-  EntryRun,
-  levelNeededBy,
-  levelOfKind,
-  type EntryKind,
-  type LogEntry,
-  type LogIndex,
-  type Platform,
-} from '@jwp/protocol'
+import { EntryRun, levelNeededBy, type LogEntry, type LogIndex, type Platform } from '@jwp/protocol'
 import type { LogProjection, Restart } from './log-projection.js'
 
 export interface NetworkLevelNeeds {
@@ -41,14 +33,6 @@ export class NetworkLevel implements LogProjection {
 
   at(index: LogIndex): number {
     return this.#steps.findLast(([from]) => from <= index)?.[1] ?? this.#base
-  }
-
-  /** Why no entry of this kind may be published yet, in words; undefined: it may. */
-  whyNot(kind: EntryKind): string | undefined {
-    const needed = levelOfKind[kind]
-    return this.#highest >= needed
-      ? undefined
-      : `this network is at level ${this.#highest}, and this needs level ${needed}: once all servers are upgraded, "jwp level ${needed}" raises it`
   }
 
   /** A server that is attached to this one, or will be, has a log of this level. */

@@ -36,11 +36,13 @@ export const nothingStored: StoredState = {
 /** Changes come in the order of their numbers, none left out. */
 export function applyChange(state: StoredState, change: StoreChange): StoredState {
   const { base, runs } = logAfter(state, change)
+  const oldestLevel = change.oldestLevel ?? state.oldestLevel
   return {
     base,
     runs,
     commit: change.commit ?? state.commit,
     highestEpochNumber: change.highestEpochNumber ?? state.highestEpochNumber,
+    ...(oldestLevel === undefined ? {} : { oldestLevel }),
     queue: queueAfter(state.queue, change),
     cursors: cursorsAfter(state.cursors, change),
   }

@@ -21,6 +21,7 @@ import type { LogProjection } from '../projections/log-projection.js'
 import type { Presence } from '../projections/presence.js'
 import type { Retained } from '../projections/retained.js'
 import type { RoleKeeper } from '../tree/role.js'
+import type { SpokenLevels } from '../tree/spoken-levels.js'
 import type { Terms } from '../tree/terms.js'
 import type { TurnNews } from '../turn-news.js'
 import type { TurnTime } from '../turn-time.js'
@@ -80,6 +81,7 @@ export interface PersistenceNeeds extends DroppedAccountsNeeds {
   readonly retained: Pick<Retained, 'changesUpTo'>
   readonly cursors: Pick<SessionCursors, 'cutTo' | 'hasChanged' | 'restore' | 'takeChanges'>
   readonly networkLevel: Pick<NetworkLevel, 'at'>
+  readonly spokenLevels: Pick<SpokenLevels, 'oldest' | 'hadServerAt'>
   readonly followers: Pick<LogFollower, 'restartAt'>
   readonly projections: Pick<LogProjection, 'restart'>
   readonly outbox: Pick<Outbox, 'push' | 'report'>
@@ -108,6 +110,8 @@ export class Persistence implements LogFollower {
   #storedIndex: LogIndex
   #commit: LogIndex = 0
   #highestEpochNumber = 0
+  /** Undefined: not stored yet; it goes with the first change. */
+  #oldestLevel: number | undefined
   #restart: StoredBase | undefined
   #drop: Writable<BaseAdvance> | undefined
 
@@ -142,7 +146,7 @@ export class Persistence implements LogFollower {
    * able to leave memory with the log.
    */
   restore(state: StoredState | undefined): void {
-    const { log, queue, terms, commit, followers, projections, cursors } = this.#needs
+    const { log, queue, terms, commit, followers, projections, cursors, spokenLevels } = this.#needs
     if (!this.isOn) return
     if (state !== undefined) {
       const { base } = state
@@ -154,6 +158,8 @@ export class Persistence implements LogFollower {
       this.#commit = Math.min(state.commit, log.last)
       commit.learned(this.#commit)
       this.#highestEpochNumber = state.highestEpochNumber
+      this.#oldestLevel = state.oldestLevel ?? 1
+      spokenLevels.hadServerAt(this.#oldestLevel)
       terms.saw(Math.max(state.highestEpochNumber, log.lastEpochNumber))
       for (const [publisher, index] of state.cursors) cursors.restore(publisher, Math.min(index, log.last))
     }
@@ -300,7 +306,7 @@ export class Persistence implements LogFollower {
   }
 
   #hasChanged(): boolean {
-    const { log, terms, cursors } = this.#needs
+    const { log, terms, cursors, spokenLevels } = this.#needs
     return (
       log.last > Math.max(this.#end, log.base) ||
       !this.#journal.isEmpty ||
@@ -308,6 +314,7 @@ export class Persistence implements LogFollower {
       this.#isCut ||
       this.#drop !== undefined ||
       terms.highest > this.#highestEpochNumber ||
+      spokenLevels.oldest < (this.#oldestLevel ?? 0) ||
       cursors.hasChanged ||
       this.#isMarkDue()
     )
@@ -321,7 +328,7 @@ export class Persistence implements LogFollower {
   }
 
   #changeSince(): Omit<StoreChange, 'number'> | undefined {
-    const { log, terms, commit: committed, cursors } = this.#needs
+    const { log, terms, commit: committed, cursors, spokenLevels } = this.#needs
     const change: Writable<Omit<StoreChange, 'number'>> = this.#journal.take()
     if (this.#restart !== undefined) change.restart = this.#restart
     if (this.#isCut) change.cutTo = this.#end
@@ -333,6 +340,9 @@ export class Persistence implements LogFollower {
     const commit = committed.index
     if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isMarkDue()))
       change.commit = commit
+    const { oldest } = spokenLevels
+    if (this.#oldestLevel === undefined ? Object.keys(change).length > 0 : oldest < this.#oldestLevel)
+      change.oldestLevel = this.#oldestLevel = oldest
     if (Object.keys(change).length === 0) return undefined
     this.#restart = undefined
     this.#isCut = false

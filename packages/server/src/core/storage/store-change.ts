@@ -80,6 +80,7 @@ export interface StoreChange {
   readonly drop?: BaseAdvance
   readonly commit?: LogIndex
   readonly highestEpochNumber?: number
+  readonly oldestLevel?: number
   readonly queued?: readonly EntryRun[]
   readonly unqueued?: readonly NumberRange[]
   /** How far sessions have confirmed (DELIVERED). Index 0: forget the session. */
@@ -93,6 +94,8 @@ export interface StoredState {
   readonly runs: readonly LogRun[]
   readonly commit: LogIndex
   readonly highestEpochNumber: number
+  /** The lowest feature level spoken by any server that the cluster has had. Absent: an older release wrote this state. */
+  readonly oldestLevel?: number
   /** In rising order of n per publisher. */
   readonly queue: readonly EntryRun[]
   readonly cursors: readonly (readonly [PublisherId, LogIndex])[]

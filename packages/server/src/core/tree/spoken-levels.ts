@@ -8,7 +8,7 @@ import type { NetworkLevel } from '../projections/network-level.js'
 import type { Self } from '../self.js'
 import type { Children } from './children.js'
 import type { RoleKeeper } from './role.js'
-import type { ParentFound, TreeListener } from './tree-listener.js'
+import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
 
 export interface SpokenLevelsNeeds {
   readonly self: Pick<Self, 'address'>
@@ -22,6 +22,7 @@ export class SpokenLevels implements TreeListener {
   readonly #needs: SpokenLevelsNeeds
   /** Of the whole tree, as the parent has said. */
   #above: TreeLevels | undefined
+  #oldest = Infinity
 
   constructor(needs: SpokenLevelsNeeds) {
     this.#needs = needs
@@ -32,17 +33,27 @@ export class SpokenLevels implements TreeListener {
     return this.#needs.options.newestLevel ?? newestLevel
   }
 
+  /** The lowest level spoken by any server that this cluster is known to have had. It never rises. */
+  get oldest(): number {
+    return Math.min(this.#oldest, this.newest)
+  }
+
+  /** The cluster has, or had, a server that speaks no level above this one. */
+  hadServerAt(level: number): void {
+    this.#oldest = Math.min(this.#oldest, level)
+  }
+
   /** Of this server alone. */
   own(): TreeLevels {
     const { self, networkLevel } = this.#needs
-    return levelsOf(self.address.name, { log: networkLevel.now, speaks: this.newest })
+    return this.#withOldest(levelsOf(self.address.name, { log: networkLevel.now, speaks: this.newest }))
   }
 
   /** Of this server and all below it. */
   below(): TreeLevels {
     const { children, networkLevel } = this.#needs
     const branches = [...children.all()].map((child) => children.subtreeOf(child).levels)
-    return levelsTogether(networkLevel.now, [this.own(), ...branches])
+    return this.#withOldest(levelsTogether(networkLevel.now, [this.own(), ...branches]))
   }
 
   /** Of the whole tree, as far as it is known here. */
@@ -50,7 +61,16 @@ export class SpokenLevels implements TreeListener {
     const { role, networkLevel } = this.#needs
     const below = this.below()
     if (role.now.name !== 'child' || this.#above === undefined) return below
-    return levelsTogether(networkLevel.now, [this.#above, below])
+    return this.#withOldest(levelsTogether(networkLevel.now, [this.#above, below]))
+  }
+
+  #withOldest(levels: TreeLevels): TreeLevels {
+    const { oldest } = this
+    return Math.max(oldest, levels.log) < levels.speaks ? { ...levels, oldest } : levels
+  }
+
+  childJoined({ child }: ChildJoined): void {
+    this.heardOf(this.#needs.children.subtreeOf(child).levels)
   }
 
   parentFound({ answer: { levels, path } }: ParentFound): void {
@@ -64,7 +84,8 @@ export class SpokenLevels implements TreeListener {
   }
 
   /** Of a neighbour's log. Never more than we speak: as a root we would write that into our own. */
-  heardOf({ log }: TreeLevels): void {
+  heardOf({ log, speaks, oldest = speaks }: TreeLevels): void {
+    this.hadServerAt(oldest)
     this.#needs.networkLevel.saw(Math.min(log, this.newest))
   }
 

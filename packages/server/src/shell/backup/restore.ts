@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { count, countOf } from '@jwp/protocol'
+import { count, countOf, newestLevel } from '@jwp/protocol'
 import { restoredState, type StoredState } from '@jwp/server/core'
 import { ChangeWriter } from '../disk/change-writer.js'
 import { DataFolder } from '../disk/data-folder.js'
@@ -71,7 +71,8 @@ async function fill(folder: string, state: StoredState): Promise<void> {
   try {
     makeJournal(folder)
     const change = { number: 1, restart: base, append: { from: base.index + 1, runs } }
-    const changes = [{ ...change, commit, highestEpochNumber }]
+    // A restored cluster is a new one: no server of the original can join it.
+    const changes = [{ ...change, commit, highestEpochNumber, oldestLevel: newestLevel }]
     await new ChangeWriter(tables, readContents(tables).shape).write([{ changes }], 0)
     // It belongs to no server yet: the first that starts with it takes it.
     tables.root.transactionSync(() => {

@@ -60,11 +60,13 @@ export function readContents(tables: Tables): FolderContents {
     const end = fact(tables, 'end', count) ?? base.index
     const { runs, firsts } = readLog(tables, base, end)
     const queue = readQueue(tables)
+    const oldestLevel = fact(tables, 'oldest-level', count)
     const state: StoredState = {
       base,
       runs,
       commit: fact(tables, 'commit', count) ?? 0,
       highestEpochNumber: fact(tables, 'epoch', count) ?? 0,
+      ...(oldestLevel === undefined ? {} : { oldestLevel }),
       queue: queue.runs,
       cursors: numbersOf(tables.cursors),
     }

@@ -33,6 +33,7 @@ export type FactName =
   | 'journal'
   | 'access'
   | 'level'
+  | 'oldest-level'
   | 'audit'
 
 export interface Tables {

@@ -1,11 +1,11 @@
 /**
  * No server applies an entry of a kind that its software does not know; the level of a network never falls, and in the end
- * all servers name the same.
+ * all servers name the same. A cluster without old servers needs no operator to raise its level; one with them does.
  */
-import { EntryRun, levelNeededBy, newestLevel } from '@jwp/protocol'
+import { EntryRun, levelNeededBy, newestLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
-import type { ServerProcess } from '../processes/server-process.js'
+import type { OperatorAnswer, ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
 import type { Accuse } from './violation.js'
 
@@ -23,6 +23,8 @@ export class Levels implements Observer {
   readonly #world: () => World
   readonly #accuse: Accuse
   readonly #seen = new Map<ServerProcess, Seen>()
+  /** Publisher ids of servers that had an old neighbour before any account change was requested. */
+  readonly #warned = new Set<string>()
   /** Servers that had come to a newer level at the end. */
   raised = 0
   /** Old ones that were refused. */
@@ -47,6 +49,7 @@ export class Levels implements Observer {
       if (entry !== undefined && levelNeededBy([EntryRun.of(entry)], this.#world().platform) > speaks)
         this.#accuse('no server gets what it cannot read', `${server.id} applied a ${entry.kind} at ${index}`)
     }
+    this.#checkRaises(before?.applied ?? 0, inspection)
     const sinceMs = before?.level === now ? before.sinceMs : this.#world().elapsedMs
     this.#seen.set(server, { applied, level: now, sinceMs })
   }
@@ -54,9 +57,58 @@ export class Levels implements Observer {
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event !== 'became-child') return
     const above = this.#world().servers.find(({ id }) => id === event.parent)
+    if (above !== undefined) this.#met(server, above)
     const { level = 1, sinceMs = 0 } = (above && this.#seen.get(above)) ?? {}
     if (level > (server.options.newestLevel ?? newestLevel) && sinceMs + underWayMs < this.#world().elapsedMs)
       this.#accuse('who is too old is refused', `${above!.id} at level ${level} has taken ${server.id}`)
+  }
+
+  #met(child: ServerProcess, parent: ServerProcess): void {
+    const { plan, elapsedMs } = this.#world()
+    if (plan.members?.changes.every(({ atMs }) => atMs > elapsedMs) !== true) return
+    if ([child, parent].some(({ options }) => (options.newestLevel ?? newestLevel) < newestLevel))
+      this.#warned.add(child.id).add(parent.id)
+  }
+
+  #checkRaises(appliedBefore: number, { applied, entryAt }: Inspection): void {
+    const { plan, elapsedMs } = this.#world()
+    if (this.#warned.size === 0 || (plan.limits?.level ?? 'needed') !== 'needed') return
+    if (plan.faults.some(({ kind, atMs }) => kind === 'raise-level' && atMs <= elapsedMs)) return
+    for (let index = appliedBefore + 1; index <= applied; index++) {
+      const entry = entryAt(index)
+      if (
+        entry?.kind === 'account' &&
+        this.#warned.has(entry.publisher) &&
+        !this.#wasRaisedBelow(index, entryAt)
+      )
+        this.#accuse('an upgraded cluster keeps its level', `${entry.publisher} raised it at ${index}`)
+    }
+  }
+
+  /** Another server, which never met an old one, may have raised the level. */
+  #wasRaisedBelow(index: number, entryAt: Inspection['entryAt']): boolean {
+    for (let below = index - 1; below > 0; below--) {
+      const entry = entryAt(below)
+      if (entry === undefined || (entry.kind === 'level' && !this.#warned.has(entry.publisher))) return true
+    }
+    return false
+  }
+
+  serverAnswersOperator(server: ServerProcess, { info }: OperatorAnswer): void {
+    this.#checkRefusal(server, info)
+  }
+
+  serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
+    if (command.command === 'PASSWD_FAILED') this.#checkRefusal(server, command.info)
+  }
+
+  #checkRefusal(server: ServerProcess, info: string | undefined): void {
+    if (info?.includes('this needs level') !== true) return
+    const { servers, faults, limits } = this.#world().plan
+    const hasOld =
+      servers.some(({ speaks }) => speaks !== undefined) || faults.some(({ kind }) => kind === 'install')
+    if (!hasOld && limits?.level !== 'keep')
+      this.#accuse('a new cluster raises its level on first need', `${server.id}: ${info}`)
   }
 
   serverEnded({ endInfo }: ServerProcess): void {

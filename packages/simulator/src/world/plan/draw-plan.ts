@@ -116,7 +116,10 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
       ...drawSnapshotRows(seed),
       ...(forgets ? { sessionLifetimeMs } : {}),
       ...people.limits,
-      ...(members === undefined ? {} : { level: 'newest' as const }),
+      // Account changes need a level. By default it rises on first need, but not after an upgrade.
+      ...(members === undefined || upgraded.length === 0 || seed % 2 === 0
+        ? {}
+        : { level: 'newest' as const }),
       ...rushes.limits,
       ...(hasRooms ? drawRetainedBytes(seed) : {}),
     },

@@ -4,7 +4,7 @@
  * been reported. The change that the crash interrupts is gone as a whole, as in LMDB.
  */
 import type { LogEntry, LogIndex, Random } from '@jwp/protocol'
-import { entriesIn, logRuns, RunTable } from '@jwp/protocol'
+import { entriesIn, logRuns, newestLevel, RunTable } from '@jwp/protocol'
 import {
   applyChange,
   nothingStored,
@@ -48,7 +48,14 @@ export class Disk {
   /** Its folder was made from a backup. */
   restore({ base, runs, commit, highestEpochNumber }: StoredState): void {
     const append = { from: base.index + 1, runs }
-    this.#content.apply({ number: 0, restart: base, append, commit, highestEpochNumber })
+    this.#content.apply({
+      number: 0,
+      restart: base,
+      append,
+      commit,
+      highestEpochNumber,
+      oldestLevel: newestLevel,
+    })
   }
 
   /** A new process opens it. A full disk has room again. @returns what the last process has left, if anything */
@@ -100,6 +107,7 @@ class Content {
   #end: LogIndex = 0
   #commit: LogIndex = 0
   #highestEpochNumber = 0
+  #oldestLevel: number | undefined
   readonly #queue = new RunTable()
   readonly #cursors = new Map<StoredState['cursors'][number][0], LogIndex>()
 
@@ -116,6 +124,7 @@ class Content {
       runs: logRuns(entries),
       commit: this.#commit,
       highestEpochNumber: this.#highestEpochNumber,
+      ...(this.#oldestLevel === undefined ? {} : { oldestLevel: this.#oldestLevel }),
       queue: this.#queue.all(),
       cursors: [...this.#cursors],
     }
@@ -125,6 +134,7 @@ class Content {
     this.#isUsed = true
     this.#applyToLog(change)
     this.#commit = change.commit ?? this.#commit
+    this.#oldestLevel = change.oldestLevel ?? this.#oldestLevel
     this.#highestEpochNumber = change.highestEpochNumber ?? this.#highestEpochNumber
     for (const range of change.unqueued ?? []) this.#queue.take(...range)
     for (const run of change.queued ?? []) this.#queue.add(run)
