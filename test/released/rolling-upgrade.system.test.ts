@@ -1,17 +1,19 @@
 /**
- * A network under load is upgraded from the version before levels, server by server; one server goes back; then the level is
- * raised, and the old version is refused in words. Nothing is lost, nothing comes twice, and there is one order.
+ * A cluster under load is upgraded server by server, and one server is rolled back. It keeps its feature level until an
+ * operator raises it; then a version that does not speak that level is refused. No loss, no duplicates, one order.
  */
+import { connect, register } from '@jwp/client'
 import { newestLevel } from '@jwp/protocol'
 import test from 'ava'
 import { join } from 'node:path'
 import { Audience } from '../support/audience.js'
-import { jwpOfLevel } from '../support/earlier-version.js'
 import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { buildOf } from '../support/releases.js'
 
-test('servers of two versions are one network until its level is raised', async (t) => {
+/** @param speaks the newest feature level of that commit */
+const upgrade = test.macro(async (t, commit: string, speaks: number) => {
+  const { jwp: old } = await buildOf(commit)
   const network = new RealNetwork(t)
-  const old = jwpOfLevel(t, 1)
   const run = async (
     letter: string,
     ...argv: string[]
@@ -46,14 +48,24 @@ test('servers of two versions are one network until its level is raised', async 
   await audience.publishSteadily()
 
   await replace('b', 'a')
-  const early = await run('early', 'level', String(newestLevel), '-rp', String(network.server('b').port))
-  t.is(early.exitCode, 1)
-  t.regex(early.said, /a log at level 2 cannot go to .*localhost:\d+.*, which speaks? level 1 only/)
+  if (speaks < newestLevel) {
+    const early = await run('early', 'level', String(newestLevel), '-rp', String(network.server('b').port))
+    t.is(early.exitCode, 1)
+    t.regex(early.said, new RegExp(`cannot go to .*localhost:\\d+.*, which speaks? level ${speaks} only`))
+  }
   await replace('c', 'a')
   // Back, and forth again.
   await replace('b', 'a', old)
   await replace('b', 'a')
   await replace('a')
+  if (speaks === 1) {
+    // No old server is left, but a rollback must stay possible.
+    const account = { servers: [`localhost:${network.server('a').port}`], username: 'ann', secret: 'horse' }
+    await register(account)
+    const ann = await connect(account)
+    await t.throwsAsync(ann.changeSecret('horse', 'battery'), { message: /"jwp level 2" raises it/ })
+    await ann.close()
+  }
   t.like(await levelOf('c'), { log: 1 })
 
   const raised = await run('raise', 'level', String(newestLevel), '-rp', String(network.server('c').port))
@@ -61,6 +73,8 @@ test('servers of two versions are one network until its level is raised', async 
   await audience.untilAcknowledged(10)
   for (const letter of ['a', 'b', 'c'])
     t.deepEqual(await levelOf(letter), { log: newestLevel, speaks: newestLevel })
+
+  if (speaks === newestLevel) return audience.judge()
 
   const { port } = network.server('a')
   const late = network.startCommand('late', 0, [
@@ -70,7 +84,9 @@ test('servers of two versions are one network until its level is raised', async 
   t.is(await late.ended, 4)
   t.regex(
     late.printed(),
-    /refused this server: a log at level 2 cannot go to localhost:\d+, which speaks level 1 only/,
+    new RegExp(
+      `refused this server: a log at level ${newestLevel} cannot go to localhost:\\d+, which speaks level ${speaks} only`,
+    ),
   )
 
   network.server('c').child.kill('SIGTERM')
@@ -83,3 +99,6 @@ test('servers of two versions are one network until its level is raised', async 
   t.regex(back.printed(), /was written by another version of JWP/)
   await audience.judge()
 })
+
+test.serial('rolling upgrade from release cc1a9ffd', upgrade, 'cc1a9ffd', 2)
+test.serial('rolling upgrade from b8ee1cac, which predates feature levels', upgrade, 'b8ee1cac', 1)

@@ -1,0 +1,44 @@
+/** The client library of each release works against today's servers. */
+import type * as Library from '@jwp/client'
+import { until } from '@jwp/transport'
+import test from 'ava'
+import { RealNetwork } from '../support/real-network.js'
+import { buildOf, releases } from '../support/releases.js'
+
+for (const commit of releases) {
+  test.serial(`the client of ${commit} registers, logs in, publishes, receives and fails over`, async (t) => {
+    const { connect, register, LoginFailed } = (await import(
+      (await buildOf(commit)).client
+    )) as typeof Library
+    const network = new RealNetwork(t)
+    await network.startClock()
+    const a = await network.startServer('a')
+    const b = await network.startServer('b', 'a')
+    await network.startServer('c', 'a')
+    const servers = [`localhost:${a.port}`]
+    await register({ servers, username: 'ann', secret: 'horse' })
+    await t.throwsAsync(connect({ servers, username: 'ann', secret: 'guess' }), { instanceOf: LoginFailed })
+
+    const ann = await connect({ servers, username: 'ann', secret: 'horse' })
+    const reader = await connect({ servers: [`localhost:${b.port}`] })
+    const received = [ann, reader].map((connection) => {
+      t.teardown(() => connection.close({ now: true }))
+      const lines: string[] = []
+      connection.on('broadcast', ({ user, activity }) => lines.push(`${user} ${String(activity['n'])}`))
+      return lines
+    })
+    const numbers = Array.from({ length: 300 }, (_, n) => n)
+    const send = (from: number, to: number): Promise<unknown> =>
+      Promise.all(numbers.slice(from, to).map((n) => ann.send({ n })))
+    await send(0, 100)
+    await Promise.all([send(100, 200), network.kill('a')])
+    await send(200, 300)
+    t.not(ann.server?.port, a.port)
+    await until(() => received.every((lines) => lines.length >= numbers.length), 'every message arrives')
+    for (const lines of received)
+      t.deepEqual(
+        lines,
+        numbers.map((n) => `ann ${n}`),
+      )
+  })
+}

@@ -1,0 +1,169 @@
+/** Everything that a release offered, as listed in `surface-COMMIT.json`, is still offered. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { connect } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { ask } from '../support/ask-http.js'
+import { RealNetwork } from '../support/real-network.js'
+import { releases } from '../support/releases.js'
+import { Declarations } from './declarations.js'
+
+type Surface = Readonly<Record<string, readonly string[]>>
+
+const root = fileURLToPath(new URL('../../../', import.meta.url))
+const surfaces = releases.map(
+  (commit) => JSON.parse(readFileSync(join(root, `test/released/surface-${commit}.json`), 'utf8')) as Surface,
+)
+const categories = [...new Set(surfaces.flatMap((surface) => Object.keys(surface)))]
+const released = (category: string): string[] => [
+  ...new Set(surfaces.flatMap((each) => each[category] ?? [])),
+]
+const unchecked = new Set(categories)
+
+function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {
+  unchecked.delete(category)
+  const today = new Set(offered)
+  t.deepEqual(
+    released(category).filter((name) => !today.has(name)),
+    [],
+    `missing from ${category}`,
+  )
+}
+
+/** The entry points that have a category such as `exports @jwp/client`. */
+const entryPointsWith = (kind: string): string[] =>
+  categories
+    .filter((category) => category.startsWith(`${kind} `))
+    .map((category) => category.slice(kind.length + 1))
+
+/** Every path into a JSON value: `.a`, `.a.b`, `.list[].c`. */
+function pathsIn(value: unknown, path = ''): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => pathsIn(item, `${path}[]`))
+  if (typeof value !== 'object' || value === null) return []
+  return Object.entries(value).flatMap(([key, item]) => [
+    `${path}.${key}`,
+    ...pathsIn(item, `${path}.${key}`),
+  ])
+}
+
+const jsonLines = (text: string): Record<string, unknown>[] =>
+  text
+    .split('\n')
+    .slice(0, -1)
+    .filter((line) => line.startsWith('{'))
+    .map((line) => JSON.parse(line) as Record<string, unknown>)
+
+const fromCli = async <Module>(file: string): Promise<Module> =>
+  (await import(new URL(`../../../packages/cli/dist/${file}`, import.meta.url).href)) as Module
+
+test.serial('entry points and their exports', async (t) => {
+  expectAll(
+    t,
+    'entry points',
+    released('entry points').filter((name) => existsSync(new URL(import.meta.resolve(name)))),
+  )
+  for (const name of entryPointsWith('exports'))
+    expectAll(t, `exports ${name}`, Object.keys((await import(name)) as object))
+})
+
+test.serial('types, their members and log events', (t) => {
+  const declarations = new Declarations(entryPointsWith('types'))
+  for (const name of entryPointsWith('types')) expectAll(t, `types ${name}`, declarations.names(name))
+  for (const name of entryPointsWith('members')) expectAll(t, `members ${name}`, declarations.members(name))
+  expectAll(t, 'log events', declarations.variants('@jwp/server/core', 'ServerEvent', 'event'))
+})
+
+interface Flag {
+  readonly char?: string
+  readonly aliases?: readonly string[]
+  readonly allowNo?: boolean
+  readonly options?: readonly string[]
+}
+
+test.serial('commands, flags, exit codes and environment variables', async (t) => {
+  const { COMMANDS } = await fromCli<{ COMMANDS: Record<string, { flags?: Record<string, Flag> }> }>(
+    'command-table.js',
+  )
+  const flags = Object.entries(COMMANDS).flatMap(([command, { flags = {} }]) => [
+    command,
+    ...Object.entries(flags)
+      .flatMap(([name, { char, aliases = [], allowNo, options = [] }]) => [
+        ...[name, char ?? name, allowNo === true ? `no-${name}` : name],
+        ...aliases,
+        ...options.map((option) => `${name}=${option}`),
+      ])
+      .map((flag) => `${command} ${flag}`),
+  ])
+  expectAll(t, 'flags', flags)
+
+  const { exitCodes } = await fromCli<{ exitCodes: Record<string, number> }>('failure/exit-codes.js')
+  expectAll(
+    t,
+    'exit codes',
+    Object.entries(exitCodes).map(([name, code]) => `${name}=${code}`),
+  )
+
+  const sources = readdirSync(join(root, 'packages'))
+    .map((name) => join(root, 'packages', name, 'src'))
+    .filter((folder) => existsSync(folder))
+    .flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
+    )
+    .filter((file) => file.endsWith('.ts'))
+  // As a whole string or a property: a mention in a help text does not count.
+  expectAll(
+    t,
+    'env',
+    sources.flatMap(
+      (file) => readFileSync(file, 'utf8').match(/(?<=')JWP_\w+(?=')|(?<=^ *|\{ )JWP_\w+(?=[:,])/gm) ?? [],
+    ),
+  )
+})
+
+test.serial('status, metrics and JSON output of a running cluster', async (t) => {
+  const network = new RealNetwork(t)
+  const clock = await network.startClock()
+  const a = await network.startServer('a', undefined, ['--json', '--data', join(network.folder, 'a')])
+  const b = await network.startServer('b', 'a', ['--data', join(network.folder, 'b')])
+  const get = async (port: number, path: string): Promise<string> =>
+    (await ask({ port, path, tls: false }))!.text
+  const output = async (...argv: string[]): Promise<string> => {
+    const command = network.start(argv[0]!, 0, argv)
+    t.is(await command.ended, 0, command.printed())
+    return command.printed()
+  }
+
+  const listener = network.start('listener', 0, ['client', '-rp', String(b.port), '--listen', '--count', '1'])
+  const publisher = await connect({ servers: [`localhost:${b.port}`] })
+  t.teardown(() => publisher.close({ now: true }))
+  const piped = await eventually('the listener prints a message', async () => {
+    await publisher.send({ a: 1 })
+    return jsonLines(listener.printed())[0]
+  })
+  expectAll(t, 'client pipe', pathsIn(piped))
+
+  // The parent's latency is measured with the first heartbeat.
+  await eventually('b has measured its parent', async () => (await network.status('b'))?.parentLatencyMs)
+  expectAll(t, 'status server', [
+    ...pathsIn(await network.status('a')),
+    ...pathsIn(await network.status('b')),
+  ])
+  expectAll(t, 'status clock', pathsIn(JSON.parse(await get(clock.port, '/status'))))
+  for (const [name, { port }] of Object.entries({ server: a, clock }))
+    expectAll(t, `metrics ${name}`, (await get(port, '/metrics')).match(/(?<=^# TYPE ).*/gm) ?? [])
+  expectAll(
+    t,
+    'json log',
+    jsonLines(a.printed()).flatMap((line) =>
+      Object.keys(line).map((key) => `${String(line['event'])}.${key}`),
+    ),
+  )
+  expectAll(t, 'json tree', pathsIn(JSON.parse(await output('tree', '-rp', String(a.port), '--json'))))
+  expectAll(t, 'json sim', Object.keys(JSON.parse(await output('sim', '--seeds', '1', '--json')) as object))
+})
+
+test.serial('every category of the lists was checked', (t) => {
+  t.deepEqual([...unchecked], [])
+})

@@ -1,0 +1,75 @@
+/** Earlier versions of JWP, built from their commits. The first use needs the git history and npm's registry. */
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import { LockedByProcess, lockForProcess } from '@jwp/transport'
+
+const root = fileURLToPath(new URL('../../../', import.meta.url))
+const cache = join(root, 'node_modules/.cache/jwp-releases')
+
+/** The commits that were released, oldest first. Each has a `test/released/surface-COMMIT.json`. */
+export const releases = ['fe26327', 'cc1a9ffd'] as const
+
+export interface Build {
+  /** The script of its `jwp` command. */
+  readonly jwp: string
+  /** The URL to import its client library from. */
+  readonly client: string
+}
+
+/** Builds the commit unless it is cached. Several processes may ask at once: one builds, the others wait. */
+export async function buildOf(commit: string): Promise<Build> {
+  const folder = join(cache, commit)
+  const complete = `${folder}.complete`
+  mkdirSync(cache, { recursive: true })
+  const unlock = await lock(folder)
+  try {
+    if (!existsSync(complete)) {
+      await build(commit, folder)
+      writeFileSync(complete, '')
+    }
+  } finally {
+    unlock()
+  }
+  return {
+    jwp: join(folder, 'packages/cli/bin/jwp.js'),
+    client: pathToFileURL(join(folder, 'packages/client/dist/shell/index.js')).href,
+  }
+}
+
+async function lock(path: string): Promise<() => void> {
+  for (;;) {
+    try {
+      return lockForProcess(path)
+    } catch (error) {
+      if (!(error instanceof LockedByProcess)) throw error
+      await sleep(200)
+    }
+  }
+}
+
+async function build(commit: string, folder: string): Promise<void> {
+  const run = (cwd: string, program: string, ...argv: string[]): Promise<unknown> =>
+    promisify(execFile)(program, argv, { cwd, maxBuffer: Infinity })
+  await run(root, 'git', 'cat-file', '-e', `${commit}^{commit}`).catch((cause: unknown) => {
+    throw new Error(`commit ${commit} is not in this clone: run "git fetch --unshallow"`, { cause })
+  })
+  // The compiler treats sources below a node_modules folder as a library's, so the build happens elsewhere.
+  const scratch = mkdtempSync(join(tmpdir(), 'jwp-release-'))
+  const source = join(scratch, commit)
+  try {
+    await run(root, 'git', 'archive', `--prefix=${commit}/`, '--output', `${source}.tar`, commit)
+    await run(scratch, 'tar', '-xf', `${source}.tar`)
+    // Its `prepare` script compiles it.
+    await run(source, 'npm', 'ci', '--include=dev', '--no-audit', '--no-fund')
+    rmSync(folder, { recursive: true, force: true })
+    // Unlike `rename`, this works across file systems.
+    await run(scratch, 'mv', source, folder)
+  } finally {
+    rmSync(scratch, { recursive: true, force: true })
+  }
+}
