@@ -10,7 +10,7 @@ function countCalls(module: object, name: string): void {
   const functions = module as Record<string, (...args: unknown[]) => unknown>
   const original = functions[name]!
   functions[name] = (...args) => {
-    if (name === 'mkdirSync' && String(args[0]).endsWith('migration')) isMigrating = true
+    if (name === 'mkdirSync' && String(args[0]).endsWith('format-1.tmp')) isMigrating = true
     if (isMigrating && --stepsLeft === 0) process.kill(process.pid, 'SIGKILL')
     return original(...args)
   }

@@ -33,7 +33,7 @@ class Format1 extends Unpacked {
     this.#t.is(await server.ended, 1, server.printed())
     this.#t.regex(server.printed(), error)
     this.#t.true(this.isUnchanged)
-    this.#t.false(existsSync(join(this.folder, 'migration')))
+    this.#t.false(existsSync(join(this.folder, 'format-1.tmp')))
   }
 
   async assertOpens(): Promise<void> {

@@ -27,7 +27,7 @@ const leastRoomBytes = 262_144
  * files.
  */
 const harmless =
-  /^(clock\.json.*|lost\+found|\.DS_Store|server\.lock.*|folder\.json.*|journal-[12]|aside-.*|migration|format-1\.mdb)$/
+  /^(clock\.json.*|lost\+found|\.DS_Store|server\.lock.*|folder\.json.*|journal-[12]|aside-.*|format-1\.(mdb|tmp))$/
 
 export class DataFolder {
   readonly path: string

@@ -44,7 +44,7 @@ type Report = (progress: string) => void
  * @throws CannotStart when the result cannot be written
  */
 export async function migrate(folder: string, report: Report): Promise<void> {
-  const draft = join(folder, 'migration')
+  const draft = join(folder, 'format-1.tmp')
   const [data, kept] = [join(folder, 'data.mdb'), join(folder, 'format-1.mdb')]
   report(`migrating ${folder} from format 1 to format ${targetFormat}`)
   try {
