@@ -30,6 +30,8 @@ export class FanOut {
   readonly #needs: FanOutNeeds
   #hasMore = false
   #nextDeliveryMs = 0
+  /** At the previous delivery. */
+  #appliedBefore = 0
 
   constructor(needs: FanOutNeeds) {
     this.#needs = needs
@@ -57,13 +59,14 @@ export class FanOut {
       if (streams.isStuck(stream)) continue
       if (stream.isListDue) words.tellOnline(stream)
       if (stream.cursor < commit.applied) {
-        reader.read(stream, commit.applied)
+        reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
         stream.times.wrote(stream.cursor, time.nowMs)
         if (stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
       }
       if (stream.tellPlaceMs !== undefined && time.nowMs >= stream.tellPlaceMs) words.tellPlace(stream)
     }
     streams.unite()
+    this.#appliedBefore = commit.applied
   }
 
   nextDeadlineMs(): number | undefined {

@@ -1,4 +1,7 @@
-/** Who of the readers of a topic may have what stands at a place of the log. Where nothing is forbidden it costs nothing. */
+/**
+ * Which subscribers may get a message of a stream. The ACLs at the message's index must allow it. A stream that is behind
+ * (a backlog, a resumed session, a slow subscriber) needs the current ACLs as well. Without ACLs this costs nothing.
+ */
 import { anonymous, type ClientId, type LogIndex } from '@jwp/protocol'
 import type { AccessRules } from '../projections/access-rules.js'
 import type { Permissions } from '../projections/permissions.js'
@@ -7,7 +10,7 @@ import type { Sessions } from '../clients/sessions.js'
 import type { Readers } from './topic-readers.js'
 
 export interface ReadingRightsNeeds {
-  readonly permissions: Pick<Permissions, 'at' | 'mayForbidReading'>
+  readonly permissions: Pick<Permissions, 'at' | 'mayForbidReading' | 'now'>
   readonly ownRules: Pick<OwnRules, 'exist'>
   readonly sessions: Pick<Sessions, 'get'>
 }
@@ -17,13 +20,15 @@ export class ReadingRights {
   /** Of the stream that is read, by topic: readers and rules stay the same from one run to the next. */
   readonly #found = new Map<string, 'all' | readonly Readers[]>()
   #rules: AccessRules | undefined
+  #isBehind = false
 
   constructor(needs: ReadingRightsNeeds) {
     this.#needs = needs
   }
 
   /** Another stream is read now, or its readers are other ones. */
-  begin(): void {
+  begin(isBehind: boolean): void {
+    this.#isBehind = isBehind
     this.#rules = undefined
   }
 
@@ -37,26 +42,29 @@ export class ReadingRights {
     const { permissions, ownRules } = this.#needs
     if (takers.length === 0 || !(permissions.mayForbidReading || ownRules.exist)) return takers
     const rules = permissions.at(index)
-    if (!(rules.restricts('subscribe') || ownRules.exist)) return takers
+    const current = this.#isBehind ? permissions.now : rules
+    if (!(rules.restricts('subscribe') || current.restricts('subscribe') || ownRules.exist)) return takers
     if (rules !== this.#rules) this.#found.clear()
     this.#rules = rules
     const key = topic ?? ''
     let found = this.#found.get(key)
-    if (found === undefined) this.#found.set(key, (found = this.#judge(takers, topic, rules, clients)))
+    if (found === undefined)
+      this.#found.set(key, (found = this.#judge(takers, topic, [rules, current], clients)))
     return found
   }
 
   #judge(
     takers: 'all' | readonly Readers[],
     topic: string | undefined,
-    rules: AccessRules,
+    ruleSets: readonly AccessRules[],
     clients: Readers,
   ): 'all' | readonly Readers[] {
     const allowed = new Set<ClientId>()
     for (const readers of takers === 'all' ? [clients] : takers) {
       const [few, many] = readers.size < clients.size ? [readers, clients] : [clients, readers]
       for (const client of few)
-        if (many.has(client) && this.#mayRead(client, topic, rules)) allowed.add(client)
+        if (many.has(client) && ruleSets.every((rules) => this.#mayRead(client, topic, rules)))
+          allowed.add(client)
     }
     if (allowed.size === clients.size) return 'all'
     return allowed.size === 0 ? [] : [allowed]

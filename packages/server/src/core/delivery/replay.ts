@@ -29,7 +29,7 @@ export interface ReplayNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runFrom' | 'runUpTo'>
   readonly retained: Pick<Retained, 'of' | 'orders' | 'rows'>
   readonly directory: Pick<Directory, 'heldSince'>
-  readonly permissions: Pick<Permissions, 'at' | 'mayForbidReading'>
+  readonly permissions: Pick<Permissions, 'now'>
   readonly sessions: Pick<Sessions, 'get'>
   readonly clientWindows: Pick<ClientWindows, 'roomOf' | 'sent'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
@@ -178,18 +178,15 @@ export class Replay {
       const row = this.#retained.next(end)
       if (row === undefined) return true
       room.bytes -= this.#lookBytes
-      // It says how things are, not how they were: the rules of now decide.
-      if (row === 'other' || this.#hasSent(row) || this.#isToAnother(row.topic, row.index)) continue
-      if (!this.#mayRead(row.topic, end)) continue
+      if (row === 'other' || this.#wasReplayed(row) || !this.#mayRead(row.topic, row.index)) continue
       const { line: body, index, ...about } = row
       this.#write(LogRun.of({ kind: 'activity', body, ...about }), index, 'retained')
       room.bytes -= body.length
     }
   }
 
-  #hasSent({ index, topic }: RetainedRow): boolean {
-    if (index <= this.#after || this.#lost.some(([from, to]) => index > from && index <= to)) return false
-    return this.#mayRead(topic, index)
+  #wasReplayed({ index }: RetainedRow): boolean {
+    return index > this.#after && !this.#lost.some(([from, to]) => index > from && index <= to)
   }
 
   #write(run: LogRun, first: LogIndex, why: PastMark): void {
@@ -206,12 +203,12 @@ export class Replay {
     return matches && this.#mayRead(topic, index)
   }
 
+  /** The current ACLs decide, whatever was allowed when the message was published. */
   #mayRead(topic: string | undefined, index: LogIndex): boolean {
     const { permissions, sessions } = this.#needs
     if (this.#isToAnother(topic, index)) return false
     const member = sessions.get(this.#client)?.member
-    if (!permissions.mayForbidReading && member?.rules === undefined) return true
-    return permissions.at(index).with(member?.rules).allows(this.#username, 'subscribe', topic)
+    return permissions.now.with(member?.rules).allows(this.#username, 'subscribe', topic)
   }
 
   /** It was written to whoever had this name before. */

@@ -47,13 +47,16 @@ export class StreamReader {
     this.#needs = needs
   }
 
-  /** @param applied the end of what may be delivered */
-  read(stream: Stream, applied: LogIndex): void {
+  /**
+   * @param applied the end of what may be delivered
+   * @param isBehind the stream had not reached the end of the log in the previous turn
+   */
+  read(stream: Stream, applied: LogIndex, isBehind: boolean): void {
     const { log, streams, writer, words, gaps, readingRights } = this.#needs
     stream.before = stream.cursor
     this.#section = undefined
     if (stream.cursor < log.base) gaps.passBase(stream)
-    readingRights.begin()
+    readingRights.begin(isBehind)
     let parcel = new Parcel()
     let bytes = 0
     while (stream.cursor < applied && bytes < maxBatchBytes && stream.clients.size > 0) {
@@ -83,7 +86,7 @@ export class StreamReader {
         parcel = new Parcel()
         this.#needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
-        readingRights.begin()
+        readingRights.begin(isBehind)
       } else {
         stream.cursor++
         bytes += words.add(parcel, stream, run.entryAt(0))

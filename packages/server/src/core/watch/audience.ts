@@ -37,7 +37,7 @@ function takersIn(
   index: LogIndex,
 ): number {
   if (taken === (topic === undefined ? 'topics' : 'broadcasts')) return 0
-  readingRights.begin()
+  readingRights.begin(false)
   const takers = topic === undefined ? 'all' : topicReaders.of(topic)
   const allowed = readingRights.among(takers, topic, index, clients)
   return allowed === 'all' ? clients.size : countAmong(allowed, clients)

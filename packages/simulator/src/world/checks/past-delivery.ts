@@ -35,14 +35,15 @@ export class PastDelivery {
     rules: RoomRules,
     isOneHistory: boolean,
   ): void {
-    for (const { options, late, hasGap, isPastCut } of readers)
-      for (const each of late.all) {
+    for (const reader of readers)
+      for (const each of reader.late.all) {
+        const { options, hasGap, isPastCut } = reader
         const name = `${options.name} in its subscription ${each.number} to ${each.filters.join(' ')}`
         this.#judgeOnce(name, each.got)
         if (!isOneHistory || hasGap || isPastCut || !hasSince(each)) continue
         // What is dropped while a reader gets the past is told at the end of it: a server that dies before has told
         // nobody.
-        if (each.asked === 1 || !this.#isLogCut()) this.#judgeOrder(name, each, entries, rules)
+        if (each.asked === 1 || !this.#isLogCut()) this.#judgeOrder(name, each, reader, entries, rules)
         this.#judgeRetained(name, each, entries, rules)
       }
   }
@@ -60,10 +61,21 @@ export class PastDelivery {
     }
   }
 
-  #judgeOrder(name: string, late: Begun, entries: Entries, { forbiddenAt }: RoomRules): void {
+  #judgeOrder(name: string, late: Begun, reader: RoomClient, entries: Entries, rules: RoomRules): void {
+    const had = new Set(late.got.filter(({ past }) => past !== 'retained').map(({ key }) => key))
+    const replayedBefore = late.begunBefore ?? Infinity
+    let wasReplayedWhileRulesChanged = false as boolean
     const isDue = (index: number): boolean => {
-      const { topic } = entries[index - 1]!
-      return isRoom(topic) && !forbiddenAt.has(index) && isTaken(late, topic!)
+      const { topic, key } = entries[index - 1]!
+      if (!isRoom(topic) || !isTaken(late, topic!)) return false
+      // History is read by the current ACLs alone; a second server replays what the first would have sent as new.
+      const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
+      if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
+      const from = mayBeReplayed ? late.since.index : index
+      const passed = index <= late.since.index ? 0 : reader.orderedWhenPassing(index)
+      const verdict = rules.verdictWithin(topic!, from, Math.max(passed, mayBeReplayed ? replayedBefore : 0))
+      wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index
+      return verdict === 'changed' ? had.has(key) : verdict === 'allowed'
     }
     let due: string[] = []
     let dueBefore = 0
@@ -76,7 +88,8 @@ export class PastDelivery {
     }
     let came = late.got.filter(({ past }) => past !== 'retained').map(({ key }) => key)
     // The last so many are those that are kept: nobody is told whether there were more.
-    if (this.#isLogCut() && late.from !== undefined && 'last' in late.from)
+    // Nor by which ACLs they were counted.
+    if ((this.#isLogCut() || wasReplayedWhileRulesChanged) && late.from !== undefined && 'last' in late.from)
       due = due.slice(due.includes(came[0] ?? '') ? due.indexOf(came[0]!) : dueBefore)
     // Another server may not be as far yet, and begins with what comes there next.
     if (late.asked > 1) came = came.slice(Math.max(0, came.indexOf(due[0] ?? '')))

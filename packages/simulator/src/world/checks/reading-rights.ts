@@ -1,4 +1,7 @@
-/** Readers of topics get what they may read at the message's place, and nothing that is forbidden there. */
+/**
+ * Subscribers get nothing that is forbidden at the message's index. They get all else, unless it was forbidden before
+ * their stream came to it.
+ */
 import { isRoom, type RoomClient } from '../processes/room-client.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
@@ -15,12 +18,8 @@ export class ReadingRightsChecker {
   }
 
   /** @param isOneHistory nothing was cut: then a message has one place, and who has passed it is done with it */
-  judge(
-    log: ShadowLog,
-    readers: readonly RoomClient[],
-    { forbiddenAt }: RoomRules,
-    isOneHistory: boolean,
-  ): void {
+  judge(log: ShadowLog, readers: readonly RoomClient[], rules: RoomRules, isOneHistory: boolean): void {
+    const { forbiddenAt } = rules
     for (const reader of readers) {
       const { name } = reader.options
       for (const complaint of reader.complaints)
@@ -28,17 +27,20 @@ export class ReadingRightsChecker {
       for (const { key, epoch, index } of reader.got)
         if (forbiddenAt.has(index) && log.entries[index - 1]!.epoch === epoch)
           this.#accuse('nobody reads what is forbidden', `${name} has got ${key} at ${index}`)
-      if (isOneHistory && !reader.hasGap) this.#judgeAllowed(log, reader, forbiddenAt)
+      if (isOneHistory && !reader.hasGap) this.#judgeAllowed(log, reader, rules)
     }
   }
 
-  #judgeAllowed(log: ShadowLog, { options, got, since }: RoomClient, forbiddenAt: ReadonlySet<number>): void {
+  #judgeAllowed(log: ShadowLog, reader: RoomClient, rules: RoomRules): void {
+    const { options, got, since } = reader
     const had = new Map<string, number>()
     for (const { key } of got) had.set(key, (had.get(key) ?? 0) + 1)
     for (let index = (since?.index ?? Infinity) + 1; index <= log.entries.length; index++) {
       const { topic, key } = log.entries[index - 1]!
       if (!isRoom(topic)) continue
-      const expected = forbiddenAt.has(index) ? 0 : 1
+      const isWithheld =
+        !had.has(key) && rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed'
+      const expected = rules.forbiddenAt.has(index) || isWithheld ? 0 : 1
       if (expected === 0) this.forbidden++
       else this.allowed++
       if ((had.get(key) ?? 0) !== expected)

@@ -33,6 +33,18 @@ export class RoomRules {
     }
   }
 
+  /**
+   * What the ACLs say of a topic at every index from `from` to `to`. A server reads the past by the ACLs that it has
+   * applied at that moment, and only such a range is known of them.
+   */
+  verdictWithin(topic: string, from: number, to: number): 'allowed' | 'forbidden' | 'changed' {
+    const first = this.isForbidden(topic, from)
+    const hasChanged = this.#stages.some(
+      ({ index, changes }) => index > from && index <= to && isForbidden(topic, changes) !== first,
+    )
+    return hasChanged ? 'changed' : first ? 'forbidden' : 'allowed'
+  }
+
   /** What is said there at this place, or was said before and is still shown there. */
   isForbidden(topic: string, index: number): boolean {
     const stage = this.#stages.findLast((each) => each.index <= index)

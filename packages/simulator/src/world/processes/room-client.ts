@@ -73,6 +73,8 @@ export class RoomClient {
   #socket: LineSocket | undefined
   #cancelDialling: (() => void) | undefined
   #position: LogIndex = 0
+  /** Rising: each position that it reached, and the end of the longest log at that moment. */
+  readonly #progress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
   #sent = 0
   #settled = 0
   /** Refused, but an earlier server may have published them. */
@@ -122,6 +124,11 @@ export class RoomClient {
     this.#driver.handle({ type: 'start' })
     this.#publishLater()
     if (options.asksForPast) this.#changeLater()
+  }
+
+  /** No server had applied more than this when the client's stream passed `index`. */
+  orderedWhenPassing(index: LogIndex): LogIndex {
+    return this.#progress.find(([position]) => position >= index)?.[1] ?? Infinity
   }
 
   stopPublishing(): void {
@@ -271,6 +278,10 @@ export class RoomClient {
       this.since ??= { index: this.#position, epoch: command.lineage?.at(-1)?.[0] }
     } else if (command.command === 'GAP') this.#position = command.to
     else if ('index' in command && !isPast(command)) this.#position = command.index ?? this.#position
+    // A connection may resume behind what the one before had received.
+    while (this.#position < (this.#progress.at(-1)?.[0] ?? 0)) this.#progress.pop()
+    if (this.#position > (this.#progress.at(-1)?.[0] ?? 0))
+      this.#progress.push([this.#position, this.options.lastOrdered()])
     this.late.hear(command)
     this.#driver.handle({ type: 'command', value: command })
     if (command.command === 'LOGIN_SUCCESS' && this.session === undefined) this.#openInbox(command.publisher!)
