@@ -47,7 +47,26 @@ export function scanJson(bytes: Uint8Array): JsonScan {
   return new Scan(bytes).run()
 }
 
+/** Where and why these bytes are not JSON, for people. Undefined: they are, or they are nested too deeply. */
+export function findJsonError(bytes: Uint8Array): string | undefined {
+  const start = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0
+  const scan = new Scan(bytes.subarray(start))
+  scan.run()
+  if (scan.error === undefined) return undefined
+  const at = start + scan.error.at
+  let [line, column] = [1, 1]
+  for (const byte of bytes.subarray(start, at)) {
+    if (byte === lineFeed) [line, column] = [line + 1, 1]
+    // Not the continuation of a UTF-8 sequence.
+    else if (byte >> 6 !== 2) column++
+  }
+  return `expected ${scan.error.expected} at line ${line}, column ${column}${at < bytes.length ? '' : ', where the text ends'}`
+}
+
+const wholeString = 'a closed string without control characters or invalid escapes'
+
 class Scan {
+  error: { readonly at: number; readonly expected: string } | undefined
   readonly #bytes: Uint8Array
   #isRough = false
 
@@ -74,6 +93,7 @@ class Scan {
     for (;;) {
       // A value begins here.
       at = this.#afterSpace(at)
+      const valueAt = at
       const first = bytes[at]
       let isComplete = true
       if (first === quote) at = afterString(bytes, at + 1)
@@ -103,7 +123,7 @@ class Scan {
           }
         } else if (!isObject) continue
       } else at = afterScalar(bytes, at)
-      if (at === failed) return { ok: false, why: 'syntax' }
+      if (at === failed) return this.#fail(valueAt, first === quote ? wholeString : 'a value')
 
       // A value has ended, or an object's first key follows.
       while (isComplete) {
@@ -116,7 +136,7 @@ class Scan {
         if (depth === 0)
           return at >= bytes.length
             ? { ok: true, activity: this.#span(activityFrom, activityTo, kept) }
-            : { ok: false, why: 'syntax' }
+            : this.#fail(at, 'the end of the text')
         const next = bytes[at]
         if (isInside && depth === 2 && (next === comma || next === closeCurly)) {
           if (!isLeftOut) runTo = at
@@ -130,7 +150,8 @@ class Scan {
           at = this.#afterSpace(at + 1)
           break
         }
-        if (next !== (isObjectAt[depth] === 1 ? closeCurly : closeSquare)) return { ok: false, why: 'syntax' }
+        if (next !== (isObjectAt[depth] === 1 ? closeCurly : closeSquare))
+          return this.#fail(at, isObjectAt[depth] === 1 ? "',' or '}'" : "',' or ']'")
         depth--
         at++
         if (isInside && depth === 1) {
@@ -141,16 +162,21 @@ class Scan {
       }
 
       if (isObjectAt[depth] === 1) {
-        if (bytes[at] !== quote) return { ok: false, why: 'syntax' }
+        if (bytes[at] !== quote) return this.#fail(at, 'a name in double quotes')
         const end = afterString(bytes, at + 1)
-        if (end === failed) return { ok: false, why: 'syntax' }
+        if (end === failed) return this.#fail(at, wholeString)
         if (depth === 1) isActivity = isNamed(bytes, at + 1, end - 1, activityName)
         else if (isInside && depth === 2) isLeftOut = isNamed(bytes, at + 1, end - 1, userName)
         at = this.#afterSpace(end)
-        if (bytes[at] !== colon) return { ok: false, why: 'syntax' }
+        if (bytes[at] !== colon) return this.#fail(at, "':'")
         at++
       }
     }
+  }
+
+  #fail(at: number, expected: string): JsonScan {
+    this.error = { at, expected }
+    return { ok: false, why: 'syntax' }
   }
 
   #span(from: number, to: number, kept: readonly number[]): ActivitySpan | undefined {

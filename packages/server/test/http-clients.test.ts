@@ -4,64 +4,7 @@ import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
-
-interface Answer {
-  readonly code: number
-  readonly text: string
-}
-
-const json = { 'content-type': 'application/json' }
-
-async function publish(
-  { port }: { port: number },
-  body: string,
-  headers: Readonly<Record<string, string>> = json,
-  query = '',
-): Promise<Answer> {
-  const answer = await fetch(`http://localhost:${port}/publish${query}`, { method: 'POST', body, headers })
-  return { code: answer.status, text: await answer.text() }
-}
-
-const basic = (username: string, secret: string): Record<string, string> => ({
-  ...json,
-  authorization: `Basic ${Buffer.from(`${username}:${secret}`).toString('base64')}`,
-})
-
-interface Event {
-  readonly id: string
-  readonly line: Line
-}
-
-/** Reads events until the test ends. */
-function listen(
-  t: ExecutionContext,
-  { port }: { port: number },
-  headers: Record<string, string> = {},
-  query = '',
-) {
-  const events: Event[] = []
-  const blocks: string[] = []
-  const listener = { events, blocks, code: 0, text: '', isOver: false, stop: () => sent.destroy() }
-  const path = `/events${query}`
-  const sent = request({ host: 'localhost', port, path, headers, agent: false }, (response) => {
-    listener.code = response.statusCode!
-    response.on('end', () => (listener.isOver = true))
-    response.on('data', (chunk: Buffer) => {
-      listener.text += chunk.toString()
-      const parts = listener.text.split('\n\n')
-      listener.text = parts.pop()!
-      blocks.push(...parts)
-      for (const part of parts) {
-        const found = /^id: (.+)\ndata: (.+)$/.exec(part)
-        if (found !== null) events.push({ id: found[1]!, line: JSON.parse(found[2]!) as Line })
-      }
-    })
-  })
-  sent.on('error', () => undefined)
-  sent.end()
-  t.teardown(listener.stop)
-  return listener
-}
+import { basic, json, listen, publish, type Answer, type Event } from './support/http-requests.js'
 
 async function register(t: ExecutionContext, server: RunningServer, username: string): Promise<void> {
   const client = new Talker(t, server)
@@ -395,7 +338,7 @@ test('wrong methods, wrong secrets and full servers are told in words', async (t
     headers: { authorization: basic('x', 'y')['authorization']! },
   })
   t.is(wrong.status, 401)
-  t.is(wrong.headers.get('www-authenticate'), null, 'no browser asks its user')
+  t.is(wrong.headers.get('www-authenticate'), 'Bearer realm="jwp"', 'no browser asks its user')
   await wrong.text()
   const only = listen(t, server)
   await eventually('it listens', () => (only.code === 200 ? true : undefined))

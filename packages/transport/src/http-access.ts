@@ -45,7 +45,7 @@ export function whyNoAccess(request: IncomingMessage, options: HttpAccessOptions
 
 /** The token that a request shows, if it shows one. */
 export const bearerOf = ({ headers }: IncomingMessage): string | undefined =>
-  /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1]
+  /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1]
 
 /** HTTP/1.0 names no host; browsers do not speak it. */
 function isOwnName(given: string | undefined, ownHosts: readonly (string | undefined)[]): boolean {

@@ -200,6 +200,12 @@ export class HttpGate extends Duplex implements TurnReader {
   }
 }
 
+/** For a response that is streamed: nginx and compressing proxies would hold it back. */
+export const liveStreamHeaders = {
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
+} as const
+
 /** Before an answer that is long, or never ends: when its reader goes, that is noticed at once. */
 export function answerWithoutEnd(request: IncomingMessage, response: ServerResponse): void {
   response.setHeader('connection', 'close')

@@ -48,18 +48,20 @@ export class HttpRouter {
   readonly answer = (request: IncomingMessage, response: ServerResponse): void => {
     request.resume()
     response.setHeader('x-content-type-options', 'nosniff')
-    if (request.method !== 'GET' && request.method !== 'HEAD')
-      return send(response, { code: 405, text: 'only GET is answered here\n' })
     const found = this.#routes.get((request.url ?? '/').split('?', 1)[0]!)
     if (found === undefined) return send(response, { code: 404, text: this.#hint })
+    if (request.method !== 'GET' && request.method !== 'HEAD')
+      return send(response, {
+        code: 405,
+        text: 'only GET is answered here\n',
+        headers: { allow: 'GET, HEAD' },
+      })
     const { route, shared } = found
     const whyNot = route.whyNot?.(request)
     if (whyNot !== undefined) return send(response, { code: 403, text: `${whyNot}\n` })
     const { origin } = request.headers
-    if (route.isForPages && origin !== undefined) {
-      response.setHeader('access-control-allow-origin', origin)
-      response.setHeader('vary', 'origin')
-    }
+    if (route.isForPages) response.setHeader('vary', 'origin')
+    if (route.isForPages && origin !== undefined) response.setHeader('access-control-allow-origin', origin)
     shared.get().then(
       (answer) => {
         send(response, answer)

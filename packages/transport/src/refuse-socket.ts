@@ -30,7 +30,10 @@ export function refuseSocket(
     `HTTP/1.1 ${status}`,
     'Content-Type: text/plain; charset=utf-8',
     `Content-Length: ${Buffer.byteLength(body)}`,
-    'Connection: close',
+    ...(status.startsWith('426')
+      ? ['Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Connection: Upgrade, close']
+      : ['Connection: close']),
+    ...(status.startsWith('503') ? ['Retry-After: 1'] : []),
   ]
   sayAndEnd(socket, `${head.join('\r\n')}\r\n\r\n${body}`)
 }

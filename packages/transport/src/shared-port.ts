@@ -158,6 +158,8 @@ export class SharedPort {
     // a client that offers h2c (Java, curl --http2) is answered over HTTP/1.1, and WebSockets begin in the same handler.
     this.#http = createHttpServer(options.httpTimeouts ?? defaultHttpTimeouts, (request, response) => {
       const gate = request.socket as unknown as HttpGate
+      // A server must accept a whole URL as the target (RFC 9112, section 3.2.2).
+      request.url = request.url?.replace(/^https?:\/\/[^/?]*\/?/i, '/')
       if (handlers.whyNoWebSocket !== undefined && asksForWebSocket(request)) {
         const socket = gate.release()
         return this.#contain(socket, () => {

@@ -22,13 +22,18 @@ export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptio
   const { host, origin } = headers
   if (host !== undefined && !isAllowedHost(hostWithoutPort(host), options))
     return 'this server does not answer under that name: allow it with --allow-host'
-  if (origin === undefined || options.allowedOrigins.includes(origin)) return undefined
+  if (origin === undefined || options.allowedOrigins.some((allowed) => isOrigin(allowed, origin)))
+    return undefined
   const from = hostAndPortOf(origin)
   const isOwn = from !== undefined && from === hostAndPortOf(`http://${host}`, origin)
   if (isOwn || (from !== undefined && options.otherServers().some((server) => isSame(server, origin, from))))
     return undefined
   return 'pages from there may not speak to this server: allow them with --allow-origin'
 }
+
+/** Browsers send an origin in lower case and Punycode, and without the default port. */
+const isOrigin = (allowed: string, origin: string): boolean =>
+  allowed === origin || (URL.canParse(allowed) && new URL(allowed).origin === origin)
 
 function isAllowedHost(host: string, { ownHosts, allowedHosts }: WebAccessOptions): boolean {
   // An address is no name that somebody could let point here.

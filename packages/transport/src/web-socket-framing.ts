@@ -1,7 +1,8 @@
 /** The frames of one WebSocket, around the lines of a client. What comes is taken apart by the library `ws`. */
+import { isUtf8 } from 'node:buffer'
 import type { Socket } from 'node:net'
 import type { LineFraming } from '@jwp/lines'
-import { maxLineBytes } from '@jwp/protocol'
+import { jsonError, maxLineBytes } from '@jwp/protocol'
 import { frameOf, type SharedTextFrame } from './web-socket-frame.js'
 import { makeReceiver, type Receiver } from './web-socket-receiver.js'
 
@@ -9,7 +10,14 @@ import { makeReceiver, type Receiver } from './web-socket-receiver.js'
 const mostUnsentForPong = 65_536
 
 /** Why we close, as a WebSocket tells it: its number. */
-const closeCodes = { inOrder: 1_000, badFrame: 1_002, binary: 1_003, tooMany: 1_008, tooLong: 1_009 } as const
+const closeCodes = {
+  inOrder: 1_000,
+  badFrame: 1_002,
+  binary: 1_003,
+  notUtf8: 1_007,
+  tooMany: 1_008,
+  tooLong: 1_009,
+} as const
 
 const lineFeed = 0x0a
 const lineEnd = Buffer.of(lineFeed)
@@ -29,6 +37,7 @@ export class WebSocketFraming implements LineFraming {
       onMessage: (data, isBinary) => {
         if (this.#flaw !== undefined) return
         if (isBinary) this.#give(closeCodes.binary, 'lines come in text frames here, not in binary ones')
+        else if (!isUtf8(data)) this.#give(closeCodes.notUtf8, `${jsonError}: not UTF-8`)
         else if (data.length > 0) this.#messages.push(data)
       },
       onPing: (data) => {

@@ -1,4 +1,5 @@
 /** The clock's log: a few lines about its life, readable or JSON. */
+import { visibleText } from '@jwp/protocol'
 import { LogSink, type LogTarget } from '@jwp/transport'
 import { createLogger, format, transports, type Logger } from 'winston'
 
@@ -16,7 +17,7 @@ export class ClockLog {
 
   constructor(settings: ClockLogSettings = {}) {
     const readable = format.printf(({ timestamp, level, message }) => {
-      return `${String(timestamp).slice(11, 23)} ${level === 'info' ? ' ' : '!'} clock  ${String(message)}`
+      return `${String(timestamp).slice(11, 23)} ${level === 'info' ? ' ' : '!'} clock  ${visibleText(String(message))}`
     })
     this.#logger = createLogger({
       level: settings.quiet === true ? 'warn' : 'info',

@@ -74,7 +74,7 @@ async function read(body: ReadableStream<Uint8Array>, listener: Listener): Promi
     const events = (text + value).split('\n\n')
     text = events.pop() ?? ''
     for (const event of events) {
-      const data: unknown = JSON.parse(/^data: (.*)$/m.exec(event)?.[1] ?? 'null')
+      const data: unknown = JSON.parse(/(?:^|\n)data: ([^\n]*)/.exec(event)?.[1] ?? 'null')
       if (event.startsWith('event: may')) listener.onMay((data as { act: boolean }).act)
       else if (data !== null) listener.onChange(data as TreeChange)
     }

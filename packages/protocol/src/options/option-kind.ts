@@ -100,6 +100,15 @@ export function text(placeholder: string, maxLength = Infinity): OptionKind<stri
   })
 }
 
+/** Text that appears in logs, headers and event ids. */
+export function printableText(placeholder: string, maxLength: number): OptionKind<string> {
+  return checkedText(placeholder, (value) =>
+    /[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)
+      ? 'a text without line breaks or control characters'
+      : text(placeholder, maxLength).complaint(value),
+  )
+}
+
 /** An empty one counts as none. */
 export function secretText(placeholder: string, maxLength = maxSecretBytes): OptionKind<string> {
   const fault = (value: string): string | undefined =>
@@ -165,7 +174,7 @@ export const addressRange: OptionKind<string> = checkedText('<cidr>', (value) =>
 
 /** A page's server as browsers name it. */
 export const origin: OptionKind<string> = checkedText('<origin>', (value) =>
-  /^https?:\/\/[^/?#@\s,\\]+$/.test(value)
+  /^https?:\/\/[^/?#@\s,\\]+\/?$/i.test(value)
     ? undefined
     : 'an origin without a path, such as https://chat.example',
 )

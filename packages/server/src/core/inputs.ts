@@ -6,6 +6,7 @@ import type {
   ClockAddress,
   ForeignMessage,
   LinkId,
+  PublisherId,
   ServerMessage,
   SessionToken,
   Timestamp,
@@ -92,7 +93,11 @@ export type ServerInput =
       readonly dialect: 'lines' | 'write-utf'
       /** It comes to publish, and gets no activities: its user does not count as present. */
       readonly isVisitor?: boolean
+      /** It cannot follow a redirect, so it is never moved for balance. */
+      readonly isPinned?: boolean
     }
+  /** Logs an empty first entry of this publisher, so that all servers know it until it expires. */
+  | { readonly type: 'record-publisher'; readonly publisher: PublisherId }
   /**
    * One line, as `readClientLine` reads it. ACTIVITY_MESSAGE comes this way too. Of an activity that is given in `value`
    * alone, the bytes are made.

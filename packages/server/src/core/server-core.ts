@@ -7,6 +7,7 @@ import type {
   LogIndex,
   Machine,
   Platform,
+  PublisherId,
   ServerStatus,
 } from '@jwp/protocol'
 import { backupMessages, type BackupMessage } from './backup/backup-messages.js'
@@ -86,6 +87,16 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return log.lineageUpTo(log.lastOf(epoch, index) ?? 0)
   }
 
+  /** The log may still grow to include this position. */
+  isBehind({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
+    const { log, role } = this.#pieces
+    return !role.isRoot && index > 0 && log.lastOf(epoch, index) !== index
+  }
+
+  hasPublisher(publisher: PublisherId): boolean {
+    return this.#pieces.messageNumbers.hasPublisher(publisher)
+  }
+
   /** All that is in the log, as of now. */
   backup(): Iterable<BackupMessage> {
     return backupMessages(this.#pieces)
@@ -146,6 +157,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return pieces.clientRouter.closed(input)
       case 'client-ended':
         return pieces.clientRouter.ended(input.client)
+      case 'record-publisher':
+        return pieces.messageNumbers.recordPublisher(input.publisher)
       case 'client-blocked':
         return pieces.streams.blocked(input.client)
       case 'client-drained':

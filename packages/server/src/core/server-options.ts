@@ -18,6 +18,7 @@ import {
   onOff,
   origin,
   port,
+  printableText,
   secretText,
   secretUrl,
   shellCommand,
@@ -63,7 +64,7 @@ export const ownServerOptions = defineOptions({
   },
   name: {
     flag: 'name',
-    kind: text('<name>', maxServerNameLength),
+    kind: printableText('<name>', maxServerNameLength),
     otherwise: 'its host:port',
     ownOnly: true,
     help: 'Name of this server, unique in its network',

@@ -720,6 +720,6 @@ export function wire(given: ServerOptions, platform: Platform) {
       draining,
       limitsInForce,
     },
-    ...{ writer, topicReaders, retention, tracing },
+    ...{ writer, topicReaders, retention, tracing, messageNumbers: numbers },
   }
 }

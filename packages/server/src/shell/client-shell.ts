@@ -46,7 +46,7 @@ export class ClientShell {
     return bytes
   }
 
-  opened(connection: ClientConnection, { isVisitor = false } = {}): void {
+  opened(connection: ClientConnection, { isVisitor = false, isPinned = false } = {}): void {
     const client = asClientId(this.#next++)
     this.#connections.set(client, connection)
     connection.keepAlive(this.#silenceMs)
@@ -91,6 +91,7 @@ export class ClientShell {
       freshToken,
       dialect,
       isVisitor,
+      isPinned,
     })
   }
 

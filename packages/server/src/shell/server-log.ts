@@ -1,4 +1,5 @@
 /** The server's log: readable lines or JSON on stderr, through winston. Never written per message. */
+import { visibleText } from '@jwp/protocol'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
 import { LogSink, type LogTarget } from '@jwp/transport'
 import { createLogger, format, transports, type Logger } from 'winston'
@@ -79,6 +80,9 @@ const alarming = new Set<ServerEvent['event']>([
 ])
 
 const readable = format.printf(({ timestamp, level, message, server }) => {
+  // Only a stack trace keeps its lines, indented so that none of them can pass for a record.
+  const lines = level === 'error' ? String(message).split(/\n(?= +at )/) : [String(message)]
+  const text = lines.map(visibleText).join('\n')
   const time = String(timestamp).slice(11, 23)
-  return `${time} ${level === 'info' ? ' ' : level === 'warn' ? '!' : 'E'} ${String(server)}  ${String(message)}`
+  return `${time} ${level === 'info' ? ' ' : level === 'warn' ? '!' : 'E'} ${visibleText(String(server))}  ${text}`
 })

@@ -250,7 +250,11 @@ class ServerShell implements RunningServer {
       },
       takesTokens: this.#accounts.exist,
       lineageTo: (place) => this.#driver.core.lineageTo(place),
-      whyNot: (request) => whyForeign(request, webAccess),
+      isBehind: (position) => this.#driver.core.isBehind(position),
+      entryAt: (index) => this.#driver.core.inspect().entryAt(index),
+      hasPublisher: (publisher) => this.#driver.core.hasPublisher(publisher),
+      recordPublisher: (publisher) => this.#driver.handle({ type: 'record-publisher', publisher }),
+      whyNot,
       whyFull: (request, response, isStream) => this.#port.admitAsClient(request, response, isStream),
       get maxRate() {
         return maxRate()

@@ -64,12 +64,14 @@ export class ClientRouter {
     isTrusted = false,
     reachedAt,
     isVisitor = false,
+    isPinned = false,
   }: ServerInputOf<'client-opened'>): void {
     this.#needs.sessions.add({
       id: client,
       freshToken,
       dialect,
       isVisitor,
+      isPinned,
       addressGroup,
       isTrusted,
       reachedAt: remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : reachedAt,

@@ -72,6 +72,8 @@ export interface ClientState {
   readonly reachedAt: string | undefined
   /** It only publishes: it is no reader, and its user does not count as present. */
   readonly isVisitor?: boolean
+  /** It cannot follow a redirect, so it is never moved for balance. */
+  readonly isPinned?: boolean
   /** When it said something last, or we began to read it again. */
   heardMs: number
   /** It was asked since whether it is there. */

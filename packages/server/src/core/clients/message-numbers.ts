@@ -2,7 +2,14 @@
  * The numbers that clients give their messages. The log holds each publisher's without gaps, so what comes behind a gap
  * waits until the gap is filled: by the message that is missing, or by the word that none will come.
  */
-import { EntryRun, finishLines, maxIdWindow, type ActivityLines, type TopicStretch } from '@jwp/protocol'
+import {
+  EntryRun,
+  finishLines,
+  maxIdWindow,
+  type ActivityLines,
+  type PublisherId,
+  type TopicStretch,
+} from '@jwp/protocol'
 import type { Log } from '../log/log.js'
 import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { StabilityDemand } from '../log/stability-demand.js'
@@ -54,6 +61,16 @@ export class MessageNumbers {
   /** No message will come under this number, unless one is here already. @throws InvalidCommand */
   withdraw(session: NumberedSession, id: number): void {
     if (this.isNew(session, id)) this.take(session, id, withdrawn)
+  }
+
+  /** The log or the queue has the first entry of this publisher. */
+  hasPublisher(publisher: PublisherId): boolean {
+    return this.#needs.log.has(publisher, 1) || this.#needs.queue.has(publisher, 1)
+  }
+
+  recordPublisher(publisher: PublisherId): void {
+    if (this.hasPublisher(publisher)) return
+    this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.line }))
   }
 
   /** The next ones of a session. False: something about them is unusual, and some of them may be published already. */

@@ -1,22 +1,34 @@
-/** Who asks, over HTTP: a name and its secret (`curl -u NAME:SECRET`), a token, or nobody in particular. */
+/** Who makes an HTTP request: a user with a password (`curl -u NAME:PASSWORD`), a token, or `anonymous`. */
+import { isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
 import { anonymous } from '@jwp/protocol'
+import { valuesIn } from '@jwp/server/core'
 import { bearerOf } from '@jwp/transport'
 
 export interface Credentials {
-  /** Empty: the token tells. */
+  /** Empty: the token names the user. */
   readonly username: string
   readonly secret?: string
   readonly token?: string
 }
 
-/** @param takesTokens else users have none, and one that is shown is meant for something else, such as a proxy */
-export function credentialsOf(request: IncomingMessage, takesTokens: boolean): Credentials {
-  const token = takesTokens ? bearerOf(request) : undefined
-  if (token !== undefined) return { username: '', token }
-  const given = /^Basic +([\w+/=-]+)$/i.exec(request.headers.authorization ?? '')?.[1]
-  if (given === undefined) return { username: anonymous }
-  const text = Buffer.from(given, 'base64').toString()
+/** A string says why the credentials are not understood. That is never an anonymous login. */
+export function credentialsOf(request: IncomingMessage, takesTokens: boolean): Credentials | string {
+  const headers = request.headersDistinct['authorization'] ?? []
+  // An EventSource cannot set headers (RFC 6750, section 2.3).
+  const inUrl = valuesIn(request.url ?? '', 'access_token') ?? []
+  if (headers.length + inUrl.length === 0) return { username: anonymous }
+  if (headers.length + inUrl.length > 1) return 'send only one Authorization header or access_token'
+  const token = inUrl[0] ?? bearerOf(request)
+  if (token === '') return 'the token is empty'
+  if (token !== undefined)
+    return takesTokens ? { username: '', token } : 'this server accepts no tokens: use Basic authentication'
+  const encoded = /^Basic +([\w+/-]+={0,2})$/i.exec(headers[0]!)?.[1]
+  if (encoded === undefined)
+    return 'Authorization must be "Basic" with NAME:PASSWORD in base64, or "Bearer" with a token'
+  const bytes = Buffer.from(encoded, 'base64')
+  // Python's requests and browsers' btoa() encode as Latin-1.
+  const text = bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')
   const colon = text.indexOf(':')
   return colon === -1 ? { username: text } : { username: text.slice(0, colon), secret: text.slice(colon + 1) }
 }

@@ -1,124 +1,114 @@
-/**
- * GET /events: what a client hears, as server-sent events: all broadcasts, or the topics that the address asks for.
- * Each has its place as its id, so that a reader goes on there.
- */
+/** GET /events: carries an `EventSession` over an HTTP response. */
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { asSessionToken, positionAtEnd, type Lineage, type ServerCommand } from '@jwp/protocol'
 import {
-  asSessionToken,
-  positionAtEnd,
-  publisherOf,
-  sessionIdOf,
-  type Epoch,
-  type Lineage,
-  type LogIndex,
-} from '@jwp/protocol'
-import type { HttpAnswer } from '@jwp/transport'
-import { valuesIn } from '@jwp/server/core'
+  EventSession,
+  parseEventId,
+  retryField,
+  valuesIn,
+  type EventRequest,
+  type LogPosition,
+} from '@jwp/server/core'
+import { liveStreamHeaders, type HttpAnswer } from '@jwp/transport'
 import type { ClientConnection } from '../client-connection.js'
 import { nodePlatform } from '../platform.js'
-import { credentialsOf } from './credentials.js'
 import { HttpClient } from './http-client.js'
 import { pastWishOf } from './past-wish.js'
-import { badAddress, refusalOf, type Told } from './refusals.js'
+import { badAddress, refusalOf } from './refusals.js'
+import { respond } from './respond.js'
 
-/** Unread bytes above which the reader is served from the log at its own pace, as over TCP. */
+/** Unread bytes above which the subscriber is served from the log at its own pace, as over TCP. */
 const highWaterBytes = 1_048_576
-/** A line that means nothing keeps proxies from closing a silent stream, and what was written before counts as read. */
-const beatEveryMs = 10_000
-
-interface Place {
-  readonly epoch: Epoch
-  readonly index: LogIndex
-}
+const heartbeatEveryMs = 10_000
+/** How long a server that lags behind a subscriber's position waits for it. No server may have it any more. */
+const catchUpTimeoutMs = 2_000
+const catchUpPollMs = 20
 
 export interface EventStreamNeeds {
-  /** Users may log in with tokens. */
-  readonly takesTokens: boolean
   readonly open: (connection: ClientConnection) => void
-  /** What a reader has seen that was given this place. */
-  readonly lineageTo: (place: Place) => Lineage
+  /** The log that leads to this position, as far as this server has it. */
+  readonly lineageTo: (position: LogPosition) => Lineage
+  /** This server's log may still grow to include the position. */
+  readonly isBehind: (position: LogPosition) => boolean
 }
 
-export function streamEvents(
+export async function streamEvents(
   request: IncomingMessage,
   response: ServerResponse,
+  credentials: EventRequest['credentials'],
   needs: EventStreamNeeds,
-): void {
+): Promise<void> {
   // Nothing more is read of this connection, also if the answer is a refusal.
   response.setHeader('connection', 'close')
   const filters = valuesIn(request.url ?? '', 'subscribe')
-  if (filters === undefined) return answer(response, badAddress)
+  if (filters === undefined) return respond(response, badAddress)
   const from = pastWishOf(request.url ?? '')
-  if (typeof from === 'string') return answer(response, { code: 400, text: `${from}\n` })
+  if (typeof from === 'string') return respond(response, { code: 400, text: `${from}\n` })
   if (from !== undefined && filters.length === 0)
-    return answer(response, {
-      code: 400,
-      text: 'what was said before comes of topics: add subscribe=team/red\n',
-    })
-  const seen = placeFrom(request.headers['last-event-id'])
-  /** Who has been here goes on there. Else what was said before comes first. */
-  const beginsAnew = seen === undefined && filters.length > 0
-  let last: Place | undefined
+    return respond(response, { code: 400, text: 'last and from need a topic: add subscribe=team/red\n' })
+  // Node reads headers as Latin-1, and browsers send the id in UTF-8.
+  const lastId = Buffer.from(String(request.headers['last-event-id'] ?? ''), 'latin1').toString()
+  const cursor = parseEventId(lastId)
+  const untilMs = performance.now() + catchUpTimeoutMs
+  while (cursor !== undefined && needs.isBehind(cursor) && performance.now() < untilMs)
+    await sleep(catchUpPollMs)
+  if (response.destroyed) return
+  const session = asSessionToken(randomBytes(16).toString('hex'))
+  const resume = cursor && { cursor, lineage: needs.lineageTo(cursor), session }
+  serve(request, response, { credentials, filters, from, resume }, needs)
+}
+
+/** An EventSource gives up for good on any status but 200, so it is told of temporary failures inside a stream. */
+export function rejectStream(response: ServerResponse, answer: HttpAnswer): void {
+  const isEventSource = /text\/event-stream/i.test(response.req.headers.accept ?? '')
+  if (answer.code !== 503 || !isEventSource) return respond(response, answer)
+  response.writeHead(200, { 'content-type': 'text/event-stream', ...liveStreamHeaders })
+  response.end(`: ${answer.text.replace(/[\r\n]+/g, ' ').trim()}\n${retryField}\n`)
+}
+
+function serve(
+  request: IncomingMessage,
+  response: ServerResponse,
+  wanted: EventRequest,
+  needs: EventStreamNeeds,
+): void {
   let isBlocked = false
-  const write = (text: string): void => {
-    if (response.writableEnded) return
-    response.write(text)
-    if (isBlocked || response.writableLength <= highWaterBytes) return
-    isBlocked = true
-    client.onBlocked?.()
+  const end = (): void => {
+    if (!response.headersSent) rejectStream(response, { code: 503, text: 'the server is shutting down\n' })
+    else response.end()
+    // Not only when the socket closes: a subscriber that does not read would stay a client for as long as it likes.
+    client.leave()
   }
-  const begin = (): void => {
-    if (response.headersSent) return
-    response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' })
-    write(':\n\n')
-  }
-  /** False: the reader has been there. This server may not have known yet what it had, so that it comes again. */
-  const reaches = ({ epoch, index }: Place): boolean => {
-    if ([seen, last].some((had) => had?.epoch === epoch && index <= had.index)) return false
-    last = { epoch, index }
-    return true
-  }
-  const hear = (line: string): void => {
-    if (response.writableEnded) return
-    const place = positionAtEnd(line)
-    if (place !== undefined) {
-      begin()
-      // It has no id: a reader that comes back goes on after what was new.
-      if (place.past !== undefined) write(`data: ${line}\n\n`)
-      else if (reaches(place)) write(`id: ${place.index} ${place.epoch}\ndata: ${line}\n\n`)
-      return
-    }
-    const told = JSON.parse(line) as Told & Place
-    if (told.command === 'PING') return client.sayCommand({ command: 'PONG' })
-    if (!response.headersSent) {
-      // Filters that are forbidden are named after the success, if there are any: whatever comes next tells.
-      if (told.command === 'LOGIN_SUCCESS' && filters.length > 0)
-        return client.sayCommand(
-          beginsAnew ? { command: 'SUBSCRIBE', filters, ...(from && { from }) } : { command: 'PING' },
-        )
-      const refusal = refusalOf(told)
-      if (refusal !== undefined) return answer(response, refusal)
-      begin()
-    }
-    if (told.command === 'GAP') write(`event: gap\ndata: ${line}\n\n`)
-    // An id without data moves the place on, and is no event.
-    if (told.command === 'AT' && reaches(told)) write(`id: ${told.index} ${told.epoch}\n\n`)
-    if (told.command === 'UNSUBSCRIBED') {
-      // The permission is withdrawn. A browser asks again by itself, and is told so.
-      response.end()
-      // Not only when the socket closes: a reader that does not read would stay a client for as long as it likes.
-      client.leave()
-    }
-  }
-  const client = new HttpClient(request, {
+  const session = new EventSession(wanted, {
+    toServer: (command) => client.sayCommand(command),
+    write: (text) => {
+      if (response.writableEnded) return
+      if (!response.headersSent)
+        response.writeHead(200, { 'content-type': 'text/event-stream', ...liveStreamHeaders })
+      if (request.method === 'HEAD') return end()
+      response.write(text)
+      if (isBlocked || response.writableLength <= highWaterBytes) return
+      isBlocked = true
+      client.onBlocked?.()
+    },
+    reject: (command) => {
+      const refusal = refusalOf(command)
+      if (refusal !== undefined) rejectStream(response, refusal)
+    },
+    end,
+  })
+  const client: HttpClient = new HttpClient(request, {
     onLines: (lines) => {
-      for (const line of lines.toString().trimEnd().split('\n')) hear(line)
+      for (const line of lines.toString().trimEnd().split('\n')) {
+        if (response.writableEnded) return
+        const position = positionAtEnd(line)
+        if (position === undefined) session.command(JSON.parse(line) as ServerCommand)
+        else session.message(position, line)
+      }
     },
-    onEnd: () => {
-      if (!response.headersSent) response.writeHead(503)
-      response.end()
-    },
+    onEnd: end,
     unsentBytes: () => response.writableLength,
   })
   response.on('drain', () => {
@@ -126,44 +116,11 @@ export function streamEvents(
     isBlocked = false
     client.onDrained?.()
   })
-  let written: Place | undefined
-  const beat = setInterval(() => {
-    if (written !== undefined) client.sayCommand({ command: 'DELIVERED', ...written })
-    written = isBlocked || last === undefined ? undefined : { epoch: last.epoch, index: last.index }
-    if (!isBlocked) write(':\n\n')
-  }, beatEveryMs)
+  const heartbeat = setInterval(() => session.heartbeat(isBlocked), heartbeatEveryMs)
   response.on('close', () => {
-    clearInterval(beat)
+    clearInterval(heartbeat)
     client.leave()
   })
   needs.open(client)
-  const credentials = credentialsOf(request, needs.takesTokens)
-  client.sayCommand({
-    ...{ command: 'LOGIN', ...credentials, features: ['resume'] },
-    ...(filters.length === 0
-      ? {}
-      : {
-          ...{ features: ['resume', 'topics'], broadcasts: false },
-          ...(beginsAnew ? {} : { subscribe: filters }),
-        }),
-    ...(seen === undefined ? {} : { resume: resumeAt(credentials.username, needs.lineageTo(seen)) }),
-  })
-}
-
-function answer(response: ServerResponse, { code = 200, text }: HttpAnswer): void {
-  response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' })
-  response.end(text)
-}
-
-/** A session of its own: only what was seen matters of it. */
-function resumeAt(username: string, lineage: Lineage): object {
-  const session = asSessionToken(randomBytes(16).toString('hex'))
-  return { session, publisher: publisherOf(sessionIdOf(session, username, nodePlatform), undefined), lineage }
-}
-
-function placeFrom(id: string | string[] | undefined): Place | undefined {
-  // Node takes headers for Latin 1, and browsers send what they were given, in UTF-8.
-  const text = Buffer.from(String(id), 'latin1').toString()
-  const parts = /^(\d{1,15}) (.+)$/.exec(text)
-  return parts === null ? undefined : { index: Number(parts[1]), epoch: parts[2] as Epoch }
+  session.start(nodePlatform)
 }

@@ -4,11 +4,27 @@ import type { Socket } from 'node:net'
 import { maxLineBytes } from '@jwp/protocol'
 import { failRequest, Pace, type HttpAnswer } from '@jwp/transport'
 import type { ClientConnection } from '../client-connection.js'
-import { streamEvents, type EventStreamNeeds } from './event-stream.js'
+import { allowOrigin, answerOptions } from './cors.js'
+import { credentialsOf, type Credentials } from './credentials.js'
+import { rejectStream, streamEvents, type EventStreamNeeds } from './event-stream.js'
+import type { IdempotencyNeeds } from './idempotency.js'
 import { Publisher } from './publisher.js'
+import { respond } from './respond.js'
 
-export interface HttpClientsNeeds extends Pick<EventStreamNeeds, 'lineageTo' | 'takesTokens'> {
-  readonly open: (connection: ClientConnection, options?: { isVisitor: boolean }) => void
+const methodsOf: Readonly<Record<string, readonly string[]>> = {
+  '/publish': ['POST', 'OPTIONS'],
+  '/events': ['GET', 'HEAD', 'OPTIONS'],
+}
+const tooLong: HttpAnswer = {
+  code: 413,
+  text: `an activity has at most ${maxLineBytes} bytes\n`,
+  headers: { connection: 'close' },
+}
+
+export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, IdempotencyNeeds {
+  readonly open: (connection: ClientConnection, options: { isVisitor: boolean; isPinned: boolean }) => void
+  /** Users may log in with tokens. */
+  readonly takesTokens: boolean
   /** Why the request may not act as a client, for people. */
   readonly whyNot: (request: IncomingMessage) => string | undefined
   /** There is no room for one more. */
@@ -37,54 +53,66 @@ export class HttpClients {
 
   /** False: this request is somebody else's. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
-    const path = request.url?.split('?', 1)[0]
-    if (path !== '/publish' && path !== '/events') return false
-    const method = path === '/publish' ? 'POST' : 'GET'
+    const path = request.url?.split('?', 1)[0] ?? ''
+    if (!Object.hasOwn(methodsOf, path)) return false
     response.setHeader('x-content-type-options', 'nosniff')
-    const foreign = this.#needs.whyNot(request)
-    const refusal =
-      request.method !== method
-        ? { code: 405, text: `${path} is for ${method}\n` }
-        : foreign !== undefined
-          ? { code: 403, text: `${foreign}\n` }
-          : path === '/publish' && !isJson(request)
-            ? { code: 415, text: 'send JSON, with the header "content-type: application/json"\n' }
-            : this.#whyFull(request, response, path === '/events')
-    if (refusal !== undefined) {
-      request.resume()
-      end(response, refusal)
-    } else if (path === '/events') streamEvents(request, response, this.#needs)
-    else this.#publish(request, response).catch((error: unknown) => failRequest(response, error))
+    response.setHeader('vary', 'origin')
+    this.#answer(path, request, response).catch((error: unknown) => failRequest(response, error))
     return true
   }
 
-  #whyFull(request: IncomingMessage, response: ServerResponse, isStream: boolean): HttpAnswer | undefined {
-    const info = this.#needs.whyFull(request, response, isStream)
-    return info === undefined ? undefined : { code: 503, text: `${info}\n` }
+  async #answer(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { whyNot, whyFull, takesTokens, open } = this.#needs
+    const isStream = path === '/events'
+    const reject = (answer: HttpAnswer): void => {
+      request.resume()
+      if (isStream) rejectStream(response, answer)
+      else respond(response, answer)
+    }
+    const foreign = whyNot(request)
+    if (foreign !== undefined) return reject({ code: 403, text: `${foreign}\n` })
+    allowOrigin(request, response)
+    const methods = methodsOf[path]!
+    const allow = methods.join(', ')
+    if (request.method === 'OPTIONS') return answerOptions(request.resume(), response, allow)
+    if (!methods.includes(request.method ?? ''))
+      return reject({ code: 405, text: `${path} is for ${methods[0]}\n`, headers: { allow } })
+    const credentials = credentialsOf(request, takesTokens)
+    if (typeof credentials === 'string') return reject({ code: 401, text: `${credentials}\n` })
+    const badBody = isStream ? undefined : whyBadBody(request)
+    if (badBody !== undefined) return reject(badBody)
+    const full = whyFull(request, response, isStream)
+    if (full !== undefined) return reject({ code: 503, text: `${full}\n` })
+    if (!isStream) return this.#publish(request, response, credentials)
+    return streamEvents(request, response, credentials, {
+      ...this.#needs,
+      open: (connection) => open(connection, { isVisitor: false, isPinned: true }),
+    })
   }
 
-  async #publish(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #publish(
+    request: IncomingMessage,
+    response: ServerResponse,
+    credentials: Credentials,
+  ): Promise<void> {
     const body = await bodyOf(request)
     if (body === 'gone') return
-    if (body === 'too long') {
-      response.setHeader('connection', 'close')
-      return end(response, { code: 413, text: `an activity has at most ${maxLineBytes} bytes\n` })
-    }
+    if (body === 'too long') return respond(response, tooLong)
     const { publisher, pace } = this.#senderOf(request.socket)
-    const answer = await publisher.publish(request, body)
+    const answer = await publisher.publish(request, credentials, body)
     // The next request of this connection is read when this one is answered.
     const restMs = pace?.took(performance.now()) ?? 0
-    if (restMs === 0) end(response, answer)
-    else setTimeout(() => end(response, answer), restMs)
+    if (restMs === 0) respond(response, answer)
+    else setTimeout(() => respond(response, answer), restMs)
   }
 
   #senderOf(socket: Socket): Sender {
     const known = this.#senders.get(socket)
     if (known !== undefined) return known
-    const { open, maxRate, takesTokens } = this.#needs
+    const { open, maxRate } = this.#needs
     const publisher = new Publisher((connection) => {
-      open(connection, { isVisitor: true })
-    }, takesTokens)
+      open(connection, { isVisitor: true, isPinned: true })
+    }, this.#needs)
     socket.once('close', () => {
       publisher.end()
     })
@@ -97,16 +125,13 @@ export class HttpClients {
   }
 }
 
-const isJson = ({ headers }: IncomingMessage): boolean =>
-  /^application\/json\s*(?:;|$)/i.test(headers['content-type'] ?? '')
-
-function end(
-  response: ServerResponse,
-  { code = 200, text, contentType = 'text/plain; charset=utf-8' }: HttpAnswer,
-): void {
-  if (response.destroyed) return
-  response.writeHead(code, { 'content-type': contentType })
-  response.end(text)
+/** What the headers already tell. */
+function whyBadBody({ headers }: IncomingMessage): HttpAnswer | undefined {
+  if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(headers['content-type'] ?? ''))
+    return { code: 415, text: 'send JSON, with the header "content-type: application/json"\n' }
+  if ((headers['content-encoding']?.toLowerCase() ?? 'identity') !== 'identity')
+    return { code: 415, text: 'send the body uncompressed\n', headers: { 'accept-encoding': 'identity' } }
+  return Number(headers['content-length']) > maxLineBytes ? tooLong : undefined
 }
 
 function bodyOf(request: IncomingMessage): Promise<Buffer | 'too long' | 'gone'> {

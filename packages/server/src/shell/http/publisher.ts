@@ -2,16 +2,23 @@
  * Publishes what comes by POST /publish over one connection. Its requests come one after the other, so one session numbers
  * them: the name is checked once, and their order is kept.
  */
-import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { parseUtf8Line } from '@jwp/lines'
-import { asSessionToken, publisherOf, sessionIdOf, type MessagePlace, type SessionToken } from '@jwp/protocol'
+import {
+  findJsonError,
+  publisherOf,
+  sessionIdOf,
+  type MessagePlace,
+  type PublisherId,
+  type SessionToken,
+} from '@jwp/protocol'
 import { jsonAnswer, type HttpAnswer } from '@jwp/transport'
 import { valuesIn } from '@jwp/server/core'
 import type { ClientConnection } from '../client-connection.js'
 import { nodePlatform } from '../platform.js'
-import { credentialsOf, type Credentials } from './credentials.js'
+import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
+import { isSameMessage, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
 import { badAddress, refusalOf, type Told } from './refusals.js'
 
 /** For the message to be logged, in milliseconds. A tree that heals needs less. */
@@ -20,15 +27,21 @@ const answerWithinMs = 30_000
 const unknownFate =
   'it may have been published, or may yet be: the same Idempotency-Key makes it safe to ask again\n'
 
+const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
+
+const byteOrderMark = Buffer.from('\ufeff')
+
 interface Answered extends Told {
   readonly expect?: number
+  readonly publisher?: PublisherId
   readonly id?: number
   readonly places?: readonly MessagePlace[]
 }
 
 export class Publisher {
   readonly #open: (connection: ClientConnection) => void
-  readonly #takesTokens: boolean
+  readonly #log: IdempotencyNeeds
+  #publisher: PublisherId | undefined
   #client: HttpClient | undefined
   /** Whose session it is, and which. */
   #key = ''
@@ -37,24 +50,25 @@ export class Publisher {
   #before: Promise<unknown> = Promise.resolve()
   #hear: ((told: Answered | undefined) => void) | undefined
 
-  constructor(open: (connection: ClientConnection) => void, takesTokens: boolean) {
+  constructor(open: (connection: ClientConnection) => void, log: IdempotencyNeeds) {
     this.#open = open
-    this.#takesTokens = takesTokens
+    this.#log = log
   }
 
   /**
    * Two requests may be here at once, if the second one came with the end of the first.
    * @param body JSON, as it came
    */
-  publish(request: IncomingMessage, body: Buffer): Promise<HttpAnswer> {
-    const answer = this.#before.then(() => this.#publish(request, body))
-    this.#before = answer
+  publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
+    const answer = this.#before.then(() => this.#publish(request, credentials, body))
+    this.#before = answer.catch(() => undefined)
     return answer
   }
 
-  async #publish(request: IncomingMessage, body: Buffer): Promise<HttpAnswer> {
+  async #publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
     const parsed = parseUtf8Line(body)
-    if (!parsed.ok) return { code: 400, text: `${parsed.info}\n` }
+    if (!parsed.ok)
+      return { code: 400, text: `${[parsed.info, findJsonError(body) ?? []].flat().join(': ')}\n` }
     if (typeof parsed.value !== 'object' || parsed.value === null || Array.isArray(parsed.value))
       return { code: 400, text: 'an activity is a JSON object\n' }
     // As of a variable that is not set: all that comes with it would be taken for repetitions of the first.
@@ -66,21 +80,29 @@ export class Publisher {
     const retain = valuesIn(request.url ?? '', 'retain')?.[0]
     if (retain !== undefined && !['', 'true', 'false'].includes(retain))
       return { code: 400, text: 'retain is true or false\n' }
-    const refusal = await this.#logIn(request)
+    const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
     // What is asked again under one key is the first message of its session each time.
     const id = hasKey(request) ? 1 : this.#nextId++
     const topic = topics.length === 0 ? '' : `"topic":${JSON.stringify(topics[0])},`
-    const about = `${topic}${retain === undefined || retain === 'false' ? '' : '"retain":true,'}`
-    const line = [`{"command":"ACTIVITY_MESSAGE","id":${id},${about}"activity":`, body, '}'].map((part) =>
-      Buffer.from(part),
-    )
-    const told = await this.#ask(Buffer.concat(line))
+    const isRetained = retain !== undefined && retain !== 'false'
+    const about = `${topic}${isRetained ? '"retain":true,' : ''}`
+    const opening = `{"command":"ACTIVITY_MESSAGE","id":${id},${about}"activity":`
+    // A byte order mark, as Windows editors write it, is only valid at the start of a text.
+    const json = body.subarray(0, 3).equals(byteOrderMark) ? body.subarray(3) : body
+    const line = Buffer.concat([Buffer.from(opening), json, Buffer.from('}')])
+    const told = await this.#ask(line)
     // Only this server knows this session, and it has nothing under that number.
     if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
     // The server moves its clients when it leaves, also those that wait for an answer.
     if (told === undefined || told.command === 'REDIRECT') return { code: 503, text: unknownFate }
-    return refusalOf(told) ?? jsonAnswer(placeOf(told) ?? { repeated: true })
+    const rejection = refusalOf(told)
+    if (rejection !== undefined) return rejection
+    const place = placeOf(told)
+    const message = { line, topic: topics[0], isRetained }
+    if (hasKey(request) && !isSameMessage(this.#log, message, this.#publisher!, place?.index))
+      return { code: 422, text: reusedKey }
+    return jsonAnswer(place ?? { repeated: true })
   }
 
   /** The connection is gone. */
@@ -88,10 +110,9 @@ export class Publisher {
     this.#client?.leave()
   }
 
-  async #logIn(request: IncomingMessage): Promise<HttpAnswer | undefined> {
-    const credentials = credentialsOf(request, this.#takesTokens)
+  async #logIn(request: IncomingMessage, credentials: Credentials): Promise<HttpAnswer | undefined> {
     const token = hasKey(request)
-      ? tokenOf(credentials, String(request.headers['idempotency-key']))
+      ? sessionOfKey(credentials, String(request.headers['idempotency-key']))
       : undefined
     const key = JSON.stringify([credentials, token])
     if (this.#client?.isOver === false && key === this.#key) return undefined
@@ -115,6 +136,7 @@ export class Publisher {
     if (told === undefined)
       return { code: 503, text: 'the server is leaving: the message was not published\n' }
     this.#nextId = told.expect ?? 1
+    this.#publisher = told.publisher
     return refusalOf(told)
   }
 
@@ -142,23 +164,13 @@ export class Publisher {
 }
 
 /** Of the message that was asked about; undefined: it was logged too long ago. */
-function placeOf({ id, places = [] }: Answered): object | undefined {
+function placeOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'count'> | undefined {
   const last = places.at(-1)
   if (last === undefined || last.id + last.count - 1 !== id) return undefined
   return { epoch: last.epoch, index: last.index + last.count - 1, timestamp: last.timestamp + last.count - 1 }
 }
 
 const hasKey = ({ headers }: IncomingMessage): boolean => headers['idempotency-key'] !== undefined
-
-/** The same for the same key of the same user, at every server: the network knows what it has had of a session. */
-const tokenOf = ({ username, secret }: Credentials, key: string): SessionToken =>
-  asSessionToken(
-    createHash('sha256')
-      // Not a user's token, which may be renewed between two tries. Sessions of two users differ anyway.
-      .update(JSON.stringify(['jwp key', { username, secret }, key]))
-      .digest('hex')
-      .slice(0, 32),
-  )
 
 function resumeOf({ username }: Credentials, token: SessionToken | undefined): object {
   if (token === undefined) return {}

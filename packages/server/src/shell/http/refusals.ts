@@ -33,7 +33,6 @@ export function refusalOf({
 }: Told): HttpAnswer | undefined {
   switch (command) {
     case 'LOGIN_FAILED':
-      // No challenge: a browser would ask its user for a name.
       return { code: info.startsWith('not decided') ? 503 : 401, text: `${info}\n` }
     case 'INVALID_MESSAGE':
       return { code: 400, text: `${info}\n` }

@@ -1,5 +1,6 @@
 /** `jwp events`: GET `/server-events?last=N`, and with `follow=true` all that comes, until the reader ends it. */
 import type { ServerResponse } from 'node:http'
+import { liveStreamHeaders } from '@jwp/transport'
 import type { EventFeed } from './event-feed.js'
 import { refuse, type OperatorRoute } from './operator-door.js'
 
@@ -20,7 +21,7 @@ export function eventsRoute(
       if (Number.isNaN(last)) return refuse(response, 400, 'last is a number of events')
       const full = query.get('follow') === 'true' ? whyFull(response) : undefined
       if (full !== undefined) return refuse(response, 503, full)
-      response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
+      response.writeHead(200, { 'content-type': 'application/x-ndjson', ...liveStreamHeaders })
       response.write(feed.last(last).join('') || '\n')
       if (query.get('follow') === 'true') follow(feed, response)
       else response.end()

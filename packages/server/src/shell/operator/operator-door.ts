@@ -37,7 +37,7 @@ export class OperatorDoor {
 
   /** False: this request is somebody else's. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
-    const [path, query] = (request.url ?? '').split('?', 2)
+    const [path, query] = (request.url ?? '').split(/\?(.*)/s)
     const route = this.#routes.find((each) => each.path === path)
     if (route === undefined) return false
     const whyNot = whyNoOperator(request, this.#token())
@@ -50,7 +50,7 @@ export class OperatorDoor {
       this.#feeds.add(response, () => whyNoOperator(request, this.#token()))
       route.stream(new URLSearchParams(query), response)
     } else
-      answerOf(route, request, new URLSearchParams(query))
+      answerOf(route, request, response, new URLSearchParams(query))
         .then((answer) => send(response, answer))
         .catch((error: unknown) => failRequest(response, error))
     return true
@@ -58,8 +58,9 @@ export class OperatorDoor {
 }
 
 async function answerOf(
-  { read, change }: OperatorRoute,
+  { read, change, stream }: OperatorRoute,
   request: IncomingMessage,
+  response: ServerResponse,
   query: URLSearchParams,
 ): Promise<OperatorAnswer> {
   try {
@@ -70,7 +71,8 @@ async function answerOf(
   } catch (error) {
     return [400, { error: (error as Error).message }]
   }
-  const methods = [read && 'GET', change && 'POST'].filter((method) => method !== undefined)
+  const methods = [(read ?? stream) && 'GET', change && 'POST'].filter((method) => method !== undefined)
+  response.setHeader('allow', methods.join(', '))
   return [405, { error: `only ${methods.join(' and ')} ${methods.length > 1 ? 'are' : 'is'} answered here` }]
 }
 

@@ -2,6 +2,7 @@
 import type { ServerResponse } from 'node:http'
 import { whyNoRuleFilter } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput, TraceWish } from '@jwp/server/core'
+import { liveStreamHeaders } from '@jwp/transport'
 import { refuse, type OperatorRoute } from './operator-door.js'
 
 const mostTraces = 8
@@ -30,7 +31,11 @@ export class TraceRoute implements OperatorRoute {
     if (typeof wish === 'string') return refuse(response, 400, wish)
     if (this.#readers.size >= mostTraces)
       return refuse(response, 503, `${mostTraces} traces are running here already`)
-    response.writeHead(200, { 'content-type': 'application/x-ndjson', 'x-content-type-options': 'nosniff' })
+    response.writeHead(200, {
+      'content-type': 'application/x-ndjson',
+      ...liveStreamHeaders,
+      'x-content-type-options': 'nosniff',
+    })
     const trace = ++this.#count
     this.#readers.set(trace, response)
     const timer = setTimeout(() => response.end(), longestMs).unref()

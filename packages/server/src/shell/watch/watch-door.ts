@@ -3,7 +3,8 @@
  * servers, that.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { bearerOf, failRequest, whyNoAccess, type HttpAccessOptions } from '@jwp/transport'
+import { visibleJson } from '@jwp/protocol'
+import { bearerOf, failRequest, liveStreamHeaders, whyNoAccess, type HttpAccessOptions } from '@jwp/transport'
 import type { Passes } from './passes.js'
 import type { TreeWatch } from './tree-watch.js'
 import type { OpenFeeds } from '../open-feeds.js'
@@ -45,7 +46,8 @@ export class WatchDoor {
     const whyForeign = this.#needs.whyForeign(request)
     const method = path === '/tree/events' ? 'GET' : 'POST'
     if (whyForeign !== undefined) end(request, response, [403, { error: whyForeign }])
-    else if (request.method !== method) end(request, response, [405, { error: `${path} is for ${method}` }])
+    else if (request.method !== method)
+      end(request, response.setHeader('allow', method), [405, { error: `${path} is for ${method}` }])
     else if (path === '/tree/events') this.#stream(request, response)
     else
       this.#post(path, request)
@@ -67,7 +69,7 @@ export class WatchDoor {
     this.#needs.feeds?.add(response, whyNot)
     response.writeHead(200, {
       'content-type': 'text/event-stream',
-      'cache-control': 'no-store',
+      ...liveStreamHeaders,
       'x-content-type-options': 'nosniff',
     })
     response.write(`event: may\ndata: ${JSON.stringify({ act: act !== undefined })}\n\n`)
@@ -84,7 +86,7 @@ export class WatchDoor {
         unfollow = watch.follow(write)
         return
       }
-      response.write(`data: ${change}\n\n`)
+      response.write(`data: ${visibleJson(change)}\n\n`)
     }
     let unfollow = watch.follow(write)
     response.once('close', () => {

@@ -1,0 +1,41 @@
+/**
+ * The id of a server-sent event: all that a server needs to continue the stream, since a reconnecting EventSource sends
+ * nothing but its URL and the last id.
+ *
+ *     42 3.alpha#x1        everything up to log index 42 of that epoch was sent
+ *     42.17.9 3.alpha#x1   the same, but of the history only up to index 17, and of the retained messages up to index 9
+ */
+import { asEpoch, type Epoch, type LogIndex } from '@jwp/protocol'
+
+export interface LogPosition {
+  readonly epoch: Epoch
+  readonly index: LogIndex
+}
+
+export interface EventCursor extends LogPosition {
+  /** Present while history or retained messages are still to come. */
+  readonly pending?: { readonly replayedUpTo: LogIndex; readonly retainedUpTo: LogIndex } | undefined
+}
+
+/** Stands for the epoch of an empty log. */
+export const noEpoch = asEpoch('-')
+
+/** An epoch contains a server's name, and released servers accept line breaks in names. */
+const unsafe = /[\p{Cc}\p{Zl}\p{Zp}]/gu
+const escaped = /\\u([\da-f]{4})/g
+
+export function eventIdOf({ epoch, index, pending }: EventCursor): string {
+  const progress = pending === undefined ? '' : `.${pending.replayedUpTo}.${pending.retainedUpTo}`
+  const safe = epoch.replace(unsafe, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  return `${index}${progress} ${safe}`
+}
+
+/** Undefined: no server wrote this id. */
+export function parseEventId(id: string): EventCursor | undefined {
+  const [, index, replayed, retained, name] = /^(\d{1,15})(?:\.(\d{1,15})\.(\d{1,15}))? (.+)$/.exec(id) ?? []
+  if (name === undefined) return undefined
+  const epoch = asEpoch(name.replace(escaped, (_, code: string) => String.fromCharCode(parseInt(code, 16))))
+  const pending =
+    replayed === undefined ? undefined : { replayedUpTo: Number(replayed), retainedUpTo: Number(retained) }
+  return { epoch, index: Number(index), pending }
+}

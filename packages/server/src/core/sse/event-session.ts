@@ -1,0 +1,228 @@
+/**
+ * One stream of server-sent events, without I/O. The subscriber cannot speak, so this acts for it: it logs in, subscribes,
+ * drops duplicates, and keeps the subscriber's last event id at a position from which any server can continue.
+ */
+import {
+  publisherOf,
+  sessionIdOf,
+  type Lineage,
+  type LinePosition,
+  type LogIndex,
+  type Platform,
+  type PublisherId,
+  type ReplayStart,
+  type ServerCommand,
+  type SessionToken,
+} from '@jwp/protocol'
+import { eventIdOf, noEpoch, type EventCursor, type LogPosition } from './event-id.js'
+
+export interface EventRequest {
+  readonly credentials: { readonly username: string; readonly secret?: string; readonly token?: string }
+  /** Empty: broadcasts. */
+  readonly filters: readonly string[]
+  /** History to send first. */
+  readonly from: ReplayStart | undefined
+  /** From `Last-Event-ID`, with the log that leads there and a fresh token. */
+  readonly resume:
+    { readonly cursor: EventCursor; readonly lineage: Lineage; readonly session: SessionToken } | undefined
+}
+
+export interface EventSessionOutput {
+  toServer(command: object): void
+  /** Text of the stream. The first call accepts the request. */
+  write(text: string): void
+  /** Before anything was written: the server's reason to reject the request. */
+  reject(command: ServerCommand): void
+  end(): void
+}
+
+/** How long an EventSource waits before it reconnects; browsers default to 3 s. */
+export const retryField = 'retry: 500\n'
+/** Publishers whose last number is remembered, to recognise their messages after a merge. */
+const maxPublishers = 1_024
+const nothingSent = { replayedUpTo: 0, retainedUpTo: 0 }
+
+export class EventSession {
+  readonly #request: EventRequest
+  readonly #output: EventSessionOutput
+  #cursor: EventCursor
+  #isOpen = false
+  /** Between SUBSCRIBE and REPLAYED at the start: where live messages will begin. */
+  #liveFrom: LogPosition | undefined
+  /** After a gap: retained messages above this index arrive in the stream itself. */
+  #gapEnd: LogIndex | undefined
+  /** SUBSCRIBE commands whose retained messages and history have not all come. */
+  #unanswered = 0
+  readonly #numbers = new Map<PublisherId, number>()
+  /** `#numbers` at the last truncation of the log: these messages may come again at other positions. */
+  #beforeTruncation = new Map<PublisherId, number>()
+  /** Written before the previous heartbeat. */
+  #written: LogPosition | undefined
+
+  constructor(request: EventRequest, output: EventSessionOutput) {
+    this.#request = request
+    this.#output = output
+    const pending = request.filters.length > 0 ? nothingSent : undefined
+    this.#cursor = request.resume?.cursor ?? { epoch: noEpoch, index: 0, pending }
+  }
+
+  /** The stream begins with history or retained messages, which only SUBSCRIBE brings. */
+  get #beginsWithPast(): boolean {
+    const { filters, resume } = this.#request
+    return filters.length > 0 && (resume === undefined || resume.cursor.pending !== undefined)
+  }
+
+  start(platform: Pick<Platform, 'sha256Hex'>): void {
+    const { credentials, filters, resume } = this.#request
+    const publisher =
+      resume && publisherOf(sessionIdOf(resume.session, credentials.username, platform), undefined)
+    this.#output.toServer({
+      command: 'LOGIN',
+      ...credentials,
+      ...(filters.length === 0
+        ? { features: ['resume'] }
+        : { features: ['resume', 'topics'], broadcasts: false }),
+      ...(filters.length > 0 && !this.#beginsWithPast && { subscribe: filters }),
+      ...(resume && { resume: { session: resume.session, publisher, lineage: resume.lineage } }),
+    })
+  }
+
+  /** Keeps proxies from closing a silent stream. What was written a heartbeat ago counts as delivered. */
+  heartbeat(isBlocked: boolean): void {
+    if (!this.#isOpen) return
+    if (this.#written !== undefined) this.#output.toServer({ command: 'DELIVERED', ...this.#written })
+    const { epoch, index } = this.#cursor
+    this.#written = isBlocked || this.#cursor === this.#request.resume?.cursor ? undefined : { epoch, index }
+    if (!isBlocked) this.#output.write(':\n\n')
+  }
+
+  /** @param json the message as one line */
+  message({ epoch, index, publisher, n, past }: LinePosition, json: string): void {
+    // Before the subscription holds, a user's durable subscriptions may already deliver.
+    if (!this.#isOpen) this.#open()
+    const { pending } = this.#cursor
+    if (past !== undefined) {
+      const progress = past === 'replayed' ? 'replayedUpTo' : 'retainedUpTo'
+      if (pending === undefined || index <= pending[progress] || index > (this.#gapEnd ?? index)) return
+      this.#cursor = { ...this.#cursor, pending: { ...pending, [progress]: index } }
+      return this.#output.write(`data: ${json}\n\n${this.#idField}\n`)
+    }
+    if (!this.#advance({ epoch, index }) || n <= (this.#beforeTruncation.get(publisher) ?? 0)) return
+    this.#remember(publisher, n)
+    this.#output.write(`${this.#idField}data: ${json}\n\n`)
+  }
+
+  command(command: ServerCommand): void {
+    switch (command.command) {
+      case 'PING':
+        return this.#output.toServer({ command: 'PONG' })
+      case 'LOGIN_SUCCESS':
+        return this.#loggedIn({ epoch: command.lineage?.at(-1)?.[0] ?? noEpoch, index: command.at ?? 0 })
+      case 'PONG':
+        return this.#open()
+      case 'SUBSCRIBED':
+        return this.#subscribed(command)
+      case 'REPLAYED':
+        return this.#pastEnded()
+      case 'GAP':
+        return this.#gap(command)
+      case 'EPOCH':
+        if (command.index <= this.#cursor.index) this.#truncated()
+        return this.#moveTo(command, true)
+      case 'AT':
+        return this.#moveTo(command, false)
+      case 'UNSUBSCRIBED':
+        if (!this.#isOpen) return this.#output.reject(command)
+        // The permission was withdrawn. A browser reconnects from this position, and is rejected then.
+        this.#moveTo({ epoch: command.epoch ?? noEpoch, index: command.index }, false)
+        return this.#output.end()
+      default:
+        if (!this.#isOpen) this.#output.reject(command)
+    }
+  }
+
+  get #idField(): string {
+    return `id: ${eventIdOf(this.#cursor)}\n`
+  }
+
+  #open(): void {
+    if (this.#isOpen) return
+    this.#isOpen = true
+    this.#output.write(`:\n\n${retryField}${this.#idField}\n`)
+  }
+
+  #loggedIn(at: LogPosition): void {
+    const { filters, from, resume } = this.#request
+    if (resume === undefined) this.#cursor = { ...this.#cursor, ...at }
+    if (filters.length === 0) return this.#open()
+    // Forbidden filters are named right after the login: if PONG comes first, there are none.
+    if (!this.#beginsWithPast) return this.#output.toServer({ command: 'PING' })
+    // With the position, history ends where it ended for the first server that was asked.
+    const { epoch, index } = this.#cursor
+    this.#subscribe(resume === undefined ? from : { ...from, epoch, index })
+  }
+
+  #subscribe(from: ReplayStart | undefined): void {
+    this.#unanswered++
+    this.#output.toServer({ command: 'SUBSCRIBE', filters: this.#request.filters, ...(from && { from }) })
+  }
+
+  #subscribed(answer: Extract<ServerCommand, { command: 'SUBSCRIBED' | 'UNSUBSCRIBED' }>): void {
+    if (answer.denied !== undefined) return this.#isOpen ? this.#output.end() : this.#output.reject(answer)
+    if (this.#gapEnd === undefined) {
+      this.#liveFrom = { epoch: answer.epoch ?? noEpoch, index: answer.index }
+      if (this.#request.resume === undefined) this.#cursor = { ...this.#cursor, ...this.#liveFrom }
+    }
+    if (answer.replay !== true) this.#pastEnded()
+    this.#open()
+  }
+
+  #pastEnded(): void {
+    if (--this.#unanswered > 0) return
+    const liveFrom = this.#liveFrom
+    this.#liveFrom = this.#gapEnd = undefined
+    this.#cursor = { ...this.#cursor, pending: undefined }
+    if (liveFrom !== undefined) this.#advance(liveFrom)
+    if (this.#isOpen) this.#output.write(`${this.#idField}\n`)
+  }
+
+  #gap(gap: Extract<ServerCommand, { command: 'GAP' }>): void {
+    if (!this.#beginsWithPast || this.#request.resume !== undefined) this.#open()
+    if (!this.#isOpen) return
+    const isSubscribing = this.#unanswered > 0 && this.#gapEnd === undefined
+    if (!isSubscribing) this.#advance({ epoch: gap.lineage?.at(-1)?.[0] ?? noEpoch, index: gap.to })
+    const mayBeStale = gap.missed > 0 && this.#request.filters.length > 0 && !isSubscribing
+    if (mayBeStale) {
+      this.#gapEnd = gap.to
+      this.#cursor = { ...this.#cursor, pending: { replayedUpTo: gap.to, retainedUpTo: 0 } }
+    }
+    this.#output.write(`event: gap\ndata: ${JSON.stringify(gap)}\n\n${this.#idField}\n`)
+    if (mayBeStale) this.#subscribe(undefined)
+  }
+
+  /** An id without data moves the subscriber's position, and is no event. */
+  #moveTo({ epoch, index }: LogPosition, mayGoBack: boolean): void {
+    if (!this.#isOpen || (this.#unanswered > 0 && this.#gapEnd === undefined)) return
+    if (this.#advance({ epoch, index }, mayGoBack)) this.#output.write(`${this.#idField}\n`)
+  }
+
+  /** False: the subscriber has been there, though this server may not have known it. */
+  #advance({ epoch, index }: LogPosition, mayGoBack = false): boolean {
+    const { pending, ...last } = this.#cursor
+    if (!mayGoBack && epoch === last.epoch && index <= last.index) return false
+    this.#cursor = { epoch, index, pending: pending && { ...pending, replayedUpTo: index } }
+    return true
+  }
+
+  #truncated(): void {
+    this.#beforeTruncation = new Map(this.#numbers)
+    this.#written = undefined
+  }
+
+  #remember(publisher: PublisherId, n: number): void {
+    this.#beforeTruncation.delete(publisher)
+    this.#numbers.delete(publisher)
+    this.#numbers.set(publisher, n)
+    if (this.#numbers.size > maxPublishers) this.#numbers.delete(this.#numbers.keys().next().value!)
+  }
+}

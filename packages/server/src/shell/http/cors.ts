@@ -1,0 +1,23 @@
+/** CORS for a request whose origin is already known to be allowed. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+
+export function allowOrigin({ headers }: IncomingMessage, response: ServerResponse): void {
+  if (headers.origin === undefined) return
+  response.setHeader('access-control-allow-origin', headers.origin)
+  response.setHeader('access-control-allow-credentials', 'true')
+  response.setHeader('access-control-expose-headers', 'retry-after, www-authenticate')
+}
+
+export function answerOptions({ headers }: IncomingMessage, response: ServerResponse, allow: string): void {
+  const asked = headers['access-control-request-headers']
+  response.writeHead(204, {
+    allow,
+    'access-control-allow-methods': allow,
+    'access-control-max-age': '600',
+    ...(asked !== undefined && { 'access-control-allow-headers': asked }),
+    ...(headers['access-control-request-private-network'] !== undefined && {
+      'access-control-allow-private-network': 'true',
+    }),
+  })
+  response.end()
+}

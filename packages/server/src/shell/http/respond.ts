@@ -1,0 +1,22 @@
+/** Ends a response of `/publish` or `/events`, with the headers that RFC 9110 asks for with its status. */
+import type { ServerResponse } from 'node:http'
+import type { HttpAnswer } from '@jwp/transport'
+
+export function respond(
+  response: ServerResponse,
+  { code = 200, text, contentType = 'text/plain; charset=utf-8', headers }: HttpAnswer,
+): void {
+  if (response.destroyed || response.headersSent) return
+  // A browser answers a Basic challenge with a password dialogue, behind the page's back.
+  const isBrowser =
+    response.req.headers['sec-fetch-mode'] !== undefined || response.req.headers.origin !== undefined
+  const challenges = ['Bearer realm="jwp"', ...(isBrowser ? [] : ['Basic realm="jwp", charset="UTF-8"'])]
+  response.writeHead(code, {
+    'content-type': contentType,
+    'cache-control': 'no-store',
+    ...(code === 401 && { 'www-authenticate': challenges }),
+    ...(code === 503 && { 'retry-after': '1' }),
+    ...headers,
+  })
+  response.end(text)
+}
