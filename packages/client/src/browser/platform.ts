@@ -52,6 +52,7 @@ export function laterIfStillThere(waitMs: number, call: () => void): () => void 
 
 /** The device is online again, or the page is seen again: its timers may have slept. Returns what ends the listening. */
 export function onWayBack(call: () => void): () => void {
+  if (typeof addEventListener === 'undefined') return () => undefined
   const ended = new AbortController()
   const { signal } = ended
   addEventListener('online', call, { signal })
@@ -67,15 +68,17 @@ export function onWayBack(call: () => void): () => void {
   }
 }
 
-const isSecure = location.protocol === 'https:'
+/** Undefined outside of a page or worker, as in a test runner or a server-side render. */
+const page = typeof location === 'undefined' ? undefined : location
+const isSecure = page?.protocol === 'https:'
 
 /** Where the page came from; undefined for one that was opened as a file. */
 export const homeServer: Endpoint | undefined =
-  location.hostname === ''
+  page === undefined || page.hostname === ''
     ? undefined
     : {
-        hostname: location.hostname.replace(/^\[(.*)\]$/, '$1'),
-        port: Number(location.port || (isSecure ? 443 : 80)),
+        hostname: page.hostname.replace(/^\[(.*)\]$/, '$1'),
+        port: Number(page.port || (isSecure ? 443 : 80)),
       }
 
 /** @throws Error for a CA: a page cannot choose whom its browser trusts. */
