@@ -1,31 +1,42 @@
 /** What can go wrong, and whether a message may have been published all the same. */
 
-import type { NotPublishedReason } from '@jwp/protocol'
+import { visibleText, type NotPublishedReason } from '@jwp/protocol'
+
+/** Messages quote topics, names and server text, and end up in logs: control characters are escaped. */
+class ClientError extends Error {
+  constructor(message?: string, options?: ErrorOptions) {
+    super(message && visibleText(String(message)), options)
+  }
+}
 
 /** An option of `connect`, `register`, `send` or `close` makes no sense. Nothing was done; the message names the option. */
 export class BadOption extends TypeError {
   override readonly name = 'BadOption'
+
+  constructor(message?: string, options?: ErrorOptions) {
+    super(message && visibleText(String(message)), options)
+  }
 }
 
 /** The network refused the name or the secret. Trying again does not help. */
-export class LoginFailed extends Error {
+export class LoginFailed extends ClientError {
   override readonly name = 'LoginFailed'
 }
 
 /**
  * No server has let this client in in time, or the attempt was aborted. Nothing was published; trying again is safe.
  */
-export class NotConnected extends Error {
+export class NotConnected extends ClientError {
   override readonly name = 'NotConnected'
 }
 
 /** The name was not registered; the message tells why. */
-export class RegisterFailed extends Error {
+export class RegisterFailed extends ClientError {
   override readonly name = 'RegisterFailed'
 }
 
 /** The secret is what it was. The connection goes on. */
-export class SecretNotChanged extends Error {
+export class SecretNotChanged extends ClientError {
   override readonly name = 'SecretNotChanged'
 
   /** @param mayStill the network has not decided yet: from some moment on the new one may count */
@@ -38,12 +49,12 @@ export class SecretNotChanged extends Error {
 }
 
 /** Another program goes on with this session; this one has ended. */
-export class SessionTakenOver extends Error {
+export class SessionTakenOver extends ClientError {
   override readonly name = 'SessionTakenOver'
 }
 
 /** The message surely was not published: sending it again is safe. */
-export class NotPublished extends Error {
+export class NotPublished extends ClientError {
   override readonly name: string = 'NotPublished'
 }
 
@@ -67,21 +78,21 @@ export class MessageRefused extends NotPublished {
 }
 
 /** The message was sent, and what became of it is unknown: sending it again may publish it twice. */
-export class MaybePublished extends Error {
+export class MaybePublished extends ClientError {
   override readonly name = 'MaybePublished'
 }
 
 /** The request was published, and no answer has come, or none can come any more. */
-export class NotAnswered extends Error {
+export class NotAnswered extends ClientError {
   override readonly name = 'NotAnswered'
 }
 
 /** This user may not read what a subscription is for. The connection and other subscriptions go on. */
-export class NotAllowed extends Error {
+export class NotAllowed extends ClientError {
   override readonly name = 'NotAllowed'
 }
 
 /** The servers refused what this client says, again and again. */
-export class Refused extends Error {
+export class Refused extends ClientError {
   override readonly name = 'Refused'
 }
