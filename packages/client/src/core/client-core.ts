@@ -175,6 +175,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'handled':
         return this.#progress.handled(input)
       case 'reading':
+        this.#readFlow.hasReserve = input.hasReserve === true
         return this.#reading(input.paused)
       case 'answers':
         this.#readFlow.areAnswersAwaited = input.areAwaited

@@ -9,9 +9,14 @@ export class DurableFilters {
   readonly #kept = new Set<string>()
   /** Of these the server has been told on this connection. */
   readonly #said = new Set<string>()
+  /** Wanted since the first login, and no server has been told. */
+  readonly #unsaid = new Set<string>()
+  #hasLoggedIn = false
 
   want(filters: readonly string[]): void {
     for (const filter of filters) {
+      const isKnown = this.#wanted.has(filter) || this.#ended.has(filter) || this.#kept.has(filter)
+      if (this.#hasLoggedIn && !isKnown) this.#unsaid.add(filter)
       this.#wanted.add(filter)
       this.#ended.delete(filter)
     }
@@ -19,7 +24,10 @@ export class DurableFilters {
 
   /** No subscription has them any more. */
   end(filters: readonly string[]): void {
-    for (const filter of filters) if (this.#wanted.delete(filter)) this.#ended.add(filter)
+    for (const filter of filters) {
+      const isUnsaid = this.#unsaid.delete(filter)
+      if (this.#wanted.delete(filter) && !isUnsaid) this.#ended.add(filter)
+    }
   }
 
   /** The program may not have them now. The device keeps them, for when it may. */
@@ -33,6 +41,7 @@ export class DurableFilters {
 
   /** A login has succeeded. @param kept all that the device has; @returns those of which the program has said nothing */
   loggedIn(kept: readonly string[]): readonly string[] {
+    this.#hasLoggedIn = true
     this.#kept.clear()
     this.#said.clear()
     this.keep(kept)
@@ -59,6 +68,7 @@ export class DurableFilters {
   takeBegun(): readonly string[] {
     const begun = [...this.#wanted].filter((filter) => !this.#kept.has(filter) && !this.#said.has(filter))
     for (const filter of begun) this.#said.add(filter)
+    this.#unsaid.clear()
     return begun
   }
 

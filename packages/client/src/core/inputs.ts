@@ -51,7 +51,12 @@ export type ClientInput =
   /** The program is done with the broadcast at this place, and with all before it. Need not be said of each. */
   | { readonly type: 'handled'; readonly epoch: Epoch; readonly index: LogIndex }
   /** `paused`: there is no room for more broadcasts. Answered by `hold` and `release`, as acknowledgements allow. */
-  | { readonly type: 'reading'; readonly paused: boolean }
+  | {
+      readonly type: 'reading'
+      readonly paused: boolean
+      /** Messages that must be read to reach a reply or an acknowledgement can still be buffered (default: false). */
+      readonly hasReserve?: boolean
+    }
   /** The program waits for an answer to what it has published, and may not read before it has that. */
   | { readonly type: 'answers'; readonly areAwaited: boolean }
   /** `gracefully`: first wait until every message has settled. */

@@ -15,6 +15,8 @@ export class ReadFlow {
   #hasSkipped = false
   /** The program waits for what another client says. */
   areAnswersAwaited = false
+  /** The queues are full by count, and can still take what stands before a reply. */
+  hasReserve = false
 
   /** The program that reads is behind: there is no room. */
   get isFull(): boolean {
@@ -28,7 +30,7 @@ export class ReadFlow {
 
   /** What comes now is not kept. */
   get mustSkip(): boolean {
-    if (!this.#isFull) return false
+    if (!this.#isFull || (this.hasReserve && !this.#hasSkipped)) return false
     return !this.#hasWindow || this.#hasBegunFull || this.areAnswersAwaited || this.#hasSkipped
   }
 

@@ -2,7 +2,7 @@
 export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   readonly #maxWaiting: number
   readonly #maxBytes: number
-  readonly #pause: (paused: boolean) => void
+  readonly #pause: (paused: boolean, hasBytesLeft: boolean) => void
   readonly #onReturn: () => void
   readonly #onDone: (item: Item) => void
   /** In the hands of the reader. */
@@ -13,10 +13,11 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   #ended = false
   #error: Error | undefined
   #paused = false
+  #isStopped = false
 
   constructor(
     limits: { readonly maxWaiting: number; readonly maxBytes: number },
-    pause: (paused: boolean) => void,
+    pause: (paused: boolean, hasBytesLeft: boolean) => void,
     onReturn: () => void,
     onDone: (item: Item) => void,
   ) {
@@ -28,7 +29,7 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   }
 
   push(item: Item, bytes: number): void {
-    const reader = this.#readers.shift()
+    const reader = this.#isStopped ? undefined : this.#readers.shift()
     if (reader !== undefined) {
       this.#handedOut = item
       reader.resolve({ done: false, value: item })
@@ -46,6 +47,11 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
       if (error === undefined) reader.resolve({ done: true, value: undefined })
       else reader.reject(error)
     }
+  }
+
+  /** Hands out nothing more. What waits stays unhandled. */
+  stop(): void {
+    this.#isStopped = true
   }
 
   /** There is room for no more. */
@@ -71,6 +77,7 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
     this.#bytes -= first.bytes
     if (this.#waiting.length <= this.#maxWaiting / 2 && this.#bytes <= this.#maxBytes / 2)
       this.#setPaused(false)
+    else if (this.#paused && this.#bytes <= this.#maxBytes / 2) this.#setPaused(true)
     return first.item
   }
 
@@ -101,7 +108,7 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   next(): Promise<IteratorResult<Item>> {
     // A reader that asks for the next one is done with the last.
     this.settle()
-    const first = this.take()
+    const first = this.#isStopped ? undefined : this.take()
     if (first !== undefined) {
       this.#handedOut = first
       return Promise.resolve({ done: false, value: first })
@@ -114,8 +121,8 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   }
 
   #setPaused(paused: boolean): void {
-    if (this.#paused === paused) return
+    if (!this.#paused && !paused) return
     this.#paused = paused
-    this.#pause(paused)
+    this.#pause(paused, this.#bytes < this.#maxBytes)
   }
 }

@@ -76,11 +76,6 @@ export class ClientDriver {
     this.#driver.handle(input)
   }
 
-  /** There is no room for more broadcasts, or there is again. */
-  pauseReading(paused: boolean): void {
-    this.handle({ type: 'reading', paused })
-  }
-
   #execute(effect: ClientEffect): void {
     switch (effect.type) {
       case 'dial':

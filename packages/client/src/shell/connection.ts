@@ -4,6 +4,7 @@ import {
   answerTopicOf,
   inboxKindOf,
   unixMsOfTimestamp,
+  visibleText,
   type Activity,
   type Endpoint,
   type Epoch,
@@ -91,7 +92,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   readonly #driver: ClientDriver
   readonly #sends = new OpenSends()
   readonly #queue: BroadcastQueue<Broadcast>
-  readonly #brake = new ReadingBrake((paused) => this.#driver.pauseReading(paused))
+  readonly #brake = new ReadingBrake((paused, hasBytesLeft) =>
+    this.#driver.handle({ type: 'reading', paused, hasReserve: hasBytesLeft && this.#requests.isUsed }),
+  )
   readonly #subscriptions: Subscriptions
   #hasSubscribed = false
   /** Filters of the session that goes on here, until the program subscribes to them itself. */
@@ -103,8 +106,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   })
   readonly #requests = new Requests({
     publisher: () => this.#driver.session?.publisher,
-    nextLogin: () => this.#nextLogin(),
-    subscribe: (filter) => this.#open([filter], false),
+    subscribe: (filter) => {
+      this.#brake.report()
+      return this.#open([filter], false)
+    },
     publish: (activity, topic) => ({
       ticket: this.#sends.nextTicket,
       receipt: this.send(activity, { topic }),
@@ -124,6 +129,12 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #isClosing = false
   #ended = false
   #error: Error | undefined
+  /** Calls of `close` that wait for the end. */
+  readonly #closers: (() => void)[] = []
+  readonly #onNewListener = (event: unknown): void => {
+    // It is not in the list of listeners yet.
+    if (event === 'broadcast' && this.#unread.isAwaited) afterThisCode(() => this.#giveToListeners())
+  }
 
   /** Use `connect`. */
   constructor(options: ConnectOptions) {
@@ -137,8 +148,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     }
     this.#queue = new BroadcastQueue(
       bounds,
-      (isFull) => {
-        this.#brake.set(this.#queue, isFull)
+      (isFull, hasBytesLeft) => {
+        this.#brake.set(this.#queue, isFull, hasBytesLeft)
       },
       () => {
         this.#iterating = false
@@ -149,7 +160,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     )
     this.#subscriptions = new Subscriptions({
       limits: bounds,
-      onFull: (queue, isFull) => this.#brake.set(queue, isFull),
+      onFull: (queue, isFull, hasBytesLeft) => this.#brake.set(queue, isFull, hasBytesLeft),
       onHandled: (broadcast) => {
         if (broadcast.past === undefined) this.#handled.done(broadcast)
       },
@@ -161,7 +172,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       onLetGo: (filters, count) => {
         if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
         this.#endResumed(filters)
-        this.emit('warning', `nothing reads ${filters.join(', ')}: ${count} activities count as had`)
+        this.#emit('warning', `nothing reads ${filters.join(', ')}: ${count} activities count as had`)
       },
     })
     const resumes = savedSessionFrom(options, username)
@@ -188,15 +199,21 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       },
     )
     const abort = (): void => {
+      this.#stopReading()
       this.#driver.handle({ type: 'close', gracefully: false })
     }
     options.signal?.addEventListener('abort', abort)
     // A program may use one signal for all connections that it ever has.
     this.#forgetSignal = () => options.signal?.removeEventListener('abort', abort)
-    EventEmitter.prototype.on.call(this, 'newListener', (event) => {
-      // It is not in the list of listeners yet.
-      if (event === 'broadcast' && this.#unread.isAwaited) afterThisCode(() => this.#giveToListeners())
-    })
+    EventEmitter.prototype.on.call(this, 'newListener', this.#onNewListener)
+  }
+
+  /** Removes the program's listeners. */
+  override removeAllListeners(...event: [event?: unknown]): this {
+    EventEmitter.prototype.removeAllListeners.apply(this, event as [])
+    EventEmitter.prototype.off.call(this, 'newListener', this.#onNewListener)
+    EventEmitter.prototype.on.call(this, 'newListener', this.#onNewListener)
+    return this
   }
 
   /** Who this is; with a `token` alone, as the network says. */
@@ -411,13 +428,13 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       if (this.#unread.isAwaited) this.#letGo()
       this.#queue.settle()
       this.#subscriptions.settle()
-      this.#handled.flush()
     }
+    this.#stopReading()
     await new Promise<void>((resolve) => {
       const met = inTime(withinMs, () => {
         this.#driver.handle({ type: 'close', gracefully: false })
       })
-      this.once('closed', () => {
+      this.#closers.push(() => {
         met()
         resolve()
       })
@@ -431,9 +448,29 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast> {
     const gap = this.#unread.readerCame()
-    if (gap !== undefined) afterThisTurn(() => this.emit('gap', gap))
+    if (gap !== undefined) afterThisTurn(() => this.#emit('gap', gap))
     this.#iterating = true
     return this.#queue
+  }
+
+  /** Ends the loops whose unread messages the next run gets, and confirms what they have handled. */
+  #stopReading(): void {
+    this.#isClosing = true
+    if (this.#username !== anonymous) this.#queue.stop()
+    this.#subscriptions.stopDurable()
+    this.#handled.flush()
+  }
+
+  /** A listener's exception is rethrown as an uncaught one, outside of the library's own work. */
+  #emit<Event extends keyof ConnectionEvents>(event: Event, ...args: ConnectionEvents[Event]): boolean {
+    try {
+      return (this.emit as (event: string, ...args: unknown[]) => boolean)(event, ...args)
+    } catch (error) {
+      afterThisCode(() => {
+        throw error
+      })
+      return true
+    }
   }
 
   #observe(effect: ClientEffect): void {
@@ -480,20 +517,6 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     }
   }
 
-  #nextLogin(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const settle = (): void => {
-        this.off('connected', settle)
-        this.off('closed', settle)
-        if (this.#ended) reject(this.#error ?? new Error('the connection was closed'))
-        else resolve()
-      }
-      if (this.#ended) return settle()
-      this.on('connected', settle)
-      this.on('closed', settle)
-    })
-  }
-
   #deliver(positioned: PositionedBroadcast, bytes: number, subscription: number | undefined): void {
     const broadcast = shownBroadcast(positioned)
     const { topic } = broadcast
@@ -507,7 +530,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       this.#queue.push(broadcast, bytes)
       return this.#letGoIfFull()
     }
-    const isHeard = this.emit('broadcast', broadcast)
+    const isHeard = this.#emit('broadcast', broadcast)
     if (this.#iterating) this.#queue.push(broadcast, bytes)
     // What no listener wants is handled, too; but not what comes when the program is on its way out.
     else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
@@ -533,15 +556,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         this.#unread.readerCame()
         return
       }
-      try {
-        this.emit('broadcast', broadcast)
-        this.#handled.done(broadcast)
-      } catch (error) {
-        // The program hears of the exception, and the other listeners still get the broadcast.
-        afterThisCode(() => {
-          throw error
-        })
-      }
+      this.#emit('broadcast', broadcast)
+      this.#handled.done(broadcast)
     }
   }
 
@@ -569,28 +585,29 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       case 'online':
         this.#server = event.server
         this.#username = event.username ?? this.#username
-        this.emit('connected', event.server, { resumed: event.resumed })
+        this.#requests.loggedIn()
+        this.#emit('connected', event.server, { resumed: event.resumed })
         return
       case 'offline':
-        this.emit('disconnected', event.server, event.info)
+        this.#emit('disconnected', event.server, visibleText(event.info))
         return
       case 'gap': {
         const gap = { from: event.from, to: event.to, missed: event.missed }
         // A program that still awaits the connection cannot listen yet.
-        afterThisTurn(() => this.emit('gap', gap))
+        afterThisTurn(() => this.#emit('gap', gap))
         return
       }
       case 'presence': {
         const { username, online, timestamp } = event
         const time = timestamp === undefined ? undefined : new Date(unixMsOfTimestamp(timestamp))
-        this.emit('presence', { username, online, time })
+        this.#emit('presence', { username, online, time })
         return
       }
       case 'warning':
-        this.emit('warning', event.info)
+        this.#emit('warning', visibleText(event.info))
         return
       case 'redirected':
-        this.emit('redirected', event.to)
+        this.#emit('redirected', event.to)
         return
     }
   }
@@ -598,11 +615,14 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #end(error: Error | undefined): void {
     this.#ended = true
     this.#error = error
+    this.#stopReading()
+    this.#requests.end(error)
     this.#unread.end()
     this.#queue.end(error)
     this.#subscriptions.end(error)
     this.#forgetSignal()
-    this.emit('closed', error)
+    for (const resolve of this.#closers.splice(0)) resolve()
+    this.#emit('closed', error)
   }
 
   /** Why the connection ended, if it was not asked to. */

@@ -1,17 +1,21 @@
 /** The connection is read while nobody holds the brake: each queue that is full does. */
 export class ReadingBrake {
-  readonly #onChange: (paused: boolean) => void
-  readonly #holders = new Set<object>()
+  readonly #onChange: (paused: boolean, hasBytesLeft: boolean) => void
+  /** For each holder, whether it is still below its byte limit. */
+  readonly #holders = new Map<object, boolean>()
 
-  constructor(onChange: (paused: boolean) => void) {
+  constructor(onChange: (paused: boolean, hasBytesLeft: boolean) => void) {
     this.#onChange = onChange
   }
 
-  set(holder: object, holds: boolean): void {
-    const wasPaused = this.#holders.size > 0
-    if (holds) this.#holders.add(holder)
+  set(holder: object, holds: boolean, hasBytesLeft = true): void {
+    if (this.#holders.get(holder) === (holds ? hasBytesLeft : undefined)) return
+    if (holds) this.#holders.set(holder, hasBytesLeft)
     else this.#holders.delete(holder)
-    const isPaused = this.#holders.size > 0
-    if (isPaused !== wasPaused) this.#onChange(isPaused)
+    this.report()
+  }
+
+  report(): void {
+    this.#onChange(this.#holders.size > 0, [...this.#holders.values()].every(Boolean))
   }
 }

@@ -6,14 +6,13 @@ import { answerTopicOf, type Activity } from '@jwp/protocol'
 import type { Ticket } from '@jwp/client/core'
 import type { Broadcast } from './broadcast.js'
 import { inTime } from './deadline.js'
-import { NotAnswered, NotPublished } from './errors.js'
+import { NotAnswered } from './errors.js'
+import { Gate } from './gate.js'
 import type { Subscription } from './subscription.js'
 
 export interface RequestsNeeds {
   /** Under which name the network knows what we publish; undefined: it has not told yet. */
   readonly publisher: () => string | undefined
-  /** Resolves at the next login; rejects if the connection ends before. */
-  readonly nextLogin: () => Promise<void>
   readonly subscribe: (filter: string) => Subscription
   readonly publish: (activity: Activity, topic: string) => Publication
   /** Of the message with this number; undefined: there is none, or it was acknowledged a while ago. */
@@ -36,7 +35,7 @@ interface Question {
 
 interface Inbox {
   readonly publisher: string
-  readonly ready: Promise<void>
+  readonly ready: Gate
   /** On their way, without a receipt: an answer may be here before it. */
   readonly leaving: Map<Ticket, Question>
   /** By the number of the request. */
@@ -45,19 +44,14 @@ interface Inbox {
   end?: string
 }
 
-/**
- * So long an answer may wait behind what the program has no room for. Then all that is thrown away, and fetched again
- * later: the program may read nothing before it has its answer. Lower: more is fetched twice.
- */
-const patienceMs = 500
-
 export class Requests {
   readonly #needs: RequestsNeeds
   #inbox: Inbox | undefined
-  /** Undefined: nobody waits for it. */
-  #login: Promise<void> | undefined
-  /** Questions that have waited for so long. */
-  readonly #late = new Set<Question>()
+  /** Opens at the next login. */
+  #login = new Gate()
+  readonly #open = new Set<Question>()
+  /** The program has made a request. */
+  isUsed = false
 
   constructor(needs: RequestsNeeds) {
     this.#needs = needs
@@ -65,10 +59,11 @@ export class Requests {
 
   /** @throws NotPublished, MaybePublished, or NotAnswered */
   async ask(topic: string, activity: Activity, withinMs: number): Promise<Broadcast> {
+    this.isUsed = true
     const untilMs = performance.now() + withinMs
     const publisher = this.#needs.publisher() ?? (await this.#publisherWithin(untilMs, withinMs))
     const inbox = this.#openInbox(publisher)
-    await readyWithin(inbox.ready, untilMs, withinMs)
+    await inbox.ready.pass(untilMs, withinMs)
     const leftMs = Math.max(0, untilMs - performance.now())
     return new Promise((resolve, reject) => {
       const { ticket, receipt } = this.#needs.publish(activity, topic)
@@ -78,11 +73,9 @@ export class Requests {
         inbox.published.delete(id)
         question.reject(new NotAnswered(`${topic} has not answered within ${withinMs} ms`))
       })
-      const patient = inTime(patienceMs, () => this.#isLate(question, true))
       const settle = (): void => {
         met()
-        patient()
-        this.#isLate(question, false)
+        this.#setOpen(question, false)
       }
       const question: Question = {
         resolve: (answer) => {
@@ -95,6 +88,7 @@ export class Requests {
         },
       }
       inbox.leaving.set(ticket, question)
+      this.#setOpen(question, true)
       receipt.then(
         (published) => {
           id = published.id
@@ -110,18 +104,26 @@ export class Requests {
     })
   }
 
-  #isLate(question: Question, isLate: boolean): void {
-    const wereAwaited = this.#late.size > 0
-    if (isLate) this.#late.add(question)
-    else this.#late.delete(question)
-    const areAwaited = this.#late.size > 0
+  loggedIn(): void {
+    this.#login.open()
+    this.#login = new Gate()
+  }
+
+  end(error: Error | undefined): void {
+    this.#login.fail(error ?? new Error('the connection was closed'))
+  }
+
+  #setOpen(question: Question, isOpen: boolean): void {
+    const wereAwaited = this.#open.size > 0
+    if (isOpen) this.#open.add(question)
+    else this.#open.delete(question)
+    const areAwaited = this.#open.size > 0
     if (areAwaited !== wereAwaited) this.#needs.awaitAnswers(areAwaited)
   }
 
   /** Between two sessions there is none, and no inbox. */
   async #publisherWithin(untilMs: number, withinMs: number): Promise<string> {
-    this.#login ??= this.#needs.nextLogin().finally(() => (this.#login = undefined))
-    await readyWithin(this.#login, untilMs, withinMs)
+    await this.#login.pass(untilMs, withinMs)
     return this.#needs.publisher()!
   }
 
@@ -129,7 +131,12 @@ export class Requests {
   #openInbox(publisher: string): Inbox {
     if (this.#inbox?.publisher === publisher) return this.#inbox
     const answers = this.#needs.subscribe(answerTopicOf(publisher, '+')!)
-    const inbox: Inbox = { publisher, ready: answers.ready, leaving: new Map(), published: new Map() }
+    const ready = new Gate()
+    answers.ready.then(
+      () => ready.open(),
+      (error: Error) => ready.fail(error),
+    )
+    const inbox: Inbox = { publisher, ready, leaving: new Map(), published: new Map() }
     this.#inbox = inbox
     void this.#read(answers, inbox)
     return inbox
@@ -170,12 +177,3 @@ export class Requests {
 }
 
 const noMoreAnswers = (why: string): Error => new NotAnswered(`no answer can come any more: ${why}`)
-
-/** @param withinMs what was asked for, for the words */
-function readyWithin(ready: Promise<void>, untilMs: number, withinMs: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const leftMs = Math.max(0, untilMs - performance.now())
-    const met = inTime(leftMs, () => reject(new NotPublished(`no server within ${withinMs} ms`)))
-    ready.then(resolve, (error: Error) => reject(new NotPublished(error.message))).finally(met)
-  })
-}

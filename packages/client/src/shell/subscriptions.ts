@@ -9,7 +9,7 @@ export interface SubscriptionsNeeds {
   /** Of what waits for each subscription. */
   readonly limits: { readonly maxWaiting: number; readonly maxBytes: number }
   /** A queue is full, or has room again. */
-  readonly onFull: (queue: object, isFull: boolean) => void
+  readonly onFull: (queue: object, isFull: boolean, hasBytesLeft?: boolean) => void
   readonly onHandled: (broadcast: Broadcast) => void
   readonly onEnded: (filters: readonly string[], number: number) => void
   /** The program has not taken up these durable filters: what has come for them counts as had. */
@@ -22,6 +22,7 @@ const untakenLimitMs = 30_000
 interface Reader {
   readonly subscription: Subscription
   readonly queue: BroadcastQueue<Broadcast>
+  readonly isDurable: boolean
   /** It has had what was said before. */
   hasBegun: boolean
 }
@@ -66,13 +67,13 @@ export class Subscriptions {
     const number = ++this.#count
     const queue: BroadcastQueue<Broadcast> = new BroadcastQueue(
       limits,
-      (isFull) => onFull(queue, isFull),
+      (isFull, hasBytesLeft) => onFull(queue, isFull, hasBytesLeft),
       () => this.#remove(number),
       onHandled,
     )
     const reader = isDurable ? keptOpen(queue) : queue
     const subscription = new Subscription(filters, reader, () => this.#remove(number))
-    this.#readers.set(number, { subscription, queue, hasBegun: false })
+    this.#readers.set(number, { subscription, queue, isDurable, hasBegun: false })
     for (const filter of filters) this.#holders.set(filter, (this.#holders.get(filter) ?? 0) + 1)
     for (const { broadcast, bytes } of this.#untaken.take(filters)) queue.push(broadcast, bytes)
     return { subscription, number }
@@ -118,6 +119,11 @@ export class Subscriptions {
   /** The program is done with what it has in its hands. */
   settle(): void {
     for (const { queue } of this.#readers.values()) queue.settle()
+  }
+
+  /** Durable loops get nothing more: what waits for them goes to the next run. */
+  stopDurable(): void {
+    for (const { queue, isDurable } of this.#readers.values()) if (isDurable) queue.stop()
   }
 
   end(error: Error | undefined): void {

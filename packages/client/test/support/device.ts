@@ -1,0 +1,46 @@
+/** A real server with a registered user, and runs of that user's device. */
+import { register, type Broadcast, type Connection, type ConnectOptions } from '@jwp/client'
+import type { RunningServer, ServerProcessOptions } from '@jwp/server'
+import type { ExecutionContext } from 'ava'
+import { addressOf, join, start } from './real-tree.js'
+
+export const phone = { username: 'aaron', secret: 'horse', device: 'phone' }
+
+export interface DeviceSetup {
+  readonly server: RunningServer
+  readonly publisher: Connection
+  /** Starts the next run of the device. */
+  readonly run: (options?: Partial<ConnectOptions>) => Promise<Connection>
+  /** Publishes `{ k }` for each number. */
+  readonly publish: (topic: string, numbers: readonly number[]) => Promise<unknown>
+}
+
+/** The device has these durable filters, and is offline. */
+export async function deviceWith(
+  t: ExecutionContext,
+  filters: readonly string[],
+  serverOptions: Partial<ServerProcessOptions> = {},
+): Promise<DeviceSetup> {
+  const server = await start(undefined, serverOptions)
+  t.teardown(() => server.kill())
+  const servers = [addressOf(server)]
+  await register({ servers, username: phone.username, secret: phone.secret })
+  const publisher = await join(t, { servers })
+  const run: DeviceSetup['run'] = (options) => join(t, { servers, ...phone, ...options })
+  const first = await run()
+  for (const filter of filters) await first.subscribe(filter, { durable: true }).ready
+  await first.close()
+  const publish: DeviceSetup['publish'] = (topic, numbers) =>
+    Promise.all(numbers.map((k) => publisher.send({ k }, { topic })))
+  return { server, publisher, run, publish }
+}
+
+export const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, k) => from + k)
+
+/** The `k` of the next messages. */
+export async function take(messages: AsyncIterable<Broadcast>, count: number): Promise<unknown[]> {
+  const taken: unknown[] = []
+  for await (const { activity } of messages) if (taken.push(activity['k']) === count) break
+  return taken
+}
