@@ -18,8 +18,8 @@ export const maxJsonDepth = 128
 /** Bytes of UTF-8. */
 export const maxUsernameBytes = 128
 export const maxSecretBytes = 1_024
-/** Of a token that a client logs in with: signed ones that say much are some kilobytes long. */
-export const maxTokenBytes = 8_192
+/** Of a token that a client logs in with. A JWT with 200 group ids has about 11 kB. */
+export const maxTokenBytes = 65_536
 /** Rules that come with one login. Each is looked at for each message of that session, or to it. */
 export const maxSessionRules = 256
 /** Of a topic, and of a filter, in bytes of UTF-8. */

@@ -73,8 +73,8 @@ test('a token tells the name, which must be one', (t) => {
   const own = new Hop()
   own.logIn('', '', token)
   t.regex(String(lastInfo(own)), /knows no tokens/)
-  own.logIn('', '', { ...token, token: 'x'.repeat(9_000) })
-  t.deepEqual(own.answers.at(-1), { command: 'INVALID_MESSAGE', info: 'a token has at most 8192 bytes' })
+  own.logIn('', '', { ...token, token: 'x'.repeat(65_537) })
+  t.deepEqual(own.answers.at(-1), { command: 'INVALID_MESSAGE', info: 'a token has at most 65536 bytes' })
 })
 
 test('rules that come with the login are about this session alone', (t) => {

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { SigningKeys } from '#dist/shell/accounts/signing-keys.js'
 import { TokenReader, type TokenSettings } from '#dist/shell/accounts/token-reader.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'jwp-tokens-'))
@@ -15,10 +16,11 @@ const pem = ours.publicKey.export({ type: 'spki', format: 'pem' }).toString()
 const nowMs = Date.now()
 
 let files = 0
-function readerOf(keys: string, more: Partial<TokenSettings> = {}): TokenReader {
+function readerOf(text: string, more: Partial<TokenSettings> = {}): TokenReader {
   const keyFile = join(folder, `key-${++files}`)
-  writeFileSync(keyFile, keys)
-  return new TokenReader({ keyFile, issuer: undefined, audience: undefined, nameClaim: 'sub', ...more })
+  writeFileSync(keyFile, text)
+  const keys = new SigningKeys({ location: keyFile, timeoutMs: 1_000, warn: () => undefined })
+  return new TokenReader({ keys, issuer: undefined, audience: undefined, nameClaim: 'sub', ...more })
 }
 
 const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')

@@ -14,7 +14,7 @@ import {
   type TlsIdentity,
   TurnShare,
 } from '@jwp/lines'
-import { firstByteTimeoutMs } from '@jwp/protocol'
+import { firstByteTimeoutMs, maxTokenBytes } from '@jwp/protocol'
 import { acceptLink } from './accept-link.js'
 import type { AddressRanges } from './address-ranges.js'
 import { Admission, type AdmissionLimits } from './admission.js'
@@ -83,6 +83,9 @@ export interface SharedPortOptions {
   /** Of TLS handshakes; the usual ones by default. */
   readonly handshakes?: HandshakeLimits | undefined
 }
+
+/** The request line and headers, in bytes: the longest token, and Node's default for the rest. */
+const maxHeaderSize = maxTokenBytes + 16_384
 
 /** A request that trickles in holds its socket no longer than this, in milliseconds. */
 const defaultHttpTimeouts = {
@@ -156,23 +159,26 @@ export class SharedPort {
     this.#lobbyPlaces = Math.max(2, Math.min(mostInLobby, Math.floor((reserve ?? Infinity) / 8)))
     // Without a listener for 'upgrade', every version of Node treats an Upgrade header as part of an ordinary request. So
     // a client that offers h2c (Java, curl --http2) is answered over HTTP/1.1, and WebSockets begin in the same handler.
-    this.#http = createHttpServer(options.httpTimeouts ?? defaultHttpTimeouts, (request, response) => {
-      const gate = request.socket as unknown as HttpGate
-      // A server must accept a whole URL as the target (RFC 9112, section 3.2.2).
-      request.url = request.url?.replace(/^https?:\/\/[^/?]*\/?/i, '/')
-      if (handlers.whyNoWebSocket !== undefined && asksForWebSocket(request)) {
-        const socket = gate.release()
-        return this.#contain(socket, () => {
-          this.#upgrade(request, socket)
-        })
-      }
-      try {
-        gate.begins(request, response)
-        handlers.onHttp(request, response)
-      } catch (error) {
-        failRequest(response, error)
-      }
-    })
+    this.#http = createHttpServer(
+      { ...(options.httpTimeouts ?? defaultHttpTimeouts), maxHeaderSize },
+      (request, response) => {
+        const gate = request.socket as unknown as HttpGate
+        // A server must accept a whole URL as the target (RFC 9112, section 3.2.2).
+        request.url = request.url?.replace(/^https?:\/\/[^/?]*\/?/i, '/')
+        if (handlers.whyNoWebSocket !== undefined && asksForWebSocket(request)) {
+          const socket = gate.release()
+          return this.#contain(socket, () => {
+            this.#upgrade(request, socket)
+          })
+        }
+        try {
+          gate.begins(request, response)
+          handlers.onHttp(request, response)
+        } catch (error) {
+          failRequest(response, error)
+        }
+      },
+    )
     // It never listens itself, and only this makes it enforce its timeouts.
     this.#http.emit('listening')
     if (options.tls !== undefined) {

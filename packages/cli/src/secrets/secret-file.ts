@@ -1,10 +1,11 @@
 /** Reads a secret from a file that no other user may read. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { maxTokenBytes } from '@jwp/protocol'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 
 /** A secret is a line; a disk image that is named by mistake is not read to its end. */
-const mostBytes = 16_384
+const mostBytes = maxTokenBytes + 1
 const othersMayReadOrWrite = 0o077
 
 /** The first line of the file. @throws CliFailure when it cannot be read, is empty, or others may read or change it. */

@@ -405,11 +405,11 @@ export const sharedServerOptions = defineOptions({
   },
   authJwtKey: {
     flag: 'auth-jwt-key',
-    kind: text('<file>'),
+    kind: text('<file|url>'),
     otherwise: 'none is taken',
     env: 'JWP_AUTH_JWT_KEY',
     group: groups.accounts,
-    help: 'Let in who has a token (JWT) that is signed with the private half of this key: a public key or certificate (PEM), or a set of keys (JWKS); the same for all servers',
+    help: 'Accept tokens (JWT) signed with these keys: a JWKS URL, or a file of public keys or certificates (PEM or JWKS); reloaded automatically; the same for all servers',
   },
   authJwtIssuer: {
     flag: 'auth-jwt-issuer',

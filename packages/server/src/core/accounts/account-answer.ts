@@ -19,6 +19,8 @@ export type AccountAnswer =
       readonly rules: readonly SessionRule[]
       /** The login ends then, if it is not repeated. Undefined: it does not end by itself. */
       readonly validMs: number | undefined
+      /** The last part of `validMs` is tolerance for clock skew: clients renew before it. Default: none. */
+      readonly graceMs?: number
     }
   /** `info`: why not, for the client. */
   | { readonly ok: false; readonly info: string }

@@ -3,7 +3,9 @@ import { createRequire } from 'node:module'
 import type { KeyObject } from 'node:crypto'
 
 /** Finds the key for a token by what its head says. */
-export type KeyFinder = (head: object, token: object) => Promise<KeyObject | object>
+export type KeyFinder = (header: object) => Promise<KeyObject | object>
+
+export type Claims = Readonly<Record<string, unknown>>
 
 export interface TokenChecks {
   readonly algorithms: readonly string[]
@@ -16,11 +18,12 @@ export interface TokenChecks {
 
 /** What we need of it. */
 export interface Jose {
-  jwtVerify(
-    token: string,
-    keys: KeyFinder,
-    checks: TokenChecks,
-  ): Promise<{ readonly payload: Readonly<Record<string, unknown>> }>
+  jwtVerify(token: string, keys: KeyFinder, checks: TokenChecks): Promise<{ readonly payload: Claims }>
+  decodeProtectedHeader(token: string): { readonly alg?: unknown }
+  createRemoteJWKSet(
+    url: URL,
+    options: { readonly timeoutDuration: number },
+  ): { reload(): Promise<void>; jwks(): object | undefined }
   /** For keys in JSON (JWKS). */
   createLocalJWKSet(keys: { readonly keys: readonly object[] }): KeyFinder
 }

@@ -6,6 +6,7 @@ import { CannotStart, type ServerProcessOptions } from '../server-process-option
 import { AccountProgram } from './account-program.js'
 import { AccountService } from './account-service.js'
 import { OutsideAccounts } from './outside-accounts.js'
+import { SigningKeys } from './signing-keys.js'
 import { TokenReader } from './token-reader.js'
 
 /** @throws CannotStart when the key cannot be used */
@@ -30,22 +31,31 @@ export function openAccounts(
       : authUrl !== undefined
         ? new AccountService(authUrl)
         : undefined
-  return new OutsideAccounts({ source, tokens: tokensFrom(settings), withinMs, cacheMs, handle, warn })
+  return new OutsideAccounts({ source, tokens: tokensFrom(settings, warn), withinMs, cacheMs, handle, warn })
 }
 
-function tokensFrom({
-  authJwtKey: keyFile,
-  authJwtIssuer: issuer,
-  authJwtAudience: audience,
-  authJwtName: nameClaim,
-}: ReturnType<typeof settingsFrom<typeof serverOptions>>): TokenReader | undefined {
-  if (keyFile === undefined) return undefined
+function tokensFrom(
+  {
+    authJwtKey: location,
+    authTimeoutMs: timeoutMs,
+    authJwtIssuer: issuer,
+    authJwtAudience: audience,
+    authJwtName: nameClaim,
+  }: ReturnType<typeof settingsFrom<typeof serverOptions>>,
+  warn: (info: string) => void,
+): TokenReader | undefined {
+  if (location === undefined) return undefined
   try {
-    return new TokenReader({ keyFile, issuer, audience, nameClaim })
+    return new TokenReader({
+      keys: new SigningKeys({ location, timeoutMs, warn }),
+      issuer,
+      audience,
+      nameClaim,
+    })
   } catch (error) {
     throw new CannotStart(
       'bad-option',
-      `${keyFile} is no key for tokens (--auth-jwt-key): ${(error as Error).message}`,
+      `${location} is no key for tokens (--auth-jwt-key): ${(error as Error).message}`,
     )
   }
 }

@@ -1,11 +1,11 @@
-/** Says who has a signed token (JWT), by the public key of whoever signs them: nobody need be asked. */
-import { createPublicKey, type JsonWebKey } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { loadJose, type KeyFinder } from './load-jose.js'
+/** Says who has a signed token (JWT), by the public keys of its issuer. */
+import type { KeySet } from './key-set.js'
+import { loadJose, type Claims, type KeyFinder } from './load-jose.js'
 import { nameFrom, rulesFrom, type AccountAnswer } from './read-account.js'
+import type { SigningKeys } from './signing-keys.js'
 
 export interface TokenSettings {
-  readonly keyFile: string
+  readonly keys: SigningKeys
   readonly issuer: string | undefined
   readonly audience: string | undefined
   /** The claim that is the user name. */
@@ -14,82 +14,110 @@ export interface TokenSettings {
 
 /** Those of key pairs. A shared secret would let every server make tokens. */
 const algorithms = ['RS', 'PS', 'ES'].flatMap((kind) => [256, 384, 512].map((bits) => `${kind}${bits}`))
-const onlyPublic = 'it has a private key: servers need the public one, and nothing more'
-/** The clocks of two machines may differ by so much, in seconds. */
-const toleranceSeconds = 5
+/** The issuer's clock may be ahead by this much: a fresh token must work at once. */
+const notBeforeSkewSeconds = 60
+/** A token is accepted for this long after `exp`. */
+const graceMs = 5_000
+const expired = 'it has expired'
 
 export class TokenReader {
   readonly #jose = loadJose()
   readonly #settings: TokenSettings
-  #keys: KeyFinder
+  readonly #finders = new WeakMap<KeySet, readonly KeyFinder[]>()
 
-  /** @throws Error when the file has no public key */
   constructor(settings: TokenSettings) {
     this.#settings = settings
-    this.#keys = this.#keysFrom(readFileSync(settings.keyFile, 'utf8'))
   }
 
   /** @throws Error when the text has no public key; the keys stay as they were then */
   renewKeys(text: string): void {
-    this.#keys = this.#keysFrom(text)
+    this.#settings.keys.replace(text)
   }
 
+  /** Rejects when the issuer's keys are unavailable: the token may be valid. */
   async read(token: string, unixMs: number): Promise<AccountAnswer> {
-    const { issuer, audience, nameClaim } = this.#settings
+    const { keys } = this.#settings
+    const known = await keys.current()
+    let answer = await this.#readWith(known, token, unixMs)
+    if (answer === undefined && this.#isSigned(token)) {
+      const reloaded = known === undefined ? known : await keys.reload()
+      if (reloaded !== known) answer = await this.#readWith(reloaded, token, unixMs)
+      if (answer === undefined && keys.isFailing) throw new Error('the keys for tokens cannot be loaded')
+    }
+    return answer ?? rejection('it is not signed with a key of this network')
+  }
+
+  #isSigned(token: string): boolean {
     try {
-      const { payload } = await this.#jose.jwtVerify(token, this.#keys, {
-        algorithms: [...algorithms, 'EdDSA', 'Ed25519'],
-        // One without an end could not be taken back by anybody.
-        requiredClaims: ['exp', nameClaim],
-        clockTolerance: toleranceSeconds,
-        currentDate: new Date(unixMs),
-        ...(issuer === undefined ? {} : { issuer }),
-        ...(audience === undefined ? {} : { audience }),
-      })
-      return {
-        ok: true,
-        username: nameFrom(payload[nameClaim]),
-        rules: rulesFrom(payload['jwp_permissions']),
-        validMs: Math.max(0, (Number(payload['exp']) + toleranceSeconds) * 1_000 - unixMs),
-      }
-    } catch (error) {
-      return { ok: false, info: `the token is not good: ${wordsFor(error as TokenError)}` }
+      return typeof this.#jose.decodeProtectedHeader(token).alg === 'string'
+    } catch {
+      return false
     }
   }
 
-  #keysFrom(text: string): KeyFinder {
-    if (text.trimStart().startsWith('{')) {
-      const { keys } = JSON.parse(text) as { keys?: JsonWebKey[] }
-      if (!Array.isArray(keys) || keys.length === 0) throw new Error('it is JSON, and no set of keys')
-      for (const key of keys) {
-        if ('d' in key) throw new Error(onlyPublic)
-        createPublicKey({ key, format: 'jwk' })
+  /** Undefined: none of the keys has signed it. */
+  async #readWith(
+    keys: KeySet | undefined,
+    token: string,
+    unixMs: number,
+  ): Promise<AccountAnswer | undefined> {
+    const { issuer, audience, nameClaim } = this.#settings
+    for (const finder of keys === undefined ? [] : this.#findersOf(keys)) {
+      try {
+        const { payload } = await this.#jose.jwtVerify(token, finder, {
+          algorithms: [...algorithms, 'EdDSA', 'Ed25519'],
+          // One without an end could not be taken back by anybody.
+          requiredClaims: ['exp', nameClaim],
+          clockTolerance: notBeforeSkewSeconds,
+          currentDate: new Date(unixMs),
+          ...(issuer === undefined ? {} : { issuer }),
+          ...(audience === undefined ? {} : { audience }),
+        })
+        return this.#answerFrom(payload, unixMs)
+      } catch (error) {
+        const why = whyRejected(error as TokenError)
+        if (why !== undefined) return rejection(why)
       }
-      return this.#jose.createLocalJWKSet({ keys })
     }
-    if (text.includes('PRIVATE KEY')) throw new Error(onlyPublic)
-    if (!text.includes('-----BEGIN')) throw new Error('it is neither PEM nor a set of keys (JWKS)')
-    const key = createPublicKey(text)
-    return () => Promise.resolve(key)
+    return undefined
+  }
+
+  #answerFrom(claims: Claims, unixMs: number): AccountAnswer {
+    const validMs = Math.floor(Number(claims['exp']) * 1_000 + graceMs - unixMs)
+    if (validMs <= 0) return rejection(expired)
+    try {
+      const username = nameFrom(claims[this.#settings.nameClaim])
+      return { ok: true, username, rules: rulesFrom(claims['jwp_permissions']), validMs, graceMs }
+    } catch (error) {
+      return rejection((error as Error).message)
+    }
+  }
+
+  /** One for each key, since several may fit a token's header. A key without an id, as from PEM, fits any `kid`. */
+  #findersOf(keys: KeySet): readonly KeyFinder[] {
+    const finders =
+      this.#finders.get(keys) ??
+      keys.map((key): KeyFinder => {
+        const find = this.#jose.createLocalJWKSet({ keys: [key] })
+        return key['kid'] === undefined ? (header) => find({ ...header, kid: undefined }) : find
+      })
+    this.#finders.set(keys, finders)
+    return finders
   }
 }
 
-/** Of the library; our own have no code. */
+const rejection = (why: string): AccountAnswer => ({ ok: false, info: `the token is not good: ${why}` })
+
 interface TokenError extends Error {
   readonly code?: string
   readonly claim?: string
+  readonly reason?: string
 }
 
-/** In few words, and without what is in the token. */
-function wordsFor({ code, claim, message }: TokenError): string {
-  switch (code) {
-    case undefined:
-      return message
-    case 'ERR_JWT_EXPIRED':
-      return 'it has expired'
-    case 'ERR_JWT_CLAIM_VALIDATION_FAILED':
-      return `its ${claim} is missing, or another one than here`
-    default:
-      return 'it is not signed with a key of this network'
-  }
+/** Without what is in the token. Undefined: the signature was not verified. */
+function whyRejected({ code, claim, reason }: TokenError): string | undefined {
+  if (code === 'ERR_JWT_EXPIRED') return expired
+  if (code !== 'ERR_JWT_CLAIM_VALIDATION_FAILED') return undefined
+  if (claim === 'nbf' && reason === 'check_failed') return 'it is not valid yet: check the clocks'
+  return `its ${claim} is missing, or another one than here`
 }
