@@ -15,12 +15,14 @@ import { measureLatency } from './latency.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measurePlayground } from './playground.js'
+import { measureReconnect } from './reconnect.js'
 import { measureSilentCut } from './silent-cut.js'
 import { runSoak, soakUsage } from './soak/index.js'
 import { drawSpreads, type Spread } from './spread.js'
 
 const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> = {
   healing: measureHealing,
+  reconnect: measureReconnect,
   'silent-cut': measureSilentCut,
   'fan-out': measureFanOut,
   latency: measureLatency,

@@ -47,7 +47,7 @@ test('a program is asked who a user is; one that hangs or talks nonsense keeps n
   await Promise.all([ann.close(), other.close()])
 })
 
-test('a login that ends is repeated by the library, and nothing is lost', async (t) => {
+test('a login that ends is renewed by the library, and nothing is lost', async (t) => {
   const network = new RealNetwork(t)
   const file = join(network.folder, 'who.sh')
   writeFileSync(file, program)

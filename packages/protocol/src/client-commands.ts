@@ -7,7 +7,17 @@ import type { Epoch, LogIndex, PublisherId, SessionToken, Timestamp } from './id
 import type { Lineage } from './lineage.js'
 import type { VersionRange } from './versions.js'
 
-export const features = ['ack', 'resume', 'servers', 'presence', 'topics', 'places', 'refusals'] as const
+export const features = [
+  'ack',
+  'resume',
+  'servers',
+  'presence',
+  'topics',
+  'places',
+  'refusals',
+  'tickets',
+  'renewal',
+] as const
 export type Feature = (typeof features)[number]
 
 /**
@@ -70,6 +80,8 @@ export type ClientCommand =
       readonly secret?: string | null
       /** In place of a secret, where accounts are kept outside of the network. */
       readonly token?: string
+      /** With the secret: the last ticket that a server has issued for it. Any server then skips the password hash. */
+      readonly ticket?: string
       readonly features?: readonly Feature[]
       /** With any feature: what the client can speak; absent: version 1. */
       readonly versions?: VersionRange
@@ -98,6 +110,13 @@ export type ClientCommand =
     }
   /** Of a user who is logged in: from a place of the log on, the new secret counts. */
   | { readonly command: 'PASSWD'; readonly secret: string; readonly newSecret: string }
+  /** With `renewal`: extends a login that expires. The fields are those of LOGIN, for the same user. */
+  | {
+      readonly command: 'RENEW'
+      readonly username?: string
+      readonly secret?: string
+      readonly token?: string
+    }
   | { readonly command: 'LOGOUT' }
   | {
       readonly command: 'ACTIVITY_MESSAGE'
@@ -146,6 +165,10 @@ export type ServerCommand =
       /** Where accounts are kept outside of the network: the name that the user has here. */
       readonly username?: string
       readonly features?: readonly Feature[]
+      /** With `tickets`, for a registered user: opaque, and as confidential as the secret. */
+      readonly ticket?: string
+      /** With `renewal`: the login expires after this time, unless it is renewed. */
+      readonly expiresInMs?: number
       /** With any feature: the version of the protocol that is spoken. */
       readonly version?: number
       /** With `ack` or `resume`: this session's secret half… */
@@ -175,7 +198,11 @@ export type ServerCommand =
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }
   | { readonly command: 'REGISTER_SUCCESS'; readonly info: string }
   | { readonly command: 'REGISTER_FAILED'; readonly info: string }
-  | { readonly command: 'PASSWD_SUCCESS'; readonly info: string }
+  | { readonly command: 'RENEW_SUCCESS'; readonly expiresInMs?: number }
+  /** The login continues until it expires. */
+  | { readonly command: 'RENEW_FAILED'; readonly info: string }
+  /** With `tickets`: the ticket of the new secret. */
+  | { readonly command: 'PASSWD_SUCCESS'; readonly info: string; readonly ticket?: string }
   /** Without `not decided`, the old secret counts. */
   | { readonly command: 'PASSWD_FAILED'; readonly info: string }
   | { readonly command: 'AUTHENTICATION_FAIL'; readonly info: string }

@@ -75,7 +75,7 @@ class Bench extends Ground {
     durableSubscriptions: { of: () => [] },
     clientWindows: { begin: () => undefined },
     ownRules: { begin: () => undefined },
-    loginEnds: { begin: () => undefined },
+    loginEnds: { begin: () => undefined, expiryOf: () => ({}) },
     streams: {
       position: () => undefined,
       join: (_, { after, format }) => this.told.push(`deliver ${format} after ${after}`),

@@ -19,6 +19,7 @@ import { Presence } from './presence.js'
 import { Publishing } from './publishing.js'
 import { ReadFlow } from './read-flow.js'
 import { Receiving } from './receiving.js'
+import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
 import { ReturnedLines } from './returned-lines.js'
 import type { SavedSession } from './saved-session.js'
@@ -52,6 +53,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #receiving: Receiving
   readonly #subscribing: Subscribing
   readonly #presence: Presence
+  readonly #renewal: Renewal
   readonly #login: Login
   #promisedMs: number | undefined
   #closing = false
@@ -88,8 +90,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const subscribing = (this.#subscribing = new Subscribing({ ...shared, search, progress }))
     this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing })
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
+    const renewal = (this.#renewal = new Renewal(shared))
     this.#login = new Login({
       ...shared,
+      renewal,
       search,
       ownSecret,
       progress,
@@ -139,7 +143,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   nextDeadlineMs(): number | undefined {
     if (!this.#search.isOnline) return this.#search.nextDeadlineMs()
-    const deadlineMs = Math.min(this.#liveness.nextDeadlineMs(), this.#progress.nextDeadlineMs())
+    const deadlineMs = Math.min(
+      this.#liveness.nextDeadlineMs(),
+      this.#progress.nextDeadlineMs(),
+      this.#renewal.nextDeadlineMs(),
+    )
     return deadlineMs === Infinity ? undefined : deadlineMs
   }
 
@@ -223,8 +231,12 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#login.succeeded(fields)
       case 'LOGIN_FAILED':
         return this.#login.failed(infoOf(fields))
+      case 'RENEW_SUCCESS':
+        return this.#renewal.granted(fields)
+      case 'RENEW_FAILED':
+        return this.#renewal.failed(fields)
       case 'PASSWD_SUCCESS':
-        return this.#ownSecret.changed()
+        return this.#ownSecret.changed(fields)
       case 'PASSWD_FAILED':
         return this.#ownSecret.refused(infoOf(fields))
       case 'SERVERS':
@@ -242,6 +254,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   #tickOnline(): void {
     this.#progress.confirmIfDue()
+    this.#renewal.tick()
     const verdict = this.#liveness.verdict(this.#time.nowMs)
     if (verdict?.is === 'ping') this.#outbox.send({ command: 'PING' })
     else if (verdict?.is === 'leave') this.#search.leave(verdict.why)

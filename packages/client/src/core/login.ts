@@ -11,6 +11,7 @@ import type { LoggingIn } from './phase.js'
 import type { Presence } from './presence.js'
 import type { Publishing } from './publishing.js'
 import type { ReadFlow } from './read-flow.js'
+import type { Renewal } from './renewal.js'
 import type { RetryBudget } from './retry-budget.js'
 import type { ReturnedLines } from './returned-lines.js'
 import { welcomeOf, type Fields, type Welcome } from './server-lines.js'
@@ -18,6 +19,7 @@ import type { ServerSearch } from './server-search.js'
 import type { Session } from './saved-session.js'
 import { loginCommand } from './session.js'
 import type { Subscribing } from './subscribing.js'
+import { TokenRetries } from './token-retries.js'
 
 /** Words of a server that could not decide: worth another try elsewhere. */
 const undecided = 'not decided'
@@ -31,7 +33,8 @@ export interface LoginNeeds {
     OwnMessages,
     'hasTopics' | 'hasWithdrawnFrom' | 'settledUpTo' | 'canResumeAt' | 'resumeAt' | 'renumber'
   >
-  readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now'>
+  readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
+  readonly renewal: Pick<Renewal, 'granted'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
   readonly subscribing: Pick<Subscribing, 'isEmpty' | 'takeForLogin' | 'loggedIn'>
@@ -45,6 +48,7 @@ export interface LoginNeeds {
 
 export class Login {
   readonly #needs: LoginNeeds
+  readonly #tokenRetries = new TokenRetries()
   #session: Session | undefined
   #serverHasTopics = false
 
@@ -70,14 +74,19 @@ export class Login {
     const { lineage } = progress
     const { settledUpTo } = own
     const filters = subscribing.takeForLogin(this.#session !== undefined)
-    outbox.send(loginCommand(options, this.#session, { lineage, settledUpTo, filters }))
+    outbox.send(
+      loginCommand(options, this.#session, { lineage, settledUpTo, filters, ticket: ownSecret.ticket }),
+    )
   }
 
   failed(info: string): void {
-    const { search, ownSecret, stop } = this.#needs
-    if (info.startsWith(undecided)) search.leave(info)
-    else if (ownSecret.hasAnother()) search.comeBack(info)
-    else stop({ kind: 'login-failed', info })
+    const { options, search, ownSecret, stop } = this.#needs
+    if (info.startsWith(undecided)) return search.leave(info)
+    if (ownSecret.hasAnother()) return search.comeBack(info)
+    const mayRetry = options.hasTokenFunction === true && !search.isOnline
+    const pauseMs = mayRetry ? this.#tokenRetries.pauseMsAfter(info) : undefined
+    if (pauseMs === undefined) stop({ kind: 'login-failed', info })
+    else search.leave(info, pauseMs)
   }
 
   succeeded(fields: Fields): void {
@@ -91,6 +100,9 @@ export class Login {
       const info = noVersionInCommon('this client', clientProtocolVersions, 'the server', version)
       return stop({ kind: 'login-failed', info })
     }
+    this.#tokenRetries.loggedIn()
+    this.#needs.ownSecret.takeTicket(fields)
+    this.#needs.renewal.granted(fields)
     this.#serverHasTopics = welcome.hasTopics
     const lacking = this.#lacking(welcome)
     if (lacking !== undefined) return search.leave(`it does not know ${lacking}`)

@@ -9,6 +9,8 @@ export interface ClientOptions {
   readonly username: string
   /** Absent for `anonymous`. */
   readonly secret: string | undefined
+  /** The shell asks a function for the token of each login, so a rejected login may succeed later. Default: false. */
+  readonly hasTokenFunction?: boolean
   /** When a message counts as safe. `logged` unless there is a reason. */
   readonly ackLevel: AckLevel
   /** Ask for presence: which users come and go. */

@@ -5,6 +5,7 @@
 import { anonymous } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
+import type { Fields } from './server-lines.js'
 
 /** What a server that does not know PASSWD says of it. */
 const unknownCommand = 'unknown command "PASSWD"'
@@ -22,6 +23,7 @@ export class OwnSecret {
   #asked: { readonly old: string; readonly new: string } | undefined
   /** It may count instead of the other one. */
   #spare: string | undefined
+  #ticket: string | undefined
 
   constructor(needs: OwnSecretNeeds) {
     this.#needs = needs
@@ -31,6 +33,16 @@ export class OwnSecret {
   /** For the next login. */
   get now(): string | undefined {
     return this.#now
+  }
+
+  /** For the next login. It stays in memory: with a stolen verifier it would make guessing the secret cheap. */
+  get ticket(): string | undefined {
+    return this.#ticket
+  }
+
+  /** LOGIN_SUCCESS or PASSWD_SUCCESS. An older server issues none, and the one that we have stays valid. */
+  takeTicket({ ticket }: Fields): void {
+    if (typeof ticket === 'string') this.#ticket = ticket
   }
 
   change(old: string, secret: string): void {
@@ -48,7 +60,8 @@ export class OwnSecret {
     else this.#ask()
   }
 
-  changed(): void {
+  changed(fields: Fields = {}): void {
+    this.takeTicket(fields)
     if (this.#asked === undefined) return
     this.#now = this.#asked.new
     this.#end(undefined)

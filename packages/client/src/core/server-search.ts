@@ -98,10 +98,10 @@ export class ServerSearch {
     if ('endpoint' in this.#phase) this.#route.learned(servers, this.#phase.endpoint)
   }
 
-  /** Leaves the server for another one. */
-  leave(info: string): void {
+  /** Leaves the server for another one, after a pause if one is given. */
+  leave(info: string, pauseMs?: number): void {
     this.#needs.outbox.push({ type: 'disconnect' })
-    this.lost(info)
+    this.lost(info, pauseMs)
   }
 
   /** Leaves, and returns at once to go on where we were. */
@@ -110,10 +110,10 @@ export class ServerSearch {
     this.leave(why)
   }
 
-  lost(info: string): void {
+  lost(info: string, pauseMs?: number): void {
     if (!('endpoint' in this.#phase)) return
     this.#needs.outbox.report({ event: 'offline', server: this.#phase.endpoint, info })
-    this.#moveOn()
+    this.#moveOn(pauseMs)
   }
 
   redirected(to: Endpoint | undefined): void {
@@ -133,12 +133,13 @@ export class ServerSearch {
   }
 
   /** This server is ours no more: on to the next one. */
-  #moveOn(): void {
+  #moveOn(pauseMs?: number): void {
     const phase = this.#phase
     if (!('endpoint' in phase)) return
     this.#needs.onLost()
     this.#route.lost(phase.endpoint, onlineForMs(phase, this.#needs.time.nowMs))
-    this.#tryNext()
+    if (pauseMs === undefined) this.#tryNext()
+    else this.#phase = { is: 'pausing', untilMs: this.#needs.time.nowMs + pauseMs }
   }
 
   #tryNext(): void {

@@ -10,18 +10,21 @@ export interface Progress {
   readonly settledUpTo: number
   /** The topics that we take. */
   readonly filters: readonly string[]
+  /** Spares the server the hash of our secret. */
+  readonly ticket: string | undefined
 }
 
 /** `session` undefined: the server begins a new one. */
 export function loginCommand(
   { username, secret, ackLevel, presence, broadcasts, device, window, holder }: ClientOptions,
   session: Session | undefined,
-  { lineage, settledUpTo, filters }: Progress,
+  { lineage, settledUpTo, filters, ticket }: Progress,
 ): ClientCommand {
   return {
     command: 'LOGIN',
     ...(username === '' ? {} : { username }),
     ...(secret === undefined ? {} : { secret }),
+    ...(ticket === undefined ? {} : { ticket }),
     features: [
       'ack',
       'resume',
@@ -29,6 +32,8 @@ export function loginCommand(
       'topics',
       'places',
       'refusals',
+      'tickets',
+      'renewal',
       ...(presence ? (['presence'] as const) : []),
     ],
     versions: clientProtocolVersions,

@@ -35,7 +35,11 @@ export class ClientDriver {
     if (token !== undefined)
       this.#proof = async () => ({ token: typeof token === 'function' ? await token() : token })
     else if (typeof secret === 'function') this.#proof = async () => ({ secret: await secret() })
-    this.#core = new ClientCore({ ...options, secret: typeof secret === 'function' ? undefined : secret })
+    this.#core = new ClientCore({
+      ...options,
+      secret: typeof secret === 'function' ? undefined : secret,
+      hasTokenFunction: typeof token === 'function',
+    })
     this.#tls = tls
     this.#observe = observe
     this.#driver = new MachineDriver<ClientInput, ClientEffect>(this.#core, {
@@ -82,7 +86,7 @@ export class ClientDriver {
         return this.#dial(effect.endpoint)
       case 'send':
         // The core knows one only when it was changed since.
-        return effect.command.command === 'LOGIN' &&
+        return (effect.command.command === 'LOGIN' || effect.command.command === 'RENEW') &&
           effect.command.secret === undefined &&
           this.#proof !== undefined
           ? this.#logIn(effect.command, this.#proof)
@@ -169,8 +173,12 @@ export class ClientDriver {
       },
       (error: unknown) => {
         if (this.#line !== line) return
+        const info = `no secret: ${error instanceof Error ? error.message : String(error)}`
+        // The login is still valid, and the core tries again.
+        if (command.command === 'RENEW')
+          return this.handle({ type: 'command', value: { command: 'RENEW_FAILED', info } })
         line?.close()
-        this.#lost(`no secret: ${error instanceof Error ? error.message : String(error)}`)
+        this.#lost(info)
       },
     )
   }

@@ -19,8 +19,8 @@ export interface ConnectOptions {
   readonly secret?: string | (() => string | Promise<string>) | undefined
   /**
    * In place of a secret, where accounts are kept outside of the network: a signed token, or what its keeper
-   * understands. It tells the user name, too. A function is asked at each login: so a client goes on when a token has
-   * expired.
+   * understands. It tells the user name, too. A function is called at each login, before the token expires (to renew
+   * the login on the open connection), and with backoff after a token was rejected.
    */
   readonly token?: string | (() => string | Promise<string>) | undefined
   /**

@@ -94,9 +94,17 @@ export type ServerEffect =
       readonly secret: string
       readonly salt: string
       readonly verifier: string
+      /** From the client. If it is that of this secret and verifier, no hash is needed; any other is ignored. */
+      readonly ticket?: string | undefined
     }
   /** Ask whoever keeps accounts outside of the network who this is. Answered by `accounts-answered` or `job-failed`. */
-  | { readonly type: 'ask-accounts'; readonly job: number; readonly question: AccountQuestion }
+  | {
+      readonly type: 'ask-accounts'
+      readonly job: number
+      readonly question: AccountQuestion
+      /** A cached answer would not extend the login. */
+      readonly isRenewal?: boolean
+    }
 
   // Growth
   /**

@@ -120,8 +120,14 @@ export type ServerInput =
 
   // Jobs done outside
   /** `verifier` of a secret under `salt`, hex. */
-  | { readonly type: 'secret-hashed'; readonly job: number; readonly salt: string; readonly verifier: string }
-  | { readonly type: 'secret-checked'; readonly job: number; readonly ok: boolean }
+  | {
+      readonly type: 'secret-hashed'
+      readonly job: number
+      readonly salt: string
+      readonly verifier: string
+      readonly ticket?: string
+    }
+  | { readonly type: 'secret-checked'; readonly job: number; readonly ok: boolean; readonly ticket?: string }
   /** By whoever keeps the accounts. */
   | { readonly type: 'accounts-answered'; readonly job: number; readonly answer: AccountAnswer }
   /** A job could not be done; nothing has happened. */

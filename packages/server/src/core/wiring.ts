@@ -15,6 +15,7 @@ import { Dismissals } from './accounts/dismissals.js'
 import { Jobs } from './accounts/jobs.js'
 import { LoginFlood } from './accounts/login-flood.js'
 import { LoginGuard } from './accounts/login-guard.js'
+import { LoginRenewal } from './accounts/login-renewal.js'
 import { Login } from './accounts/login.js'
 import { MemberRights } from './accounts/member-rights.js'
 import { OutsideAccounts } from './accounts/outside-accounts.js'
@@ -530,6 +531,9 @@ export function wire(given: ServerOptions, platform: Platform) {
       outbox,
     },
   })
+  const loginRenewal = new LoginRenewal({
+    ...{ outsideAccounts, loginGuard, loginEnds, ownRules, subscribing, sessions, streams, outbox },
+  })
   const messageChecks = new MessageChecks({ permissions, retained, options })
   const numbers = new MessageNumbers({ log, queue, acknowledgements, uplink, demand })
   const publishing = new Publishing({
@@ -549,7 +553,7 @@ export function wire(given: ServerOptions, platform: Platform) {
   })
   const clientRouter = new ClientRouter({
     ...{ time, sessions, decisions, silence, capacity, login, registration, jobs, publishing, streams, log },
-    ...{ secretChange, tracker, cursors, subscribing, clientWindows, readFlow, outbox, news },
+    ...{ loginRenewal, secretChange, tracker, cursors, subscribing, clientWindows, readFlow, outbox, news },
   })
   /** How far a client had been served is asked for before its stream is gone. */
   const sessionListeners: readonly SessionListener[] = [

@@ -11,6 +11,7 @@ export interface ShellCounters {
   readonly unsentBytes: number
   /** Logins and registrations that wait for a hash. */
   readonly waitingHashes: number
+  readonly hashes: number
   /** How often each thing that the log tells of has happened. */
   readonly events: ReadonlyMap<string, number>
 }
@@ -203,6 +204,7 @@ function describeClients({ gauge, counter }: Figures): void {
     'Logins and registrations that wait for a hash',
     ({ counters }) => counters.waitingHashes,
   )
+  counter('jwp_password_hashes_total', 'Password hashes computed', ({ counters }) => counters.hashes)
 }
 
 function isTrue(value: boolean): number {

@@ -587,11 +587,11 @@ class ServerShell implements RunningServer {
   #theMetrics(): MetricsRegistry {
     return (this.#metrics ??= serverMetrics(() => {
       const unsentBytes = this.#clients.unsentBytes
-      const waitingHashes = this.#hashing.waiting
+      const { waiting: waitingHashes, computed: hashes } = this.#hashing
       return {
         status: this.status(),
         figures: this.#driver.core.figures(),
-        counters: { ...this.#clients.counters, unsentBytes, waitingHashes, events: this.#events },
+        counters: { ...this.#clients.counters, unsentBytes, waitingHashes, hashes, events: this.#events },
       }
     }))
   }

@@ -8,7 +8,7 @@ import type { LevelGate } from '../log/level-gate.js'
 import type { User } from '../projections/directory.js'
 import { LoginInquiry, type Finding, type LoginInquiryNeeds } from './login-inquiry.js'
 import { whyNoName } from './name-rules.js'
-import type { Jobs } from './jobs.js'
+import type { JobResult, Jobs } from './jobs.js'
 import { bannedInfo } from './member-rights.js'
 import type { ProvisionalAccounts } from './provisional-accounts.js'
 
@@ -22,11 +22,14 @@ export interface AuthenticationNeeds extends LoginInquiryNeeds {
 export interface Proof {
   readonly verifier: string
   readonly account: string
+  /** Spares the hash at the client's next login. */
+  readonly ticket?: string | undefined
 }
 
 export interface Credentials {
   readonly username: string
   readonly secret: string
+  readonly ticket?: string | undefined
   /** Whether the client still waits for the answer. */
   readonly isAlive: () => boolean
   /** The pair is right. */
@@ -64,8 +67,8 @@ export class Authentication {
 
   /** @param isLast all that the log knew when the secret was found wrong has been applied */
   #checkRegistered(asked: Credentials, user: User, isLast = false): void {
-    const { username, secret, isAlive, right, refused, undecided } = asked
-    this.#needs.jobs.checkSecret(secret, user, (result) => {
+    const { username, isAlive, right, refused, undecided } = asked
+    this.#needs.jobs.checkSecret(asked, user, (result) => {
       if (!isAlive()) return
       if (result.type === 'job-failed') return undecided(result.info)
       const isRight = result.type === 'secret-checked' && result.ok
@@ -73,7 +76,7 @@ export class Authentication {
       if (!isRight && (isLast || !this.#maySecretsChange)) refused(`wrong secret for ${username}`)
       else if (!isRight) this.#askLog(asked, user)
       else if (user.ban !== undefined) refused(bannedInfo(user))
-      else right(user)
+      else right({ verifier: user.verifier, account: user.account, ticket: ticketIn(result) })
     })
   }
 
@@ -97,12 +100,13 @@ export class Authentication {
   #checkHeard(asked: Credentials, heard: RegisterBody): void {
     const { directory, provisional } = this.#needs
     const { username } = heard
-    this.#needs.jobs.checkSecret(asked.secret, heard, (result) => {
+    this.#needs.jobs.checkSecret(asked, heard, (result) => {
       if (!asked.isAlive()) return
       const user = directory.find(username)
       const isStillHeard = provisional.find(username)?.verifier === heard.verifier
       if (user !== undefined) this.#checkRegistered(asked, user)
-      else if (result.type === 'secret-checked' && result.ok && isStillHeard) asked.right(proofOf(heard))
+      else if (result.type === 'secret-checked' && result.ok && isStillHeard)
+        asked.right({ ...proofOf(heard), ticket: result.ticket })
       else this.#inquire(asked)
     })
   }
@@ -122,7 +126,7 @@ export class Authentication {
     if (user !== undefined) return this.#checkRegistered(asked, user)
     switch (finding.found) {
       case 'account':
-        return right(proofOf(finding.account))
+        return right({ ...proofOf(finding.account), ticket: finding.ticket })
       case 'other-secret':
         failed(true)
         return refused(`wrong secret for ${username}`)
@@ -136,6 +140,8 @@ export class Authentication {
     }
   }
 }
+
+const ticketIn = (result: JobResult): string | undefined => ('ticket' in result ? result.ticket : undefined)
 
 const proofOf = (account: RegisterBody): Proof => ({
   verifier: account.verifier,

@@ -25,17 +25,24 @@ export class Jobs {
   }
 
   checkSecret(
-    secret: string,
+    { secret, ticket }: { readonly secret: string; readonly ticket?: string | undefined },
     account: { salt: string; verifier: string },
     done: (result: JobResult) => void,
   ): void {
     const job = this.#start(done)
-    this.#outbox.push({ type: 'check-secret', job, secret, salt: account.salt, verifier: account.verifier })
+    this.#outbox.push({
+      type: 'check-secret',
+      job,
+      secret,
+      ticket,
+      salt: account.salt,
+      verifier: account.verifier,
+    })
   }
 
-  askAccounts(question: AccountQuestion, done: (result: JobResult) => void): void {
+  askAccounts(question: AccountQuestion, isRenewal: boolean, done: (result: JobResult) => void): void {
     const job = this.#start(done)
-    this.#outbox.push({ type: 'ask-accounts', job, question })
+    this.#outbox.push({ type: 'ask-accounts', job, question, isRenewal })
   }
 
   finished(result: JobResult): void {

@@ -146,7 +146,11 @@ export class LoginAttempt {
       username,
       secret,
       isAlive: () => decisions.of(this.#client) === decision,
-      right: ({ verifier, account }) => this.#place({ username, secret, verifier, account }),
+      ticket: this.#request.ticket,
+      right: ({ verifier, account, ticket }) => {
+        this.#request = { ...this.#request, ticket }
+        this.#place({ username, secret, verifier, account })
+      },
       failed: (isThere) => loginGuard.failed(this.#client, username, isThere),
       refused: (info) => this.#refuse(info),
       undecided: (info) => this.#refuse(`not decided: ${info}, try again`),

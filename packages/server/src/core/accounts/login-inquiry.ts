@@ -23,7 +23,7 @@ export interface InquiryOptions {
 
 export type Finding =
   /** Some server knows this very pair. */
-  | { readonly found: 'account'; readonly account: RegisterBody }
+  | { readonly found: 'account'; readonly account: RegisterBody; readonly ticket: string | undefined }
   /** Our own log knows the name by now. */
   | { readonly found: 'in-log' }
   /** The name is known, with other secrets only. */
@@ -45,6 +45,8 @@ export class LoginInquiry {
   readonly #options: InquiryOptions
   readonly #triedSalts = new Set<string>()
   #cancelFlood: (() => void) | undefined
+  /** Of the last hash. */
+  #ticket: string | undefined
   #hasPassed = false
   /** What all branches said, once they have. */
   #ofBranches: Exclude<Finding, { found: 'account' | 'in-log' }> | undefined
@@ -81,7 +83,7 @@ export class LoginInquiry {
 
   #nextRound({ account, salts, busy }: LoginAnswer, saltAsked: string | undefined): void {
     if (!this.#isOpen) return
-    if (account !== undefined) return this.#decide({ found: 'account', account })
+    if (account !== undefined) return this.#decide({ found: 'account', account, ticket: this.#ticket })
     const salt = salts.find((offered) => !this.#triedSalts.has(offered))
     if (salt !== undefined && this.#triedSalts.size < maxOfferedSalts) return this.#askWith(salt)
     if (salts.length > 0 && !busy) this.#ofBranches = { found: 'other-secret' }
@@ -105,6 +107,7 @@ export class LoginInquiry {
         return this.#conclude()
       }
       const { verifier } = result
+      this.#ticket = result.ticket
       this.#cancelFlood = loginFlood.ask({ username, salt, verifier }, (answer) =>
         this.#nextRound(answer, salt),
       )

@@ -24,13 +24,18 @@ import {
   type TopicChoice,
 } from '../clients/command-shapes.js'
 
-export interface LoginRequest {
+export interface LoginCredentials {
   /** Empty: the token tells. */
   readonly username: string
   /** Undefined for `anonymous`: that name has no secret, and a given one is ignored. */
   readonly secret: string | undefined
   /** Of whoever keeps the accounts outside of the network; undefined: the secret proves who this is. */
   readonly token: string | undefined
+}
+
+export interface LoginRequest extends LoginCredentials {
+  /** From an earlier login with this secret, at any server. */
+  readonly ticket: string | undefined
   readonly features: ReadonlySet<Feature>
   readonly ackLevel: AckLevel
   /** The session that the client resumes; undefined: it begins one, or needs none. */
@@ -48,11 +53,17 @@ export interface LoginRequest {
   readonly version: number | undefined
 }
 
-/** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
-export function loginRequestOf(fields: Fields): LoginRequest {
+/** @throws InvalidCommand */
+export function credentialsOf(fields: Fields): LoginCredentials {
   const given = tokenOf(fields)
   const username = given !== undefined && isAbsent(fields['username']) ? '' : usernameOf(fields)
   const [secret, token] = username === anonymous ? [undefined, undefined] : [secretOf(fields), given]
+  return { username, secret, token }
+}
+
+/** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
+export function loginRequestOf(fields: Fields): LoginRequest {
+  const { username, secret, token } = credentialsOf(fields)
   const features = featuresOf(fields)
   const ackLevel = ackLevelOf(fields)
   const resume = resumeOf(fields)
@@ -64,9 +75,16 @@ export function loginRequestOf(fields: Fields): LoginRequest {
   const versions = features.size > 0 ? versionsOf(fields) : clientProtocolVersions
   return {
     ...{ username, secret, token, features, ackLevel, resume, holder, placedUpTo, choice, device, versions },
+    ticket: ticketOf(fields),
     version: highestInCommon(clientProtocolVersions, versions),
   }
 }
+
+const maxTicketLength = 2_048
+
+/** A malformed ticket is treated like a stale one: the secret is hashed. */
+const ticketOf = ({ ticket }: Fields): string | undefined =>
+  typeof ticket === 'string' && ticket.length <= maxTicketLength ? ticket : undefined
 
 const isAbsent = (value: unknown): boolean => value === undefined || value === null || value === ''
 

@@ -8,7 +8,7 @@ import type { Directory } from '../projections/directory.js'
 import type { TurnTime } from '../turn-time.js'
 import type { AccountAnswer } from './account-answer.js'
 import type { Jobs } from './jobs.js'
-import type { LoginRequest } from './login-request.js'
+import type { LoginCredentials } from './login-request.js'
 import type { MemberRights } from './member-rights.js'
 import { whyNoName } from './name-rules.js'
 import { outsideAccount } from './outside-user.js'
@@ -24,6 +24,7 @@ export interface OutsideAccountsNeeds {
 }
 
 export interface Applicant {
+  readonly isRenewal?: boolean
   /** Whether the client still waits for the answer. */
   readonly isAlive: () => boolean
   readonly right: (member: Member) => void
@@ -40,12 +41,16 @@ export class OutsideAccounts {
   }
 
   /** Whether this login is for them to decide. */
-  decide({ username, token }: LoginRequest): boolean {
+  decide({ username, token }: LoginCredentials): boolean {
     const { options } = this.#needs
     return token !== undefined || (options.outsideAccounts === true && !this.#isRegistered(username))
   }
 
-  check({ username, secret, token }: LoginRequest, { addressGroup }: ClientState, asked: Applicant): void {
+  check(
+    { username, secret, token }: LoginCredentials,
+    { addressGroup }: ClientState,
+    asked: Applicant,
+  ): void {
     const { options, jobs } = this.#needs
     if (options.outsideAccounts !== true)
       return asked.wrong('this network knows no tokens: log in with a name and its secret')
@@ -56,7 +61,7 @@ export class OutsideAccounts {
       token,
       address: addressGroup,
     }
-    jobs.askAccounts(question, (result) => {
+    jobs.askAccounts(question, asked.isRenewal === true, (result) => {
       if (!asked.isAlive()) return
       if (result.type !== 'accounts-answered')
         return asked.undecided(result.type === 'job-failed' ? result.info : 'no answer')
@@ -90,7 +95,7 @@ export class OutsideAccounts {
   #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | string {
     const { memberRights, time } = this.#needs
     if (!answer.ok) return answer.info
-    const { username, rules, validMs } = answer
+    const { username, rules, validMs, graceMs = 0 } = answer
     // It was registered here before accounts were kept elsewhere, and that may be somebody else.
     if (this.#isRegistered(username))
       return `${username} is registered in this network: log in with the secret that it has here`
@@ -98,7 +103,7 @@ export class OutsideAccounts {
     if (whyNot !== undefined) return `${username} ${whyNot}`
     const member = {
       ...{ username, secret, verifier: undefined, account: outsideAccount, rules },
-      ...(validMs === undefined ? {} : { untilMs: time.nowMs + validMs }),
+      ...(validMs === undefined ? {} : { untilMs: time.nowMs + validMs, graceMs }),
     }
     return memberRights.whyNot(member) ?? member
   }

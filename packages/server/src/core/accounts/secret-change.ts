@@ -7,6 +7,7 @@ import type { ClientState, Member } from '../clients/client-state.js'
 import { InvalidCommand, newSecretOf, secretOf, type Fields } from '../clients/command-shapes.js'
 import type { Decisions } from '../clients/decisions.js'
 import { equalInConstantTime } from '../equal-in-constant-time.js'
+import type { ServerInputOf } from '../inputs.js'
 import type { LevelGate } from '../log/level-gate.js'
 import type { OwnEntries } from '../log/own-entries.js'
 import type { ServerOptions } from '../options.js'
@@ -83,7 +84,11 @@ export class SecretChange {
     return 'the secret was not changed: the old one is wrong'
   }
 
-  #enter(client: ClientState, secret: string, { salt, verifier }: { salt: string; verifier: string }): void {
+  #enter(
+    client: ClientState,
+    secret: string,
+    { salt, verifier, ticket }: ServerInputOf<'secret-hashed'>,
+  ): void {
     const { levelGate, ownEntries, platform, amendments, decisions } = this.#needs
     const whyNot = levelGate.open('account')
     if (whyNot !== undefined)
@@ -101,7 +106,7 @@ export class SecretChange {
       if (decisions.of(client) !== decision) return
       // Else another secret was set at the same time, and counts.
       if (client.member === renewed)
-        this.#decided(client, 'PASSWD_SUCCESS', `${username} has another secret now`)
+        this.#decided(client, 'PASSWD_SUCCESS', `${username} has another secret now`, ticket)
       else
         this.#decided(
           client,
@@ -111,14 +116,24 @@ export class SecretChange {
     })
   }
 
-  #decided(client: ClientState, command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED', info: string): void {
+  #decided(
+    client: ClientState,
+    command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED',
+    info: string,
+    ticket?: string,
+  ): void {
     const { decisions } = this.#needs
     decisions.end(client)
-    this.#answer(client, command, info)
+    this.#answer(client, command, info, client.features.has('tickets') ? ticket : undefined)
     decisions.nextLines(client)
   }
 
-  #answer(client: ClientState, command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED', info: string): void {
-    this.#needs.outbox.sendToClient(client.id, { command, info })
+  #answer(
+    client: ClientState,
+    command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED',
+    info: string,
+    ticket?: string,
+  ): void {
+    this.#needs.outbox.sendToClient(client.id, { command, info, ...(ticket === undefined ? {} : { ticket }) })
   }
 }

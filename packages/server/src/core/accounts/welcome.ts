@@ -58,7 +58,7 @@ export interface WelcomeNeeds {
   readonly acknowledgements: Pick<Acknowledgements, 'placesOf'>
   readonly decisions: Pick<Decisions, 'nextLines'>
   readonly ownRules: Pick<OwnRules, 'begin'>
-  readonly loginEnds: Pick<LoginEnds, 'begin'>
+  readonly loginEnds: Pick<LoginEnds, 'begin' | 'expiryOf'>
   readonly durableSubscriptions: Pick<DurableSubscriptions, 'of'>
   readonly subscribing: Pick<Subscribing, 'begin'>
   readonly clientWindows: Pick<ClientWindows, 'begin'>
@@ -104,7 +104,7 @@ export class Welcome {
       this.#needs
     const { ownRules, loginEnds } = this.#needs
     const { features } = client
-    const { resume } = request
+    const { resume, ticket } = request
     client.member = member
     client.registered = undefined
     ownRules.begin(client)
@@ -120,6 +120,8 @@ export class Welcome {
       info: `logged in as user ${member.username}${this.#onDevice(member, resume !== undefined)}${lost}`,
       // Of an account from outside: the client may not know its name here.
       ...(member.rules === undefined ? {} : { username: member.username }),
+      ...(features.has('tickets') && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
+      ...loginEnds.expiryOf(client),
       ...(features.size > 0
         ? { features: [...features], version: request.version ?? clientProtocolVersions[1] }
         : {}),

@@ -6,6 +6,7 @@ import { isLoopbackHost, linesOneByOne, type ClientId, type ClientLine } from '@
 import type { ServerInputOf } from '../inputs.js'
 import type { Jobs, JobResult } from '../accounts/jobs.js'
 import type { Login } from '../accounts/login.js'
+import type { LoginRenewal } from '../accounts/login-renewal.js'
 import type { Registration } from '../accounts/registration.js'
 import type { SecretChange } from '../accounts/secret-change.js'
 import type { Log } from '../log/log.js'
@@ -35,6 +36,7 @@ export interface ClientRouterNeeds {
   readonly silence: Pick<SilentClients, 'heard' | 'opened'>
   readonly capacity: Pick<Capacity, 'ended'>
   readonly login: Pick<Login, 'begin'>
+  readonly loginRenewal: Pick<LoginRenewal, 'begin'>
   readonly registration: Pick<Registration, 'begin'>
   readonly secretChange: Pick<SecretChange, 'begin'>
   readonly jobs: Pick<Jobs, 'finished'>
@@ -169,6 +171,9 @@ export class ClientRouter {
         break
       case 'PONG':
         if (client.features.size > 0) return
+        break
+      case 'RENEW':
+        if (client.features.has('renewal')) return this.#needs.loginRenewal.begin(client, fields)
         break
       case 'DELIVERED':
         if (client.features.has('resume')) return this.#delivered(client, fields)

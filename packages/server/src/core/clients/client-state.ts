@@ -25,6 +25,8 @@ export interface Member {
   readonly rules?: readonly SessionRule[]
   /** The login ends then; absent: it does not end by itself. */
   readonly untilMs?: number
+  /** Its credentials expire this long before `untilMs`. */
+  readonly graceMs?: number
 }
 
 /** An activity as it goes into the log. */

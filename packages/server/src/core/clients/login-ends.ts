@@ -1,5 +1,5 @@
 /**
- * Logins that hold for a while only, such as those by tokens. A client that logs in again before that goes on. Others
+ * Logins that hold for a while only, such as those by tokens. A client that renews it before that goes on. Others
  * are told and closed; their sessions stay, so whoever comes with a new token misses nothing.
  */
 import type { Outbox } from '../outbox.js'
@@ -30,6 +30,13 @@ export class LoginEnds implements SessionListener {
     if (untilMs === undefined) return void this.#ends.delete(client)
     this.#ends.set(client, untilMs)
     this.#nextMs = Math.min(this.#nextMs, untilMs)
+  }
+
+  /** What a client that can renew its login is told. */
+  expiryOf({ member, features }: ClientState): { readonly expiresInMs?: number } {
+    const { untilMs, graceMs = 0 } = member ?? {}
+    if (untilMs === undefined || !features.has('renewal')) return {}
+    return { expiresInMs: Math.max(0, Math.floor(untilMs - graceMs - this.#needs.time.nowMs)) }
   }
 
   clientLeft(client: ClientState): void {

@@ -11,6 +11,7 @@ import {
   type Platform,
   type ReplayStart,
   type ServerCommand,
+  type SessionRule,
 } from '@jwp/protocol'
 import type { Log } from '../log/log.js'
 import type { Outbox } from '../outbox.js'
@@ -101,6 +102,17 @@ export class Subscribing implements SessionListener {
       )
       if (lost.length > 0) this.#withdraw(client, lost, index)
     }
+  }
+
+  /** A renewed login has brought other rules than `before`. */
+  sessionRulesChanged(client: ClientState, before: readonly SessionRule[] | undefined): void {
+    const { topicReaders, permissions, streams } = this.#needs
+    const { username = anonymous, rules } = client.member ?? {}
+    const [old, now] = [permissions.now.with(before), permissions.now.with(rules)]
+    const lost = [...topicReaders.filtersOf(client.id)].filter(
+      (filter) => now.shuts(username, filter) && !old.shuts(username, filter),
+    )
+    if (lost.length > 0) this.#withdraw(client, lost, streams.position(client.id) ?? 0)
   }
 
   /** @throws InvalidCommand */

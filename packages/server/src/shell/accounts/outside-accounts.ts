@@ -45,8 +45,8 @@ export class OutsideAccounts {
     this.#options.tokens?.renewKeys(text)
   }
 
-  ask({ job, question }: ServerEffectOf<'ask-accounts'>): void {
-    this.#answerTo(question)
+  ask({ job, question, isRenewal = false }: ServerEffectOf<'ask-accounts'>): void {
+    this.#answerTo(question, isRenewal)
       .then(
         (answer): ServerInput => ({ type: 'accounts-answered', job, answer }),
         (error: unknown): ServerInput => ({ type: 'job-failed', job, info: (error as Error).message }),
@@ -66,7 +66,7 @@ export class OutsideAccounts {
   }
 
   /** Rejects with words for the client. */
-  async #answerTo(question: Question): Promise<AccountAnswer> {
+  async #answerTo(question: Question, isRenewal: boolean): Promise<AccountAnswer> {
     const { source, tokens } = this.#options
     const { username, token } = question
     if (token !== undefined && tokens !== undefined)
@@ -76,18 +76,20 @@ export class OutsideAccounts {
         ok: false,
         info: `${username ?? 'this user'} is not registered: this network lets in who has a token`,
       }
-    return this.#askSource(source, question)
+    return this.#askSource(source, question, isRenewal)
   }
 
-  async #askSource(source: AccountSource, question: Question): Promise<AccountAnswer> {
+  async #askSource(source: AccountSource, question: Question, isRenewal: boolean): Promise<AccountAnswer> {
     // With the address: the answer may depend on it.
     const trace = this.#cache.traceOf(JSON.stringify(question))
-    const known = this.#cache.find(trace, performance.now())
+    const cached = (): AccountAnswer | undefined =>
+      isRenewal ? undefined : this.#cache.find(trace, performance.now())
+    const known = cached()
     if (known !== undefined) return known
     if (this.#queue.size >= maxWaiting) throw new Error('too many logins at once')
     const untilMs = performance.now() + this.#options.withinMs
     return this.#queue.add(async () => {
-      const meanwhile = this.#cache.find(trace, performance.now())
+      const meanwhile = cached()
       if (meanwhile !== undefined) return meanwhile
       // Else a slow source would be asked only for clients that have given up, and nobody would get in.
       if (performance.now() > untilMs) throw new Error('whoever keeps the accounts does not answer in time')

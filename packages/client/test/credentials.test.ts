@@ -1,0 +1,161 @@
+/** Passwords and tokens against real servers: failover without a hash, renewal, retries and long tokens. */
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { SignJWT, type JWTPayload } from 'jose'
+import { connect, LoginFailed, NotAllowed, register, type Connection } from '@jwp/client'
+import type { RunningServer, ServerProcessOptions } from '@jwp/server'
+import { until } from '@jwp/transport'
+import { TokenRetries } from '#dist/core/token-retries.js'
+import { addressOf, join, notes, start, startTree } from './support/real-tree.js'
+
+const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+const folder = mkdtempSync(joinPath(tmpdir(), 'jwp-credentials-'))
+const authJwtKey = joinPath(folder, 'issuer.pem')
+writeFileSync(authJwtKey, publicKey.export({ type: 'spki', format: 'pem' }))
+test.after.always(() => rmSync(folder, { recursive: true }))
+
+const tokenFor = (seconds: number, claims: JWTPayload = {}): Promise<string> =>
+  new SignJWT({ sub: 'ann', exp: Date.now() / 1_000 + seconds, ...claims })
+    .setProtectedHeader({ alg: 'ES256' })
+    .sign(privateKey)
+
+async function serve(t: ExecutionContext, options: Partial<ServerProcessOptions> = { authJwtKey }) {
+  const server = await start(undefined, options)
+  t.teardown(() => server.kill())
+  return addressOf(server)
+}
+
+async function hashesAt(server: RunningServer): Promise<number> {
+  const metrics = await (await fetch(`http://${addressOf(server)}/metrics`)).text()
+  return Number(/^jwp_password_hashes_total\S* (\d+)$/m.exec(metrics)?.[1])
+}
+
+function troubleOf(connection: Connection): string[] {
+  const trouble: string[] = []
+  connection.on('disconnected', (_server, info) => trouble.push(`disconnected: ${info}`))
+  connection.on('warning', (info) => trouble.push(info))
+  return trouble
+}
+
+test('a session resumes without a hash at a server that never saw it, also after a password change', async (t) => {
+  const [root, leaf] = (await startTree(2)) as [RunningServer, RunningServer]
+  t.teardown(() => root.kill())
+  const connections: Connection[] = []
+  for (const username of ['ann', 'bob']) {
+    const login = { servers: addressOf(leaf), username, secret: 'horse' }
+    await register(login)
+    connections.push(await join(t, login))
+  }
+  await connections[1]!.changeSecret('horse', 'battery')
+  t.is(await hashesAt(leaf), 3, 'two registrations and one change')
+  leaf.kill()
+  await Promise.all(connections.map((connection) => connection.send({})))
+  t.is(await hashesAt(root), 0)
+  const old = connect({ servers: addressOf(root), username: 'bob', secret: 'horse' })
+  await t.throwsAsync(old, { instanceOf: LoginFailed })
+})
+
+test('HTTP requests with the same password are hashed once', async (t) => {
+  const [root, leaf] = (await startTree(2)) as [RunningServer, RunningServer]
+  t.teardown(() => [root, leaf].forEach((server) => server.kill()))
+  await register({ servers: addressOf(leaf), username: 'ann', secret: 'horse' })
+  const headers = { authorization: `Basic ${btoa('ann:horse')}`, 'content-type': 'application/json' }
+  for (let n = 0; n < 5; n++)
+    t.is(
+      (await fetch(`http://${addressOf(root)}/publish`, { method: 'POST', headers, body: '{}' })).status,
+      200,
+    )
+  t.is(await hashesAt(root), 1)
+})
+
+test('a token is renewed on the open connection, through a failing function and bad tokens', async (t) => {
+  const servers = await serve(t)
+  const watcher = await join(t, { servers, presence: true })
+  const presence: unknown[] = []
+  watcher.on('presence', ({ online }) => presence.push(online))
+  const heard = notes(watcher)
+  const answers = [
+    () => tokenFor(2),
+    () => Promise.reject(new Error('the issuer is down')),
+    () => tokenFor(1),
+    () => tokenFor(600, { sub: 'bob' }),
+    () => tokenFor(1),
+    () => tokenFor(-60),
+  ]
+  let calls = 0
+  const ann = await join(t, { servers, token: () => answers[calls++]?.() ?? tokenFor(1) })
+  const trouble = troubleOf(ann)
+  await until(() => calls > answers.length + 1, 'all tokens were used')
+  await ann.send({ text: 'still here' })
+  await until(() => heard.length > 0, 'the watcher has the message')
+  t.deepEqual(presence, [true])
+  t.deepEqual(trouble, [
+    'the login was not renewed: no secret: the issuer is down',
+    'the login was not renewed: these credentials are for another user than ann',
+    'the login was not renewed: the token is not good: it has expired',
+  ])
+})
+
+test("a renewal applies the new token's permissions", async (t) => {
+  const servers = await serve(t)
+  const deny = (may: string, filter: string): object => ({ may, filter, verdict: 'deny' })
+  let rules = [deny('publish', 'new')]
+  const ann = await join(t, { servers, token: () => tokenFor(1, { jwp_permissions: rules }) })
+  const [old, all] = [ann.subscribe('old'), ann.subscribe('#')]
+  await Promise.all([old.ready, all.ready])
+  await t.throwsAsync(ann.send({}, { topic: 'new' }), { message: /may not publish/ })
+  rules = [deny('subscribe', 'old'), deny('publish', 'old')]
+  await t.throwsAsync(old[Symbol.asyncIterator]().next(), { instanceOf: NotAllowed })
+  await t.throwsAsync(ann.send({}, { topic: 'old' }), { message: /may not publish/ })
+  await (await join(t, { servers })).send({}, { topic: 'old' })
+  await ann.send({}, { topic: 'new' })
+  t.like(await all[Symbol.asyncIterator]().next(), { value: { topic: 'new' } })
+})
+
+test("a provider's login with a lifetime is renewed, past the server's cache", async (t) => {
+  const authCommand = `while read -r question; do echo '{"allowed":true,"seconds":2}'; done`
+  let calls = 0
+  const secret = (): string => (calls++, 'horse')
+  const ann = await join(t, { servers: await serve(t, { authCommand }), username: 'ann', secret })
+  const trouble = troubleOf(ann)
+  await until(() => calls > 4, 'the first lifetime is over')
+  t.deepEqual(trouble, [])
+})
+
+test('an expired token from a function is replaced; a fixed one, or only expired ones, fail', async (t) => {
+  const servers = await serve(t)
+  let calls = 0
+  const ann = await join(t, { servers, token: () => tokenFor(++calls < 3 ? -60 : 600) })
+  t.deepEqual([ann.username, calls], ['ann', 3])
+  const failure = { instanceOf: LoginFailed, message: /it has expired/ }
+  await t.throwsAsync(connect({ servers, token: await tokenFor(-60) }), failure)
+  calls = 0
+  await t.throwsAsync(connect({ servers, token: () => (calls++, tokenFor(-60)) }), failure)
+  t.is(calls, 6)
+})
+
+test('a connection that has worked outlasts any number of expired tokens, with backoff', (t) => {
+  const retries = new TokenRetries()
+  retries.loggedIn()
+  const pauses = Array.from({ length: 2_000 }, () =>
+    retries.pauseMsAfter('the token is not good: it has expired'),
+  )
+  t.deepEqual([...new Set(pauses)], [100, 200, 400, 800, 1_600, 3_200, 5_000])
+  retries.loggedIn()
+  t.is(retries.pauseMsAfter('ann is banned: spam'), undefined)
+})
+
+test('a token with 1,000 group ids works in the library, in a header and in a URL', async (t) => {
+  const servers = await serve(t)
+  const token = await tokenFor(600, { groups: Array.from({ length: 1_000 }, () => randomUUID()) })
+  t.true(token.length > 50_000)
+  t.is((await join(t, { servers, token })).username, 'ann')
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+  t.is((await fetch(`http://${servers}/publish`, { method: 'POST', headers, body: '{}' })).status, 200)
+  const events = await fetch(`http://${servers}/events?access_token=${token}`)
+  t.is(events.status, 200)
+  await events.body?.cancel()
+})
