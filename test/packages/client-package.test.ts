@@ -33,8 +33,11 @@ test.before('@jwp/client is installed, without any registry', async (t) => {
   mkdirSync(folder)
   const workspaces = packed.flatMap((name) => ['--workspace', `packages/${name}`])
   await run('npm', ['pack', '--ignore-scripts', '--pack-destination', tarballs, ...workspaces], { cwd: root })
+  await run('npm', ['pack', '--ignore-scripts', '--pack-destination', tarballs, './node_modules/ws'], {
+    cwd: root,
+  })
   const files = readdirSync(tarballs).map((name) => join(tarballs, name))
-  t.is(files.length, packed.length)
+  t.is(files.length, packed.length + 1)
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, type: 'module' }))
   await run('npm', ['install', '--offline', '--ignore-scripts', '--no-audit', '--no-fund', ...files], {
     cwd: folder,
@@ -88,15 +91,15 @@ for await (const { user, activity } of connection) {
 await connection.close()
 `
 
-test('the client installs itself and two other packages of JWP, nothing else', (t) => {
-  t.deepEqual(packagesIn(join(folder, 'node_modules')), ['@jwp/client', '@jwp/lines', '@jwp/protocol'])
+test('the client installs itself, two other packages of JWP and ws, nothing else', (t) => {
+  t.deepEqual(packagesIn(join(folder, 'node_modules')), ['@jwp/client', '@jwp/lines', '@jwp/protocol', 'ws'])
   for (const name of packed) {
     const place = join(folder, 'node_modules/@jwp', name)
     const { dependencies = {} } = JSON.parse(readFileSync(join(place, 'package.json'), 'utf8')) as {
       dependencies?: Record<string, string>
     }
     t.true(
-      Object.keys(dependencies).every((each) => each.startsWith('@jwp/')),
+      Object.keys(dependencies).every((each) => each.startsWith('@jwp/') || each === 'ws'),
       name,
     )
     t.true(readdirSync(place).includes('dist'), name)
@@ -106,7 +109,8 @@ test('the client installs itself and two other packages of JWP, nothing else', (
 test('a bundle for Node talks to a real server, with nothing installed beside it', async (t) => {
   const { text, imports } = await bundle('node', nodeProgram)
   t.deepEqual(
-    imports.filter((name) => !isBuiltin(name)),
+    // ws tries these two native add-ons, and works without them.
+    imports.filter((name) => !isBuiltin(name) && name !== 'bufferutil' && name !== 'utf-8-validate'),
     [],
   )
   t.log(`node: ${sizes(text)}`)

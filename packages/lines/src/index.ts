@@ -17,6 +17,7 @@ export {
   hostOf,
   isFromThisMachine,
   copyOrigin,
+  hasOrigin,
   nameOf,
   setOrigin,
   reachedAtOf,

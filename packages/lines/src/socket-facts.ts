@@ -10,6 +10,9 @@ export function setOrigin(socket: object, host: string): void {
   origins.set(socket, host)
 }
 
+/** It came with a PROXY protocol header. */
+export const hasOrigin = (socket: object): boolean => origins.has(socket)
+
 /** `layer` is the same connection: what TLS or HTTP makes of a socket. */
 export function copyOrigin(socket: object, layer: object): void {
   const host = origins.get(socket)

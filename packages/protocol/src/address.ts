@@ -14,6 +14,8 @@ export interface Address {
 export interface Endpoint {
   readonly hostname: string
   readonly port: number
+  /** Of a client's seed that is reached over WebSocket, perhaps through a proxy. */
+  readonly url?: string
 }
 
 export const sameEndpoint = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port

@@ -43,6 +43,15 @@ export function whyNoAccess(request: IncomingMessage, options: HttpAccessOptions
   return undefined
 }
 
+export function hasPassedProxy(
+  { headers, socket }: IncomingMessage,
+  ownPorts: readonly (number | undefined)[],
+): boolean {
+  const defaultPort = (socket as { encrypted?: boolean }).encrypted === true ? 443 : 80
+  const port = Number(/:(\d+)$/.exec(headers.host ?? '')?.[1] ?? defaultPort)
+  return !ownPorts.includes(port) || forwardingHeaders.some((name) => headers[name] !== undefined)
+}
+
 /** The token that a request shows, if it shows one. */
 export const bearerOf = ({ headers }: IncomingMessage): string | undefined =>
   /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1]

@@ -8,6 +8,7 @@ import {
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import {
   LineConnection,
+  hasOrigin,
   hostOf,
   nameOf,
   type LineConnectionOptions,
@@ -21,6 +22,7 @@ import { Admission, type AdmissionLimits } from './admission.js'
 import { awaitFirstBytes } from './await-first-bytes.js'
 import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
 import { FullPools } from './full-pools.js'
+import { hasPassedProxy } from './http-access.js'
 import { failRequest, HttpGate } from './http-gate.js'
 import type { Link, LinkLimits } from './link.js'
 import { defaultLinkLimits } from './net-link.js'
@@ -41,8 +43,11 @@ import { pingOften } from './web-socket-pings.js'
 export interface SharedPortHandlers {
   /** A process of the network has connected. Set the link's handlers before returning. */
   onLink(link: Link): void
-  /** A client has connected. Set the connection's handlers before returning. */
-  onLines(connection: LineConnection): void
+  /**
+   * A client has connected. Set the connection's handlers before returning.
+   * @param isProxied it has come through a proxy, so it may be unable to reach the servers' own addresses
+   */
+  onLines(connection: LineConnection, isProxied: boolean): void
   /**
    * A process has connected that may not be one of ours: it shows no certificate of the network, or speaks no TLS. Tell it
    * in words that it understands; the link is closed afterwards.
@@ -66,6 +71,8 @@ export interface SharedPortOptions {
   readonly host?: string | undefined
   /** 0: any free port. */
   readonly port: number
+  /** A forwarded port that leads here. Requests that name any other port than these two have passed a proxy. */
+  readonly advertisedPort?: number | undefined
   /** A connection that says nothing for so long is closed, in milliseconds. Raise: idle peers hold sockets longer. */
   readonly firstByteTimeoutMs?: number
   readonly maxLineBytes?: number
@@ -529,7 +536,11 @@ export class SharedPort {
     return busy(verdict.info)
   }
 
-  #takeClient(socket: Socket, options: Pick<LineConnectionOptions, 'dialect' | 'framing'>): void {
+  #takeClient(
+    socket: Socket,
+    options: Pick<LineConnectionOptions, 'dialect' | 'framing'>,
+    isProxied = false,
+  ): void {
     socket.once('close', () => {
       this.#admission?.clientLeft()
     })
@@ -540,7 +551,7 @@ export class SharedPort {
       onError: this.#reportError,
       ...(maxLineBytes === undefined ? {} : { maxLineBytes }),
     })
-    this.#handlers.onLines(connection)
+    this.#handlers.onLines(connection, isProxied || hasOrigin(socket))
     socket.resume()
   }
 
@@ -560,7 +571,11 @@ export class SharedPort {
     socket.write(answer as string)
     pingOften(socket, this.#options.pingEveryMs)
     const framing = new WebSocketFraming(socket, this.#textFrame, this.#options.maxLineBytes)
-    this.#takeClient(socket, { dialect: 'lines', framing })
+    this.#takeClient(
+      socket,
+      { dialect: 'lines', framing },
+      hasPassedProxy(request, [socket.localPort, this.#options.advertisedPort]),
+    )
   }
 
   /** An authenticated link is not counted as unauthenticated, and is not pushed out by others. */

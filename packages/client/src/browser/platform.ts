@@ -1,5 +1,5 @@
 /** What `../shell/platform.ts` is in Node: all that the client needs of a browser. */
-import type { AlarmClock, Endpoint } from '@jwp/protocol'
+import type { AlarmClock } from '@jwp/protocol'
 import type { DialOutcome, DialPlan } from '../shell/server-line.js'
 import { WebSocketLine } from './web-socket-line.js'
 
@@ -68,32 +68,32 @@ export function onWayBack(call: () => void): () => void {
   }
 }
 
-/** Undefined outside of a page or worker, as in a test runner or a server-side render. */
-const page = typeof location === 'undefined' ? undefined : location
-const isSecure = page?.protocol === 'https:'
-
-/** Where the page came from; undefined for one that was opened as a file. */
-export const homeServer: Endpoint | undefined =
-  page === undefined || page.hostname === ''
-    ? undefined
-    : {
-        hostname: page.hostname.replace(/^\[(.*)\]$/, '$1'),
-        port: Number(page.port || (isSecure ? 443 : 80)),
-      }
+/**
+ * The folder that `client.js` was loaded from, which a proxy may have mapped to the servers, then the page's origin, for a
+ * copy of the library or a bundle. None for a page that was opened as a file.
+ */
+export function homeServers(needsTls: boolean): readonly string[] {
+  const folder = /^(https?:[^?#]*\/)client\.js(?:[?#]|$)/.exec(import.meta.url)?.[1]
+  const origin = typeof location === 'undefined' ? undefined : `${location.origin}/`
+  const homes = new Set([folder, origin].filter((url): url is string => url?.startsWith('http') === true))
+  return [...homes].map((url) => (needsTls ? url.replace(/^https?/, 'wss') : url.replace(/^http/, 'ws')))
+}
 
 /** @throws Error for a CA: a page cannot choose whom its browser trusts. */
 export function dialTlsOf(tls: { readonly ca?: unknown } | undefined): true | undefined {
   if (tls?.ca !== undefined) throw new Error('a browser trusts the CAs of its system only')
   // From a page that came over TLS nothing else is allowed.
-  return tls !== undefined || isSecure ? true : undefined
+  return tls !== undefined || (typeof location !== 'undefined' && location.protocol === 'https:')
+    ? true
+    : undefined
 }
 
 export function dialServer(
-  { hostname, port, tls }: DialPlan<true>,
+  { hostname, port, url, tls }: DialPlan<true>,
   outcome: DialOutcome,
 ): { cancel(): void } {
   const host = hostname.includes(':') ? `[${hostname}]` : hostname
-  const socket = new WebSocket(`${tls ? 'wss' : 'ws'}://${host}:${port}/`, 'jwp.v1')
+  const socket = new WebSocket(url ?? `${tls ? 'wss' : 'ws'}://${host}:${port}/`, 'jwp.v1')
   socket.onopen = () => {
     socket.onclose = null
     outcome.onOpen(new WebSocketLine(socket))

@@ -162,7 +162,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'connect-failed':
         return this.#search.connectFailed(input.info)
       case 'disconnected':
-        return this.#search.lost(input.info ?? 'the server closed the connection')
+        return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#wayBack()
       case 'command':

@@ -1,6 +1,6 @@
 import { isLoopbackHost, type Endpoint } from '@jwp/protocol'
 
 /** One machine has several names for itself. */
-export function endpointKey({ hostname, port }: Endpoint): string {
-  return `${isLoopbackHost(hostname) ? 'localhost' : hostname.toLowerCase()} ${port}`
+export function endpointKey({ hostname, port, url }: Endpoint): string {
+  return url ?? `${isLoopbackHost(hostname) ? 'localhost' : hostname.toLowerCase()} ${port}`
 }

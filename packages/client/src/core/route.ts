@@ -3,6 +3,9 @@
  * server that named the others; the one that was just lost comes last. Each is tried once in a round, at once.
  * Between rounds is a pause that doubles, so that neither a dead network nor a server that accepts logins and then
  * closes is hammered.
+ *
+ * A seed may be a proxy, with the servers' own addresses out of reach. So a seed that closed the connection is tried
+ * first if it is a URL, and else as soon as a learned server does not answer at all.
  */
 import type { Endpoint, Random } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
@@ -26,6 +29,10 @@ export class Route {
   #lost: Endpoint | undefined
   #first: Endpoint | undefined
   #roundsInVain = 0
+  /** The seed whose connection was closed or redirected last, until it is tried again. */
+  #closedSeed: Endpoint | undefined
+  /** A learned server did not answer, and none has let us in since. */
+  #areLearnedSilent = false
 
   constructor(seeds: readonly Endpoint[], limits: ClientLimits, random: Random) {
     this.#seeds = seeds
@@ -37,6 +44,21 @@ export class Route {
   learned(servers: readonly Endpoint[], teller: Endpoint): void {
     this.#learned = servers.slice(0, maxLearned)
     this.#teller = teller
+    this.#closedSeed = undefined
+    if (!this.#isSeed(teller)) this.#areLearnedSilent = false
+  }
+
+  /** A connection that was online has ended, though its other end was reachable. */
+  closed(endpoint: Endpoint): void {
+    this.#closedSeed = this.#isSeed(endpoint) ? endpoint : undefined
+  }
+
+  /** A dial has had no answer of any kind. */
+  timedOut(endpoint: Endpoint): void {
+    if (this.#closedSeed === undefined || this.#isSeed(endpoint)) return
+    this.#areLearnedSilent = true
+    this.#first = this.#closedSeed
+    this.#closedSeed = undefined
   }
 
   /**
@@ -56,7 +78,10 @@ export class Route {
 
   /** The next server to try, or how long to pause before the next round, in milliseconds. */
   next(): { readonly endpoint: Endpoint } | { readonly pauseMs: number } {
-    const endpoint = this.#first ?? this.#candidates().find((each) => !this.#tried.has(endpointKey(each)))
+    const endpoint =
+      this.#first ??
+      this.#takeProxy() ??
+      this.#candidates().find((each) => !this.#tried.has(endpointKey(each)))
     this.#first = undefined
     if (endpoint !== undefined) {
       this.#tried.add(endpointKey(endpoint))
@@ -68,6 +93,18 @@ export class Route {
       Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#roundsInVain) * this.#random.between(0.5, 1.5)
     this.#roundsInVain++
     return { pauseMs }
+  }
+
+  #takeProxy(): Endpoint | undefined {
+    const seed = this.#closedSeed
+    if (seed === undefined || (seed.url === undefined && !this.#areLearnedSilent)) return undefined
+    if (this.#tried.has(endpointKey(seed))) return undefined
+    this.#closedSeed = undefined
+    return seed
+  }
+
+  #isSeed(endpoint: Endpoint): boolean {
+    return this.#seeds.some((seed) => endpointKey(seed) === endpointKey(endpoint))
   }
 
   #candidates(): readonly Endpoint[] {

@@ -76,7 +76,10 @@ export class ServerSearch {
     const { nowMs } = this.#needs.time
     if (phase.is === 'pausing' && nowMs >= phase.untilMs) this.#tryNext()
     else if ((phase.is === 'dialling' || phase.is === 'logging-in') && nowMs >= phase.deadlineMs) {
-      if (phase.is === 'dialling') this.#connectLimits.ranOut(phase.endpoint)
+      if (phase.is === 'dialling') {
+        this.#connectLimits.ranOut(phase.endpoint)
+        this.#route.timedOut(phase.endpoint)
+      }
       this.leave('no answer')
     }
   }
@@ -110,6 +113,12 @@ export class ServerSearch {
     this.leave(why)
   }
 
+  /** The other end has closed the connection. */
+  closed(info: string): void {
+    if (this.#phase.is === 'online') this.#route.closed(this.#phase.endpoint)
+    this.lost(info)
+  }
+
   lost(info: string, pauseMs?: number): void {
     if (!('endpoint' in this.#phase)) return
     this.#needs.outbox.report({ event: 'offline', server: this.#phase.endpoint, info })
@@ -121,6 +130,7 @@ export class ServerSearch {
     if (to === undefined) return this.leave('a redirect to nowhere')
     outbox.report({ event: 'redirected', to })
     if (!retryBudget.spendOnRedirect(isStable(this.#phase, time.nowMs))) return this.leave('it redirected us')
+    if ('endpoint' in this.#phase) this.#route.closed(this.#phase.endpoint)
     this.#route.prefer(to)
     outbox.push({ type: 'disconnect' })
     this.#moveOn()

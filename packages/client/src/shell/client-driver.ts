@@ -7,16 +7,16 @@ import {
   type Ticket,
 } from '@jwp/client/core'
 import type { DialTls } from '@jwp/lines'
-import { MachineDriver, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
+import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
 import type { ConnectOptions } from './connect-options.js'
-import { afterThisCode, afterThisTurn, alarmClock, dialServer, onWayBack } from './platform.js'
+import { afterThisCode, afterThisTurn, alarmClock, dialServer, dialTlsOf, onWayBack } from './platform.js'
 import type { ServerLine } from './server-line.js'
 
 export class ClientDriver {
   readonly #core: ClientCore
   readonly #driver: MachineDriver<ClientInput, ClientEffect>
   readonly #observe: (effect: ClientEffect) => void
-  readonly #tls: DialTls | undefined
+  #tls: DialTls | undefined
   /** What a login is completed with; undefined: it is whole. */
   readonly #proof: (() => Promise<{ secret: string } | { token: string }>) | undefined
   readonly #stopListening: () => void
@@ -132,6 +132,8 @@ export class ClientDriver {
       {
         onOpen: (line) => {
           this.#dialling = undefined
+          // Servers that are learned over TLS are not dialled without it.
+          if (endpoint.url?.startsWith('wss:') === true) this.#tls ??= dialTlsOf({})
           this.#attach(line)
           this.handle({ type: 'connected' })
         },
@@ -205,6 +207,9 @@ export class ClientDriver {
     if (this.#outgoing.length === 0) return
     const lines = this.#outgoing
     this.#outgoing = []
-    this.#line?.send(`${lines.join('\n')}\n`)
+    const text = `${lines.join('\n')}\n`
+    // A server takes no WebSocket message that is longer than its longest line. A character has up to three bytes.
+    if (3 * text.length <= maxLineBytes) this.#line?.send(text)
+    else for (const line of lines) this.#line?.send(`${line}\n`)
   }
 }

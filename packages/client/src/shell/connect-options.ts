@@ -1,16 +1,16 @@
 /** How to connect. */
-import { anonymous, type AckLevel, type Endpoint } from '@jwp/protocol'
+import { anonymous, type AckLevel } from '@jwp/protocol'
 import { sessionFromText, type ClientLimits, type SavedSession } from '@jwp/client/core'
 import type { ClientTls, DialTls } from '@jwp/lines'
+import type { ServerAddress } from './addresses.js'
 import { BadOption } from './errors.js'
-import { dialTlsOf, homeServer } from './platform.js'
-import { shown } from './shown.js'
+import { dialTlsOf } from './platform.js'
 
 /** What holds where nothing is said is in `connectDefaults`. */
 export interface ConnectOptions {
   /**
-   * Servers to begin with, `'host:port'` or `{host, port}`: a list, or one alone. One is enough: the others are learned
-   * from it. A page in a browser may leave this out: then it begins at the server that it came from.
+   * Servers to begin with: `'host:port'`, `{host, port}`, or the `ws://` or `wss://` URL of a server or of a proxy in front
+   * of them. One is enough: the others are learned from it. In a browser the default is where `client.js` was loaded from.
    */
   readonly servers?: ServerAddress | readonly ServerAddress[]
   /** `anonymous` needs no secret. */
@@ -65,35 +65,6 @@ export interface ConnectOptions {
   readonly resume?: string | undefined
   /** For tuning: see `ClientLimits`. */
   readonly limits?: Partial<ClientLimits> | undefined
-}
-
-export type ServerAddress = string | { readonly host: string; readonly port: number }
-
-/** @throws BadOption for an address that is none, in words. */
-export function endpointsFrom(servers: ConnectOptions['servers']): Endpoint[] {
-  const given: unknown = servers ?? (homeServer && { host: homeServer.hostname, port: homeServer.port })
-  if (given === undefined || given === null || (Array.isArray(given) && given.length === 0))
-    throw new BadOption("servers: at least one is needed, such as servers: ['localhost:3781']")
-  const list: readonly unknown[] = Array.isArray(given) ? given : [given]
-  return list.map((server) => {
-    const { host, port } = typeof server === 'string' ? partsOf(server) : hostAndPortIn(server)
-    if (typeof host !== 'string' || host === '' || !isPort(port))
-      throw new BadOption(
-        `servers: ${shown(server)} is no address: write 'host:port' or { host, port }, with a port from 1 to 65535`,
-      )
-    return { hostname: host, port }
-  })
-}
-
-const hostAndPortIn = (server: unknown): { host?: unknown; port?: unknown } =>
-  typeof server === 'object' && server !== null ? server : {}
-
-const isPort = (port: unknown): port is number =>
-  typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65_535
-
-function partsOf(text: string): { host: string; port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(text)
-  return { host: match?.[1] ?? match?.[2] ?? '', port: Number(match?.[3]) }
 }
 
 /** @throws BadOption for a text that no connection has saved, or that is for somebody else. */

@@ -17,6 +17,7 @@ import {
   type ClientEffect,
   type ClientEvent,
 } from '@jwp/client/core'
+import { endpointsFrom } from './addresses.js'
 import { shownBroadcast, type Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import {
@@ -33,7 +34,6 @@ import { closeDefaults, connectDefaults, requestDefaults } from './defaults.js'
 import {
   credentialsFrom,
   dialTlsFrom,
-  endpointsFrom,
   savedSessionFrom,
   whyNotSaved,
   type ConnectOptions,
@@ -179,7 +179,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#resumedFilters = new Set(resumes?.filters)
     this.#driver = new ClientDriver(
       {
-        seeds: endpointsFrom(options.servers),
+        seeds: endpointsFrom(options),
         username,
         secret,
         token,

@@ -11,7 +11,8 @@ import {
   type DialAttempt,
   type DialTls,
 } from '@jwp/lines'
-import { maxFinishedLineBytes, maxPlaceBytes, type Endpoint } from '@jwp/protocol'
+import { maxFinishedLineBytes, maxPlaceBytes } from '@jwp/protocol'
+import { dialWebSocket } from './dial-web-socket.js'
 import type { DialOutcome, DialPlan, ServerLine } from './server-line.js'
 
 export { EventEmitter } from 'node:events'
@@ -47,12 +48,16 @@ export const onWayBack =
     undefined
 
 /** Where the program came from. */
-export const homeServer: Endpoint | undefined = undefined
+export const homeServers = (_needsTls: boolean): readonly string[] => []
 
 /** @throws Error when `ca` is no certificate. */
 export const dialTlsOf = (tls: ClientTls | undefined): DialTls | undefined => tls && asClient(tls)
 
-export function dialServer({ hostname, port, tls }: DialPlan<DialTls>, outcome: DialOutcome): DialAttempt {
+export function dialServer(
+  { hostname, port, url, tls }: DialPlan<DialTls>,
+  outcome: DialOutcome,
+): DialAttempt {
+  if (url !== undefined) return dialWebSocket(url, tls, outcome)
   return dialLines(
     { host: hostname, port, tls },
     {

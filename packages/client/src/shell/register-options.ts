@@ -1,6 +1,6 @@
 /** How to register. */
 import type { ClientTls } from '@jwp/lines'
-import type { ServerAddress } from './connect-options.js'
+import type { ServerAddress } from './addresses.js'
 
 export interface RegisterOptions {
   /** Tried in order until one answers. In a browser as in `ConnectOptions`. */

@@ -2,7 +2,8 @@
 import type { DialTls } from '@jwp/lines'
 import type { Endpoint } from '@jwp/protocol'
 import { checkRegisterOptions } from './check-options.js'
-import { dialTlsFrom, endpointsFrom } from './connect-options.js'
+import { endpointsFrom } from './addresses.js'
+import { dialTlsFrom } from './connect-options.js'
 import { inTime } from './deadline.js'
 import { registerDefaults } from './defaults.js'
 import { RegisterFailed } from './errors.js'
@@ -20,7 +21,7 @@ export async function register(options: RegisterOptions): Promise<void> {
   checkRegisterOptions(options)
   let last = new RegisterFailed('no server was given')
   const tls = dialTlsFrom(options.tls)
-  for (const endpoint of endpointsFrom(options.servers)) {
+  for (const endpoint of endpointsFrom(options)) {
     const connection = await open(endpoint, tls, options.withinMs ?? registerDefaults.withinMs)
     if (connection instanceof RegisterFailed) last = connection
     else return ask(connection, options)

@@ -42,7 +42,10 @@ export async function listen(
     trusted: rangesFrom('--trusted-address', options.trustedAddresses),
   }
   try {
-    return await SharedPort.listen({ port: listenPort, host: bindHost, tls, admission, proxies }, handlers)
+    return await SharedPort.listen(
+      { port: listenPort, advertisedPort: options.advertisedPort, host: bindHost, tls, admission, proxies },
+      handlers,
+    )
   } catch (error) {
     throw cannotListen(listenPort, error)
   }

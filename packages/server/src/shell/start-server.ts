@@ -302,9 +302,9 @@ class ServerShell implements RunningServer {
         onRefusedLink: (link, info) => {
           this.#links.refused(link, info)
         },
-        onLines: (connection) => {
+        onLines: (connection, isProxied) => {
           this.#machine.clientCame(connection.remoteHost)
-          this.#clients.opened(connection)
+          this.#clients.opened(connection, { isPinned: isProxied })
         },
         onFull: (info) => {
           this.#log.warn(info)

@@ -1,0 +1,62 @@
+/** The option `servers`: `host:port`, `{ host, port }` or a WebSocket URL. */
+import type { Endpoint } from '@jwp/protocol'
+import { BadOption } from './errors.js'
+import { homeServers } from './platform.js'
+import { shown } from './shown.js'
+
+export type ServerAddress = string | { readonly host: string; readonly port: number }
+
+/** @throws BadOption for an invalid address */
+export function endpointsFrom({
+  servers,
+  tls,
+}: {
+  readonly servers?: unknown
+  readonly tls?: unknown
+}): Endpoint[] {
+  const given: unknown = servers ?? homeServers(tls !== undefined)
+  const list: readonly unknown[] = Array.isArray(given) ? given : [given]
+  if (list.length === 0)
+    throw new BadOption("servers: at least one is needed, such as servers: ['localhost:3781']")
+  const endpoints = list.map(endpointFrom)
+  const plain = endpoints.find(({ url }) => url?.startsWith('ws:'))
+  if (plain !== undefined && tls !== undefined)
+    throw new BadOption(`servers: ${shown(plain.url)} is not encrypted, but tls is set: write wss://`)
+  return endpoints
+}
+
+function endpointFrom(server: unknown): Endpoint {
+  if (typeof server === 'string' && /^wss?:\/\//i.test(server)) return endpointOfUrl(server)
+  const { host, port } = typeof server === 'string' ? partsOf(server) : hostAndPortIn(server)
+  if (typeof host === 'string' && host !== '' && isPort(port)) return { hostname: host, port }
+  throw new BadOption(
+    `servers: ${shown(server)} is no address: write 'host:port' or { host, port }, with a port from 1 to 65535, or a ws:// or wss:// URL`,
+  )
+}
+
+function endpointOfUrl(text: string): Endpoint {
+  let url: URL
+  try {
+    url = new URL(text)
+  } catch {
+    throw new BadOption(`servers: ${shown(text)} is not a valid URL`)
+  }
+  if (url.username !== '' || url.password !== '')
+    throw new BadOption('servers: give credentials as the options username and secret, not in the URL')
+  url.hash = ''
+  // A proxy answers /jwp with a redirect to /jwp/, which a WebSocket does not follow.
+  if (!url.pathname.endsWith('/')) url.pathname += '/'
+  const port = Number(url.port || (url.protocol === 'wss:' ? 443 : 80))
+  return { hostname: url.hostname.replace(/^\[(.*)\]$/, '$1'), port, url: url.href }
+}
+
+const hostAndPortIn = (server: unknown): { host?: unknown; port?: unknown } =>
+  typeof server === 'object' && server !== null ? server : {}
+
+const isPort = (port: unknown): port is number =>
+  typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65_535
+
+function partsOf(text: string): { host: string; port: number } {
+  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(text)
+  return { host: match?.[1] ?? match?.[2] ?? '', port: Number(match?.[3]) }
+}

@@ -1,0 +1,102 @@
+/** Node's connection to a `ws://` or `wss://` URL. Its library is loaded when the first one is dialled. */
+import type { DialAttempt, DialTls } from '@jwp/lines'
+import { maxPlaceBytes } from '@jwp/protocol'
+import type { WebSocket } from 'ws'
+import type { DialOutcome, ServerLine } from './server-line.js'
+
+/** A peer that does not answer our close frame must not keep the program alive. */
+const closeTimeoutMs = 2_000
+
+export function dialWebSocket(url: string, tls: DialTls | undefined, outcome: DialOutcome): DialAttempt {
+  let socket: WebSocket | undefined
+  let isOver = false
+  const fail = (error: Error): void => {
+    if (!isOver) outcome.onFailure(`${url.split('?', 1)[0]!} cannot be reached: ${error.message}`)
+    isOver = true
+  }
+  import('ws')
+    .then(({ default: Socket }) => {
+      if (isOver) return
+      const trust = tls && { secureContext: tls.context }
+      const opening = (socket = new Socket(url, 'jwp.v1', { ...trust, perMessageDeflate: false }))
+      opening.on('error', fail)
+      opening.once('open', () => {
+        isOver = true
+        outcome.onOpen(new NodeWebSocketLine(opening))
+      })
+    })
+    .catch(fail)
+  return {
+    cancel: () => {
+      if (!isOver) socket?.terminate()
+      isOver = true
+    },
+  }
+}
+
+class NodeWebSocketLine implements ServerLine {
+  onValue: ServerLine['onValue']
+  onUnreadable: ServerLine['onUnreadable']
+  onClosed: ServerLine['onClosed']
+  readonly #socket: WebSocket
+  /** Received and not handed over, from `#next` on. Undefined stands for the end of the connection. */
+  #lines: (string | undefined)[] = []
+  #next = 0
+  #isPaused = false
+  #isClosed = false
+
+  constructor(socket: WebSocket) {
+    this.#socket = socket
+    socket.on('message', (data: Buffer) => {
+      for (const line of data.toString().split('\n')) if (line !== '') this.#lines.push(line)
+      this.#hand()
+    })
+    socket.on('close', () => {
+      this.#lines.push(undefined)
+      this.#hand()
+    })
+  }
+
+  send(lines: string): void {
+    this.#socket.send(lines)
+  }
+
+  pause(): void {
+    this.#isPaused = true
+    this.#socket.pause()
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#socket.resume()
+    this.#hand()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#socket.resume()
+    this.#socket.close()
+    setTimeout(() => this.#socket.terminate(), closeTimeoutMs).unref()
+  }
+
+  #hand(): void {
+    while (!this.#isPaused && !this.#isClosed && this.#next < this.#lines.length) {
+      const line = this.#lines[this.#next++]
+      if (line === undefined) this.onClosed?.()
+      else this.#handOne(line)
+    }
+    if (this.#next < this.#lines.length && !this.#isClosed) return
+    this.#lines = []
+    this.#next = 0
+  }
+
+  #handOne(line: string): void {
+    let value: unknown
+    try {
+      value = JSON.parse(line)
+    } catch {
+      return this.onUnreadable?.('it is no JSON', line.slice(-maxPlaceBytes))
+    }
+    this.onValue?.(value, line.length)
+  }
+}
