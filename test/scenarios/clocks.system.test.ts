@@ -1,6 +1,7 @@
 /** Several clocks over a real etcd: whatever happens to them, timestamps come once and rise, and nothing is lost. */
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
 import { TimestampHunter } from '@jwp/cli/dist/chaos/timestamp-hunter.js'
+import { connect } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { Audience } from '../support/audience.js'
@@ -233,3 +234,39 @@ test.serial('what was written by no clock is left alone, and no clock leads on t
   network.start('other', other, ['clock', '-lp', String(other), '--peers', etcd.url, '--key', 'mine'])
   await untilHealth(other, 200)
 })
+
+test.serial(
+  'idle clocks write no revisions, serve at once when asked, and replace a dead leader',
+  async (t) => {
+    const etcd = await startEtcd(t)
+    const network = new RealNetwork(t)
+    const clocks = await ClockGroup.start(network, etcd.url, 3)
+    await network.startServer('a')
+    const revision = async (): Promise<string> => {
+      const answer = await fetch(`${etcd.url}/v3/kv/range`, { method: 'POST', body: '{"key":"AA=="}' })
+      return ((await answer.json()) as { header: { revision: string } }).header.revision
+    }
+    let last = { revision: '', sinceMs: 0 }
+    await eventually('the revision stays the same for four leases', async () => {
+      const now = await revision()
+      if (now !== last.revision) last = { revision: now, sinceMs: performance.now() }
+      return performance.now() - last.sinceMs > 4_000 || undefined
+    })
+    const leader = await clocks.untilLed()
+    clocks.process(leader).child.kill('SIGKILL')
+    const next = await clocks.untilLed(clocks.names.filter((name) => name !== leader))
+    const served = async (): Promise<number> =>
+      (await Promise.all(clocks.names.map((name) => clocks.status(name)))).reduce(
+        (sum, status) => sum + (status?.served ?? 0),
+        0,
+      )
+    t.is((await clocks.status(next))!.served, 0)
+    const client = await connect({ servers: [`localhost:${network.server('a').port}`] })
+    t.teardown(() => client.close({ now: true }))
+    const before = await served()
+    await eventually('a clock serves', async () => {
+      await client.send({ text: 'hello' })
+      return (await served()) > before || undefined
+    })
+  },
+)

@@ -6,6 +6,7 @@ export interface PeerStatus {
   readonly isLeader: boolean
   readonly leader?: { readonly host: string; readonly port: number }
   readonly terms: number
+  readonly served: number
   readonly trouble?: string
 }
 

@@ -299,6 +299,13 @@ const calendarJumps = weigh(
   ),
 )
 
+const idle = weigh(
+  2,
+  fc
+    .integer({ min: 1_500, max: 4_000 })
+    .map((ms) => (clocks: ClockParliament) => clocks.run(ms, { asks: false })),
+)
+
 function judge(
   t: { deepEqual(a: unknown, b: unknown): unknown },
   rate: { min: number; max: number },
@@ -307,8 +314,8 @@ function judge(
 ): void {
   const rates = fc.tuple(...Array.from({ length: 3 }, () => fc.double({ ...rate, noNaN: true })))
   fc.assert(
-    fc.property(rates, steps(more), (speeds, story) => {
-      const clocks = new ClockParliament(speeds)
+    fc.property(rates, steps([...more, idle]), fc.boolean(), (speeds, story, mayIdle) => {
+      const clocks = new ClockParliament(speeds, mayIdle)
       while (clocks.leaders().length === 0) clocks.run(10)
       clocks.ask(clocks.leaders()[0]!, 5, timestampAt(20_000))
       clocks.run(100)
@@ -381,4 +388,34 @@ test('each reason why the store does not serve is said once, until it serves aga
   told({ type: 'tick' })
   t.deepEqual(told({ type: 'lease-read', view: { revision: 0, record: undefined } }), ['store-back'])
   t.deepEqual(fails('no answer'), ['no answer'])
+})
+
+test('an idle leader stays the leader with two writes a minute, and serves after its next write', (t) => {
+  const clocks = new ClockParliament(equal, true)
+  clocks.run(2 * leaseMs)
+  const leaders = clocks.leaders()
+  clocks.run(3 * leaseMs, { asks: false })
+  const { revision } = clocks.view
+  clocks.run(60_000, { asks: false })
+  t.deepEqual([clocks.leaders(), clocks.view.revision - revision], [leaders, 2])
+  const granted = clocks.grants.length
+  t.is(clocks.ask(leaders[0]!, 5), undefined)
+  clocks.run(30, { asks: false })
+  t.is(clocks.grants.length, granted + 1)
+})
+
+test('a standby that is asked replaces an idle leader at once, which then serves nothing', (t) => {
+  const clocks = new ClockParliament(equal, true)
+  clocks.run(2 * leaseMs)
+  const leader = clocks.leaders()[0]!
+  clocks.run(5 * leaseMs, { asks: false })
+  clocks.members[leader]!.isPaused = true
+  const granted = clocks.grants.length
+  clocks.ask((leader + 1) % 3, 5)
+  clocks.run(30, { asks: false })
+  t.is(clocks.grants.length, granted + 1)
+  clocks.members[leader]!.isPaused = false
+  clocks.ask(leader, 5)
+  clocks.run(100, { asks: false })
+  t.deepEqual([clocks.grants.length, clocks.leaders(), clocks.broken], [granted + 1, [(leader + 1) % 3], []])
 })

@@ -21,6 +21,8 @@ export type LeadershipInput =
   /** Answers either: its outcome is unknown. */
   | { readonly type: 'store-failed'; readonly info: string }
   | { readonly type: 'tick' }
+  /** Nothing listens at the leader's address. */
+  | { readonly type: 'leader-gone' }
   /** This clock ends in order. */
   | { readonly type: 'release' }
 

@@ -7,6 +7,10 @@
  * it first saw a record, waits a tenth longer, and writes only if the record is still that one. So the standby's wait
  * begins after the leader's and ends after it, as long as no monotonic clock runs a tenth faster than another; and
  * whatever these do, a leader that was replaced raises no ceiling any more.
+ *
+ * Every write is a revision that etcd keeps. So while no timestamps are requested, a leader may let its lease run out and
+ * only read the record: it stays the leader by name, and writes again before it serves. A standby leaves such a record
+ * alone until it is asked itself, finds the leader gone, or has seen no write for a long time.
  */
 import { timestampAtUnixMs, ticksPerMs, type ClockAddress, type Timestamp } from '@jwp/protocol'
 import type { LeadershipEffect, LeadershipInput, Moment } from './leadership-facts.js'
@@ -23,12 +27,18 @@ export interface LeadershipOptions {
    * in that time.
    */
   readonly leaseMs: number
+  /** Renews the lease only while timestamps are requested. Default: always. */
+  readonly mayIdle?: boolean
 }
 
 /** How much longer than the lease a standby waits: watches may differ by so much. */
 const standbyFactor = 1.1
 const renewalsPerLease = 4
 const looksPerLease = 5
+/** After the last request the lease is renewed for so many of its lengths. Longer than a standby's wait. */
+const busyLeases = 2
+/** An idle leader writes once in so many leases. A standby that is not asked waits twice as long. */
+const idleLeases = 30
 /** Most reasons that are reported while the store does not serve. */
 const maxTroublesReported = 8
 
@@ -38,12 +48,22 @@ interface Term {
   ceiling: Timestamp
   /** The end of the lease, by whichever watch comes first: one of them may have slept. */
   until: Moment
+  /** Until then it is the leader by name: as `until`, and extended by the reads of an idle leader. */
+  namedUntil: Moment
 }
 
 const longAgo: Moment = { steadyMs: -Infinity, unixMs: -Infinity }
 
+const after = ({ steadyMs, unixMs }: Moment, ms: number): Moment => ({
+  steadyMs: steadyMs + ms,
+  unixMs: unixMs + ms,
+})
+
+const isBefore = (now: Moment, until = longAgo): boolean =>
+  now.steadyMs < until.steadyMs && now.unixMs < until.unixMs
+
 type Call =
-  | { readonly kind: 'read' }
+  | { readonly kind: 'read'; readonly sent: Moment }
   | {
       readonly kind: 'write'
       readonly record: LeaseRecord
@@ -73,6 +93,7 @@ export class Leadership {
   #told = 'none'
   #ending: 'no' | 'wanted' | 'done' = 'no'
   #terms = 0
+  #busyUntilMs = -Infinity
   #effects: LeadershipEffect[] = []
 
   constructor(options: LeadershipOptions) {
@@ -89,7 +110,7 @@ export class Leadership {
 
   /** By the watch that is not set. */
   nextDeadlineMs(): number | undefined {
-    const until = this.#told === 'leads' ? this.#term?.until.steadyMs : undefined
+    const until = this.#told === 'leads' ? this.#term?.namedUntil.steadyMs : undefined
     if (this.#call !== undefined || this.#ending === 'done') return until
     // A store that failed is asked again in its time, and no sooner.
     const isFree = this.#term === undefined && this.#hasStore
@@ -97,11 +118,28 @@ export class Leadership {
     return until === undefined ? next : Math.min(next, until)
   }
 
-  /** It is certain at this moment that no other clock serves. */
+  /** This clock is the leader. If it is idle, it must write before it serves. */
   isLeading(now: Moment): boolean {
-    if (this.#term === undefined || this.#ending !== 'no') return false
-    const { until } = this.#term
-    return now.steadyMs < until.steadyMs && now.unixMs < until.unixMs
+    return this.#ending === 'no' && isBefore(now, this.#term?.namedUntil)
+  }
+
+  /** It is certain at this moment that no other clock serves. */
+  mayServe(now: Moment): boolean {
+    return this.#ending === 'no' && isBefore(now, this.#term?.until)
+  }
+
+  /** An idle period has just ended, and a write is about to show whether this clock may serve. */
+  isWaking(now: Moment): boolean {
+    if (this.#options.mayIdle !== true || this.#ending !== 'no' || !this.#hasStore) return false
+    return this.#term !== undefined || now.steadyMs >= this.#freeAtMs()
+  }
+
+  /** Timestamps are needed: some were requested, or the leader is gone. */
+  needed(now: Moment): readonly LeadershipEffect[] {
+    this.#now = now
+    this.#busyUntilMs = now.steadyMs + busyLeases * (this.#view?.record ?? this.#options).leaseMs
+    if (this.#options.mayIdle === true) this.#act()
+    return this.#effects.splice(0)
   }
 
   /** The ceiling in the store while the last record there is ours. */
@@ -131,7 +169,7 @@ export class Leadership {
 
   leaseLeftMs(now: Moment): number {
     if (!this.isLeading(now)) return 0
-    const { until } = this.#term!
+    const { namedUntil: until } = this.#term!
     return Math.min(until.steadyMs - now.steadyMs, until.unixMs - now.unixMs)
   }
 
@@ -139,7 +177,7 @@ export class Leadership {
   leaderAt(now: Moment): ClockAddress | undefined {
     const record = this.#view?.record
     if (record === undefined || record.leader === this.#options.id || record.released) return undefined
-    return now.steadyMs < this.#seenSinceMs + record.leaseMs * standbyFactor ? record.place : undefined
+    return now.steadyMs < this.#freeAtMs() ? record.place : undefined
   }
 
   /** The ceiling is to be raised as soon as it can. */
@@ -157,11 +195,17 @@ export class Leadership {
         return
       case 'tick':
         return
+      case 'leader-gone':
+        return void this.#effects.push(...this.needed(this.#now))
       case 'lease-read':
-      case 'lease-refused':
+      case 'lease-refused': {
+        const call = this.#call
         this.#call = undefined
         this.#storeAnswers()
+        if (call?.kind === 'read' && this.#term !== undefined && input.view.revision === this.#view?.revision)
+          return this.#stayIdle(this.#term, call.sent)
         return this.#saw(input.view)
+      }
       case 'lease-written':
         return this.#wrote(input.revision)
       case 'store-failed':
@@ -177,23 +221,41 @@ export class Leadership {
     if (this.#ending === 'wanted' && this.#term === undefined) return this.#end()
     const isDue = this.#now.steadyMs >= this.#nextCallMs
     if (this.#term !== undefined) {
-      const isUrgent = this.#ending === 'wanted' || this.#wanted > this.#term.ceiling
-      if (isDue || (isUrgent && this.#hasStore)) this.#write()
+      const isWaking = this.#options.mayIdle === true && this.#isBusy && !this.mayServe(this.#now)
+      const isUrgent = this.#ending === 'wanted' || this.#wanted > this.#term.ceiling || isWaking
+      const idleUntilMs = this.#term.until.steadyMs + (idleLeases - 1) * this.#options.leaseMs
+      if (isDue && !isUrgent && !this.#isBusy && this.#now.steadyMs < idleUntilMs) this.#read()
+      else if (isDue || (isUrgent && this.#hasStore)) this.#write()
     } else if (this.#view !== undefined && this.#now.steadyMs >= this.#freeAtMs()) {
       if (isDue || this.#hasStore) this.#write()
-    } else if (isDue) {
-      this.#call = { kind: 'read' }
-      this.#effects.push({ type: 'read-lease' })
-    }
+    } else if (isDue) this.#read()
   }
 
-  /** When the lease that we see is certainly over. */
+  get #isBusy(): boolean {
+    return this.#options.mayIdle !== true || this.#now.steadyMs < this.#busyUntilMs
+  }
+
+  #read(): void {
+    this.#call = { kind: 'read', sent: this.#now }
+    this.#effects.push({ type: 'read-lease' })
+  }
+
+  #stayIdle(term: Term, sent: Moment): void {
+    const { leaseMs } = this.#options
+    term.namedUntil = after(sent, leaseMs)
+    this.#nextCallMs = sent.steadyMs + leaseMs / renewalsPerLease
+  }
+
+  /** When the lease that we see is certainly over, and there is a reason to take it. */
   #freeAtMs(): number {
     if (this.#view === undefined) return Infinity
     const { record } = this.#view
     if (record?.released === true) return -Infinity
     // Where there is no record one may have been taken away, and its leader serve for as long as before.
-    return this.#seenSinceMs + (record?.leaseMs ?? this.#options.leaseMs) * standbyFactor
+    const { leaseMs, place } = record ?? this.#options
+    // A record with our own address is from a run of this clock that has ended.
+    const isVacant = place.host === this.#options.place.host && place.port === this.#options.place.port
+    return this.#seenSinceMs + leaseMs * (this.#isBusy || isVacant ? standbyFactor : 2 * idleLeases)
   }
 
   #write(): void {
@@ -223,7 +285,8 @@ export class Leadership {
     this.#term = {
       beganAt: this.#term?.beganAt ?? above,
       ceiling: record.ceiling,
-      until: { steadyMs: sent.steadyMs + leaseMs, unixMs: sent.unixMs + leaseMs },
+      until: after(sent, leaseMs),
+      namedUntil: after(sent, leaseMs),
     }
     this.#nextCallMs = sent.steadyMs + leaseMs / renewalsPerLease
   }
@@ -237,11 +300,17 @@ export class Leadership {
     if (record?.leader === this.#options.id && !record.released) {
       // A write whose answer was lost. The lease counts from the next one, whose sending time is known.
       if (this.#term === undefined) this.#terms++
-      this.#term = { until: longAgo, beganAt: this.#floor, ...this.#term, ceiling: record.ceiling }
+      this.#term = {
+        until: longAgo,
+        namedUntil: longAgo,
+        beganAt: this.#floor,
+        ...this.#term,
+        ceiling: record.ceiling,
+      }
       this.#nextCallMs = this.#now.steadyMs
       return
     }
-    if (view.revision === 0 && this.isLeading(this.#now)) {
+    if (view.revision === 0 && this.mayServe(this.#now)) {
       // The store has forgotten us. Others wait now as long as if we were heard of: we are back before they come.
       this.#nextCallMs = this.#now.steadyMs
       return

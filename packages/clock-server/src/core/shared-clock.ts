@@ -22,6 +22,8 @@ export type SharedClockInput =
 
 export type SharedClockEffect = Extract<ClockEffect, { type: 'answer' }> | LeadershipEffect
 
+type Request = Extract<SharedClockInput, { type: 'request' }>
+
 export interface SharedClockState {
   readonly last: Timestamp
   readonly ceiling: Timestamp
@@ -39,6 +41,8 @@ export class SharedClock {
   #served = 0
   #refused = 0
   #notLeader = 0
+  /** Requests that wait for the first write after an idle period. */
+  #held: Request[] = []
 
   constructor(options: LeadershipOptions) {
     this.#options = options
@@ -46,13 +50,15 @@ export class SharedClock {
   }
 
   handle(input: SharedClockInput, now: Moment): readonly SharedClockEffect[] {
-    if (input.type === 'request') return this.#request(input, now)
+    if (input.type === 'request') return [...this.leadership.needed(now), ...this.#request(input, now)]
     if (input.type === 'asker-gone') {
+      this.#held = this.#held.filter(({ asker }) => asker !== input.asker)
       this.#clock?.handle(input, now.unixMs)
       return []
     }
     const effects: SharedClockEffect[] = [...this.leadership.handle(input, now)]
     this.#follow(effects, now)
+    for (const request of this.#held.splice(0)) effects.push(...this.#request(request, now))
     return effects
   }
 
@@ -77,19 +83,20 @@ export class SharedClock {
     return this.#notLeader
   }
 
-  #request(input: Extract<SharedClockInput, { type: 'request' }>, now: Moment): SharedClockEffect[] {
-    const clock = this.#clock
-    const { asker, request } = input
-    if (clock === undefined || !this.leadership.isLeading(now))
-      return [this.#sendOn(asker, request.nonce, now)]
-    return this.#execute(clock.handle(input, now.unixMs), now)
+  #request(input: Request, now: Moment): SharedClockEffect[] {
+    if (this.#clock !== undefined && this.leadership.mayServe(now))
+      return this.#execute(this.#clock.handle(input, now.unixMs), now)
+    if (!this.leadership.isWaking(now) || this.#held.length >= defaultClockCoreOptions.maxWaiting)
+      return [this.#sendOn(input.asker, input.request.nonce, now)]
+    this.#held.push(input)
+    return []
   }
 
   /** Brings the clock into line with what became of the leadership. */
   #follow(effects: SharedClockEffect[], now: Moment): void {
     const { ceiling } = this.leadership
     // With the next write its lease may begin again. No request waits for that, so none is served too late.
-    if (this.#clock !== undefined && !this.leadership.isLeading(now)) this.#dismiss(this.#clock, effects, now)
+    if (this.#clock !== undefined && !this.leadership.mayServe(now)) this.#dismiss(this.#clock, effects, now)
     if (ceiling === undefined) return this.#retire()
     const core = (this.#clock ??= this.#begin())
     if (ceiling > core.state.ceiling)

@@ -6,7 +6,7 @@ import {
   type SharedClockEffect,
   type SharedClockInput,
 } from '@jwp/clock-server/core'
-import { nodeAlarmClock } from '@jwp/lines'
+import { dialLines, nodeAlarmClock, type DialAttempt } from '@jwp/lines'
 import { MachineDriver, type ClockAddress } from '@jwp/protocol'
 import type { Answer, AskerInput, ClockEngine, ClockState, LeadershipState } from './clock-engine.js'
 import type { ClockLog } from './clock-log.js'
@@ -28,6 +28,8 @@ export class PeerClock implements ClockEngine {
   readonly #etcd: EtcdRecord
   readonly #driver: MachineDriver<SharedClockInput, SharedClockEffect>
   #storeFailures = 0
+  #probes: NodeJS.Timeout | undefined
+  #probe: DialAttempt | undefined
   #released!: () => void
   readonly #gone = new Promise<void>((resolve) => {
     this.#released = resolve
@@ -36,7 +38,7 @@ export class PeerClock implements ClockEngine {
   constructor(options: PeerClockOptions) {
     this.#options = options
     const { id, place, leaseMs, endpoints, key } = options
-    this.#core = new SharedClock({ id, place, leaseMs })
+    this.#core = new SharedClock({ id, place, leaseMs, mayIdle: true })
     const machine = {
       handle: (input: SharedClockInput) => this.#core.handle(input, moment()),
       nextDeadlineMs: () => this.#core.nextDeadlineMs(),
@@ -58,6 +60,21 @@ export class PeerClock implements ClockEngine {
     const { endpoints, log } = this.#options
     log.info(`one of several clocks, which share etcd at ${endpoints.join(', ')}`)
     this.#driver.handle({ type: 'start' })
+    this.#probes = setInterval(() => this.#probeLeader(), this.#options.leaseMs)
+  }
+
+  /** An idle leader does not write, so only its closed port shows that it has died. */
+  #probeLeader(): void {
+    this.#probe?.cancel()
+    const leader = this.#core.leadership.leaderAt(moment())
+    this.#probe =
+      leader &&
+      dialLines(leader, {
+        onOpen: (connection) => connection.close(),
+        onFailure: (why) => {
+          if (why === 'refused') this.#driver.handle({ type: 'leader-gone' })
+        },
+      })
   }
 
   get state(): ClockState {
@@ -89,6 +106,8 @@ export class PeerClock implements ClockEngine {
 
   /** The lease is given back, so that the next clock need not wait for it. */
   async stop(): Promise<void> {
+    clearInterval(this.#probes)
+    this.#probe?.cancel()
     this.#driver.handle({ type: 'release' })
     await this.#gone
     this.#driver.stop()

@@ -48,7 +48,10 @@ export class ClockParliament {
   #highest = 0
   #highestCeiling = 0
 
-  constructor(rates: readonly number[]) {
+  readonly #mayIdle: boolean
+
+  constructor(rates: readonly number[], mayIdle = false) {
+    this.#mayIdle = mayIdle
     this.members = rates.map((rate) => ({
       core: this.#newCore(),
       call: undefined,
@@ -131,7 +134,7 @@ export class ClockParliament {
   }
 
   /** Each clock that is awake and reaches the store does what it should, step by step. */
-  run(ms: number, { cut = [] as readonly number[] } = {}): void {
+  run(ms: number, { cut = [] as readonly number[], asks = true } = {}): void {
     for (let passed = 0; passed < ms; passed += 10) {
       this.nowMs += 10
       for (const i of this.members.keys()) {
@@ -143,14 +146,19 @@ export class ClockParliament {
           this.arrive(i)
           this.answer(i)
         }
-        this.ask(i, 7)
+        if (asks) this.ask(i, 7)
       }
     }
   }
 
   #newCore(): SharedClock {
     const run = ++this.#runs
-    return new SharedClock({ id: `run ${run}`, place: { host: 'clock', port: run }, leaseMs })
+    return new SharedClock({
+      id: `run ${run}`,
+      place: { host: 'clock', port: run },
+      leaseMs,
+      mayIdle: this.#mayIdle,
+    })
   }
 
   #strand(member: Member): void {
