@@ -79,8 +79,13 @@ spec:
             - -c
             - >-
               test "$HOSTNAME" = jwp-0 || join="-rh jwp-0.jwp -rp 3781";
-              exec jwp server -lp 3781 -lh "$HOSTNAME.jwp" --name "$HOSTNAME" --clock jwp-clock:3779 --data /data $join
+              for name in jwp "$HOSTNAME.jwp"; do
+              hosts="$hosts,$name,$name.$NAMESPACE,$name.$NAMESPACE.svc,$name.$NAMESPACE.svc.cluster.local"; done;
+              exec jwp server -lp 3781 -lh "$HOSTNAME.jwp" --name "$HOSTNAME" --allow-host "${hosts#,}"
+              --clock jwp-clock:3779 --data /data $join
           env:
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: JWP_SECRET
               valueFrom: { secretKeyRef: { name: jwp, key: secret } }
             - name: JWP_PARENT_SECRET

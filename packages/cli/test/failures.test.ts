@@ -68,7 +68,6 @@ const table: readonly {
   { typed: 'up --autoscale', exitCode: 2, says: /--max-clients/, advises: /jwp up --help/ },
   { typed: 'up --tls-cert x', exitCode: 2, says: /--tls-key/, advises: /jwp up --help/ },
   { typed: 'up --data-sync off', exitCode: 2, says: /--data/, advises: /jwp up --help/ },
-  { typed: 'client', exitCode: 2, says: /Missing required flag -rp/, advises: /jwp client --help/ },
   { typed: 'client -rp 3781 -s secret', exitCode: 2, says: /-u/, advises: /--help/ },
   { typed: 'up --servers 0', exitCode: 2, says: /at least 1/, advises: /jwp up --help/ },
   { typed: 'sim --seed 1 --seeds 2', exitCode: 2, says: /seeds/, advises: /jwp sim --help/ },

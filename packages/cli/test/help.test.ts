@@ -48,3 +48,21 @@ test('jwp --help begins with what is needed first', async (t) => {
   t.deepEqual(commands, Object.keys(COMMANDS))
   t.deepEqual(commands.slice(0, 3), ['up', 'server', 'clock'])
 })
+
+test('every command that talks to a server takes -rh and -rp, and none reads an argument from stdin', async (t) => {
+  const { COMMANDS } = await import('#dist/command-table.js')
+  const without = Object.entries(COMMANDS).filter(
+    ([, { flags }]) => !('rp' in (flags ?? {}) && 'rh' in flags),
+  )
+  t.deepEqual(without.map(([name]) => name).sort(), [
+    'chaos',
+    'clock',
+    'completion',
+    'demo',
+    'restore',
+    'sim',
+    'up',
+  ])
+  for (const { args } of Object.values(COMMANDS))
+    for (const each of Object.values(args ?? {})) t.like(each, { ignoreStdin: true })
+})

@@ -24,10 +24,11 @@ test('the first line of a file is the secret, whatever ends it', (t) => {
   t.is(readSecretFile(fileWith(t, 'aaa\nnotes')), 'aaa')
   t.is(readSecretFile(fileWith(t, 'aaa\r\nnotes')), 'aaa')
   t.is(readSecretFile(fileWith(t, ' spaces count \n', 0o400)), ' spaces count ')
+  for (const mode of [0o440, 0o640]) t.is(readSecretFile(fileWith(t, '\ufeffshared\r\n', mode)), 'shared')
 })
 
 test('a file that others may read or change keeps no secret', (t) => {
-  for (const mode of [0o640, 0o604, 0o620, 0o660, 0o644]) {
+  for (const mode of [0o604, 0o620, 0o660, 0o644]) {
     const failure = t.throws(() => readSecretFile(fileWith(t, 'aaa\n', mode)), { instanceOf: CliFailure })
     t.regex(failure.message, new RegExp(`others on this machine may read or change .*${mode.toString(8)}`))
     t.regex(failure.advice!, /^chmod 600 /)

@@ -26,3 +26,6 @@ export function isLoopbackHost(host: string): boolean {
   const bare = host.replace(/^\[|\]$/g, '').toLowerCase()
   return bare === 'localhost' || bare === '::1' || /^(::ffff:)?127\./.test(bare)
 }
+
+/** One of the usual names of this machine. Servers on other loopback addresses may share a port. */
+export const isLocalhost = (host: string): boolean => /^(?:localhost|127\.0\.0\.1|\[?::1\]?)$/i.test(host)

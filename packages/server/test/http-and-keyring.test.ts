@@ -163,7 +163,7 @@ test('a parent that is not there yet is waited for', async (t) => {
 test.serial('without its runtime folder a server keeps its contacts, or says that it cannot', async (t) => {
   const folder = vanishingFolder(t)
   const troubles: string[] = []
-  const contacts = new ContactsFile(1, (error) => troubles.push((error as Error).message))
+  const contacts = new ContactsFile('1', (error) => troubles.push((error as Error).message))
   const met = [{ name: asServerName('b'), host: 'localhost', port: 2, secret: 'bbb' }]
   rmSync(folder, { recursive: true })
   contacts.remember(met)
@@ -191,7 +191,7 @@ test.serial('files of servers that have been gone for a month are removed, other
     write(file, monthAgo)
   write(`server-${running.port}.json`, monthAgo)
   write('contacts-2.json', monthAgo + 2 * 24 * 3_600)
-  new ContactsFile(3, () => undefined)
+  new ContactsFile('3', () => undefined)
   t.deepEqual(
     readdirSync(folder).sort(),
     [

@@ -29,7 +29,7 @@ export async function allPlaces(
 function placeOf(place: string, first: OperatorPlace, asked: AskedPlace): OperatorPlace | CliFailure {
   const { hostname, port } = parseEndpoint(place)
   // Who calls itself "localhost" means its own machine, not ours.
-  const host = isLoopbackHost(hostname) ? first.host : hostname
+  const host = isLoopbackHost(hostname) && !isLoopbackHost(first.host) ? first.host : hostname
   try {
     return operatorPlace({ ...asked, host, port }, '')
   } catch (error) {

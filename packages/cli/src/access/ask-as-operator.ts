@@ -8,7 +8,8 @@ import {
 import { request as tlsRequest } from 'node:https'
 import { isLoopbackHost } from '@jwp/protocol'
 import { contextOf, isFromThisMachine, type TlsIdentity } from '@jwp/lines'
-import { listLocalServers } from '@jwp/server'
+import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
+import { listLocalServers, type LocalServer } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { Silence, unanswered } from './unanswered.js'
@@ -35,10 +36,8 @@ export interface OperatorPlace extends AskedPlace {
  */
 export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere: string): OperatorPlace {
   const isHere = isLoopbackHost(host)
-  const server = localServers().find(
-    (each) => (isHere || each.hostname === host) && (port === undefined || each.port === port),
-  )
-  const place = port ?? server?.port
+  const server = findLocalServer(host, port)
+  const place = port ?? server?.port ?? (host === defaultHost ? undefined : defaultServerPort)
   if (place === undefined)
     throw new CliFailure('no server of yours runs on this machine', {
       advice: elsewhere,
@@ -56,7 +55,18 @@ export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere:
       exitCode: exitCodes.usage,
     })
   // The token goes over no network that it need not: a server of this machine listens here, whatever it is called.
-  return { host: server === undefined || isHere ? host : 'localhost', port: place, token: shown, tls }
+  const reached = server?.bindHost ?? (server === undefined || isHere ? host : 'localhost')
+  return { host: reached, port: place, token: shown, tls }
+}
+
+/** The server of this machine that is meant. `localhost` also means one that listens on another of its addresses only. */
+export function findLocalServer(host: string, port: number | undefined): LocalServer | undefined {
+  const servers = localServers().filter((each) => port === undefined || each.port === port)
+  return (
+    servers.find(({ hostname, bindHost }) => hostname === host || bindHost === host) ??
+    servers.find(({ bindHost }) => bindHost === undefined && isLoopbackHost(host)) ??
+    (host === defaultHost ? servers[0] : undefined)
+  )
 }
 
 /** A folder that cannot be used knows none. */

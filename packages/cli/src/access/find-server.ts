@@ -40,7 +40,7 @@ function here(server: string): Place | undefined {
   const found = localServers().find(
     ({ name, hostname, port }) => name === server || `${hostname}:${port}` === server,
   )
-  return found && { host: 'localhost', port: found.port }
+  return found && { host: found.bindHost ?? 'localhost', port: found.port }
 }
 
 function endpointIn(server: string): Place | undefined {

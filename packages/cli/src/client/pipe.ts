@@ -6,6 +6,7 @@ import type { Broadcast, Connection } from '@jwp/client'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { endRequests } from '../run/end-request.js'
+import { checkCount } from '../run/unmet-count.js'
 import { broadcastLine } from './broadcast-line.js'
 import { printPresence } from './presence-lines.js'
 import { complain, publishInput } from './publish-input.js'
@@ -51,6 +52,7 @@ export async function pipe(
   await connection.close()
   requests.ignore()
   if (connection.error) throw connection.error
+  checkCount(requests.received, printed.total(), count)
 }
 
 /** Writes broadcasts as fast as the reader takes them; the network waits for us, and keeps what we have not read. */
@@ -70,6 +72,7 @@ function print(source: AsyncIterable<Broadcast>, count: number, done: AbortContr
   // Its end is the connection's, or the reader's; both are noticed elsewhere.
   write().catch(() => undefined)
   return {
+    total: (): number => total,
     async ownUpTo(wanted: number, limitMs: number): Promise<void> {
       const startedMs = performance.now()
       while (own < wanted && performance.now() - startedMs < limitMs && !done.signal.aborted) await sleep(5)

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from '../run/end-request.js'
+import { checkCount } from '../run/unmet-count.js'
 import { paletteFor } from '../terminal/palette.js'
 import { broadcastLine } from './broadcast-line.js'
 import { drawActivity } from './draw-activity.js'
@@ -72,4 +73,5 @@ export async function runSub({
     requests.ignore()
   }
   if (connection.error) throw connection.error
+  checkCount(requests.received, printed, count)
 }

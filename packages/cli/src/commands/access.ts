@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { accessOptions } from '../options/access-options.js'
@@ -30,9 +30,9 @@ Exit codes: 0 done; 1 it was not done, or not yet; 2 usage; 4 wrong token; 5 no 
   ]
 
   static override args = {
-    action: Args.string({ required: true, description: 'list, allow, deny or reset' }),
-    may: Args.string({ description: 'publish or subscribe' }),
-    filter: Args.string({ description: 'Topics, such as team/#, or $broadcast' }),
+    action: argument({ required: true, description: 'list, allow, deny or reset' }),
+    may: argument({ description: 'publish or subscribe' }),
+    filter: argument({ description: 'Topics, such as team/#, or $broadcast' }),
   }
 
   static override flags = { ...flagsFrom(accessOptions), ...flagsFrom(tlsOptions) }

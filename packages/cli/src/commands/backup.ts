@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { backupOptions } from '../options/backup-options.js'
@@ -24,7 +24,7 @@ Exit codes: 0 written; 1 there is no new file, and an older one is as it was; 2 
     { description: 'What a file is', command: 'head -1 monday.jwp' },
   ]
 
-  static override args = { file: Args.string({ required: true, description: 'The file to write' }) }
+  static override args = { file: argument({ required: true, description: 'The file to write' }) }
 
   static override flags = { ...flagsFrom(backupOptions), ...flagsFrom(tlsOptions) }
 

@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { prose } from '../flags/prose.js'
 
 export default class CompletionCommand extends Command {
@@ -18,7 +18,7 @@ Exit codes: 0 printed; 2 usage.`)
   ]
 
   static override args = {
-    shell: Args.string({ required: true, options: ['bash', 'zsh', 'fish'], description: 'Your shell' }),
+    shell: argument({ required: true, options: ['bash', 'zsh', 'fish'], description: 'Your shell' }),
   }
 
   static override flags = {}

@@ -1,7 +1,8 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
+import { namedServer } from '../options/named-server.js'
 import { doctorOptions } from '../options/tree-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
@@ -23,7 +24,7 @@ Exit codes: 0 nothing is wrong now (there may be risks); 1 something is; 2 usage
   ]
 
   static override args = {
-    address: Args.string({ description: 'A server of the network, host:port or a port of this machine' }),
+    address: argument({ description: 'A server of the network, host:port or a port of this machine' }),
   }
 
   static override flags = { ...flagsFrom(doctorOptions), ...flagsFrom(tlsOptions) }
@@ -33,9 +34,10 @@ Exit codes: 0 nothing is wrong now (there may be risks); 1 something is; 2 usage
     const { givenSecret } = await import('../secrets/given-secret.js')
     const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runDoctor } = await import('../doctor/run-doctor.js')
+    const settings = settingsOf(doctorOptions, flags)
     await runDoctor({
-      ...settingsOf(doctorOptions, flags),
-      address: args.address,
+      ...settings,
+      address: namedServer(args.address, settings),
       secret: givenSecret(doctorOptions.secret, flags),
       tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
     })

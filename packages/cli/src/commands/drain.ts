@@ -1,7 +1,10 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { CliFailure } from '../failure/cli-failure.js'
+import { exitCodes } from '../failure/exit-codes.js'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
+import { namedServer } from '../options/named-server.js'
 import { drainOptions } from '../options/drain-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
@@ -32,7 +35,7 @@ Exit codes: 0 drained, and stopped with --exit; 1 not drained in time, or it can
   ]
 
   static override args = {
-    server: Args.string({ required: true, description: 'Its name, host:port, or a port of this machine' }),
+    server: argument({ description: 'Its name, host:port, or a port of this machine' }),
   }
 
   static override flags = { ...flagsFrom(drainOptions), ...flagsFrom(tlsOptions) }
@@ -42,9 +45,16 @@ Exit codes: 0 drained, and stopped with --exit; 1 not drained in time, or it can
     const { givenSecret } = await import('../secrets/given-secret.js')
     const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runDrain } = await import('../drain/run-drain.js')
+    const settings = settingsOf(drainOptions, flags)
+    const server = namedServer(args.server, settings)
+    if (server === undefined)
+      throw new CliFailure('name the server to drain', {
+        advice: 'jwp drain -rp 3781',
+        exitCode: exitCodes.usage,
+      })
     await runDrain({
-      ...settingsOf(drainOptions, flags),
-      server: args.server,
+      ...settings,
+      server,
       token: givenSecret(drainOptions.operatorToken, flags),
       tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
     })

@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { eventsOptions } from '../options/events-options.js'
@@ -32,7 +32,7 @@ Exit codes: 0 done, or ended by Ctrl-C; 2 usage; 4 wrong token; 5 no server ther
   ]
 
   static override args = {
-    server: Args.string({ description: 'Only this one: its name, host:port, or a port of this machine' }),
+    server: argument({ description: 'Only this one: its name, host:port, or a port of this machine' }),
   }
 
   static override flags = { ...flagsFrom(eventsOptions), ...flagsFrom(tlsOptions) }

@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { levelOptions } from '../options/level-options.js'
@@ -24,7 +24,7 @@ Exit codes: 0 done; 1 it was not raised, or not yet; 2 usage; 4 wrong token; 5 n
     { description: 'All servers are upgraded, and stay so', command: 'jwp level 2' },
   ]
 
-  static override args = { level: Args.string({ description: 'The level that the network comes to' }) }
+  static override args = { level: argument({ description: 'The level that the network comes to' }) }
 
   static override flags = { ...flagsFrom(levelOptions), ...flagsFrom(tlsOptions) }
 

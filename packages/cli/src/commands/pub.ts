@@ -1,6 +1,6 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
 import { whyNoTopic } from '@jwp/protocol'
+import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
@@ -27,8 +27,8 @@ Exit codes: 0 everything acknowledged; 1 something was not; 2 usage; 4 refused (
   ]
 
   static override args = {
-    topic: Args.string({ required: true, description: 'Who takes it gets the activity, such as team/red' }),
-    activity: Args.string({ description: 'A JSON object, or text; - reads lines' }),
+    topic: argument({ required: true, description: 'Who takes it gets the activity, such as team/red' }),
+    activity: argument({ description: 'A JSON object, or text; - reads lines' }),
   }
 
   static override flags = flagsFrom(pubOptions)

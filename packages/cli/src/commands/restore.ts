@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { restoreOptions } from '../options/backup-options.js'
@@ -20,7 +20,7 @@ Exit codes: 0 restored; 1 the file is no whole backup, or the folder cannot be u
     { description: 'Then start it', command: 'jwp server -lp 3781 --data /var/lib/jwp/3781' },
   ]
 
-  static override args = { file: Args.string({ required: true, description: 'What jwp backup has written' }) }
+  static override args = { file: argument({ required: true, description: 'What jwp backup has written' }) }
 
   static override flags = flagsFrom(restoreOptions)
 

@@ -1,6 +1,6 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
 import { whyNoFilter } from '@jwp/protocol'
+import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
@@ -46,7 +46,7 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
   static override strict = false
 
   static override args = {
-    filter: Args.string({ required: true, description: 'What to listen to, such as team/red or team/#' }),
+    filter: argument({ required: true, description: 'What to listen to, such as team/red or team/#' }),
   }
 
   static override flags = flagsFrom(subOptions)

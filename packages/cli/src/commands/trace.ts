@@ -1,6 +1,6 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
 import { whyNoRuleFilter } from '@jwp/protocol'
+import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
@@ -36,7 +36,7 @@ Exit codes: 0 ended as asked; 1 a server cannot trace; 2 usage; 4 wrong token; 5
   ]
 
   static override args = {
-    filter: Args.string({ description: 'Topics, such as team/#, or $broadcast (default: all messages)' }),
+    filter: argument({ description: 'Topics, such as team/#, or $broadcast (default: all messages)' }),
   }
 
   static override flags = { ...flagsFrom(traceOptions), ...flagsFrom(tlsOptions) }

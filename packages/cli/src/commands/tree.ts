@@ -1,9 +1,8 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
-import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
+import { namedServer } from '../options/named-server.js'
 import { tlsOptions } from '../options/tls-options.js'
 import { treeOptions } from '../options/tree-options.js'
 
@@ -27,7 +26,7 @@ Exit codes: 0 drawn; 2 usage; 4 wrong secret; 5 no server found.`)
   ]
 
   static override args = {
-    address: Args.string({ description: 'A server of the network, host:port or a port of this machine' }),
+    address: argument({ description: 'A server of the network, host:port or a port of this machine' }),
   }
 
   static override flags = { ...flagsFrom(treeOptions), ...flagsFrom(tlsOptions) }
@@ -35,22 +34,14 @@ Exit codes: 0 drawn; 2 usage; 4 wrong secret; 5 no server found.`)
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TreeCommand)
     const { host, port, ...settings } = settingsOf(treeOptions, flags)
-    if (args.address !== undefined && port !== undefined)
-      throw new CliFailure('one server is asked first: <host:port> or -rp, not both', {
-        advice: `jwp tree -rp ${port}`,
-        exitCode: exitCodes.usage,
-      })
     const { givenSecret } = await import('../secrets/given-secret.js')
     const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runTree } = await import('../tree/run-tree.js')
     await runTree({
       ...settings,
-      address: port === undefined ? args.address : `${bracketed(host)}:${port}`,
+      address: namedServer(args.address, { host, port }),
       secret: givenSecret(treeOptions.secret, flags),
       tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
     })
   }
 }
-
-/** An IPv6 address, as it stands before a port. */
-const bracketed = (host: string): string => (/^[^[].*:/.test(host) ? `[${host}]` : host)

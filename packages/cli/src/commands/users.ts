@@ -1,5 +1,5 @@
-import * as Args from '@oclif/core/args'
 import { Command } from '@oclif/core/command'
+import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { tlsOptions } from '../options/tls-options.js'
@@ -27,8 +27,8 @@ Exit codes: 0 done; 1 it was not done, or not yet; 2 usage; 4 wrong token; 5 no 
   ]
 
   static override args = {
-    action: Args.string({ default: 'list', description: 'list, show, kick, ban, unban, passwd or delete' }),
-    name: Args.string({ description: 'The user' }),
+    action: argument({ default: 'list', description: 'list, show, kick, ban, unban, passwd or delete' }),
+    name: argument({ description: 'The user' }),
   }
 
   static override flags = { ...flagsFrom(usersOptions), ...flagsFrom(tlsOptions) }

@@ -1,9 +1,9 @@
-import { count, defineOptions, port, toggle } from '@jwp/protocol/options'
-import { loginOptions } from './login-options.js'
+import { count, defineOptions, toggle } from '@jwp/protocol/options'
+import { loginOptions, usualPort } from './login-options.js'
 import { topic } from './topic-kind.js'
 
 export const clientOptions = defineOptions({
-  port: { flag: 'rp', singleDash: true, kind: port, required: true, help: 'Port of a server' },
+  ...usualPort,
   ...loginOptions,
   topic: {
     flag: 'topic',

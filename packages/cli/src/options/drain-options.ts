@@ -11,6 +11,12 @@ export const drainOptions = defineOptions({
     min: 1,
     help: 'Wait so long until it is drained; after that it goes on without being watched',
   },
+  port: {
+    ...accessOptions.port,
+    otherwise: 'the argument names the server',
+    help: 'Port of the server to drain',
+  },
+  host: accessOptions.host,
   operatorToken: accessOptions.operatorToken,
   json: { flag: 'json', kind: toggle, help: 'Print each change as a line of JSON' },
 })

@@ -1,16 +1,22 @@
 /** Reads `host:port` as people type it. */
+import { isIPv6 } from 'node:net'
 import type { Endpoint } from '@jwp/protocol'
 import { defaultHost, defaultServerPort, hostFault, readPort } from '@jwp/protocol/options'
 
 /** More than any network has, and each is asked in turn. */
 const maxEndpoints = 16
 
-/** `host:port`, `[::1]:port`, or a bare port of this machine. @throws Error that says what was expected. */
+/** `host:port`, `[::1]:port`, `::1:port` as servers print it, or a bare port of this machine. @throws Error that says what was expected. */
 export function parseEndpoint(text: string): Endpoint {
   if (/^\d+$/.test(text)) return { hostname: defaultHost, port: readPort(text) }
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(text)
+  const match = /^(?:\[([^\]]+)\]|(.+)):(\d+)$/.exec(text)
   const hostname = match?.[1] ?? match?.[2]
-  if (!match || hostname === undefined || hostFault(hostname) !== undefined)
+  if (
+    !match ||
+    hostname === undefined ||
+    hostFault(hostname) !== undefined ||
+    (hostname.includes(':') && !isIPv6(hostname))
+  )
     throw new Error(
       `expected host:port, such as ${defaultHost}:${defaultServerPort}, not ${JSON.stringify(text)}`,
     )

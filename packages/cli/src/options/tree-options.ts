@@ -28,6 +28,8 @@ export const treeOptions = defineOptions({
 })
 
 export const doctorOptions = defineOptions({
+  port: treeOptions.port,
+  host: treeOptions.host,
   secret: treeOptions.secret,
   json: { ...treeOptions.json, help: 'Print what was found as one JSON object' },
 })

@@ -16,6 +16,8 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 export interface EndRequests {
   /** Resolves at the first request; never rejects. */
   readonly first: Promise<EndRequest>
+  /** The first request, if there has been one. */
+  readonly received: EndRequest | undefined
   /**
    * Stops listening, so that the event loop may drain. Ctrl-C has its usual meaning again; asking once more does not
    * change the exit code of a command that was asked to end.
@@ -30,6 +32,7 @@ export interface EndRequests {
  */
 export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: () => void): EndRequests {
   let isEnding = false
+  let received: EndRequest | undefined
   let resolveFirst!: (request: EndRequest) => void
   const first = new Promise<EndRequest>((resolve) => (resolveFirst = resolve))
 
@@ -38,6 +41,7 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
     if (isEnding && request === 'SIGINT') process.exit(exitCodes.interrupted)
     if (isEnding) return
     isEnding = true
+    received = request
     onFirst?.(request)
     resolveFirst(request)
   }
@@ -56,6 +60,9 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
 
   return {
     first,
+    get received() {
+      return received
+    },
     ignore() {
       for (const [signal, listener] of listeners) {
         const stays = signal !== 'SIGINT' && (isEnding || (signal === 'SIGHUP' && onSighup !== undefined))

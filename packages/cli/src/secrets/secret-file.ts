@@ -6,19 +6,22 @@ import { exitCodes } from '../failure/exit-codes.js'
 
 /** A secret is a line; a disk image that is named by mistake is not read to its end. */
 const mostBytes = maxTokenBytes + 1
-const othersMayReadOrWrite = 0o077
+/** The group may read it: systemd's `LoadCredential` and Kubernetes' `fsGroup` produce mode 0440. */
+const othersMayReadOrWrite = 0o027
 
 /** The first line of the file. @throws CliFailure when it cannot be read, is empty, or others may read or change it. */
 export function readSecretFile(path: string): string {
-  const text = readHead(path)
+  const bytes = readHead(path)
+  const text = textOf(bytes)
   const end = text.search(/[\r\n]/)
   const secret = end === -1 ? text : text.slice(0, end)
   if (secret === '') throw flawed(`${path} has no secret in its first line`)
-  if (secret.length >= mostBytes) throw flawed(`the first line of ${path} is too long for a secret`)
+  if (end === -1 && bytes.length === mostBytes)
+    throw flawed(`the first line of ${path} is too long for a secret`)
   return secret
 }
 
-function readHead(path: string): string {
+function readHead(path: string): Buffer {
   let file: number | undefined
   try {
     file = openSync(path, 'r')
@@ -26,7 +29,7 @@ function readHead(path: string): string {
     const { mode } = fstatSync(file)
     if ((mode & othersMayReadOrWrite) !== 0 && process.platform !== 'win32')
       throw readableByOthers(path, mode)
-    return readUpTo(file, mostBytes).toString('utf8')
+    return readUpTo(file, mostBytes)
   } catch (error) {
     if (error instanceof CliFailure) throw error
     throw flawed(`the secret in ${path} cannot be read: ${(error as Error).message}`)
@@ -34,6 +37,10 @@ function readHead(path: string): string {
     if (file !== undefined) closeSync(file)
   }
 }
+
+/** Without a byte order mark. Windows PowerShell redirects output as UTF-16. */
+const textOf = (bytes: Buffer): string =>
+  new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes)
 
 /** A pipe (`--secret-file <(pass jwp)`) may hand out its line in pieces. */
 function readUpTo(file: number, limit: number): Buffer {

@@ -9,7 +9,14 @@ const limitMs = 3_000
 const lookEveryMs = 50
 
 /** Resolves as soon as the keyring knows a server at this port, or when it is time to complain. */
-export async function awaitLocalSecret(port: number): Promise<void> {
+export async function awaitLocalSecret({
+  host,
+  port,
+}: {
+  readonly host: string
+  readonly port: number
+}): Promise<void> {
   const startedMs = performance.now()
-  while (findSecret(port) === undefined && performance.now() - startedMs < limitMs) await sleep(lookEveryMs)
+  while (findSecret(port, host) === undefined && performance.now() - startedMs < limitMs)
+    await sleep(lookEveryMs)
 }

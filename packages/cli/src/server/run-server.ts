@@ -5,7 +5,6 @@ import type { FromFiles } from '../reload/renewals.js'
 import { paceGarbage } from '../run/garbage-pace.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { awaitLocalSecret } from './await-local-secret.js'
-import { checkHost } from './check-host.js'
 import { explainStart, explainStop } from './explain-start.js'
 
 /** @throws CliFailure when the server cannot start. Later ends set the exit code of the process. */
@@ -26,8 +25,7 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
   try {
     // Waiting for the other server takes a while, and would be in vain.
     if (remote) await checkPort(options)
-    if (remote && !isLoopbackHost(remote.host)) await checkHost(remote.host)
-    else if (remote && remote.secret === undefined) await awaitLocalSecret(remote.port)
+    if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
     const server = await startServer(options)
     paceGarbage()
     return server

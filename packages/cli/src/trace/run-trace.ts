@@ -8,6 +8,7 @@ import type { AskedPlace } from '../access/ask-as-operator.js'
 import { readJsonLines } from '../access/json-lines.js'
 import { operatorStream } from '../access/operator-answer.js'
 import { endRequests } from '../run/end-request.js'
+import { checkCount } from '../run/unmet-count.js'
 import { keepDrawing } from '../terminal/keep-drawing.js'
 import { paletteFor } from '../terminal/palette.js'
 import { LoadWalk, type Load, type Look } from '../top/load-walk.js'
@@ -45,6 +46,7 @@ export async function runTrace(settings: TraceSettings): Promise<void> {
     tracer.end()
     requests.ignore()
   }
+  checkCount(requests.received, tracer.printed, settings.count ?? Infinity)
 }
 
 class Tracer {
@@ -57,7 +59,7 @@ class Tracer {
   readonly #ending = new AbortController()
   #printing: NodeJS.Timeout | undefined
   #looking: NodeJS.Timeout | undefined
-  #left: number
+  printed = 0
   #finish!: () => void
   #fail!: (failure: unknown) => void
   readonly done = new Promise<void>((resolve, reject) => {
@@ -66,9 +68,8 @@ class Tracer {
   })
 
   constructor(settings: TraceSettings) {
-    const { filter, rate, bodies, count = Infinity } = settings
+    const { filter, rate, bodies } = settings
     this.#settings = settings
-    this.#left = count
     // One for each server.
     setMaxListeners(0, this.#ending.signal)
     const query = new URLSearchParams({ rate: String(rate), ...(filter !== undefined && { filter }) })
@@ -151,10 +152,10 @@ class Tracer {
 
   #print(): void {
     for (const timeline of this.#timelines.take(steadyUnixMs())) {
-      if (this.#left-- <= 0) return
+      if (this.printed === this.#settings.count) return
       const message = tracedMessage(timeline)
       process.stdout.write(`${this.#linesOf(message).join('\n')}\n`)
-      if (this.#left === 0) this.#finish()
+      if (++this.printed === this.#settings.count) this.#finish()
     }
   }
 

@@ -7,6 +7,7 @@ import {
   type LocalServer,
   type StatusTarget,
 } from '@jwp/server'
+import { findLocalServer } from '../access/ask-as-operator.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { parseEndpoint } from '../options/parse-endpoint.js'
@@ -21,7 +22,9 @@ export function startingPoints(asked: {
 
 function namedServer(address: string, secret: string | undefined): StatusTarget {
   const { hostname, port } = endpointIn(address)
-  const known = secret ?? (isLoopbackHost(hostname) ? findSecret(port) : undefined)
+  const local = findLocalServer(hostname, port)
+  if (local?.bindHost !== undefined) return { host: local.bindHost, port, secret: secret ?? local.secret }
+  const known = secret ?? (isLoopbackHost(hostname) ? findSecret(port, hostname) : undefined)
   if (known === undefined) {
     throw new CliFailure(
       isLoopbackHost(hostname)
@@ -46,7 +49,11 @@ function endpointIn(address: string): { hostname: string; port: number } {
 
 /** Bound to this machine by definition, whatever host they advertise. */
 function everyLocalServer(): StatusTarget[] {
-  const servers = localServers().map(({ port, secret }) => ({ host: 'localhost', port, secret }))
+  const servers = localServers().map(({ bindHost = 'localhost', port, secret }) => ({
+    host: bindHost,
+    port,
+    secret,
+  }))
   if (servers.length > 0) return servers
   throw new CliFailure('no server of yours runs on this machine', {
     advice: 'jwp up, or jwp tree <host:port> -s <secret> for a network elsewhere',

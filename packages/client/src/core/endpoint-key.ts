@@ -1,6 +1,6 @@
-import { isLoopbackHost, type Endpoint } from '@jwp/protocol'
+import { isLocalhost, type Endpoint } from '@jwp/protocol'
 
 /** One machine has several names for itself. */
 export function endpointKey({ hostname, port, url }: Endpoint): string {
-  return url ?? `${isLoopbackHost(hostname) ? 'localhost' : hostname.toLowerCase()} ${port}`
+  return url ?? `${isLocalhost(hostname) ? 'localhost' : hostname.toLowerCase()} ${port}`
 }

@@ -5,7 +5,7 @@ import { bend } from '../tree/line-curve.js'
 import { placeTree, type Spot } from '../tree/place-tree.js'
 import { useSize, walk } from '../tree/stage.js'
 import { standingAndFallen, type Past } from './past.js'
-import { shortName } from './short-name.js'
+import { labelOf } from './short-name.js'
 
 interface DrawingProps {
   readonly past: Past
@@ -32,6 +32,7 @@ export function Drawing({ past, chosen, choose }: DrawingProps) {
   const byId = new Map(standing.map((server) => [server.id, server]))
   const first = standing[0]?.name
   const tabStop = chosen ?? first
+  const names = [...standing, ...fallen].map(({ name }) => name)
   return (
     <div
       class="stage"
@@ -70,7 +71,7 @@ export function Drawing({ past, chosen, choose }: DrawingProps) {
           style={{ translate: placed(places.get(server.name)) }}
           onClick={() => choose(server.name)}
         >
-          <b class={labelOf(server.name).length > 4 ? 'long' : ''}>{labelOf(server.name)}</b>
+          <b class={labelOf(server.name, names).length > 4 ? 'long' : ''}>{labelOf(server.name, names)}</b>
           <small>
             {server.role === 'gone' ? 'gone' : server.role === 'silent' ? 'silent' : server.clients}
           </small>
@@ -96,10 +97,6 @@ function wordsOf(
         : `below ${byId.get(parent!)?.name ?? '?'}`
   return `Server ${name}, ${place}, ${clients} clients`
 }
-
-/** What fits into a circle. */
-const labelOf = (name: string): string =>
-  shortName(name).length <= 6 ? shortName(name) : `${shortName(name).slice(0, 5)}…`
 
 const placed = (spot: Spot | undefined): string =>
   spot === undefined ? '0 0' : `calc(${spot.x.toFixed(1)}px - 50%) calc(${spot.y.toFixed(1)}px - 50%)`

@@ -61,12 +61,16 @@ function checkPage({ page }: ServerProcessOptions): void {
 function checkRemote({
   remote,
   listenPort,
+  bindHost,
   advertisedHost,
   advertisedPort = listenPort,
 }: ServerProcessOptions): void {
   if (remote === undefined) return
   const isAdvertised = remote.host === advertisedHost && remote.port === advertisedPort
-  if (!isAdvertised && !(remote.port === listenPort && isLoopbackHost(remote.host))) return
+  const listensThere = ['0.0.0.0', '::', undefined].includes(bindHost)
+    ? isLoopbackHost(remote.host)
+    : remote.host === bindHost
+  if (!isAdvertised && !(remote.port === listenPort && listensThere)) return
   throw new CannotStart('bad-option', `a server cannot join itself: -rp ${remote.port} is its own port`)
 }
 

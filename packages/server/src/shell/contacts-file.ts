@@ -21,10 +21,10 @@ export interface ContactsKeeper {
 }
 
 /** The servers that the last server at this port had met. */
-export function rememberedAt(port: number): readonly Address[] {
+export function rememberedAt(key: string): readonly Address[] {
   let stored: unknown
   try {
-    stored = readPrivateJson(pathOf(port))
+    stored = readPrivateJson(pathOf(key))
   } catch {
     // A folder that cannot be used holds no contacts. Writing to it will report the fault.
   }
@@ -38,10 +38,10 @@ export function rememberedAt(port: number): readonly Address[] {
 }
 
 /** The folder may be gone: systemd removes XDG_RUNTIME_DIR when its user logs out. */
-const pathOf = (port: number): string => join(runtimeFolder(), `contacts-${port}.json`)
+const pathOf = (key: string): string => join(runtimeFolder(), `contacts-${key}.json`)
 
 export class ContactsFile implements ContactsKeeper {
-  readonly #port: number
+  readonly #key: string
   readonly #queue = new PQueue({ concurrency: 1 })
   #latest: readonly Address[] | undefined
   #written: readonly Address[] | undefined
@@ -49,14 +49,14 @@ export class ContactsFile implements ContactsKeeper {
   #timer: NodeJS.Timeout | undefined
 
   /** @param onTrouble is told each time why contacts could not be written. */
-  constructor(port: number, onTrouble: (error: unknown) => void) {
-    this.#port = port
+  constructor(key: string, onTrouble: (error: unknown) => void) {
+    this.#key = key
     this.#onTrouble = onTrouble
     removeStaleFiles(Date.now())
   }
 
   get contacts(): readonly Address[] {
-    return rememberedAt(this.#port)
+    return rememberedAt(this.#key)
   }
 
   remember(contacts: readonly Address[]): void {
@@ -84,7 +84,7 @@ export class ContactsFile implements ContactsKeeper {
   #write(): void {
     if (this.#latest === undefined) return
     try {
-      writePrivateJson(pathOf(this.#port), this.#latest)
+      writePrivateJson(pathOf(this.#key), this.#latest)
       this.#written = this.#latest
       this.#latest = undefined
     } catch (error) {

@@ -3,7 +3,7 @@
  * session ends, an operator cleans up), and come back.
  */
 import { access } from 'node:fs/promises'
-import { enterKeyring, keyringFileOf, leaveKeyring, type LocalServer } from './keyring.js'
+import { enterKeyring, fileKeyOf, keyringFileOf, leaveKeyring, type LocalServer } from './keyring.js'
 
 /** How often the entry is checked, in milliseconds. Raise: less to do. Lower: a removed entry is back sooner. */
 const lookEveryMs = 5_000
@@ -34,7 +34,7 @@ export class KeyringEntry {
   leave(): void {
     this.#hasLeft = true
     clearInterval(this.#timer)
-    leaveKeyring(this.#server.port)
+    leaveKeyring(fileKeyOf(this.#server.port, this.#server.bindHost))
   }
 
   /** Checks without blocking the event loop: a disk that hangs must not make the server hang. */
@@ -48,7 +48,7 @@ export class KeyringEntry {
 
   #enter(): boolean {
     try {
-      this.#path = keyringFileOf(this.#server.port)
+      this.#path = keyringFileOf(fileKeyOf(this.#server.port, this.#server.bindHost))
       enterKeyring(this.#server)
       return true
     } catch (error) {

@@ -4,6 +4,7 @@
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { isLocalhost } from '@jwp/protocol'
 import { readPrivateJson, removeFile, writePrivateJson } from './private-file.js'
 import { runtimeFolder } from './runtime-folder.js'
 
@@ -15,10 +16,18 @@ export interface LocalServer {
   readonly operatorToken?: string | undefined
   readonly name: string
   readonly hostname: string
+  /** The one address it listens on. Undefined: all. */
+  readonly bindHost?: string | undefined
   readonly clock: { readonly host: string; readonly port: number }
 }
 
-const pattern = /^server-\d+\.json$/
+const pattern = /^server-\d+(?:@.+)?\.json$/
+
+/** Part of the names of a server's files: servers on different addresses may have the same port. */
+export function fileKeyOf(port: number, host: string | undefined): string {
+  const isUsual = host === undefined || isLocalhost(host)
+  return isUsual ? String(port) : `${port}@${encodeURIComponent(host)}`
+}
 
 /**
  * Servers of this user that are alive on this machine, by port.
@@ -35,10 +44,10 @@ export function listLocalServers(): LocalServer[] {
 }
 
 /** The secret of the server that listens at this port on this machine. A folder that cannot be used knows none. */
-export function findSecret(port: number): string | undefined {
+export function findSecret(port: number, host?: string): string | undefined {
   try {
-    const server = readPrivateJson(keyringFileOf(port))
-    return isLocalServer(server) && isAlive(server.pid) ? server.secret : undefined
+    const entries = [host, undefined].map((each) => readPrivateJson(keyringFileOf(fileKeyOf(port, each))))
+    return entries.filter(isLocalServer).find(({ pid }) => isAlive(pid))?.secret
   } catch {
     return undefined
   }
@@ -46,19 +55,19 @@ export function findSecret(port: number): string | undefined {
 
 /** @throws Error when the runtime folder cannot be written */
 export function enterKeyring(server: LocalServer): void {
-  writePrivateJson(keyringFileOf(server.port), server)
+  writePrivateJson(keyringFileOf(fileKeyOf(server.port, server.bindHost)), server)
 }
 
 /**
  * Removes only the entry of this server: one that took over the port meanwhile keeps its own. Never throws: leaving
  * continues without it.
  */
-export function leaveKeyring(port: number): void {
+export function leaveKeyring(key: string): void {
   try {
-    const server = readPrivateJson(keyringFileOf(port))
+    const server = readPrivateJson(keyringFileOf(key))
     if (!isLocalServer(server) || server.pid !== process.pid) return
-    writePrivateJson(leftFileOf(port), { secret: server.secret })
-    removeFile(keyringFileOf(port))
+    writePrivateJson(leftFileOf(key), { secret: server.secret })
+    removeFile(keyringFileOf(key))
   } catch {
     // The folder is gone or out of reach. What remains does no harm: entries of dead processes are ignored.
   }
@@ -68,11 +77,11 @@ export function leaveKeyring(port: number): void {
  * The secret of the server that listened at this port last, whether it left or was killed. By it other servers
  * recognize it when it is started again without one, and it recognizes its configured parent when that one is down.
  */
-export function findFormerSecret(port: number): string | undefined {
+export function findFormerSecret(key: string): string | undefined {
   try {
-    const killed = readPrivateJson(keyringFileOf(port))
+    const killed = readPrivateJson(keyringFileOf(key))
     if (isLocalServer(killed)) return killed.secret
-    const { secret } = (readPrivateJson(leftFileOf(port)) ?? {}) as { secret?: unknown }
+    const { secret } = (readPrivateJson(leftFileOf(key)) ?? {}) as { secret?: unknown }
     return typeof secret === 'string' ? secret : undefined
   } catch {
     // A folder that cannot be used remembers none.
@@ -81,12 +90,12 @@ export function findFormerSecret(port: number): string | undefined {
 }
 
 /** @throws Error when the runtime folder cannot be used */
-export function keyringFileOf(port: number): string {
-  return join(runtimeFolder(), `server-${port}.json`)
+export function keyringFileOf(key: string): string {
+  return join(runtimeFolder(), `server-${key}.json`)
 }
 
-function leftFileOf(port: number): string {
-  return join(runtimeFolder(), `left-${port}.json`)
+function leftFileOf(key: string): string {
+  return join(runtimeFolder(), `left-${key}.json`)
 }
 
 function isLocalServer(value: unknown): value is LocalServer {

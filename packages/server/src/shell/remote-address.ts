@@ -1,6 +1,6 @@
 /** Where the server to join is, and what it accepts. */
 import { asServerName, isLoopbackHost, type Address } from '@jwp/protocol'
-import { findFormerSecret, findSecret } from './keyring.js'
+import { fileKeyOf, findFormerSecret, findSecret } from './keyring.js'
 import { CannotStart, type RemoteServer } from './server-process-options.js'
 
 /**
@@ -14,8 +14,10 @@ export function addressOfRemote(
   const local = isLoopbackHost(host)
   const known =
     secret ??
-    (local ? findSecret(port) : undefined) ??
-    (local && mayBeDown ? findFormerSecret(port) : undefined)
+    (local ? findSecret(port, host) : undefined) ??
+    (local && mayBeDown
+      ? (findFormerSecret(fileKeyOf(port, host)) ?? findFormerSecret(String(port)))
+      : undefined)
   if (known === undefined) {
     const hint = isLoopbackHost(host)
       ? `no server of yours is running on port ${port} of this machine (or it is still starting)`

@@ -1,6 +1,7 @@
 /** A server process: makes the pieces of the shell, starts the core, and hands its effects out. */
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
+import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
@@ -27,7 +28,7 @@ import { ServerStarter } from './growth/server-starter.js'
 import { HttpClients } from './http/http-clients.js'
 import { httpRoutes } from './http-routes.js'
 import { KeyringEntry } from './keyring-entry.js'
-import { findFormerSecret } from './keyring.js'
+import { fileKeyOf, findFormerSecret } from './keyring.js'
 import { LinkShell } from './link-shell.js'
 import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
@@ -217,7 +218,7 @@ class ServerShell implements RunningServer {
       ownHosts,
       allowedHosts: this.#options.allowHosts ?? [],
       allowedOrigins: this.#options.allowOrigins ?? [],
-      otherServers: () => this.#met.map(({ host, port }) => `${host}:${port}`),
+      otherServers: () => this.#met.map(({ host, port }) => `${isIPv6(host) ? `[${host}]` : host}:${port}`),
     }
     const { page, clientLibrary, site } = this.#options
     const httpToken = (): string | undefined => this.#httpToken
@@ -350,7 +351,7 @@ class ServerShell implements RunningServer {
   #parent(): Address | undefined {
     const { remote, listenPort } = this.#options
     if (remote === undefined) return undefined
-    const remembered = this.#disk?.contacts ?? rememberedAt(listenPort)
+    const remembered = this.#disk?.contacts ?? rememberedAt(fileKeyOf(listenPort, sourceOf(this.#options)))
     return addressOfRemote(remote, { mayBeDown: remembered.length > 0 })
   }
 
@@ -358,6 +359,8 @@ class ServerShell implements RunningServer {
   #begin(parent: Address | undefined): void {
     const port = this.#port.port
     this.#listenPort = port
+    const bindHost = sourceOf(this.#options)
+    const fileKey = fileKeyOf(port, bindHost)
     const host = this.#options.advertisedHost ?? defaultHost
     const advertisedPort = this.#options.advertisedPort ?? port
     this.#self = {
@@ -368,13 +371,13 @@ class ServerShell implements RunningServer {
       secret:
         this.#options.secret ??
         this.#disk?.secret ??
-        findFormerSecret(port) ??
+        findFormerSecret(fileKey) ??
         randomBytes(16).toString('hex'),
     }
     this.#log = new ServerLog(this.#self.name, this.#options.log)
     this.#contacts =
       this.#disk ??
-      new ContactsFile(port, (error) => {
+      new ContactsFile(fileKey, (error) => {
         this.#missRuntimeFolder(error)
       })
     const time = Math.floor(steadyUnixMs()).toString(36)
@@ -394,7 +397,16 @@ class ServerShell implements RunningServer {
     const { secret, name } = this.#self
     const { clock } = coreOptions
     this.#keyringEntry = new KeyringEntry(
-      { port, pid: process.pid, secret, operatorToken: this.#localToken, name, hostname: host, clock },
+      {
+        port,
+        pid: process.pid,
+        secret,
+        operatorToken: this.#localToken,
+        name,
+        hostname: host,
+        bindHost,
+        clock,
+      },
       {
         onTrouble: (error) => {
           this.#missRuntimeFolder(error)

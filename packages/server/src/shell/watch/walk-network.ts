@@ -2,7 +2,7 @@
  * Finds all servers of a network from one or a few of them: asks each for its status, then all servers that its
  * answer names. Answers carry the secrets of others only if the right one was shown.
  */
-import { isLoopbackHost, type Address, type ServerId, type ServerStatus } from '@jwp/protocol'
+import { isLocalhost, isLoopbackHost, type Address, type ServerId, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView, SilentServer } from './network-view.js'
 
 /** The servers to ask, and the secrets to show them. */
@@ -71,13 +71,16 @@ function namedBy(status: ServerStatus, asked: StatusTarget): Candidate[] {
   ]
   return relatives.map(([address, id]) => ({
     // A server that calls its neighbour "localhost" means its own machine, not ours.
-    target: { ...address, host: isLoopbackHost(address.host) ? asked.host : address.host },
+    target: {
+      ...address,
+      host: isLoopbackHost(address.host) && !isLoopbackHost(asked.host) ? asked.host : address.host,
+    },
     id,
   }))
 }
 
 /** All names of this machine are one place. */
 const keyOf = ({ host, port }: StatusTarget) =>
-  `${isLoopbackHost(host) ? 'localhost' : host.toLowerCase()}:${port}`
+  `${isLocalhost(host) ? 'localhost' : host.toLowerCase()}:${port}`
 
 const reasonOf = (failure: unknown) => (failure instanceof Error ? failure.message : String(failure))

@@ -96,12 +96,6 @@ test.serial('a name that is taken, an unknown host, a secret that is missing acr
       advises: /another --name/,
     },
     {
-      line: `server -lp ${second} -rh no-such-host.invalid -rp ${first} -s aaa`,
-      exitCode: 5,
-      says: /no host called/,
-      advises: /spelling/,
-    },
-    {
       line: `server -lp ${second} -rh 192.0.2.1 -rp ${first}`,
       exitCode: 2,
       says: /needs its secret/,
