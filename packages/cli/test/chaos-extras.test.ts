@@ -19,6 +19,7 @@ test('a seed always chooses the same; over some seeds each is there, and each is
 
 test('devices read topics, so there are topics', async (t) => {
   t.deepEqual(withNeeds(['devices']), ['topics', 'devices'])
+  t.deepEqual(withNeeds(['tokens']), ['users', 'tokens'])
   t.deepEqual(withNeeds(['web']), ['web'])
   t.deepEqual(await chooseExtras(1, ['web', 'topics']), { extras: ['topics', 'web'], leftOut: [] })
 })

@@ -1,7 +1,6 @@
 /** The clients of a chaos run: those that hear everything, those that speak of topics, and devices that come and go. */
-import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, register } from '@jwp/client'
+import { connect } from '@jwp/client'
 import { Random, type Endpoint } from '@jwp/protocol'
 import { waitUntil } from '@jwp/transport'
 import { AudienceMember } from '../demo/audience-member.js'
@@ -9,6 +8,7 @@ import { openLineBy } from '../demo/client-line.js'
 import { auditDeliveries, type AuditResult, type Receipt } from '../demo/delivery-audit.js'
 import type { SteadyPublisher } from '../demo/steady-publisher.js'
 import type { Extra } from './extra.js'
+import type { CreateUser } from './named-users.js'
 import { PageClients } from './pages/page-clients.js'
 import { Device } from './readers/device.js'
 import { judgeReading, placesOf, type ReadingResult, type TopicReader } from './readers/reading-promise.js'
@@ -24,6 +24,7 @@ export interface CastOptions {
   readonly perSecond: number
   readonly extras: readonly Extra[]
   readonly servers: readonly Endpoint[]
+  readonly createUser: CreateUser
 }
 
 export interface Verdict {
@@ -167,16 +168,24 @@ export class Cast {
 
 const isPage = (at: number): boolean => at % pageEvery === 1
 
+/** With `users`, half of those that are no pages. */
+const isNamed = (at: number): boolean => at % pageEvery === 0
+
 const atOneOf = (servers: readonly Endpoint[], at: number): Endpoint => servers[at % servers.length]!
 
 function joinAudience(
-  { clients, perSecond, servers }: CastOptions,
+  { clients, perSecond, servers, extras, createUser }: CastOptions,
   pages: PageClients | undefined,
 ): Promise<AudienceMember[]> {
   return Promise.all(
-    Array.from({ length: clients }, (_, at) => {
-      const open = pages !== undefined && isPage(at) ? pages.open : openLineBy(connect)
-      return AudienceMember.join(`c${at + 1}`, atOneOf(servers, at), perSecond / clients, open)
+    Array.from({ length: clients }, async (_, at) => {
+      const name = `c${at + 1}`
+      const login = extras.includes('users') && isNamed(at) ? await createUser(name, servers) : {}
+      const open =
+        pages !== undefined && isPage(at)
+          ? pages.open
+          : openLineBy((options) => connect({ ...options, ...login }))
+      return AudienceMember.join(name, atOneOf(servers, at), perSecond / clients, open)
     }),
   )
 }
@@ -192,15 +201,15 @@ function joinSpeakers({ seed, perSecond, servers }: CastOptions): Promise<TopicS
   )
 }
 
-async function joinDevices({ seed, servers }: CastOptions): Promise<Device[]> {
+async function joinDevices({ seed, servers, createUser }: CastOptions): Promise<Device[]> {
   const random = new Random(seed + 1)
-  const secret = randomBytes(16).toString('hex')
-  const asked = servers.map(({ hostname, port }) => ({ host: hostname, port }))
-  for (const username of users) await register({ servers: asked, username, secret })
-  const all = users.flatMap((user) => devicesOfEach.map((device) => ({ user, device })))
+  const logins = await Promise.all(users.map((user) => createUser(user, servers)))
+  const all = users.flatMap((user, at) =>
+    devicesOfEach.map((device) => ({ user, device, login: logins[at]! })),
+  )
   return Promise.all(
-    all.map(({ user, device }, at) =>
-      Device.join({ user, device, secret, servers, filters: drawFilters(random), seed: seed + 2 + at }),
+    all.map((each, at) =>
+      Device.join({ ...each, servers, filters: drawFilters(random), seed: seed + 2 + at }),
     ),
   )
 }

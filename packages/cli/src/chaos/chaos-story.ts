@@ -16,6 +16,7 @@ import type { Fleet } from './fleet.js'
 import { healingFigures } from './healing-times.js'
 import { keepEvidence, keepLogs } from './keep-evidence.js'
 import type { MachineWatch } from './machine-watch.js'
+import type { CreateUser } from './named-users.js'
 import { FreeOrder, whyOrderIsFree } from './order-promise.js'
 import { PauseMoves } from './pause-moves.js'
 import { playRound } from './play-round.js'
@@ -25,6 +26,7 @@ import { Scene } from './strike.js'
 import { TimestampHunter } from './timestamp-hunter.js'
 
 export interface ChaosRun {
+  readonly createUser: CreateUser
   readonly settings: ChaosSettings
   readonly chosen: ChosenExtras
   readonly schedule: Schedule
@@ -50,6 +52,7 @@ export async function tellStory(run: ChaosRun): Promise<ChaosReport> {
   const cast = await Cast.join({
     ...settings,
     extras: chosen.extras,
+    createUser: run.createUser,
     servers: fleet.names.map((name) => fleet.endpoint(name)),
   })
   const hunter =

@@ -4,7 +4,7 @@
  */
 import { Random } from '@jwp/protocol'
 
-export const extras = ['clocks', 'topics', 'devices', 'web', 'far'] as const
+export const extras = ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens'] as const
 export type Extra = (typeof extras)[number]
 
 export const extraInWords: Readonly<Record<Extra, string>> = {
@@ -13,6 +13,8 @@ export const extraInWords: Readonly<Record<Extra, string>> = {
   devices: 'devices that come and go',
   web: 'clients with a WebSocket',
   far: 'far lines',
+  users: 'named users',
+  tokens: 'expiring tokens in place of passwords',
 }
 
 /** Any number that the faults are not drawn from: a seed keeps its faults, whatever else is there. */
@@ -23,6 +25,8 @@ export function drawExtras(seed: number): Extra[] {
   return withNeeds(extras.filter(() => random.chance(0.5)))
 }
 
-/** Devices read what somebody says of topics. */
+/** Devices read topics, and tokens are for named users. */
+const neededBy: Readonly<Partial<Record<Extra, Extra>>> = { topics: 'devices', users: 'tokens' }
+
 export const withNeeds = (chosen: readonly Extra[]): Extra[] =>
-  extras.filter((extra) => chosen.includes(extra) || (extra === 'topics' && chosen.includes('devices')))
+  extras.filter((extra) => chosen.some((each) => each === extra || each === neededBy[extra]))

@@ -29,6 +29,8 @@ export interface FleetOptions {
   readonly data: boolean
   /** Servers move clients to those that have fewer. */
   readonly balance: boolean
+  /** Servers accept tokens signed with this key, and no registrations. */
+  readonly authJwtKey?: string | undefined
   /** They share an etcd of their own. Default: one clock. */
   readonly hasSeveralClocks?: boolean
   /** How far two of them are from each other (default: nobody is far). */
@@ -222,6 +224,7 @@ export class Fleet {
         name,
         bindHost: this.cutsKnowSpeakers ? listens.hostname : undefined,
         balance: this.#options.balance,
+        authJwtKey: this.#options.authJwtKey,
       }),
       ...argvOf(placeOptions, {
         advertise: advertised,

@@ -19,6 +19,7 @@ import { EventBook } from './event-book.js'
 import { FleetWatch } from './fleet-watch.js'
 import { Fleet } from './fleet.js'
 import { MachineWatch } from './machine-watch.js'
+import { createPasswordUser, tokenIssuerIn } from './named-users.js'
 import { drawRegions, oneWayMs } from './regions.js'
 
 /** Sets the exit code of the process to 1 when a promise was broken. @throws CliFailure when nothing could begin. */
@@ -32,11 +33,13 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'jwp-chaos-'))
   const book = new EventBook()
   const unexpectedEnds: string[] = []
+  const issuer = chosen.extras.includes('tokens') ? tokenIssuerIn(folder) : undefined
   const fleet = await Fleet.prepare({
     ...schedule,
     folder,
     data: settings.data,
     balance: settings.balance,
+    authJwtKey: issuer?.keyFile,
     hasSeveralClocks,
     oneWayMs: (one, other) => oneWayMs(regions, one, other),
     onLine: (name, line) => book.read(name, line, run.scene?.wasPaused.has(name) ?? false),
@@ -49,6 +52,7 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
   const machine = new MachineWatch(() => fleet.names.map((name) => [name, fleet.process(name).pid]))
   const run: ChaosRun = {
     ...{ settings, chosen, schedule, regions, folder, fleet, watch, machine, stage, book, unexpectedEnds },
+    createUser: issuer?.createUser ?? createPasswordUser,
     scene: undefined,
   }
   process.once('exit', () => fleet.endAtOnce())

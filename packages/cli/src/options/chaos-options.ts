@@ -64,7 +64,7 @@ export const chaosOptions = defineOptions({
     otherwise: 'drawn from the seed',
     help:
       'What else is there: several clocks over etcd, topics, devices that come and go, clients with a WebSocket, far ' +
-      'lines between servers',
+      'lines between servers, named users, expiring tokens in place of passwords',
   },
   data: {
     flag: 'data',

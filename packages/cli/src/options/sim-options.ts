@@ -22,9 +22,9 @@ export const simOptions = defineOptions({
   },
   faults: {
     flag: 'faults',
-    kind: choice('none', 'processes', 'people', 'last-words', 'disk', 'far', 'all'),
+    kind: choice('none', 'processes', 'people', 'tokens', 'last-words', 'disk', 'far', 'all'),
     default: 'processes',
-    help: 'What goes wrong: none, nothing; processes, servers and clock crash; people, that and partitions while users come and go; last-words, a client and its server die right after an acknowledgement; disk, all crash at once and their disks remain; far, crashes and partitions over lines that are up to a second long; all, all that and slow networks, pauses and clocks',
+    help: 'What goes wrong: none, nothing; processes, servers and clock crash; people, that and partitions while users come and go; tokens, crashes, pauses and partitions while tokens expire; last-words, a client and its server die right after an acknowledgement; disk, all crash at once and their disks remain; far, crashes and partitions over lines that are up to a second long; all, all that and slow networks, pauses and clocks',
   },
   trace: { flag: 'trace', kind: toggle, needs: ['seed'], help: 'Print everything that happens' },
   open: {

@@ -241,6 +241,7 @@ export class World implements FaultScene {
       codec: this.plan.codec,
       wholeChunks: this.plan.wholeChunks === true,
       newestLevel: plan.speaks,
+      outsideAccounts: this.plan.hasTokens,
       ...(this.#provisioner === undefined ? {} : this.#provisioner.optionsFor(plan)),
     })
     if (isContinued) before.continuedBy = server
@@ -299,6 +300,7 @@ export class World implements FaultScene {
       ackLevel,
       publishEveryMs,
       username,
+      hasTokens: this.plan.hasTokens,
       mostLineBytes,
       topics,
       window,

@@ -23,6 +23,10 @@ test('nor do lines that are up to a second long, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'far')
 })
 
+test('nor do tokens that expire, seeds 1 to 25', (t) => {
+  for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'tokens')
+})
+
 test('a world without faults is whole at once and shows all clients one order', (t) => {
   let moves = 0
   let byTopic = 0

@@ -5,6 +5,7 @@
 import { connect, type Connection } from '@jwp/client'
 import { Random, type Endpoint } from '@jwp/protocol'
 import { followChanges } from '../../demo/client-line.js'
+import type { Login } from '../named-users.js'
 import type { Span } from '../span.js'
 import { readInto } from './read-into.js'
 import type { TopicReader, TopicReceipt } from './reading-promise.js'
@@ -12,7 +13,7 @@ import { mayRepeatFrom, type Absence } from './what-may-repeat.js'
 
 export interface DeviceOptions {
   readonly user: string
-  readonly secret: string
+  readonly login: Login
   readonly device: string
   readonly filters: readonly string[]
   readonly servers: readonly Endpoint[]
@@ -155,7 +156,7 @@ export class Device {
 
   /** Undefined: the run is over. */
   async #logIn(): Promise<Connection | undefined> {
-    const { user: username, secret, device, servers } = this.#options
+    const { login, device, servers } = this.#options
     const { signal } = this.#ending
     while (!signal.aborted) {
       const at = this.#random.below(servers.length)
@@ -163,7 +164,9 @@ export class Device {
       try {
         return await connect({
           servers: order.map(({ hostname, port }) => ({ host: hostname, port })),
-          ...{ username, secret, device, signal },
+          ...login,
+          device,
+          signal,
           broadcasts: false,
           withinMs: Infinity,
         })

@@ -13,7 +13,16 @@ const latestMs = 1_800_000
 const mostActs = 500
 const nameShape = /^[a-z0-9]{1,12}$/
 
-const faultMixes: readonly FaultMix[] = ['none', 'processes', 'people', 'last-words', 'disk', 'far', 'all']
+const faultMixes: readonly FaultMix[] = [
+  'none',
+  'processes',
+  'people',
+  'tokens',
+  'last-words',
+  'disk',
+  'far',
+  'all',
+]
 
 export function addressOf({ scene, atMs, without, faults, step }: Place): string {
   const parts = new URLSearchParams()

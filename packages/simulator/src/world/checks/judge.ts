@@ -10,6 +10,7 @@ import { AcknowledgedSurvive } from './acknowledged.js'
 import { Backlog } from './backlog.js'
 import { ClockHonesty } from './clock-honesty.js'
 import { Completeness } from './completeness.js'
+import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
 import { DurableDelivery } from './durable-delivery.js'
 import { DeliveryOrder } from './delivery-order.js'
@@ -83,6 +84,8 @@ export interface Verdict {
   readonly settled: number
   /** Looks at sessions of users whose accounts change, and changes that had to hold. */
   readonly changedAccounts: { readonly sessions: number; readonly changes: number }
+  /** Logins that resumed with a ticket, renewals, and logins with an expired token. */
+  readonly credentials: Readonly<Credentials['judged']>
   /** Of readers of topics: what they had to get, and what they must not. */
   readonly rights: { readonly allowed: number; readonly forbidden: number }
   /** Messages in inboxes that their owners had to get. */
@@ -118,6 +121,7 @@ export class Judge {
   readonly #acknowledged: AcknowledgedSurvive
   readonly #accountsSurvive: AccountsSurvive
   readonly #changedAccounts: ChangedAccounts
+  readonly #credentials: Credentials
   readonly #deliveryOrder: DeliveryOrder
   readonly #settled: Settled
   readonly #redirects: Redirects
@@ -152,6 +156,7 @@ export class Judge {
     this.#acknowledged = new AcknowledgedSurvive(world, this.#shadow, witnesses, accuse)
     this.#accountsSurvive = new AccountsSurvive(world, this.#shadow, witnesses, accuse)
     this.#changedAccounts = new ChangedAccounts(world, this.#shadow, witnesses, accuse)
+    this.#credentials = new Credentials(world, accuse)
     this.#settled = new Settled(world, this.#shadow, () => this.#precondition.hasCoreDied, accuse)
     this.#redirects = new Redirects(world, accuse)
     this.#quietMoves = new QuietMoves(world, accuse)
@@ -195,6 +200,7 @@ export class Judge {
       this.#acknowledged,
       this.#accountsSurvive,
       this.#changedAccounts,
+      this.#credentials,
       this.#redirects,
       this.#quietMoves,
       this.#backlog,
@@ -317,6 +323,7 @@ export class Judge {
       toldPlaces: this.#toldPlaces.judged,
       traced: this.#traced.judged,
       settled: this.#settled.count,
+      credentials: this.#credentials.judged,
       changedAccounts: this.#changedAccounts.judged,
       rights: { allowed: this.#readingRights.allowed, forbidden: this.#readingRights.forbidden },
       letters: this.#letters.judged,

@@ -83,8 +83,10 @@ export class MemoryBounds implements Observer {
       clients += status.clients
       const rows = server.core.inspect().presence().users.length
       const devices = world.users.filter(({ plan }) => plan.device !== undefined).length
-      if (rows > status.users + devices)
-        this.#complain(server, `has ${rows} rows of presence, for ${status.users} users`)
+      // Users with tokens are not registered.
+      const named = world.plan.clients.filter(({ username }) => username !== undefined).length
+      const users = world.plan.hasTokens === true ? named : status.users
+      if (rows > users + devices) this.#complain(server, `has ${rows} rows of presence, for ${users} users`)
       this.#judgePublishers(server, processes)
       if (isRetentionDrawn) this.#judgeLog(server)
     }

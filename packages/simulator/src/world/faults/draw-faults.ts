@@ -40,6 +40,7 @@ const draws = {
   calendar: drawCalendars,
   // Not a fault: it makes every world one with users who come and go (draw-users.ts).
   visits: () => [],
+  tokens: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],
 } satisfies Record<string, (random: Random, ground: FaultGround) => readonly Fault[]>
@@ -82,6 +83,9 @@ export function drawFaults(random: Random, ground: FaultGround, families: readon
 
 /** Lines from one to many hundred milliseconds long, with jitter and loss, and processes that die, and partitions. */
 export const farFaults: readonly FaultFamily[] = [...processFaults, 'partition', 'far']
+
+/** Clients log in with short-lived tokens, while servers die and pause and the network parts. */
+export const tokenFaults: readonly FaultFamily[] = [...processFaults, 'partition', 'pause', 'tokens']
 
 /** Users come and go in every world, servers die under them, and the network parts. */
 export const userFaults: readonly FaultFamily[] = [...processFaults, 'partition', 'visits']

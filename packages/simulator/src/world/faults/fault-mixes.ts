@@ -4,12 +4,13 @@ import {
   diskFaults,
   farFaults,
   lastWordsFaults,
+  tokenFaults,
   userFaults,
   processFaults,
   type FaultFamily,
 } from './draw-faults.js'
 
-export type FaultMix = 'none' | 'processes' | 'people' | 'last-words' | 'disk' | 'far' | 'all'
+export type FaultMix = 'none' | 'processes' | 'people' | 'tokens' | 'last-words' | 'disk' | 'far' | 'all'
 
 export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
@@ -18,6 +19,8 @@ export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   processes: processFaults,
   /** As `processes`, in a network that parts, and in every world users come and go. */
   people: userFaults,
+  /** As `processes`, with partitions and pauses, and clients log in with tokens that expire. */
+  tokens: tokenFaults,
   /** A client and its server die right after an acknowledgement. */
   'last-words': lastWordsFaults,
   /** As `processes`, and all die at once and come back with their disks; disks fill up. */

@@ -20,6 +20,7 @@ import { drawLongLines } from './draw-lines.js'
 import { drawLetters, drawPast, drawRetainedBytes, drawRooms, withSilences } from './draw-rooms.js'
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
+import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
 
@@ -80,7 +81,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
     ground,
   )
   const twins = families.length > 0 ? drawTwins(seed, ground, faults) : []
-  return {
+  const plan: WorldPlan = {
     seed,
     servers: withOldSoftware(upgraded, calendars ? withCalendarsOff(seed, servers) : servers),
     clients: [
@@ -129,6 +130,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
     harmMs: forgets ? harmMs + 2 * sessionLifetimeMs : harmMs,
     healWithinMs: isFar ? 120_000 : 30_000,
   }
+  return families.includes('tokens') ? withTokens(plan) : plan
 }
 
 /** Longer than any client is away. Otherwise a living client would be forgotten. */

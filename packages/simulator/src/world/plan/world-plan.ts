@@ -153,6 +153,8 @@ export interface WorldPlan {
   readonly rooms?: RoomsPlan
   /** Default: none. */
   readonly members?: MembersPlan
+  /** Servers use external authentication, and named library clients have tokens. Default false. */
+  readonly hasTokens?: boolean
   readonly faults: readonly Fault[]
   readonly network: NetworkShape
   readonly maxChildren: number

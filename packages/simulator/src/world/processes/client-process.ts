@@ -13,6 +13,8 @@ export interface ClientProcessOptions {
   readonly publishEveryMs: number | undefined
   /** Library and plain clients: the name that it registers. Undefined: anonymous. */
   readonly username?: string | undefined
+  /** Library clients with a name: they log in with tokens, and do not register. */
+  readonly hasTokens?: boolean | undefined
   /** Visits: which device of its user this is. Undefined: none with a name. */
   readonly device?: string | undefined
   /** Visits of a device: what it wants to be subscribed to for good, now. Undefined: it does not care. */

@@ -16,6 +16,7 @@ import {
   anonymous,
   MachineDriver,
   positionAtEnd,
+  type ClientCommand,
   type Endpoint,
   type LogIndex,
   type ServerCommand,
@@ -29,6 +30,7 @@ import type { Delivery } from './delivery.js'
 import { Handling } from './handling.js'
 import { LineSocket } from './line-socket.js'
 import { Registration } from './registration.js'
+import { TokenIssuer } from './token-issuer.js'
 
 export class LibraryClient extends ClientProcess<Observers> {
   /** Undefined: anonymous. */
@@ -43,6 +45,7 @@ export class LibraryClient extends ClientProcess<Observers> {
   /** When it was last without a server that had let it in. */
   lostAtMs: number | undefined
   readonly #isVisit: boolean
+  readonly #issuer: TokenIssuer | undefined
   #registration: Registration | undefined
   #handling: Handling | undefined
   #isBeingWelcomed = false
@@ -63,6 +66,8 @@ export class LibraryClient extends ClientProcess<Observers> {
     super(parts, options)
     this.#isVisit = account !== undefined
     this.account = account ?? (options.username === undefined ? undefined : new Account(options.username))
+    if (options.hasTokens === true && options.username !== undefined)
+      this.#issuer = new TokenIssuer(options.username, parts.random)
   }
 
   get secret(): string | undefined {
@@ -89,13 +94,20 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.crash()
   }
 
+  /** The faults are over. */
+  override stopPublishing(): void {
+    super.stopPublishing()
+    this.#issuer?.heal()
+  }
+
   override crash(): void {
     this.endedAtMs ??= this.parts.queue.nowMs
     super.crash()
   }
 
   protected override begin(): void {
-    if (this.account === undefined || this.account.state === 'owned') return this.#run()
+    if (this.account === undefined || this.#issuer !== undefined || this.account.state === 'owned')
+      return this.#run()
     this.#register(this.account)
   }
 
@@ -118,7 +130,8 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.#core = new ClientCore({
       seeds,
       username: this.account?.username ?? anonymous,
-      secret: this.account?.secret,
+      secret: this.#issuer === undefined ? this.account?.secret : undefined,
+      hasTokenFunction: this.#issuer !== undefined,
       ackLevel,
       presence: this.#isVisit,
       broadcasts: true,
@@ -203,7 +216,7 @@ export class LibraryClient extends ClientProcess<Observers> {
       case 'dial':
         return this.#dial(`${effect.endpoint.hostname}:${effect.endpoint.port}`)
       case 'send':
-        this.#socket?.writeLine(JSON.stringify(effect.command))
+        this.#socket?.writeLine(JSON.stringify(this.#withToken(effect.command)))
         this.parts.observers.clientSays(this, effect.command)
         if (effect.command.command === 'RECEIVED') this.#unreturned -= effect.command.count
         if (effect.command.command === 'DELIVERED')
@@ -257,11 +270,22 @@ export class LibraryClient extends ClientProcess<Observers> {
         if (effect.event.event === 'gap' && this.#isBeingWelcomed) return
         if (this.#isPassingOver) return this.#passedOver(effect.event)
         if (effect.event.event === 'gap') this.missed(effect.event.from, effect.event.to)
-        else if (effect.event.event === 'warning') this.complain(JSON.stringify(effect.event))
+        else if (effect.event.event === 'warning' && !this.#isFailedRenewal(effect.event.info))
+          this.complain(JSON.stringify(effect.event))
         return
       case 'stop':
         return this.#stopped(effect.error)
     }
+  }
+
+  #withToken(command: ClientCommand): ClientCommand {
+    if (this.#issuer === undefined || (command.command !== 'LOGIN' && command.command !== 'RENEW'))
+      return command
+    return { ...command, token: this.#issuer.issue(this.parts.queue.nowMs, command.command === 'RENEW') }
+  }
+
+  #isFailedRenewal(info: string): boolean {
+    return /^the login was not renewed: .*(?:it has expired|a renewal is in progress)$/.test(info)
   }
 
   #handled(core: ClientCore, { publisher, n, epoch, index }: Delivery): void {

@@ -39,6 +39,7 @@ import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
 import type { ConnectionKind, Listener } from '../network/network.js'
 import type { Disk } from './disk.js'
 import { LineSocket } from './line-socket.js'
+import { verifyToken } from './token-issuer.js'
 import type { SeenBy } from '../surroundings.js'
 
 export type OperatorAnswer = Extract<ServerEffect, { type: 'answer-operator' }>
@@ -68,6 +69,8 @@ export interface ServerProcessOptions {
   readonly wholeChunks: boolean
   /** See `ServerOptions`. */
   readonly newestLevel?: number | undefined
+  /** It accepts the tokens of `TokenIssuer`. */
+  readonly outsideAccounts?: boolean | undefined
 }
 
 interface OpenLink {
@@ -170,6 +173,7 @@ export class ServerProcess implements Listener {
         balance,
         disk,
         newestLevel,
+        outsideAccounts: options.outsideAccounts,
       },
       this.#platform,
     )
@@ -417,9 +421,8 @@ export class ServerProcess implements Listener {
         return this.#hash(effect)
       case 'answer-operator':
         return observers.serverAnswersOperator(this, effect)
-      // No simulated network has accounts elsewhere, so its cores never ask.
       case 'ask-accounts':
-        return
+        return this.#verify(effect)
       case 'traced':
         return observers.serverTraces(this, effect.word)
       case 'start-server':
@@ -573,11 +576,20 @@ export class ServerProcess implements Listener {
   #hash(effect: Extract<ServerEffect, { type: 'hash-secret' | 'check-secret' }>): void {
     const salt = effect.salt ?? this.#platform.sha256Hex(`${this.id} ${effect.job}`).slice(0, 32)
     const verifier = this.#platform.sha256Hex(`${salt} ${effect.secret}`)
-    this.#parts.queue.after(this.#parts.random.between(20, 60), () => {
+    const ticket = this.#platform.sha256Hex(`ticket ${salt} ${effect.secret}`)
+    const hashMs = this.#parts.random.between(20, 60)
+    this.#parts.queue.after(effect.type === 'check-secret' && effect.ticket === ticket ? 0 : hashMs, () => {
       const { job } = effect
-      if (effect.type === 'hash-secret') this.receive({ type: 'secret-hashed', job, salt, verifier })
-      else this.receive({ type: 'secret-checked', job, ok: verifier === effect.verifier })
+      if (effect.type === 'hash-secret') this.receive({ type: 'secret-hashed', job, salt, verifier, ticket })
+      else this.receive({ type: 'secret-checked', job, ok: verifier === effect.verifier, ticket })
     })
+  }
+
+  #verify({ job, question }: Extract<ServerEffect, { type: 'ask-accounts' }>): void {
+    const { queue, random } = this.#parts
+    queue.after(random.between(0, 30), () =>
+      this.receive({ type: 'accounts-answered', job, answer: verifyToken(question.token!, queue.nowMs) }),
+    )
   }
 
   #end(how: string, endConnection: (connection: Connection, side: Side) => void): void {

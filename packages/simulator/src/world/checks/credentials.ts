@@ -1,0 +1,91 @@
+/**
+ * A session with a password resumes with its ticket. A login with a token is renewed before it expires, lasts as long as
+ * its client was told, and no longer.
+ */
+import type { ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
+import type { Inspection } from '@jwp/server/core'
+import type { Observer } from '../observers.js'
+import type { ClientProcess } from '../processes/client-process.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { longestTokenMs, tokenGraceMs } from '../processes/token-issuer.js'
+import type { World } from '../world.js'
+import type { Accuse } from './violation.js'
+
+/** The library waits at least 400 ms between renewals. */
+const shortestRenewedMs = 500
+const expiredLogin = 'not decided: your login has ended, log in again'
+
+interface Grant {
+  readonly username: string
+  /** By the server's clock. */
+  expiresMs: number
+}
+
+export class Credentials implements Observer {
+  readonly #world: () => World
+  readonly #accuse: Accuse
+  readonly #grants = new Map<ServerProcess, Map<ClientId, Grant>>()
+  /** The last answer with an expiry, until the client renews or logs in again. */
+  readonly #unrenewed = new Map<ClientProcess, ServerCommand>()
+  readonly judged = { tickets: 0, renewals: 0, expiredTokens: 0 }
+
+  constructor(world: () => World, accuse: Accuse) {
+    this.#world = world
+    this.#accuse = accuse
+  }
+
+  clientSays(client: ClientProcess, command: ClientCommand): void {
+    if (command.command === 'RENEW' || command.command === 'LOGIN') this.#unrenewed.delete(client)
+    if (command.command !== 'LOGIN' || command.features?.includes('tickets') !== true) return
+    if (command.resume === undefined || command.secret === undefined) return
+    this.judged.tickets++
+    if (command.ticket === undefined)
+      this.#accuse('a session resumes without a password hash', `${client.host} has no ticket`)
+  }
+
+  clientHears(client: ClientProcess, command: ServerCommand): void {
+    if (command.command !== 'LOGIN_SUCCESS' && command.command !== 'RENEW_SUCCESS') return
+    const { expiresInMs = 0 } = command
+    this.#unrenewed.set(client, command)
+    if (expiresInMs < shortestRenewedMs) return
+    this.#world().queue.after(expiresInMs, () => {
+      if (client.isLoggedIn && this.#unrenewed.get(client) === command)
+        this.#accuse('a token is renewed before it expires', `${client.host} has not tried`)
+    })
+  }
+
+  serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
+    if (this.#world().plan.hasTokens !== true) return
+    const grants = this.#grants.get(server) ?? new Map<ClientId, Grant>()
+    this.#grants.set(server, grants)
+    const grant = grants.get(client)
+    if (command.command === 'LOGIN_SUCCESS' && command.username !== undefined)
+      grants.set(client, { username: command.username, expiresMs: this.#expiry(server, command) })
+    if (command.command === 'RENEW_SUCCESS' && grant !== undefined) {
+      this.judged.renewals++
+      grant.expiresMs = this.#expiry(server, command)
+    }
+    if (command.command !== 'LOGIN_FAILED') return
+    if (command.info.endsWith('it has expired')) this.judged.expiredTokens++
+    if (command.info === expiredLogin && grant !== undefined && server.nowMs < grant.expiresMs)
+      this.#accuse('a renewed login stays open', `${server.id} ends that of ${grant.username} early`)
+  }
+
+  serverTurnEnded(server: ServerProcess, { members }: Inspection): void {
+    const grants = this.#grants.get(server)
+    if (grants === undefined || !server.isAlive) return
+    for (const { username, rules } of members()) {
+      if (rules === undefined) continue
+      const lasts = (grant: Grant): boolean =>
+        grant.username === username && server.nowMs <= grant.expiresMs + tokenGraceMs + 1
+      if (![...grants.values()].some(lasts))
+        this.#accuse('a login ends with its token', `${username} is still in at ${server.id}`)
+    }
+  }
+
+  #expiry(server: ServerProcess, { expiresInMs = Infinity }: { readonly expiresInMs?: number }): number {
+    if (expiresInMs > longestTokenMs)
+      this.#accuse('a login ends with its token', `${server.id} grants ${expiresInMs} ms`)
+    return server.nowMs + expiresInMs
+  }
+}

@@ -1,0 +1,44 @@
+/** Unsigned stand-ins for JWTs, with lifetimes of seconds. They expire by the simulation's true time. */
+import type { Random } from '@jwp/protocol'
+import type { ServerInputOf } from '@jwp/server/core'
+
+export const longestTokenMs = 4_000
+export const tokenGraceMs = 1_000
+const expiredShare = 0.2
+/** Of renewals. An outage is long enough for the login to expire. */
+const outageShare = 0.15
+const outageMs = 3_000
+
+/** A client's token function. It returns an expired token now and then, and only expired ones during an outage. */
+export class TokenIssuer {
+  readonly #username: string
+  readonly #random: Random
+  #wasExpired = false
+  #outageEndsMs = 0
+  #isHealed = false
+
+  constructor(username: string, random: Random) {
+    this.#username = username
+    this.#random = random
+  }
+
+  heal(): void {
+    this.#isHealed = true
+  }
+
+  issue(nowMs: number, isRenewal: boolean): string {
+    const isUp = nowMs >= this.#outageEndsMs
+    if (isUp && isRenewal && this.#random.chance(outageShare)) this.#outageEndsMs = nowMs + outageMs
+    const isStale = nowMs < this.#outageEndsMs || (!this.#wasExpired && this.#random.chance(expiredShare))
+    this.#wasExpired = isStale && !this.#isHealed
+    const lifetimeMs = this.#wasExpired ? -60_000 : this.#random.between(1_000, longestTokenMs)
+    return JSON.stringify([this.#username, nowMs + lifetimeMs])
+  }
+}
+
+export function verifyToken(token: string, nowMs: number): ServerInputOf<'accounts-answered'>['answer'] {
+  const [username, expiresMs] = JSON.parse(token) as [string, number]
+  const validMs = Math.floor(expiresMs + tokenGraceMs - nowMs)
+  if (validMs <= 0) return { ok: false, info: 'the token is not good: it has expired' }
+  return { ok: true, username, rules: [], validMs, graceMs: tokenGraceMs }
+}
