@@ -17,6 +17,7 @@ export const features = [
   'refusals',
   'tickets',
   'renewal',
+  'cursors',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -150,7 +151,13 @@ export type ClientCommand =
   /** With `window`: so many lines of ACTIVITY_BROADCAST are returned. */
   | { readonly command: 'RECEIVED'; readonly count: number }
   /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
-  | { readonly command: 'DELIVERED'; readonly index: LogIndex; readonly epoch?: Epoch }
+  | {
+      readonly command: 'DELIVERED'
+      readonly index: LogIndex
+      readonly epoch?: Epoch
+      /** With `cursors`: durable filters that are at another position. One beyond `index` needs its epoch. */
+      readonly cursors?: readonly (readonly [filter: string, index: LogIndex, epoch?: Epoch])[]
+    }
   /** With any feature: answered by PONG. */
   | { readonly command: 'PING'; readonly nonce?: number }
   /** With any feature: the answer to the server's PING. */
@@ -193,6 +200,8 @@ export type ServerCommand =
       readonly missed?: number
       /** With `topics` and `device`: the durable filters of the device, if it has any. They hold. */
       readonly durable?: readonly string[]
+      /** With `cursors`: durable filters with a position of their own. What lies between it and `at` needs a replay. */
+      readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
     }
   | { readonly command: 'LOGIN_FAILED'; readonly info: string }
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }

@@ -23,6 +23,7 @@ import type { RetainMark } from './retained.js'
  * - `durable`: body is the JSON of a `DurableBody`: a device's subscriptions that outlive its connections.
  * - `level`: body is the JSON of a `LevelBody`: from here on there may be kinds that begin with this level.
  * - `account`: body is the JSON of an `AccountBody`: an operator, or its user, has changed an account.
+ * - `cursor`: body is the JSON of a `CursorBody`: how far single durable subscriptions of a device are.
  * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
  */
 export type EntryKind =
@@ -42,6 +43,7 @@ export type EntryKind =
   | 'durable'
   | 'level'
   | 'account'
+  | 'cursor'
 
 /** The order fixes the numbers on the wire: append only. A new one begins with a new level (`levels.ts`). */
 export const entryKinds: readonly EntryKind[] = [
@@ -61,6 +63,7 @@ export const entryKinds: readonly EntryKind[] = [
   'durable',
   'level',
   'account',
+  'cursor',
 ]
 
 /** An entry on its way up: its identity is (publisher, n), and the log holds every publisher's n without gaps. */

@@ -10,12 +10,13 @@ import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
 /** The newest level that this software speaks. Raise it with each release that has new kinds of entries. */
-export const newestLevel = 2
+export const newestLevel = 3
 
 /**
  * The level with which entries of this kind begin.
  * - 1: what there was before there were levels.
  * - 2: `level`, `account`.
+ * - 3: `cursor`.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,
@@ -34,6 +35,7 @@ export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   durable: 1,
   level: 2,
   account: 2,
+  cursor: 3,
 }
 
 /** Body of a `level` entry: from here on the log may hold what begins with this level. */

@@ -63,6 +63,18 @@ export interface DurableBody {
   readonly after?: LogPosition | undefined
 }
 
+/** Moves the cursors of durable subscriptions. */
+export interface CursorBody {
+  readonly device: string
+  readonly cursors: readonly {
+    readonly filter: string
+    /** It has handled everything up to here. */
+    readonly after: LogPosition
+    /** It stays there, wherever the device's cursor goes. */
+    readonly held?: boolean | undefined
+  }[]
+}
+
 /** Servers name so many connections in one entry, at most: about 40 bytes each. */
 export const maxConnectionsPerEntry = 1_000
 /** Connections that `delivered` names one by one, at most. */
@@ -85,6 +97,8 @@ export interface PresenceRow {
   readonly awaySince?: Timestamp | undefined
   /** Of a device: filters that hold while it is away as well, each from after a place. The places do not fall. */
   readonly durable?: readonly DurableFilter[] | undefined
+  /** The durable filters that do not follow `cursor`: each is owed everything after its own index. */
+  readonly held?: readonly string[] | undefined
 }
 
 export type DurableFilter = readonly [filter: string, after: LogIndex]
@@ -145,6 +159,11 @@ export const durableBodyShape: Check<DurableBody> = record({
   after: maybe(position),
 })
 
+export const cursorBodyShape: Check<CursorBody> = record({
+  device: recipient,
+  cursors: list(record({ filter: text(maxTopicBytes), after: position, held: maybe(flag) }), maxFilters),
+})
+
 const connection: Check<PresenceRow['connections'][number]> = (value, where) => {
   const [home, number, from] = list<unknown>((each) => each, 3)(value, where)
   return [server(home, where), count(number, where), count(from, where)]
@@ -157,6 +176,7 @@ export const presenceRowShape: Check<PresenceRow> = record({
   moving: maybe(pair(server, count)),
   awaySince: maybe(count),
   durable: maybe(list(pair(text(maxTopicBytes), count), maxDurableFilters)),
+  held: maybe(list(text(maxTopicBytes), maxDurableFilters)),
 })
 
 export const homeRowShape: Check<HomeRow> = record({

@@ -64,11 +64,12 @@ export const rowBytes = {
     username.length + salt.length + verifier.length + rowOverheadBytes,
   present: ([
     username,
-    { windows, connections, moving, durable = [] },
+    { windows, connections, moving, durable = [], held = [] },
   ]: PresenceTable['users'][number]): number => {
     let bytes = username.length + windows.length * 2 * numberBytes + rowOverheadBytes
     if (moving !== undefined) bytes += moving[0].length + numberBytes
     for (const [home] of connections) bytes += home.length + 3 * numberBytes
+    for (const filter of held) bytes += filter.length + numberBytes
     for (const [filter] of durable) bytes += filter.length + 2 * numberBytes
     return bytes
   },

@@ -49,6 +49,7 @@ class Bench {
       limits: { offline: 'missed' },
     })
     this.tracker = new PresenceTracker({
+      durableCursors: { confirmed: (_client, index) => index, isPending: () => false },
       time: {
         get nowMs() {
           return bench().nowMs

@@ -114,6 +114,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     return session && { ...session, lineage: this.#progress.handledLineage }
   }
 
+  /** Durable filters, or those of a resumed session, that the program has not subscribed to. */
+  get unopened(): readonly string[] {
+    return this.#progress.cursors.unopened
+  }
+
   /** Of our message with this number; undefined: we keep none. */
   ticketOf(id: number): Ticket | undefined {
     return this.#own.ticketOf(id)
@@ -176,6 +181,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'subscribe':
       case 'unsubscribe':
         return this.#subscribing.choose(input)
+      case 'suspend':
+        return this.#subscribing.suspend(input.subscription)
+      case 'resume':
+        return this.#subscribing.resume(input.subscription)
       case 'change-secret':
         return this.#ownSecret.change(input.secret, input.newSecret)
       case 'give-up':

@@ -11,6 +11,8 @@ export class Confirmations {
   readonly #isNamed: boolean
   #confirmed: LogIndex = 0
   #dueMs: number | undefined
+  /** By how many log entries single subscriptions have advanced since the last confirmation. */
+  #advance = 0
 
   constructor(limits: ClientLimits, isNamed: boolean) {
     this.#limits = limits
@@ -20,6 +22,7 @@ export class Confirmations {
   /** A connection begins: this is what its server knows. */
   begin(confirmed: LogIndex): void {
     this.#confirmed = confirmed
+    this.#advance = 0
     this.#dueMs = undefined
   }
 
@@ -28,15 +31,22 @@ export class Confirmations {
     this.#confirmed = Math.min(this.#confirmed, end)
   }
 
+  subscriptionAdvanced(entries: number): void {
+    this.#advance += entries
+  }
+
   /** True: tell the server now that we have handled everything up to `end`. */
   isDue(end: LogIndex, nowMs: number): boolean {
-    if (end <= this.#confirmed) {
+    if (end <= this.#confirmed && this.#advance === 0) {
       // What was to be confirmed was truncated: its deadline must not stay, or it would be asked for without end.
       this.#dueMs = undefined
       return false
     }
     if (this.#isNamed) this.#dueMs ??= nowMs + this.#limits.confirmEveryMs
-    return end - this.#confirmed >= this.#limits.confirmEvery || nowMs >= (this.#dueMs ?? Infinity)
+    return (
+      Math.max(end - this.#confirmed, this.#advance) >= this.#limits.confirmEvery ||
+      nowMs >= (this.#dueMs ?? Infinity)
+    )
   }
 
   /** There is something that the server does not know. */

@@ -64,6 +64,11 @@ export class DurableFilters {
     return this.#kept.has(filter)
   }
 
+  /** It is kept, and the program has not ended it. */
+  staysKept(filter: string): boolean {
+    return this.#kept.has(filter) && !this.#ended.has(filter)
+  }
+
   /** What the log must be told now: it counts as said. */
   takeBegun(): readonly string[] {
     const begun = [...this.#wanted].filter((filter) => !this.#kept.has(filter) && !this.#said.has(filter))

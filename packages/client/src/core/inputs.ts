@@ -49,7 +49,15 @@ export type ClientInput =
   /** The caller no longer waits for this message. Answered by `failed`, unless it has settled. */
   | { readonly type: 'give-up'; readonly ticket: Ticket; readonly info: string }
   /** The program is done with the broadcast at this place, and with all before it. Need not be said of each. */
-  | { readonly type: 'handled'; readonly epoch: Epoch; readonly index: LogIndex }
+  | {
+      readonly type: 'handled'
+      readonly epoch: Epoch
+      readonly index: LogIndex
+      /** With the option `cursors`: this is said of one subscription only. */
+      readonly subscription?: number
+    }
+  /** With `cursors`: a durable subscription that is not being read gets nothing, until it catches up at `resume`. */
+  | { readonly type: 'suspend' | 'resume'; readonly subscription: number }
   /** `paused`: there is no room for more broadcasts. Answered by `hold` and `release`, as acknowledgements allow. */
   | {
       readonly type: 'reading'

@@ -1,6 +1,7 @@
 /** How far this client is in the log: what it has seen, what the program has handled, and what the server knows of that. */
 import { anonymous, cutLineage, type Lineage, type LogIndex } from '@jwp/protocol'
 import { Confirmations } from './confirmations.js'
+import { Cursors } from './cursors.js'
 import type { Broadcast, LogPlace } from './effects.js'
 import { Handled } from './handled.js'
 import type { ClientOptions } from './options.js'
@@ -12,7 +13,7 @@ import type { ServerSearch } from './server-search.js'
 type LogPosition = Pick<LogPlace, 'epoch' | 'index'>
 
 export interface LogProgressNeeds {
-  readonly options: Pick<ClientOptions, 'username' | 'resumes' | 'limits'>
+  readonly options: Pick<ClientOptions, 'username' | 'resumes' | 'limits' | 'cursors'>
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'send'>
   readonly search: Pick<ServerSearch, 'isOnline'>
@@ -24,6 +25,8 @@ export class LogProgress {
   readonly #seen: SeenLog
   readonly #handled: Handled
   readonly #confirmations: Confirmations
+  readonly cursors: Cursors
+  #serverHasCursors = false
   #furthest: LogIndex = 0
 
   constructor(needs: LogProgressNeeds) {
@@ -32,6 +35,8 @@ export class LogProgress {
     this.#seen = new SeenLog(limits.maxPublishers)
     if (resumes !== undefined) this.#seen.startAt(resumes.lineage)
     this.#handled = new Handled(this.#seen)
+    this.cursors = new Cursors(this.#seen)
+    if (needs.options.cursors === true) this.cursors.offer(resumes?.filters ?? [])
     this.#confirmations = new Confirmations(limits, username !== anonymous)
   }
 
@@ -41,7 +46,7 @@ export class LogProgress {
 
   /** Of what we have seen, what the program is done with. */
   get handledLineage(): Lineage {
-    return cutLineage(this.#seen.lineage, this.#handled.end)
+    return cutLineage(this.#seen.lineage, Math.min(this.#handled.end, this.cursors.lowest))
   }
 
   /** How far we are. */
@@ -60,12 +65,14 @@ export class LogProgress {
   }
 
   /** A connection begins. @param isUnconfirmed its server does not know yet that we have come to the end of this */
-  begin(lineage: Lineage, isUnconfirmed: boolean): void {
+  begin(lineage: Lineage, isUnconfirmed: boolean, serverHasCursors = false): void {
+    this.#serverHasCursors = serverHasCursors
     this.#furthest = this.furthest
     this.#seen.startAt(lineage)
     this.#handled.cutTo(this.#seen.end)
+    this.cursors.cutTo(this.#seen.end)
     // A client that resumes has shown what it has seen. Only the client knows what it has handled of that.
-    this.#confirmations.begin(isUnconfirmed ? 0 : this.#handled.end)
+    this.#confirmations.begin(isUnconfirmed ? 0 : this.#confirmable)
   }
 
   /**
@@ -102,22 +109,37 @@ export class LogProgress {
   }
 
   /** The program is done with what is at this place, and with all before it. */
-  handled(place: LogPosition): void {
-    this.#handled.done(place)
+  handled({ subscription, ...place }: LogPosition & { readonly subscription?: number }): void {
+    if (subscription === undefined) this.#handled.done(place)
+    else this.#confirmations.subscriptionAdvanced(this.cursors.handled(subscription, place))
     this.confirmIfDue()
   }
 
   confirmIfDue(): void {
-    if (this.#needs.search.isOnline && this.#confirmations.isDue(this.#handled.end, this.#needs.time.nowMs))
+    if (this.#needs.search.isOnline && this.#confirmations.isDue(this.#confirmable, this.#needs.time.nowMs))
       this.confirm()
   }
 
   confirm(): void {
-    const index = this.#handled.end
-    if (!this.#confirmations.isBehind(index)) return
+    const index = this.#confirmable
+    const cursors = (this.#serverHasCursors ? this.cursors.apartFrom(index) : []).map(([filter, at]) =>
+      at > index ? ([filter, at, this.#seen.epochAt(at)!] as const) : ([filter, at] as const),
+    )
+    const isNews = this.#confirmations.isBehind(index) || cursors.length > 0
     this.#confirmations.told(index)
+    if (!isNews) return
     const epoch = this.#seen.epochAt(index)
-    this.#needs.outbox.send({ command: 'DELIVERED', index, ...(epoch === undefined ? {} : { epoch }) })
+    this.#needs.outbox.send({
+      command: 'DELIVERED',
+      index,
+      ...(epoch === undefined ? {} : { epoch }),
+      ...(cursors.length === 0 ? {} : { cursors }),
+    })
+  }
+
+  /** With one cursor per device, that cursor waits for the slowest subscription. */
+  get #confirmable(): LogIndex {
+    return this.#serverHasCursors ? this.#handled.end : Math.min(this.#handled.end, this.cursors.lowest)
   }
 
   nextDeadlineMs(): number {
@@ -129,6 +151,7 @@ export class LogProgress {
     if (index > this.#seen.end) return
     this.#furthest = this.furthest
     this.#handled.cutTo(index - 1)
+    this.cursors.cutTo(index - 1)
     this.#confirmations.cutTo(index - 1)
   }
 }

@@ -37,7 +37,7 @@ export interface LoginNeeds {
   readonly renewal: Pick<Renewal, 'granted'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
-  readonly subscribing: Pick<Subscribing, 'isEmpty' | 'takeForLogin' | 'loggedIn'>
+  readonly subscribing: Pick<Subscribing, 'isEmpty' | 'takeForLogin' | 'loggedIn' | 'missed'>
   readonly presence: Pick<Presence, 'listed'>
   readonly liveness: Pick<Liveness, 'begin'>
   readonly readFlow: Pick<ReadFlow, 'openWindow'>
@@ -131,7 +131,7 @@ export class Login {
     const { options, outbox, search, progress, own, publishing, subscribing, presence } = this.#needs
     this.#needs.retryBudget.serverIsUpToDate()
     const hasLost = welcome.missed > 0
-    progress.begin(welcome.lineage, resumed || hasLost)
+    progress.begin(welcome.lineage, resumed || hasLost, welcome.cursors !== undefined)
     search.learned(welcome.servers)
     search.loggedIn(phase)
     this.#needs.liveness.begin(this.#needs.time.nowMs)
@@ -143,7 +143,8 @@ export class Login {
     const who = username === undefined ? {} : { username }
     outbox.report({ event: 'online', server: phase.endpoint, resumed, ...who })
     presence.listed(welcome.online)
-    subscribing.loggedIn(welcome.durable)
+    subscribing.loggedIn(welcome.durable, welcome.cursors)
+    if (hasLost) subscribing.missed(1, welcome.at, true)
     this.#needs.ownSecret.loggedIn()
     // Else the next login would be told of the same loss.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()

@@ -2,7 +2,7 @@
  * Subscriptions of the program that have not begun: each first gets what was said before, and then what is new. If the
  * server is lost meanwhile, the next one is asked for the rest.
  */
-import { maxFilters, type ReplayStart } from '@jwp/protocol'
+import { filterMatches, maxFilters, type ReplayStart } from '@jwp/protocol'
 import type { BegunSubscription } from './catching-up.js'
 import type { Broadcast } from './effects.js'
 import { PastActivities } from './past-activities.js'
@@ -16,6 +16,12 @@ export interface SubscriptionWish {
   readonly durable: boolean
   /** Default: only what is retained. */
   readonly from: ReplayStart | undefined
+  /** It replays a backlog, from the subscription's cursor. */
+  readonly isBacklog?: boolean
+  /** The subscription has the retained messages, unless some of this replay has expired. */
+  readonly hasRetained?: boolean
+  /** It only fetches the retained messages for this subscription, which has begun. Its own number is not the program's. */
+  readonly refreshes?: number | undefined
 }
 
 interface Opening extends SubscriptionWish {
@@ -25,6 +31,7 @@ interface Opening extends SubscriptionWish {
   isAnswered: boolean
   /** The first server that has answered serves it from here on: whatever was published later has to come. */
   since: Place | undefined
+  hasMissed: boolean
   /** The last that was replayed. */
   last: Place | undefined
   readonly had: PastActivities
@@ -36,6 +43,9 @@ export interface OpeningQuestion extends SubscriptionWish {
   readonly isFirst: boolean
 }
 
+/** Above every number that a program gives to a subscription. */
+const firstRefresh = 2 ** 48
+
 export class Openings {
   readonly #all = new Map<number, Opening>()
   /** Those that this server has not been asked for. */
@@ -45,8 +55,40 @@ export class Openings {
   /** What is past comes in the order of the answers. Undefined: nobody waits for it any more. */
   #answered: (Opening | undefined)[] = []
 
-  add(wish: SubscriptionWish): void {
-    const fresh = { asked: 0, isAnswered: false, since: undefined, last: undefined }
+  /** Those that refresh. */
+  readonly #refreshes = new Set<Opening>()
+  #nextRefresh = firstRefresh
+
+  /** A subscription that has begun gets the retained messages that it has not got since this call. */
+  refresh(subscription: number, filters: readonly string[]): void {
+    for (const { refreshes } of this.#unasked) if (refreshes === subscription) return
+    const wish = { subscription: this.#nextRefresh++, filters, durable: false, from: undefined }
+    this.add({ ...wish, refreshes: subscription }, false)
+    this.#refreshes.add(this.#all.get(wish.subscription)!)
+  }
+
+  /** A live message has come. */
+  passed(broadcast: Broadcast): void {
+    const { topic } = broadcast
+    if (topic === undefined) return
+    for (const { filters, had } of this.#refreshes)
+      if (filters.some((filter) => filterMatches(filter, topic))) had.isNew(broadcast)
+  }
+
+  get(subscription: unknown): SubscriptionWish | undefined {
+    return typeof subscription === 'number' ? this.#all.get(subscription) : undefined
+  }
+
+  /** It has ended. */
+  end(subscription: number): void {
+    this.remove(subscription)
+    for (const opening of this.#refreshes)
+      if (opening.refreshes === subscription) this.remove(opening.subscription)
+  }
+
+  /** @param isAwaited the program may wait for the server's answer */
+  add(wish: SubscriptionWish, isAwaited = true): void {
+    const fresh = { asked: 0, isAnswered: !isAwaited, hasMissed: false, since: undefined, last: undefined }
     const opening = { ...wish, ...fresh, had: new PastActivities() }
     this.#all.set(wish.subscription, opening)
     this.#unasked.add(opening)
@@ -62,13 +104,15 @@ export class Openings {
 
   #drop(opening: Opening): void {
     if (!this.#all.delete(opening.subscription)) return
+    this.#refreshes.delete(opening)
     if (!this.#unasked.delete(opening)) this.#askedFilters -= opening.filters.length
   }
 
   /** How many of them have this filter. */
   countOf(filter: string): number {
     let count = 0
-    for (const { filters } of this.#all.values()) if (filters.includes(filter)) count++
+    for (const { filters, refreshes } of this.#all.values())
+      if (refreshes === undefined && filters.includes(filter)) count++
     return count
   }
 
@@ -90,12 +134,12 @@ export class Openings {
   takeQuestions(): readonly OpeningQuestion[] {
     const questions: OpeningQuestion[] = []
     for (const opening of this.#unasked) {
-      const { subscription, filters, durable } = opening
+      const { subscription, filters, durable, isBacklog = false, refreshes } = opening
       if (this.#askedFilters + filters.length > maxFilters) continue
       this.#askedFilters += filters.length
       this.#unasked.delete(opening)
       const isFirst = opening.asked++ === 0
-      questions.push({ subscription, filters, durable, from: restOf(opening), isFirst })
+      questions.push({ subscription, filters, durable, from: restOf(opening), isFirst, isBacklog, refreshes })
     }
     return questions
   }
@@ -113,12 +157,17 @@ export class Openings {
   answered(
     subscription: unknown,
     place: Place | undefined,
-    { hasPast, isComplete }: { readonly hasPast: boolean; readonly isComplete: boolean },
-  ): BegunSubscription | undefined {
+    {
+      hasPast,
+      hasMissed,
+      isComplete,
+    }: { readonly hasPast: boolean; readonly hasMissed: boolean; readonly isComplete: boolean },
+  ): (BegunSubscription & SubscriptionWish) | undefined {
     const opening = typeof subscription === 'number' ? this.#all.get(subscription) : undefined
     if (opening !== undefined) {
       opening.since ??= place
       opening.isAnswered = true
+      opening.hasMissed ||= hasMissed
     }
     if (hasPast) this.#answered.push(opening)
     if (opening === undefined || hasPast || !isComplete) return undefined
@@ -131,12 +180,13 @@ export class Openings {
     const [opening] = this.#answered
     if (opening === undefined) return undefined
     const { epoch, index, past } = broadcast
+    if (past === 'retained' && opening.hasRetained === true && !opening.hasMissed) return undefined
     if (past === 'replayed') opening.last = { epoch, index }
-    return opening.had.isNew(broadcast) ? opening.subscription : undefined
+    return opening.had.isNew(broadcast) ? (opening.refreshes ?? opening.subscription) : undefined
   }
 
   /** The past is over for the one that got it. @param isComplete as above. @returns it, if it has begun now */
-  replayed(isComplete: boolean): BegunSubscription | undefined {
+  replayed(isComplete: boolean): (BegunSubscription & SubscriptionWish) | undefined {
     const opening = this.#answered.shift()
     if (opening === undefined || !isComplete) return undefined
     this.#drop(opening)
@@ -145,7 +195,8 @@ export class Openings {
 }
 
 /** Where to go on: whatever was asked for, it holds from `since` on. */
-function restOf({ from, since, last }: Opening): ReplayStart | undefined {
+function restOf({ from, since, last, refreshes }: Opening): ReplayStart | undefined {
+  if (refreshes !== undefined) return undefined
   if (last !== undefined || since === undefined) return last ?? from
   if (from === undefined) return since
   if ('last' in from) return { last: from.last, ...since }

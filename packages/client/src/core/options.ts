@@ -25,6 +25,11 @@ export interface ClientOptions {
   readonly holder: string
   /** Of an earlier program, which has ended: this one goes on where that one was. */
   readonly resumes?: SavedSession | undefined
+  /**
+   * Each durable subscription has its own cursor (default: false). The shell numbers its subscriptions, and reports for each
+   * what it has handled.
+   */
+  readonly cursors?: boolean
   /** Seeds jitter. */
   readonly seed: number
   readonly limits: ClientLimits

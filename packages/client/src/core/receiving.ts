@@ -21,7 +21,7 @@ export interface ReceivingNeeds {
   readonly returnedLines: Pick<ReturnedLines, 'arrived'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'cameBack'>
-  readonly subscribing: Pick<Subscribing, 'lateTakersOf' | 'takerOf'>
+  readonly subscribing: Pick<Subscribing, 'lateTakersOf' | 'missed' | 'takerOf'>
   /** Under which name the log knows what we publish. */
   readonly publisher: () => PublisherId | undefined
 }
@@ -54,6 +54,7 @@ export class Receiving {
     } else {
       progress.arrivedAt(broadcast)
       const isNew = progress.isNew(broadcast)
+      progress.cursors.passed(broadcast, isNew)
       for (const subscription of subscribing.lateTakersOf(broadcast, isNew))
         outbox.push({
           ...{ type: 'deliver', broadcast: { ...broadcast, past: 'replayed' }, bytes },
@@ -91,6 +92,7 @@ export class Receiving {
       return search.leave('a gap without its place')
     if (readFlow.hasSkipped) return
     progress.jumpTo(standing, from)
+    if (missed > 0) this.#needs.subscribing.missed(from, to, false)
     progress.confirmIfDue()
     // Places that hold nothing for us are passed over in silence.
     if (missed > 0) outbox.report({ event: 'gap', from, to, missed })
@@ -104,7 +106,11 @@ export class Receiving {
     if (subscription === undefined) return
     // If the log is cut below it, it comes again, as if it were new.
     progress.isNew(broadcast)
-    outbox.push({ type: 'deliver', broadcast, bytes, subscription })
+    const kind =
+      broadcast.past === 'replayed' ? progress.cursors.replayed(subscription, broadcast) : 'history'
+    if (kind === 'handled') return
+    const shown = kind === 'backlog' ? { ...broadcast, past: undefined } : broadcast
+    outbox.push({ type: 'deliver', broadcast: shown, bytes, subscription })
   }
 
   /** An activity that we cannot take. Any server would give it to us again: it is missed, once, and counts as seen. */

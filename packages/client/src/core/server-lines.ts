@@ -53,6 +53,8 @@ export interface Welcome {
   readonly places: readonly MessagePlace[]
   /** Filters that our device has, whichever program has said so. */
   readonly durable: readonly string[]
+  /** Those with a position of their own; undefined: the server keeps one cursor per device. */
+  readonly cursors: ReadonlyMap<string, LogIndex> | undefined
 }
 
 export interface OnlineList {
@@ -82,7 +84,14 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     missed: isCount(missed) ? missed : 0,
     places: messagePlacesOf(fields),
     durable: filtersOf({ filters: fields['durable'] }),
+    cursors: Array.isArray(features) && features.includes('cursors') ? cursorsOf(fields) : undefined,
   }
+}
+
+function cursorsOf({ cursors }: Fields): ReadonlyMap<string, LogIndex> {
+  const isCursor = (value: unknown): value is [string, LogIndex] =>
+    Array.isArray(value) && typeof value[0] === 'string' && isCount(value[1])
+  return new Map(Array.isArray(cursors) ? cursors.filter(isCursor) : [])
 }
 
 /** Undefined: it names no message. */

@@ -16,7 +16,7 @@ export interface Progress {
 
 /** `session` undefined: the server begins a new one. */
 export function loginCommand(
-  { username, secret, ackLevel, presence, broadcasts, device, window, holder }: ClientOptions,
+  { username, secret, ackLevel, presence, broadcasts, device, window, holder, cursors }: ClientOptions,
   session: Session | undefined,
   { lineage, settledUpTo, filters, ticket }: Progress,
 ): ClientCommand {
@@ -35,6 +35,7 @@ export function loginCommand(
       'tickets',
       'renewal',
       ...(presence ? (['presence'] as const) : []),
+      ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],
     versions: clientProtocolVersions,
     ackLevel,

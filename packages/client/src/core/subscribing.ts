@@ -1,9 +1,10 @@
 /** The topics that this client takes, as its program wants them and as its server has been told. */
+import { inboxKindOf, type LogIndex } from '@jwp/protocol'
 import { DurableFilters } from './durable-filters.js'
 import { CatchingUp, type BegunSubscription } from './catching-up.js'
 import type { Broadcast } from './effects.js'
 import type { ClientInput } from './inputs.js'
-import { Openings, type OpeningQuestion } from './openings.js'
+import { Openings, type OpeningQuestion, type SubscriptionWish } from './openings.js'
 import type { ClientOptions } from './options.js'
 import type { LogProgress } from './log-progress.js'
 import type { Outbox } from './outbox.js'
@@ -15,11 +16,11 @@ import type { ServerSearch } from './server-search.js'
 type Choice = Extract<ClientInput, { type: 'subscribe' | 'unsubscribe' }>
 
 export interface SubscribingNeeds {
-  readonly options: Pick<ClientOptions, 'username'>
+  readonly options: Pick<ClientOptions, 'username' | 'cursors'>
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
   readonly search: Pick<ServerSearch, 'isOnline' | 'leave'>
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
-  readonly progress: Pick<LogProgress, 'end' | 'furthest'>
+  readonly progress: Pick<LogProgress, 'cursors' | 'end' | 'furthest'>
   /** The server that we are at knows topics. */
   readonly serverHasTopics: () => boolean
 }
@@ -30,6 +31,10 @@ export class Subscribing {
   readonly #durable = new DurableFilters()
   readonly #openings = new Openings()
   readonly #catchingUp = new CatchingUp()
+  /** The filters of each numbered subscription. */
+  readonly #subscriptions = new Map<number, readonly string[]>()
+  /** For each suspended subscription, whether it has the retained messages. */
+  readonly #suspended = new Map<number, boolean>()
 
   constructor(needs: SubscribingNeeds) {
     this.#needs = needs
@@ -54,16 +59,54 @@ export class Subscribing {
       this.#begin(input)
     } else {
       if (input.subscription !== undefined) {
-        this.#openings.remove(input.subscription)
+        this.#openings.end(input.subscription)
         this.#catchingUp.end(input.subscription)
+        this.#subscriptions.delete(input.subscription)
+        this.#suspended.delete(input.subscription)
       }
       this.#filters.release(filters)
       this.#durable.end(filters.filter((filter) => !this.#filters.isHeld(filter)))
+      const { cursors } = this.#needs.progress
+      if (input.subscription === undefined) cursors.forget(filters)
+      else cursors.close(input.subscription, (filter) => this.#durable.staysKept(filter))
     }
     if (!search.isOnline) return
     if (!serverHasTopics()) return search.leave('it does not know topics')
     this.#hold(this.#filters.confirmedOf(type === 'subscribe' ? filters : []))
     this.#tellChanges()
+  }
+
+  suspend(subscription: number): void {
+    this.#suspended.set(subscription, this.#openings.get(subscription) === undefined)
+    this.#openings.remove(subscription)
+    this.#needs.progress.cursors.suspend(subscription)
+  }
+
+  resume(subscription: number): void {
+    const filters = this.#subscriptions.get(subscription)
+    const hasRetained = this.#suspended.get(subscription)
+    if (filters === undefined || hasRetained === undefined) return
+    this.#suspended.delete(subscription)
+    const from = this.#needs.progress.cursors.resume(subscription)
+    this.#openings.add({ subscription, filters, durable: true, from, isBacklog: true, hasRetained }, false)
+    if (this.#needs.search.isOnline) this.#tellChanges()
+  }
+
+  /** Messages are lost, and retained ones may be among them: every subscription gets the current ones. */
+  missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
+    this.#needs.progress.cursors.missed(from, to, isOfLogin)
+    for (const [subscription, filters] of this.#subscriptions)
+      // These get them when they have caught up.
+      if (this.#openings.get(subscription) === undefined && !this.#suspended.has(subscription))
+        this.#refresh(subscription, filters)
+    this.#tellChanges()
+  }
+
+  #refresh(subscription: number, filters: readonly string[]): void {
+    const topics = filters.filter(
+      (filter) => inboxKindOf(filter) !== 'session' && this.#filters.isHeld(filter),
+    )
+    if (topics.length > 0) this.#openings.refresh(subscription, topics)
   }
 
   /**
@@ -85,8 +128,14 @@ export class Subscribing {
   }
 
   /** @param kept the durable filters of our device */
-  loggedIn(kept: readonly string[]): void {
+  loggedIn(kept: readonly string[], held?: ReadonlyMap<string, LogIndex>): void {
+    const { options, progress } = this.#needs
+    const gone = progress.cursors.unopened.filter(
+      (filter) => this.#durable.isKept(filter) && !kept.includes(filter),
+    )
     const untaken = this.#durable.loggedIn(kept)
+    progress.cursors.forget(gone)
+    if (options.cursors === true) progress.cursors.offer(untaken, held)
     if (untaken.length > 0) this.#needs.outbox.push({ type: 'durable', filters: untaken })
     this.#hold(
       this.#filters.loggedIn((filter) => this.#durable.isWanted(filter) && !this.#durable.isKept(filter)),
@@ -101,15 +150,17 @@ export class Subscribing {
     const { id, replay, info, why } = fields
     const waiting = this.#refused(deniedOf(fields), typeof why === 'string' ? why : undefined)
     const { readFlow } = this.#needs
+    const wish = this.#openings.get(id)
     const begun = this.#openings.answered(id, epochOf(fields), {
       hasPast: replay === true,
+      hasMissed: isCount(fields['missed']) && fields['missed'] > 0,
       isComplete: !readFlow.hasSkipped,
     })
-    if (isCount(id) && filters.length + waiting.length > 0)
+    if (isCount(id) && wish?.refreshes === undefined && filters.length + waiting.length > 0)
       this.#needs.outbox.push({ type: 'ready', subscription: id })
     this.#began(begun)
     if (typeof info === 'string') this.#needs.outbox.report({ event: 'warning', info })
-    this.#tellMissed(fields)
+    this.#tellMissed(fields, wish)
   }
 
   /** @returns which subscription gets this activity of the past */
@@ -119,33 +170,45 @@ export class Subscribing {
 
   /** What was said before has come. */
   replayed(fields: Fields): void {
+    const wish = this.#openings.get(fields['id'])
     this.#began(this.#openings.replayed(!this.#needs.readFlow.hasSkipped))
-    this.#tellMissed(fields)
+    this.#tellMissed(fields, wish)
   }
 
   /** @returns which subscriptions alone get this activity, which is not past. @param isNew all that match get it */
   lateTakersOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
+    this.#openings.passed(broadcast)
     return this.#catchingUp.takersOf(broadcast, isNew)
   }
 
-  #began(begun: BegunSubscription | undefined): void {
+  #began(begun: (BegunSubscription & SubscriptionWish) | undefined): void {
     if (begun === undefined) return
-    const { outbox, progress } = this.#needs
-    this.#catchingUp.begin(begun, progress.end, progress.furthest)
-    outbox.push({ type: 'began', subscription: begun.subscription })
+    const { outbox, options, progress } = this.#needs
+    if (begun.refreshes === undefined) {
+      this.#catchingUp.begin(begun, progress.end, progress.furthest)
+      if (begun.durable && options.cursors === true && !progress.cursors.has(begun.subscription))
+        progress.cursors.open(begun.subscription, begun.filters)
+      progress.cursors.began(begun.subscription)
+      outbox.push({ type: 'began', subscription: begun.subscription })
+    }
     if (this.#openings.waiting().size > 0) this.#tellChanges()
   }
 
-  #tellMissed({ missed }: Fields): void {
+  #tellMissed({ missed }: Fields, wish: SubscriptionWish | undefined): void {
     if (!isCount(missed) || missed === 0) return
+    if (wish?.isBacklog === true) {
+      const from = (wish.from?.index ?? 0) + 1
+      return this.#needs.outbox.report({ event: 'gap', from, to: this.#needs.progress.end, missed })
+    }
     const info = `of what was said before the subscription, up to ${missed} activities are kept no longer`
     this.#needs.outbox.report({ event: 'warning', info })
   }
 
   unsubscribed(fields: Fields): void {
     const filters = filtersOf(fields)
-    if (fields['why'] === undefined) this.#durable.forget(filters)
-    else this.#refused(filters)
+    if (fields['why'] !== undefined) return void this.#refused(filters)
+    this.#durable.forget(filters)
+    this.#needs.progress.cursors.forget(filters)
   }
 
   /** @param why default: we may not read them. @returns those that go on all the same */
@@ -194,16 +257,43 @@ export class Subscribing {
 
   #begin({ subscription, filters, durable = false, from, ongoing = [] }: Choice): void {
     if (subscription === undefined) return
-    const { outbox } = this.#needs
-    const fresh = filters.filter((filter) => !ongoing.includes(filter))
+    const { outbox, options, progress } = this.#needs
+    this.#subscriptions.set(subscription, filters)
+    // A subscription to new filters gets its cursor when it begins.
+    const hasCursor =
+      options.cursors === true &&
+      filters.some(
+        (filter) => progress.cursors.isUnopened(filter) || (durable && this.#durable.isKept(filter)),
+      )
+    const isKnown = filters.every((filter) => progress.cursors.isUnopened(filter))
+    const behind = hasCursor ? progress.cursors.open(subscription, filters) : undefined
+    if (behind !== undefined) {
+      this.#openings.add({ subscription, filters, durable, from: behind, isBacklog: true }, !isKnown)
+      if (isKnown) outbox.push({ type: 'ready', subscription })
+      return
+    }
+    // The server already delivers these, from where an earlier run stopped.
+    const running = filters.filter(
+      (filter) => ongoing.includes(filter) || (hasCursor && this.#durable.isKept(filter)),
+    )
+    const fresh = filters.filter((filter) => !running.includes(filter))
+    if (hasCursor) this.#refresh(subscription, running)
     if (fresh.length > 0) this.#openings.add({ subscription, filters: fresh, durable, from })
     else outbox.push({ type: 'ready', subscription })
     if (fresh.length < filters.length) outbox.push({ type: 'began', subscription })
   }
 
   /** @returns for which filters the server has been asked */
-  #open({ subscription, filters, durable, from, isFirst }: OpeningQuestion): readonly string[] {
+  #open({
+    subscription,
+    filters,
+    durable,
+    from,
+    isFirst: isFirstServer,
+    isBacklog,
+  }: OpeningQuestion): readonly string[] {
     const { outbox } = this.#needs
+    const isFirst = isFirstServer && isBacklog !== true
     const begun = durable ? filters.filter((filter) => !this.#durable.isKept(filter)) : []
     if (durable && isFirst && begun.length < filters.length) {
       // The device has had it since before this program began: what it is owed comes by itself.

@@ -64,6 +64,10 @@ export class ClientDriver {
     return this.#core.session
   }
 
+  get unopened(): readonly string[] {
+    return this.#core.unopened
+  }
+
   ticketOf(id: number): Ticket | undefined {
     return this.#core.ticketOf(id)
   }

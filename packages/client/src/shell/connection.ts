@@ -40,7 +40,14 @@ import {
 } from './connect-options.js'
 import { HandledMark } from './handled-mark.js'
 import { BadOption, LoginFailed, NotAllowed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
-import { afterThisCode, afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
+import {
+  afterThisCode,
+  afterThisTurn,
+  EventEmitter,
+  laterIfStillThere,
+  randomSeed,
+  randomText,
+} from './platform.js'
 import { OpenSends, type Receipt } from './open-sends.js'
 import { ReadingBrake } from './reading-brake.js'
 import { Requests } from './requests.js'
@@ -51,6 +58,9 @@ import { Unread } from './unread.js'
 
 /** How long what comes may pile up for the first reader, here and at the server, before the program counts as one that only publishes. */
 const firstReaderLimitMs = 30_000
+
+/** How long the filters of a resumed session wait for the program to subscribe to them. */
+const resumedLimitMs = 30_000
 
 interface LogPlace {
   readonly epoch: string
@@ -99,8 +109,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #hasSubscribed = false
   /** Filters of the session that goes on here, until the program subscribes to them itself. */
   readonly #resumedFilters: Set<string>
+  #stopResumedTimer: (() => void) | undefined
   readonly #forgetSignal: () => void
   readonly #handled = new HandledMark<LogPlace>((last) => {
+    for (const [subscription, { epoch, index }] of this.#subscriptions.takeHandled())
+      this.#driver.handle({ type: 'handled', epoch: epoch as Epoch, index, subscription })
     const { epoch, index } = this.#handledUpTo(last)
     this.#driver.handle({ type: 'handled', epoch: epoch as Epoch, index })
   })
@@ -165,14 +178,14 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         if (broadcast.past === undefined) this.#handled.done(broadcast)
       },
       onEnded: (filters, subscription) => {
+        this.#handled.flush()
         this.#driver.handle({ type: 'unsubscribe', filters, subscription })
         // What waited in it holds nothing back any more.
         if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
       },
-      onLetGo: (filters, count) => {
+      onSuspended: (subscription, isSuspended) => {
+        this.#driver.handle({ type: isSuspended ? 'suspend' : 'resume', subscription })
         if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
-        this.#endResumed(filters)
-        this.#emit('warning', `nothing reads ${filters.join(', ')}: ${count} activities count as had`)
       },
     })
     const resumes = savedSessionFrom(options, username)
@@ -190,6 +203,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         window: options.window,
         holder: randomText(),
         resumes,
+        cursors: true,
         seed: randomSeed(),
         limits: { ...defaultClientLimits, ...options.limits },
       },
@@ -240,12 +254,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Filters that this device has subscribed to for good, and that no subscription of this program has taken up yet. What
-   * has come for them waits for half a minute.
+   * Durable filters of this device that this program has not subscribed to. Their messages wait at the servers.
    * @example for (const room of connection.durable) open(connection.subscribe(room, { durable: true }))
    */
   get durable(): readonly string[] {
-    return this.#subscriptions.untaken
+    return this.#driver.unopened
   }
 
   /** @internal */
@@ -260,7 +273,15 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#unread.begin(firstReaderLimitMs, () => this.#letGoIfFull())
     if (this.#resumedFilters.size > 0) {
       this.#hasSubscribed = true
-      this.#subscriptions.offer([...this.#resumedFilters])
+      this.#stopResumedTimer = laterIfStillThere(resumedLimitMs, () => {
+        const filters = [...this.#resumedFilters]
+        this.#endResumed(filters)
+        if (filters.length > 0)
+          this.#emit(
+            'warning',
+            visibleText(`unsubscribed from ${filters.join(', ')}: not opened within 30 s`),
+          )
+      })
     }
     this.#pauseOneTurn()
   }
@@ -485,7 +506,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         return this.#subscriptions.began(effect.subscription)
       case 'durable':
         this.#hasSubscribed = true
-        return this.#subscriptions.offer(effect.filters)
+        return
       case 'denied':
         return this.#subscriptions.denied(effect.filters, new NotAllowed(effect.info))
       case 'settled':
@@ -545,7 +566,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       ...(this.#queue.oldest === undefined ? [] : [this.#queue.oldest]),
     ]
     const first = open.sort((a, b) => a.index - b.index)[0]
-    return first === undefined ? this.#lastDelivered! : { epoch: first.epoch, index: first.index - 1 }
+    return first === undefined
+      ? (this.#lastDelivered ?? last)
+      : { epoch: first.epoch, index: first.index - 1 }
   }
 
   /** Listeners count as the first reader: they get what has waited for it. */
@@ -618,6 +641,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#stopReading()
     this.#requests.end(error)
     this.#unread.end()
+    this.#stopResumedTimer?.()
     this.#queue.end(error)
     this.#subscriptions.end(error)
     this.#forgetSignal()

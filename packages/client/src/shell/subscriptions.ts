@@ -3,7 +3,6 @@ import { filterMatches } from '@jwp/protocol'
 import type { Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import { Subscription } from './subscription.js'
-import { Untaken } from './untaken.js'
 
 export interface SubscriptionsNeeds {
   /** Of what waits for each subscription. */
@@ -12,12 +11,9 @@ export interface SubscriptionsNeeds {
   readonly onFull: (queue: object, isFull: boolean, hasBytesLeft?: boolean) => void
   readonly onHandled: (broadcast: Broadcast) => void
   readonly onEnded: (filters: readonly string[], number: number) => void
-  /** The program has not taken up these durable filters: what has come for them counts as had. */
-  readonly onLetGo: (filters: readonly string[], count: number) => void
+  /** A durable subscription is full and has no loop, or is being read again. */
+  readonly onSuspended: (number: number, isSuspended: boolean) => void
 }
-
-/** How long what comes for durable filters waits for the program to take them up. */
-const untakenLimitMs = 30_000
 
 interface Reader {
   readonly subscription: Subscription
@@ -25,6 +21,13 @@ interface Reader {
   readonly isDurable: boolean
   /** It has had what was said before. */
   hasBegun: boolean
+  /** A loop has asked it for a message, and has not been left. */
+  hasLoop: boolean
+  /** It gets nothing, and holds back neither the connection nor the device's cursor. */
+  isSuspended: boolean
+  isReady: boolean
+  /** It is getting history or retained messages, which its cursor does not cover. */
+  isInHistory: boolean
 }
 
 /** Topics whose takers are remembered. */
@@ -38,23 +41,12 @@ export class Subscriptions {
   /** How many subscriptions hold each filter. */
   readonly #holders = new Map<string, number>()
   readonly #takers = new Map<string, readonly BroadcastQueue<Broadcast>[]>()
-
-  readonly #untaken: Untaken
+  /** Subscriptions whose queues hold the connection back. */
+  readonly #full = new Set<number>()
+  readonly #handled = new Map<number, Broadcast>()
 
   constructor(needs: SubscriptionsNeeds) {
     this.#needs = needs
-    const { limits, onFull, onLetGo } = needs
-    this.#untaken = new Untaken({ limits, onLetGo, onFull: (isFull) => onFull(this.#untaken, isFull) })
-  }
-
-  /** Durable filters that no subscription has taken up yet. */
-  get untaken(): readonly string[] {
-    return this.#untaken.filters
-  }
-
-  /** The device has these filters: a program that was just started may take them up. */
-  offer(filters: readonly string[]): void {
-    this.#untaken.begin(filters, untakenLimitMs)
   }
 
   get filters(): ReadonlyMap<string, unknown> {
@@ -63,19 +55,31 @@ export class Subscriptions {
 
   /** @param isDurable leaving a loop does not end it. @returns it, and its number */
   add(filters: readonly string[], isDurable: boolean): { subscription: Subscription; number: number } {
-    const { limits, onFull, onHandled } = this.#needs
+    const { limits, onHandled } = this.#needs
     const number = ++this.#count
     const queue: BroadcastQueue<Broadcast> = new BroadcastQueue(
       limits,
-      (isFull, hasBytesLeft) => onFull(queue, isFull, hasBytesLeft),
+      (isFull, hasBytesLeft) => this.#filled(number, isFull, hasBytesLeft),
       () => this.#remove(number),
-      onHandled,
+      (broadcast) => {
+        if (broadcast.past === undefined) this.#handled.set(number, broadcast)
+        onHandled(broadcast)
+      },
     )
-    const reader = isDurable ? keptOpen(queue) : queue
+    const reader = isDurable ? keptOpen(queue, (hasLoop) => this.#looping(number, hasLoop)) : queue
     const subscription = new Subscription(filters, reader, () => this.#remove(number))
-    this.#readers.set(number, { subscription, queue, isDurable, hasBegun: false })
+    this.#readers.set(number, {
+      subscription,
+      queue,
+      isDurable,
+      hasBegun: false,
+      hasLoop: false,
+      isSuspended: false,
+      isReady: false,
+      isInHistory: false,
+    })
     for (const filter of filters) this.#holders.set(filter, (this.#holders.get(filter) ?? 0) + 1)
-    for (const { broadcast, bytes } of this.#untaken.take(filters)) queue.push(broadcast, bytes)
+    for (const other of this.#full) this.#suspendIfIdle(other)
     return { subscription, number }
   }
 
@@ -83,22 +87,37 @@ export class Subscriptions {
   deliver(broadcast: Broadcast, bytes: number): boolean {
     const takers = this.#takersOf(broadcast.topic!)
     for (const queue of takers) queue.push(broadcast, bytes)
-    return this.#untaken.keep(broadcast, bytes) || takers.length > 0
+    return takers.length > 0
+  }
+
+  /** For each subscription, the last message that it has handled since the previous call. */
+  takeHandled(): readonly (readonly [number: number, last: Broadcast])[] {
+    const handled = [...this.#handled]
+    this.#handled.clear()
+    return handled
   }
 
   /** What was said before this subscription began. */
   deliverPast(number: number, broadcast: Broadcast, bytes: number): void {
-    this.#readers.get(number)?.queue.push(broadcast, bytes)
+    const reader = this.#readers.get(number)
+    if (reader === undefined) return
+    reader.isInHistory = broadcast.past !== undefined
+    reader.queue.push(broadcast, bytes)
   }
 
   ready(number: number): void {
-    this.#readers.get(number)?.subscription.confirmed()
+    const reader = this.#readers.get(number)
+    if (reader === undefined) return
+    reader.isReady = true
+    reader.subscription.confirmed()
   }
 
   /** What is new comes to it from now on. */
   began(number: number): void {
     const reader = this.#readers.get(number)
-    if (reader !== undefined) reader.hasBegun = true
+    if (reader === undefined) return
+    reader.hasBegun = !reader.isSuspended
+    reader.isInHistory = false
     this.#takers.clear()
   }
 
@@ -110,10 +129,10 @@ export class Subscriptions {
 
   /** The first of each that the program has not handled. What is past has its place elsewhere, and was never owed. */
   open(): Broadcast[] {
-    const oldest = [...this.#readers.values()].map(({ queue }) =>
-      queue.oldestOf(({ past }) => past === undefined),
+    const oldest = [...this.#readers.values()].map(({ queue, isSuspended }) =>
+      isSuspended ? undefined : queue.oldestOf(({ past }) => past === undefined),
     )
-    return [...oldest, this.#untaken.oldest].filter((broadcast) => broadcast !== undefined)
+    return oldest.filter((broadcast) => broadcast !== undefined)
   }
 
   /** The program is done with what it has in its hands. */
@@ -127,11 +146,44 @@ export class Subscriptions {
   }
 
   end(error: Error | undefined): void {
-    this.#untaken.end()
     for (const { subscription, queue } of this.#readers.values()) {
       queue.end(error)
       subscription.over(error ?? new Error('the connection was closed'))
     }
+  }
+
+  #looping(number: number, hasLoop: boolean): void {
+    const reader = this.#readers.get(number)
+    if (reader === undefined) return
+    reader.hasLoop = hasLoop
+    if (!hasLoop) this.#suspendIfIdle(number)
+  }
+
+  #filled(number: number, isFull: boolean, hasBytesLeft: boolean): void {
+    const reader = this.#readers.get(number)
+    if (reader === undefined) return
+    if (reader.isSuspended) {
+      if (isFull) return
+      reader.isSuspended = false
+      return this.#needs.onSuspended(number, false)
+    }
+    if (isFull) this.#full.add(number)
+    else this.#full.delete(number)
+    if (!this.#suspendIfIdle(number)) this.#needs.onFull(reader.queue, isFull, hasBytesLeft)
+  }
+
+  #suspendIfIdle(number: number): boolean {
+    const reader = this.#readers.get(number)!
+    if (!reader.isDurable || reader.hasLoop || !this.#full.has(number) || this.#readers.size === 1)
+      return false
+    if (!reader.isReady || reader.isInHistory) return false
+    this.#full.delete(number)
+    reader.isSuspended = true
+    reader.hasBegun = false
+    this.#takers.clear()
+    this.#needs.onSuspended(number, true)
+    this.#needs.onFull(reader.queue, false)
+    return true
   }
 
   #remove(number: number, error?: Error): void {
@@ -139,6 +191,7 @@ export class Subscriptions {
     if (reader === undefined) return
     const { queue, subscription } = reader
     this.#readers.delete(number)
+    this.#full.delete(number)
     for (const filter of subscription.filters) {
       const others = this.#holders.get(filter)! - 1
       if (others > 0) this.#holders.set(filter, others)
@@ -167,11 +220,18 @@ export class Subscriptions {
 }
 
 /** A program that leaves its loop may come back to it: until then its activities wait. */
-function keptOpen(queue: BroadcastQueue<Broadcast>): AsyncIterator<Broadcast> {
+function keptOpen(
+  queue: BroadcastQueue<Broadcast>,
+  onLoop: (hasLoop: boolean) => void,
+): AsyncIterator<Broadcast> {
   return {
-    next: () => queue.next(),
+    next: () => {
+      onLoop(true)
+      return queue.next()
+    },
     return: () => {
       queue.settle()
+      onLoop(false)
       return Promise.resolve({ done: true, value: undefined })
     },
   }

@@ -127,7 +127,7 @@ export class Users {
     const now = commit.applied
     const isConnected = row.windows.at(-1)?.[1] === openEnd
     const backlog = backlogAfter(row, from, now, isConnected ? 'missed' : options.limits.offline)
-    return countBacklog(withDurable(backlog, row.durable, from, now), now, (after, upTo) =>
+    return countBacklog(withDurable(backlog, row.durable, from, now, row.held), now, (after, upTo) =>
       this.#countBetween(after, upTo),
     )
   }

@@ -89,6 +89,7 @@ import { Provisioning } from './placement/provisioning.js'
 import { Refuge } from './placement/refuge.js'
 import { StartPermits } from './placement/start-permits.js'
 import { AbsentDevices } from './presence/absent-devices.js'
+import { DurableCursors } from './presence/durable-cursors.js'
 import { Moves } from './presence/moves.js'
 import { PresenceTracker } from './presence/presence-tracker.js'
 import { Amendments } from './projections/amendments.js'
@@ -348,7 +349,19 @@ export function wire(given: ServerOptions, platform: Platform) {
   })
   const acknowledgements = new Acknowledgements({ log, commit, stable, sessions, streams, outbox })
   const silence = new SilentClients({ time, options, sessions, streams, readFlow, outbox })
+  const levelGate = new LevelGate({
+    options,
+    role,
+    log,
+    commit,
+    networkLevel,
+    spokenLevels,
+    ownEntries,
+    platform,
+  })
+  const durableCursors = new DurableCursors({ presence, log, levelGate, ownEntries, readFlow, platform })
   const tracker = new PresenceTracker({
+    durableCursors,
     ...{ self, time, options, log, deadpool, presence, ownEntries, streams, platform },
   })
   const moves = new Moves({ time, options, role, ownEntries, platform })
@@ -461,16 +474,6 @@ export function wire(given: ServerOptions, platform: Platform) {
   const loginGuard = new LoginGuard({ time, options, directory, provisional, decisions })
   const jobs = new Jobs(outbox)
   const barrier = new Barrier({ time, options, ownEntries })
-  const levelGate = new LevelGate({
-    options,
-    role,
-    log,
-    commit,
-    networkLevel,
-    spokenLevels,
-    ownEntries,
-    platform,
-  })
   const authentication = new Authentication({
     ...{ directory, provisional, loginFlood, barrier, jobs, levelGate },
   })
@@ -552,6 +555,7 @@ export function wire(given: ServerOptions, platform: Platform) {
     ...{ time, options, loginGuard, decisions, jobs, amendments, levelGate, ownEntries, platform, outbox },
   })
   const clientRouter = new ClientRouter({
+    durableCursors,
     ...{ time, sessions, decisions, silence, capacity, login, registration, jobs, publishing, streams, log },
     ...{ loginRenewal, secretChange, tracker, cursors, subscribing, clientWindows, readFlow, outbox, news },
   })

@@ -28,6 +28,7 @@ import { countBacklog, type Backlog } from '../presence/backlog.js'
 import { onlineList } from '../presence/online-list.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { Directory } from '../projections/directory.js'
+import { durableCursors } from '../projections/durable-filters.js'
 import type { Presence } from '../projections/presence.js'
 import type { Self } from '../self.js'
 import type { SessionCursors } from '../storage/session-cursors.js'
@@ -138,6 +139,9 @@ export class Welcome {
       ...(features.has('presence') ? onlineList(presence) : {}),
       ...(missed > 0 ? { missed } : {}),
       ...(durable.length > 0 ? { durable: durable.map(([filter]) => filter) } : {}),
+      ...(features.has('cursors')
+        ? this.#cursorsOf(member, at, missed > 0 ? start?.lost?.after : undefined)
+        : {}),
     })
     if (start !== undefined) {
       if (features.has('topics')) {
@@ -163,6 +167,20 @@ export class Welcome {
       balance.arrived(client, { goesOn: client.session !== undefined && resume !== undefined })
     }
     decisions.nextLines(client)
+  }
+
+  /** @param lostAfter the backlog after this index has expired: each subscription is told so when it is opened */
+  #cursorsOf(
+    { username, device }: Member,
+    at: LogIndex,
+    lostAfter: LogIndex | undefined,
+  ): { cursors?: readonly DurableFilter[] } {
+    const row = this.#needs.presence.row(recipientOf(username, device))
+    if (row === undefined) return {}
+    const cursors = durableCursors({ ...row, cursor: lostAfter ?? 0 }).filter(
+      ([filter, after]) => lostAfter !== undefined || after > at || row.held?.includes(filter) === true,
+    )
+    return cursors.length === 0 ? {} : { cursors }
   }
 
   /** Of what the client has published elsewhere, and has had no answer to. */
@@ -193,9 +211,13 @@ export class Welcome {
     })
   }
 
-  #owed({ choice }: LoginRequest, { skippedRanges }: Backlog, durable: readonly DurableFilter[]): Owed {
+  #owed(
+    { choice }: LoginRequest,
+    { skippedRanges, cursors }: Backlog,
+    durable: readonly DurableFilter[],
+  ): Owed {
     return {
-      durable,
+      durable: cursors ?? durable,
       asked: new Set(choice?.filters),
       awayRanges: skippedRanges,
       upTo: this.#needs.commit.applied,
@@ -208,7 +230,7 @@ export class Welcome {
     if (backlog.after >= log.base) return backlog
     const missed = countBacklog(backlog, log.base, (from, to) => log.activitiesBetween(from, to))
     const skippedRanges = backlog.skippedRanges.filter(([, end]) => end > log.base)
-    return { after: log.base, skippedRanges, lost: { missed, after: backlog.after } }
+    return { ...backlog, after: log.base, skippedRanges, lost: { missed, after: backlog.after } }
   }
 
   /** A client that lost what it knew of the log, but not its session, continues after what it confirmed here. */

@@ -12,12 +12,13 @@ import type { SecretChange } from '../accounts/secret-change.js'
 import type { Log } from '../log/log.js'
 import type { Outbox } from '../outbox.js'
 import type { Capacity } from '../placement/capacity.js'
+import type { DurableCursors } from '../presence/durable-cursors.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { SessionCursors } from '../storage/session-cursors.js'
 import type { TurnNews } from '../turn-news.js'
 import type { TurnTime } from '../turn-time.js'
 import type { ClientState } from './client-state.js'
-import { commandOf, InvalidCommand, type Fields } from './command-shapes.js'
+import { commandOf, cursorsOf, InvalidCommand, type Fields } from './command-shapes.js'
 import type { Decisions } from './decisions.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Publishing } from './publishing.js'
@@ -29,6 +30,7 @@ import type { ClientWindows } from './client-windows.js'
 
 export interface ClientRouterNeeds {
   readonly time: TurnTime
+  readonly durableCursors: Pick<DurableCursors, 'confirmed'>
   readonly news: Pick<TurnNews, 'note'>
   readonly sessions: Pick<Sessions, 'add' | 'get' | 'remove' | 'close'>
   readonly decisions: Pick<Decisions, 'of' | 'keepLine'>
@@ -219,8 +221,14 @@ export class ClientRouter {
     // Said of a log that was cut meanwhile: what has this place now is not what the client has handled.
     if (index > (streams.position(client.id) ?? 0)) return
     if (typeof epoch === 'string' && log.epochAt(index) !== epoch) return
-    this.#needs.tracker.confirmed(client.id, index)
-    if (client.session !== undefined) this.#needs.cursors.confirmed(client.session.publisher, index)
+    const position = streams.position(client.id) ?? 0
+    const listed = (client.features.has('cursors') ? cursorsOf(fields) : []).map(([filter, at, itsEpoch]) => {
+      const isInLog = at <= index || (at <= position && log.epochAt(at) === itsEpoch)
+      return [filter, isInLog ? at : index] as const
+    })
+    const confirmed = this.#needs.durableCursors.confirmed(client, index, listed)
+    this.#needs.tracker.confirmed(client.id, confirmed)
+    if (client.session !== undefined) this.#needs.cursors.confirmed(client.session.publisher, confirmed)
   }
 
   #invalid(client: ClientState, info: string): void {

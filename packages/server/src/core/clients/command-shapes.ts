@@ -197,6 +197,23 @@ export function replayStartOf({ from }: Fields): ReplayStart | undefined {
   )
 }
 
+/** The positions of single durable filters in DELIVERED. @throws InvalidCommand */
+export function cursorsOf({
+  cursors,
+}: Fields): readonly (readonly [filter: string, index: number, epoch?: unknown])[] {
+  if (cursors === undefined || cursors === null) return []
+  const isCursor = (value: unknown): value is [string, number] =>
+    Array.isArray(value) && typeof value[0] === 'string' && isCount(value[1])
+  if (!Array.isArray(cursors) || !cursors.every(isCursor))
+    throw new InvalidCommand('cursors must be an array of [filter, index] or [filter, index, epoch]')
+  if (cursors.length > 0)
+    filtersOf(
+      cursors.map(([filter]) => filter),
+      'cursors',
+    )
+  return cursors
+}
+
 /** What the client calls its SUBSCRIBE, if it calls it anything. @throws InvalidCommand */
 export function subscribeIdOf({ id }: Fields): { id?: number } {
   if (id === undefined || id === null) return {}

@@ -2,7 +2,7 @@
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerOptions } from '../options.js'
 import { backlogStart } from '../presence/backlog.js'
-import { durableStart } from '../projections/durable-filters.js'
+import { durableStart, heldStart } from '../projections/durable-filters.js'
 import type { LogProjection } from '../projections/log-projection.js'
 import type { Presence } from '../projections/presence.js'
 import type { Persistence } from '../storage/persistence.js'
@@ -135,8 +135,10 @@ export class Retention implements LogFollower {
     const { presence, options } = this.#needs
     let oldest: { from: LogIndex; recipient: string | undefined } = { from: Infinity, recipient: undefined }
     for (const [recipient, row] of presence.rows()) {
-      if (row.connections.length > 0) continue
-      const from = Math.min(backlogStart(row, options.limits.offline), durableStart(row))
+      const from =
+        row.connections.length > 0
+          ? heldStart(row)
+          : Math.min(backlogStart(row, options.limits.offline), durableStart(row))
       if (from < oldest.from) oldest = { from, recipient }
     }
     return oldest

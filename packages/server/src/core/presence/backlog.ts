@@ -1,6 +1,6 @@
 /** The part of the log that a user who logs in still gets. */
-import { openEnd, type LogIndex, type PresenceRow } from '@jwp/protocol'
-import { durableStart } from '../projections/durable-filters.js'
+import { openEnd, type DurableFilter, type LogIndex, type PresenceRow } from '@jwp/protocol'
+import { durableCursors, durableStart } from '../projections/durable-filters.js'
 import type { OfflinePolicy } from './offline-policy.js'
 
 /** Entries after `after` are delivered, except the skipped ranges: from after `from` to `to`. */
@@ -8,6 +8,8 @@ export interface Backlog {
   readonly after: LogIndex
   /** It is a device's, which gets what its durable filters match in the skipped ranges, too. */
   readonly isDurable?: boolean
+  /** Where each durable filter begins, if some are held. */
+  readonly cursors?: readonly DurableFilter[]
   readonly skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
 }
 
@@ -49,19 +51,22 @@ export function backlogAfter(
 /**
  * What a device has subscribed to for good is owed to it whatever the policy says.
  * @param from what was delivered before; @param now the place of the login
+ * @param held filters that are delivered from their own cursors
  */
 export function withDurable(
   backlog: Backlog,
   durable: PresenceRow['durable'],
   from: LogIndex,
   now: LogIndex,
+  held?: PresenceRow['held'],
 ): Backlog {
   if (durable === undefined) return backlog
   const { after, skippedRanges } = backlog
-  const start = Math.min(durableStart({ durable, cursor: from }), now)
+  const start = Math.min(durableStart({ durable, held, cursor: from }), now)
+  const own = held === undefined ? {} : { cursors: durableCursors({ durable, held, cursor: from }) }
   return start < after
-    ? { after: start, skippedRanges: [[start, after], ...skippedRanges], isDurable: true }
-    : { after, skippedRanges, isDurable: true }
+    ? { after: start, skippedRanges: [[start, after], ...skippedRanges], isDurable: true, ...own }
+    : { after, skippedRanges, isDurable: true, ...own }
 }
 
 /** The first position that is in the backlog of this user, who is away; Infinity: the backlog is empty. */

@@ -20,6 +20,7 @@ import type { Departure, SessionListener } from '../clients/session-listener.js'
 import { earliest } from '../earliest.js'
 import type { LogProjection, Restart } from '../projections/log-projection.js'
 import { backlogAfter, withDurable, type Backlog } from './backlog.js'
+import type { DurableCursors } from './durable-cursors.js'
 import type { Presence } from '../projections/presence.js'
 import type { OwnEntries } from '../log/own-entries.js'
 import type { Self } from '../self.js'
@@ -33,6 +34,7 @@ export interface PresenceTrackerNeeds {
   readonly self: Pick<Self, 'publisher'>
   readonly presence: Pick<Presence, 'connectionsAt' | 'isConnected' | 'row'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly durableCursors: Pick<DurableCursors, 'confirmed' | 'isPending'>
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'timing'>
   readonly deadpool: Pick<Deadpool, 'members'>
@@ -308,7 +310,9 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#byNumber.delete(connection)
     const had = isReset ? this.#certainOf(local) : this.#positionOf(local)
     local.had = had
-    const { presence, self } = this.#needs
+    const { presence, self, durableCursors } = this.#needs
+    // It cannot confirm, so what was written counts for its held subscriptions too.
+    if (!local.client.features.has('resume')) durableCursors.confirmed(local.client, had)
     const body: LogoutBody = {
       ...{ connection, at: this.#positionAt(had) },
       ...(isMoving ? { moving: true } : {}),
@@ -329,7 +333,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
 
   #backlogOf(local: Local, index: LogIndex): Backlog {
     const { number, recipient } = local
-    const { presence, self, options } = this.#needs
+    const { presence, self, options, durableCursors } = this.#needs
     const row = presence.row(recipient)
     const connection = row?.connections.find(([home, its]) => home === self.publisher && its === number)
     // Too many connections of one name: this one is served from here on, and not listed.
@@ -338,8 +342,11 @@ export class PresenceTracker implements LogProjection, SessionListener {
       if (row !== undefined) this.#countNoMore(local)
       return { after: index, skippedRanges: [] }
     }
-    const from = Math.max(connection[2], this.#hadHere(recipient))
-    return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index)
+    // A confirmation counts only together with the cursors that came with it.
+    const from = Math.max(connection[2], durableCursors.isPending(recipient) ? 0 : this.#hadHere(recipient))
+    // A client with this feature fetches a held subscription when it opens it.
+    const held = local.client.features.has('cursors') ? undefined : row.held
+    return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index, held)
   }
 
   /**

@@ -1,9 +1,15 @@
 /** The part of a device's row that says what it has subscribed to for as long as it is known, connected or not. */
-import { maxDurableFilters, openEnd, type LogIndex, type PresenceRow } from '@jwp/protocol'
+import {
+  maxDurableFilters,
+  openEnd,
+  type DurableFilter,
+  type LogIndex,
+  type PresenceRow,
+} from '@jwp/protocol'
 
 /** To be spread into what the row becomes. */
-export function durableOf({ durable }: PresenceRow): Pick<PresenceRow, 'durable'> {
-  return durable === undefined ? {} : { durable }
+export function durableOf({ durable, held }: PresenceRow): Pick<PresenceRow, 'durable' | 'held'> {
+  return { ...(durable === undefined ? {} : { durable }), ...(held === undefined ? {} : { held }) }
 }
 
 /** What it has already holds from where it did. What is too much does not hold: who has asked for it is told. */
@@ -19,14 +25,71 @@ export function rowWithDurable(row: PresenceRow, filters: readonly string[], aft
 }
 
 export function rowWithoutDurable(row: PresenceRow, filters: readonly string[]): PresenceRow {
-  const { durable = [], ...others } = row
-  const left = durable.filter(([filter]) => !filters.includes(filter))
-  return left.length === 0 ? others : { ...others, durable: left }
+  const isLeft = (filter: string): boolean => !filters.includes(filter)
+  return withFilters(
+    row,
+    row.durable?.filter(([filter]) => isLeft(filter)),
+    row.held?.filter(isLeft),
+  )
 }
 
-/** Of what its durable filters match, a device that is away is owed all after this place; Infinity: it has none. */
-export function durableStart({ durable, cursor }: Pick<PresenceRow, 'durable' | 'cursor'>): LogIndex {
-  return durable === undefined ? Infinity : Math.max(cursor, durable[0]![1])
+/**
+ * A cursor never moves back. A held filter follows the device again only once it has reached the device's cursor.
+ * @param delivered the device's cursor
+ */
+export function rowWithCursors(
+  row: PresenceRow,
+  cursors: readonly { readonly filter: string; readonly after: LogIndex; readonly isHeld: boolean }[],
+  delivered: LogIndex,
+): PresenceRow {
+  const positions = new Map(row.durable)
+  const held = new Set(row.held)
+  for (const { filter, after, isHeld } of cursors) {
+    const before = positions.get(filter)
+    if (before === undefined) continue
+    positions.set(filter, Math.max(before, after))
+    if (isHeld) held.add(filter)
+    else if (after >= delivered) held.delete(filter)
+  }
+  return withFilters(
+    row,
+    [...positions].sort(([, a], [, b]) => a - b),
+    [...held],
+  )
+}
+
+function withFilters(
+  { durable: _durable, held: _held, ...row }: PresenceRow,
+  durable: readonly DurableFilter[] = [],
+  held: readonly string[] = [],
+): PresenceRow {
+  return { ...row, ...(durable.length === 0 ? {} : { durable }), ...(held.length === 0 ? {} : { held }) }
+}
+
+/** Each durable filter with the index after which it is owed everything. */
+export function durableCursors({
+  durable = [],
+  held,
+  cursor,
+}: Pick<PresenceRow, 'durable' | 'held' | 'cursor'>): readonly DurableFilter[] {
+  const own = new Set(held)
+  return durable.map(([filter, after]) => [filter, own.has(filter) ? after : Math.max(cursor, after)])
+}
+
+/** The lowest of these; Infinity: it has none. */
+export function durableStart({
+  durable,
+  held,
+  cursor,
+}: Pick<PresenceRow, 'durable' | 'held' | 'cursor'>): LogIndex {
+  return durable === undefined
+    ? Infinity
+    : Math.min(Math.max(cursor, durable[0]![1]), heldStart({ durable, held }))
+}
+
+/** The lowest cursor of a held filter; Infinity: none is held. */
+export function heldStart({ durable, held }: Pick<PresenceRow, 'durable' | 'held'>): LogIndex {
+  return (held && durable?.find(([filter]) => held.includes(filter))?.[1]) ?? Infinity
 }
 
 /**

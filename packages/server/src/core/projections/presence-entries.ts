@@ -1,5 +1,6 @@
 /** What an entry says of connected users. A body that is something else says nothing, at all servers alike. */
 import {
+  cursorBodyShape,
   deliveredBodyShape,
   durableBodyShape,
   goneBodyShape,
@@ -7,6 +8,7 @@ import {
   logoutBodyShape,
   MalformedMessage,
   type Check,
+  type CursorBody,
   type DeliveredBody,
   type DurableBody,
   type GoneBody,
@@ -22,6 +24,7 @@ export type PresenceEntry =
   | { readonly kind: 'gone'; readonly body: GoneBody }
   | { readonly kind: 'delivered'; readonly body: DeliveredBody }
   | { readonly kind: 'durable'; readonly body: DurableBody }
+  | { readonly kind: 'cursor'; readonly body: CursorBody }
 
 type Reader = (entry: LogEntry, platform: Pick<Platform, 'decodeUtf8'>) => PresenceEntry | undefined
 
@@ -40,6 +43,8 @@ export const presenceEntryOf: Reader = ({ kind, body }, platform) => {
         return { kind, body: read(deliveredBodyShape) }
       case 'durable':
         return { kind, body: read(durableBodyShape) }
+      case 'cursor':
+        return { kind, body: read(cursorBodyShape) }
       default:
         return undefined
     }

@@ -14,6 +14,7 @@ import {
   maxConnectionsPerUser,
   maxWindows,
   openEnd,
+  type CursorBody,
   type DeliveredBody,
   type DurableBody,
   type GoneBody,
@@ -30,7 +31,7 @@ import {
   type Platform,
   type Timestamp,
 } from '@jwp/protocol'
-import { durableOf, rowWithDurable, rowWithoutDurable } from './durable-filters.js'
+import { durableOf, rowWithCursors, rowWithDurable, rowWithoutDurable } from './durable-filters.js'
 import type { Directory } from './directory.js'
 import type { LogProjection, Restart } from './log-projection.js'
 import { presenceEntryOf, type PresenceEntry } from './presence-entries.js'
@@ -197,6 +198,9 @@ export class Presence implements LogProjection {
       case 'durable':
         this.#subscribe(said.body, index)
         break
+      case 'cursor':
+        this.#moveCursors(said.body, index)
+        break
     }
   }
 
@@ -338,6 +342,17 @@ export class Presence implements LogProjection {
         ? rowWithoutDurable(row, filters)
         : rowWithDurable(row, filters, this.#resolve(after, index))
     this.#change(device, changed)
+  }
+
+  #moveCursors({ device, cursors }: CursorBody, index: LogIndex): void {
+    const row = this.#users.get(device)
+    if (row === undefined) return
+    const resolved = cursors.map(({ filter, after, held }) => ({
+      filter,
+      after: this.#resolve(after, index),
+      isHeld: held === true,
+    }))
+    this.#change(device, rowWithCursors(row, resolved, this.#cursorOf(row)))
   }
 
   /** Only a device can be forgotten. */

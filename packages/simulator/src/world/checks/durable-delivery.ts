@@ -1,6 +1,8 @@
 /**
  * A device gets what it has subscribed to for good, over all its visits, wherever it comes back: all that its filters match
  * from where it was told that they hold, up to where it said that it is done with them; and nothing from before it asked.
+ * A program with a loop per filter counts only with what each loop has handled: what it receives for a filter that it has
+ * not opened must come again.
  * Judged by what its programs have said and heard, and by the log that all servers have in the end.
  */
 import type { ClientCommand, LogIndex, ServerCommand } from '@jwp/protocol'
@@ -36,6 +38,8 @@ interface Device {
   readonly spans: Span[]
   /** What has come to it, and where that stood. */
   readonly got: Map<string, Place & { readonly topic: string }>
+  /** What has come to programs that take all filters at once. */
+  readonly gotByAll: Set<string>
   readonly programs: Set<ClientProcess>
   /** It has heard that something up to there is kept no longer. */
   missedUpTo: LogIndex
@@ -82,6 +86,8 @@ export class DurableDelivery implements Observer {
   clientHears(client: ClientProcess, command: ServerCommand): void {
     const device = this.#deviceOf(client)
     if (device === undefined) return
+    if ((command.command === 'SUBSCRIBED' || command.command === 'REPLAYED') && (command.missed ?? 0) > 0)
+      device.missedUpTo = Math.max(device.missedUpTo, 'index' in command ? command.index : client.position)
     if (command.command === 'LOGIN_SUCCESS') {
       if ((command.missed ?? 0) > 0) device.missedUpTo = Math.max(device.missedUpTo, command.at ?? 0)
       this.#listed(client, command.durable ?? [])
@@ -95,6 +101,7 @@ export class DurableDelivery implements Observer {
     else if (command.command === 'ACTIVITY_BROADCAST' && command.topic !== undefined) {
       const { publisher, n, epoch, index, topic } = command
       device.got.set(entryKey(publisher!, n!), { epoch, index: index!, topic })
+      if (loopsOf(client) === undefined) device.gotByAll.add(entryKey(publisher!, n!))
     }
   }
 
@@ -103,9 +110,13 @@ export class DurableDelivery implements Observer {
    * @param isOneHistory nothing that was applied anywhere was ever cut, or lost
    */
   judge({ entries, indexByKey }: ShadowLog, isOneHistory: boolean): void {
-    for (const [name, { spans, got, programs, missedUpTo }] of this.#devices) {
+    for (const [name, { spans, got, gotByAll, programs, missedUpTo }] of this.#devices) {
       const shown = name.replace('\n', '/')
       if (isOneHistory) this.#judgeStrangers(shown, spans, got)
+      const loops = [...programs].flatMap((program) => loopsOf(program) ?? [])
+      const [repeated] = loops.flatMap((each) => each.repeated)
+      if (isOneHistory && repeated !== undefined)
+        this.#accuse('a durable subscription gets a message once per run', `${shown} got ${repeated} twice`)
       if (![...programs].some((program) => program.isAlive)) continue
       for (const { filter, told, over, isForgotten } of spans) {
         if (
@@ -114,13 +125,15 @@ export class DurableDelivery implements Observer {
           (told.index > 0 && entries[told.index - 1]?.epoch !== told.epoch)
         )
           continue
+        // Unsubscribing discards what a loop has not handled.
+        if (over !== undefined && loops.length > 0) continue
         const last = over?.index ?? entries.length
         for (let index = Math.max(told.index, missedUpTo) + 1; index <= last; index++) {
           const { key, isActivity, topic } = entries[index - 1]!
           if (!isActivity || topic === undefined || !takes(filter, topic)) continue
           if (indexByKey.get(key) !== index) continue
           this.judged++
-          if (got.has(key)) continue
+          if (gotByAll.has(key) || loops.some(({ handled }) => handled.has(`${filter} ${key}`))) continue
           this.#accuse(
             'a device gets what it has subscribed to for good',
             `${shown} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${told.index}`,
@@ -172,13 +185,16 @@ export class DurableDelivery implements Observer {
     const recipient = recipientOf(client.account!.username, name)
     let device = this.#devices.get(recipient)
     if (device === undefined) {
-      device = { spans: [], got: new Map(), programs: new Set(), missedUpTo: 0 }
+      device = { spans: [], got: new Map(), gotByAll: new Set(), programs: new Set(), missedUpTo: 0 }
       this.#devices.set(recipient, device)
     }
     device.programs.add(client)
     return device
   }
 }
+
+const loopsOf = (client: ClientProcess): LibraryClient['loops'] =>
+  client instanceof LibraryClient ? client.loops : undefined
 
 function openOf({ spans }: Device, filter: string): Span | undefined {
   return spans.find((span) => span.filter === filter && isOpen(span))

@@ -28,6 +28,8 @@ export interface ModelUser {
   wentAt: number
   /** What it has subscribed to for good: each filter, and after which place. */
   readonly durable: Map<string, number>
+  /** Those of them that do not follow the device's cursor. */
+  readonly held: Set<string>
 }
 
 interface ModelHome {
@@ -50,6 +52,7 @@ interface Said {
   readonly device: string
   readonly filters: readonly string[]
   readonly after?: Place
+  readonly cursors: readonly { readonly filter: string; readonly after: Place; readonly held?: boolean }[]
 }
 
 /** A user, or a device of it, as entries name them. */
@@ -57,7 +60,7 @@ export const recipientOf = (username: string, device: string | undefined): strin
   device === undefined ? username : `${username}\n${device}`
 export const userOf = (recipient: string): string => recipient.split('\n')[0]!
 
-const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable'])
+const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable', 'cursor'])
 
 const mostWindows = 16
 
@@ -144,6 +147,7 @@ export class PresenceModel {
       for (const [name, wentAt] of said.devices ?? []) this.#forget(name, wentAt)
     } else if (kind === 'gone') this.#end(index, 0, ({ home }) => home === said.server)
     else if (kind === 'durable') this.#subscribe(said)
+    else if (kind === 'cursor') this.#moveCursors(said)
     else this.#delivered(publisher, said)
   }
 
@@ -154,11 +158,26 @@ export class PresenceModel {
     for (const home of [...this.#homes.keys()]) if (!homes.has(home)) this.#homes.delete(home)
   }
 
+  #moveCursors({ device, cursors }: Said): void {
+    const user = this.users.get(device)
+    if (user === undefined) return
+    const delivered = Math.max(user.cursor, ...user.connections.map((each) => this.positionOf(each)))
+    for (const { filter, after, held } of cursors) {
+      if (!user.durable.has(filter)) continue
+      user.durable.set(filter, Math.max(user.durable.get(filter)!, this.#resolve(after)))
+      if (held === true) user.held.add(filter)
+      else if (this.#resolve(after) >= delivered) user.held.delete(filter)
+    }
+  }
+
   #subscribe({ device, filters, after }: Said): void {
     const user = this.users.get(device)
     if (user === undefined) return
     if (after === undefined) {
-      for (const filter of filters) user.durable.delete(filter)
+      for (const filter of filters) {
+        user.durable.delete(filter)
+        user.held.delete(filter)
+      }
       return
     }
     const place = this.#resolve(after)
@@ -184,7 +203,15 @@ export class PresenceModel {
       const connections = [{ home, number, from: index }]
       const windows = [...(this.#forgotten.get(name) ?? []), { after: index, upTo: Infinity }]
       const durable = new Map<string, number>()
-      this.users.set(name, { connections, windows, cursor: index, since: index, wentAt: 0, durable })
+      this.users.set(name, {
+        connections,
+        windows,
+        cursor: index,
+        since: index,
+        wentAt: 0,
+        durable,
+        held: new Set(),
+      })
       return
     }
     if (this.#all().some((other) => other.home === home && other.number === number)) return

@@ -21,6 +21,7 @@ interface Row {
   /** Of a device: when it went. */
   readonly away: number | undefined
   readonly durable: readonly (readonly [string, number])[]
+  readonly held: readonly string[]
 }
 
 export class PresenceTables {
@@ -76,7 +77,7 @@ export class PresenceTables {
 function rowsOf({ users, homes }: PresenceTable): Map<string, Row> {
   const said = new Map<PublisherId, HomeRow>(homes)
   const rows = new Map<string, Row>()
-  for (const [name, { cursor, windows, connections, moving, awaySince, durable = [] }] of users)
+  for (const [name, { cursor, windows, connections, moving, awaySince, durable = [], held = [] }] of users)
     rows.set(name, {
       cursor,
       windows: windows.map(([after, upTo]) => [after, upTo] as const),
@@ -86,6 +87,7 @@ function rowsOf({ users, homes }: PresenceTable): Map<string, Row> {
       from: moving?.join(' '),
       away: awaySince,
       durable: [...durable].sort(byFilter),
+      held: [...held].sort(),
     })
   return rows
 }
@@ -97,7 +99,10 @@ function positionIn(said: HomeRow | undefined, number: number, from: number): nu
 
 function expectedRows(model: PresenceModel): Map<string, Row> {
   const rows = new Map<string, Row>()
-  for (const [name, { cursor, since, windows, connections, onTheWayFrom, wentAt, durable }] of model.users)
+  for (const [
+    name,
+    { cursor, since, windows, connections, onTheWayFrom, wentAt, durable, held },
+  ] of model.users)
     rows.set(name, {
       cursor,
       windows: windows
@@ -110,6 +115,7 @@ function expectedRows(model: PresenceModel): Map<string, Row> {
       away:
         userOf(name) === name || connections.length > 0 || onTheWayFrom !== undefined ? undefined : wentAt,
       durable: [...durable].sort(byFilter),
+      held: [...held].sort(),
     })
   return rows
 }

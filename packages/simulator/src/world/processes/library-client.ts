@@ -27,6 +27,7 @@ import type { WorldParts } from '../world-parts.js'
 import { Account } from './account.js'
 import { ClientProcess, type ClientProcessOptions } from './client-process.js'
 import type { Delivery } from './delivery.js'
+import { DurableLoops } from './durable-loops.js'
 import { Handling } from './handling.js'
 import { LineSocket } from './line-socket.js'
 import { Registration } from './registration.js'
@@ -44,12 +45,15 @@ export class LibraryClient extends ClientProcess<Observers> {
   endedAtMs: number | undefined
   /** When it was last without a server that had let it in. */
   lostAtMs: number | undefined
+  /** Undefined: it takes all durable filters at once, with one cursor. */
+  loops: DurableLoops | undefined
   readonly #isVisit: boolean
   readonly #issuer: TokenIssuer | undefined
   #registration: Registration | undefined
   #handling: Handling | undefined
   #isBeingWelcomed = false
   #isPassingOver = false
+  #isReplaying = false
   #core: ClientCore | undefined
   #settled = 0
   /** Broadcasts on this connection that were not returned. */
@@ -82,6 +86,10 @@ export class LibraryClient extends ClientProcess<Observers> {
 
   override get unacknowledged(): number {
     return this.published - this.#settled
+  }
+
+  override whyWaiting(visible: LogIndex): string | undefined {
+    return super.whyWaiting(visible) ?? this.loops?.whyWaiting
   }
 
   protected override get socket(): LineSocket | undefined {
@@ -127,7 +135,10 @@ export class LibraryClient extends ClientProcess<Observers> {
       return { hostname: text.slice(0, colon), port: Number(text.slice(colon + 1)) }
     })
     const seed = this.parts.random.below(2 ** 32)
+    const { durable } = this.options
+    const cursors = durable !== undefined && seed % 4 !== 0
     this.#core = new ClientCore({
+      cursors,
       seeds,
       username: this.account?.username ?? anonymous,
       secret: this.#issuer === undefined ? this.account?.secret : undefined,
@@ -147,13 +158,21 @@ export class LibraryClient extends ClientProcess<Observers> {
       this.account === undefined ? undefined : new Handling(this.parts, (what) => this.#handled(core, what))
     const { topics } = this.options
     if (topics !== undefined) this.#handle({ type: 'subscribe', filters: topics.subscribe })
-    const { durable } = this.options
-    if (durable !== undefined) this.#handle({ type: 'subscribe', filters: [...durable], durable: true })
+    this.loops = cursors
+      ? new DurableLoops(
+          this.parts,
+          (input) => this.#handle(input),
+          () => core === this.#core,
+        )
+      : undefined
+    if (durable !== undefined && !cursors)
+      this.#handle({ type: 'subscribe', filters: [...durable], durable: true })
     this.#handle({ type: 'start' })
   }
 
   /** Its device does not want this any more. */
   unsubscribe(filter: string): void {
+    if (this.loops !== undefined) return this.loops.end(filter)
     this.#handle({ type: 'unsubscribe', filters: [filter] })
   }
 
@@ -236,6 +255,8 @@ export class LibraryClient extends ClientProcess<Observers> {
         this.#socket?.resume()
         return
       case 'deliver': {
+        this.loops?.deliver(effect.broadcast, effect.subscription)
+        if (effect.subscription !== undefined) return
         const { activity, publisher, n, epoch, index, timestamp, topic } = effect.broadcast
         const text = typeof activity['text'] === 'string' ? activity['text'] : ''
         const delivery = { publisher, n, epoch, index, timestamp, text, topic }
@@ -243,15 +264,20 @@ export class LibraryClient extends ClientProcess<Observers> {
         if (this.#handling !== undefined) return this.#handling.begin(delivery)
         return this.#handle({ type: 'handled', epoch, index })
       }
-      case 'durable':
+      case 'durable': {
         // What the device has from before, and does not want any more.
-        this.#handle({ type: 'subscribe', filters: effect.filters, durable: true })
-        return this.#handle({ type: 'unsubscribe', filters: effect.filters })
+        const filters = effect.filters.filter(
+          (filter) => this.loops === undefined || !this.options.durable?.has(filter),
+        )
+        this.#handle({ type: 'subscribe', filters, durable: true })
+        return this.#handle({ type: 'unsubscribe', filters })
+      }
+      case 'began':
+        return this.loops?.began(effect.subscription)
       case 'subscribed':
       case 'ready':
       case 'answer':
       case 'secret-answered':
-      case 'began':
       case 'denied':
         return
       case 'settled':
@@ -268,6 +294,9 @@ export class LibraryClient extends ClientProcess<Observers> {
       case 'report':
         // What was not kept for a user who was away is in the answer to its login; that is judged where backlogs are.
         if (effect.event.event === 'gap' && this.#isBeingWelcomed) return
+        if (effect.event.event === 'online') this.loops?.start(this.options.durable ?? [])
+        // What a loop has missed is judged where durable subscriptions are.
+        if (this.#isReplaying) return
         if (this.#isPassingOver) return this.#passedOver(effect.event)
         if (effect.event.event === 'gap') this.missed(effect.event.from, effect.event.to)
         else if (effect.event.event === 'warning' && !this.#isFailedRenewal(effect.event.info))
@@ -396,10 +425,12 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.parts.observers.clientHears(this, command)
     if (command.command === 'EPOCH' || command.command === 'AT') this.position = command.index
     if (command.command === 'GAP') this.position = command.to
-    if (command.command === 'ACTIVITY_BROADCAST' && command.retained !== true)
+    if (command.command === 'ACTIVITY_BROADCAST' && command.retained !== true && command.replayed !== true)
       this.position = command.index ?? this.position
     this.#isBeingWelcomed = command.command === 'LOGIN_SUCCESS'
+    this.#isReplaying = this.loops !== undefined && ['SUBSCRIBED', 'REPLAYED'].includes(command.command)
     this.#handle({ type: 'command', value: command })
+    this.#isReplaying = false
     this.#isBeingWelcomed = false
   }
 

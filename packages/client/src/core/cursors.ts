@@ -1,0 +1,253 @@
+/**
+ * The position of each subscription that outlives this program: a device's durable filters, and those of a resumed session.
+ *
+ * Messages for a filter that the program has not opened are not buffered. The filter keeps the position before the first
+ * of them, and catches up from there by a replay when it is opened.
+ */
+import { filterMatches, type LogIndex } from '@jwp/protocol'
+import type { Broadcast } from './effects.js'
+import { Handled } from './handled.js'
+import type { SeenLog } from './seen-log.js'
+
+type Position = Pick<Broadcast, 'epoch' | 'index'>
+
+interface Reader {
+  readonly filters: readonly string[]
+  readonly handled: Handled
+  /** The index of the last message that the program has handled. */
+  lastHandled: LogIndex
+  /** It gets no live messages, and has been handed everything up to here; undefined: it is live. */
+  handedUpTo: LogIndex | undefined
+  /** For each filter, how far earlier runs have handled it. */
+  readonly floors: Map<string, LogIndex>
+  /** For each filter, where its part of the replay begins. */
+  starts: Map<string, LogIndex> | undefined
+}
+
+/** Topics whose readers are cached. */
+const maxCached = 10_000
+
+export class Cursors {
+  readonly #seen: SeenLog
+  /** Each with its position; undefined: nothing has come for it. */
+  readonly #unopened = new Map<string, LogIndex | undefined>()
+  /** By subscription. */
+  readonly #readers = new Map<number, Reader>()
+  /** Filters that a server may hold: they are reported until this program ends. */
+  readonly #reported = new Set<string>()
+  readonly #cache = new Map<string, readonly Reader[]>()
+  /** As the last login told them. */
+  #told = new Map<string, LogIndex>()
+  /** The last gap that this program was told of. */
+  #gap = { from: 0, to: 0 }
+
+  constructor(seen: SeenLog) {
+    this.#seen = seen
+  }
+
+  get unopened(): readonly string[] {
+    return [...this.#unopened.keys()]
+  }
+
+  /** The position of the slowest; Infinity: there is none. */
+  get lowest(): LogIndex {
+    if (this.#unopened.size + this.#readers.size === 0) return Infinity
+    return Math.min(...this.#positions().values())
+  }
+
+  /** The program may open these. @param held positions that differ from the start of delivery */
+  offer(filters: readonly string[], held: ReadonlyMap<string, LogIndex> = new Map()): void {
+    this.#told = new Map(held)
+    for (const filter of held.keys()) this.#reported.add(filter)
+    for (const filter of filters) {
+      if (this.#isOpen(filter)) continue
+      const position = Math.min(this.#unopened.get(filter) ?? Infinity, held.get(filter) ?? Infinity)
+      this.#unopened.set(filter, position < this.#seen.end ? position : this.#unopened.get(filter))
+    }
+    this.#cache.clear()
+  }
+
+  /** These filters have ended. */
+  forget(filters: readonly string[]): void {
+    for (const filter of filters) {
+      this.#unopened.delete(filter)
+      this.#reported.delete(filter)
+    }
+  }
+
+  has(subscription: number): boolean {
+    return this.#readers.has(subscription)
+  }
+
+  isUnopened(filter: string): boolean {
+    return this.#unopened.has(filter)
+  }
+
+  /** @returns after which position it has to catch up; undefined: it has missed nothing */
+  open(subscription: number, filters: readonly string[]): Position | undefined {
+    const isBehind = filters.some((filter) => this.#unopened.get(filter) !== undefined)
+    const starts = filters.map(
+      (filter) =>
+        [
+          filter,
+          this.#unopened.get(filter) ?? Math.max(this.#seen.end, this.#told.get(filter) ?? 0),
+        ] as const,
+    )
+    for (const filter of filters) this.#unopened.delete(filter)
+    const handled = new Handled(this.#seen)
+    const reader: Reader = {
+      filters,
+      handled,
+      floors: new Map(starts),
+      lastHandled: 0,
+      handedUpTo: undefined,
+      starts: undefined,
+    }
+    this.#readers.set(subscription, reader)
+    this.#cache.clear()
+    return isBehind ? this.#catchUp(reader, new Map(starts)) : undefined
+  }
+
+  /** It gets nothing until `resume`. */
+  suspend(subscription: number): void {
+    const reader = this.#readers.get(subscription)
+    if (reader !== undefined) reader.handedUpTo ??= this.#seen.end
+  }
+
+  /** @returns after which position it has to catch up */
+  resume(subscription: number): Position | undefined {
+    const reader = this.#readers.get(subscription)
+    if (reader?.handedUpTo === undefined) return undefined
+    const { filters, floors, handedUpTo } = reader
+    const startOf = (filter: string): LogIndex => Math.max(handedUpTo, floors.get(filter) ?? 0)
+    return this.#catchUp(reader, new Map(filters.map((filter) => [filter, startOf(filter)])))
+  }
+
+  /** It gets live messages from here on. */
+  began(subscription: number): void {
+    const reader = this.#readers.get(subscription)
+    if (reader !== undefined) reader.handedUpTo = reader.starts = undefined
+  }
+
+  /** @param isKept whether the device keeps a filter without this subscription */
+  close(subscription: number, isKept: (filter: string) => boolean): void {
+    const reader = this.#readers.get(subscription)
+    if (reader === undefined) return
+    this.#readers.delete(subscription)
+    this.#cache.clear()
+    for (const filter of reader.filters) {
+      if (this.#isOpen(filter)) continue
+      if (isKept(filter)) this.#unopened.set(filter, this.#positionOf(reader, filter))
+      else this.#reported.delete(filter)
+    }
+  }
+
+  /** A live message has come. @param isNew it is handed out */
+  passed(broadcast: Broadcast, isNew: boolean): void {
+    const { topic, index } = broadcast
+    if (topic === undefined || this.#unopened.size + this.#readers.size === 0) return
+    let readers = this.#cache.get(topic)
+    if (readers === undefined) {
+      for (const [filter, position] of this.#unopened)
+        if (position === undefined && filterMatches(filter, topic)) this.#unopened.set(filter, index - 1)
+      readers = [...this.#readers.values()].filter(({ filters }) =>
+        filters.some((filter) => filterMatches(filter, topic)),
+      )
+      if (this.#cache.size >= maxCached) this.#cache.clear()
+      this.#cache.set(topic, readers)
+    }
+    if (!isNew) return
+    for (const { handled, handedUpTo } of readers) if (handedUpTo === undefined) handled.handedOut(broadcast)
+  }
+
+  /**
+   * A replayed message has come for this subscription.
+   * @returns `backlog`: it is handed out like a live one; `handled`: an earlier run had it; `history`: the program asked for it
+   */
+  replayed(subscription: number, broadcast: Broadcast): 'backlog' | 'handled' | 'history' {
+    const reader = this.#readers.get(subscription)
+    if (reader?.starts === undefined || reader.handedUpTo === undefined) return 'history'
+    const { topic = '', epoch, index } = broadcast
+    if (![...reader.starts].some(([filter, start]) => index > start && filterMatches(filter, topic)))
+      return 'handled'
+    reader.handled.handedOut(broadcast)
+    // A replay goes on through entries that were truncated meanwhile. They tell no position in the new log.
+    if (this.#seen.has(epoch, index)) reader.handedUpTo = index
+    else reader.handled.cutTo(reader.handedUpTo)
+    return 'backlog'
+  }
+
+  /** @returns by how many log entries this subscription has advanced */
+  handled(subscription: number, position: Position): number {
+    const reader = this.#readers.get(subscription)
+    if (reader === undefined) return 0
+    const before = reader.lastHandled
+    reader.handled.done(position)
+    reader.lastHandled = position.index
+    return Math.max(1, position.index - before)
+  }
+
+  /** The program is told of this gap. A later run that opens a filter must be told too. */
+  missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
+    this.#gap = { from, to }
+    // At a login the server says where each filter stood.
+    if (isOfLogin) return
+    for (const [filter, position] of this.#unopened) this.#unopened.set(filter, position ?? from - 1)
+  }
+
+  /** What was seen after `end` is not in the log. */
+  cutTo(end: LogIndex): void {
+    this.#gap.to = Math.min(this.#gap.to, end)
+    const cut = (positions: Map<string, LogIndex | undefined> | undefined): void => {
+      for (const [filter, position = 0] of positions ?? []) if (position > end) positions?.set(filter, end)
+    }
+    cut(this.#unopened)
+    cut(this.#told)
+    for (const reader of this.#readers.values()) {
+      reader.handled.cutTo(end)
+      if (reader.handedUpTo !== undefined) reader.handedUpTo = Math.min(reader.handedUpTo, end)
+      cut(reader.floors)
+      cut(reader.starts)
+    }
+  }
+
+  /** The filters to report along with the device's cursor: those behind it, and those that have handled more. */
+  apartFrom(cursor: LogIndex): readonly (readonly [filter: string, index: LogIndex])[] {
+    const ahead = new Set(
+      [...this.#readers.values()].flatMap(({ lastHandled, filters }) =>
+        lastHandled > cursor ? filters : [],
+      ),
+    )
+    return [...this.#positions()].flatMap(([filter, position]) => {
+      if (position < cursor) this.#reported.add(filter)
+      if (ahead.has(filter)) return [[filter, position] as const]
+      return this.#reported.has(filter) ? [[filter, Math.min(position, cursor)] as const] : []
+    })
+  }
+
+  #positions(): ReadonlyMap<string, LogIndex> {
+    const positions = new Map<string, LogIndex>()
+    for (const [filter, position] of this.#unopened) positions.set(filter, position ?? this.#seen.end)
+    for (const reader of this.#readers.values())
+      for (const filter of reader.filters)
+        positions.set(filter, Math.min(positions.get(filter) ?? Infinity, this.#positionOf(reader, filter)))
+    return positions
+  }
+
+  #positionOf({ handled, handedUpTo = Infinity, floors }: Reader, filter: string): LogIndex {
+    return Math.min(this.#seen.end, Math.max(floors.get(filter) ?? 0, Math.min(handled.end, handedUpTo)))
+  }
+
+  #isOpen(filter: string): boolean {
+    return [...this.#readers.values()].some(({ filters }) => filters.includes(filter))
+  }
+
+  #catchUp(reader: Reader, starts: Map<string, LogIndex>): Position | undefined {
+    const lowest = Math.min(...starts.values())
+    const index = lowest >= this.#gap.from - 1 ? Math.max(lowest, this.#gap.to) : lowest
+    reader.starts = starts
+    reader.handedUpTo = index
+    // Index 0 is in every log, whatever the epoch.
+    return { epoch: this.#seen.epochAt(index) ?? ('' as Position['epoch']), index }
+  }
+}

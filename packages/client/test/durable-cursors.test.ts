@@ -1,0 +1,129 @@
+/** Each durable subscription of a device has its own cursor. */
+import test from 'ava'
+import type { Connection, Subscription } from '@jwp/client'
+import { until } from '@jwp/transport'
+import { deviceWith, range, take } from './support/device.js'
+
+const open = (connection: Connection, filters: string | string[]): Subscription =>
+  connection.subscribe(filters, { durable: true })
+
+for (const window of [undefined, 8])
+  test(`a run that opens one filter leaves the other's backlog alone, window ${window}`, async (t) => {
+    const { run, publish } = await deviceWith(t, ['a', 'b'])
+    await publish('b', range(0, 1_100))
+    for (const k of [0, 1]) {
+      await publish('a', [k])
+      const connection = await run({ window })
+      t.deepEqual(await take(open(connection, 'a'), 1), [k])
+      t.deepEqual(connection.durable, ['b'])
+      await connection.close()
+    }
+    for (const part of [range(0, 600), range(600, 1_101), [1_101]]) {
+      const connection = await run({ window })
+      const b = open(connection, 'b')
+      if (part[0] !== 0) await publish('b', part.slice(-1))
+      t.deepEqual(await take(b, part.length), part)
+      await connection.close()
+    }
+  })
+
+test('a filter that is opened late gets its backlog, then live messages', async (t) => {
+  const { run, publish } = await deviceWith(t, ['a', 'b'])
+  await publish('b', range(0, 1_100))
+  await publish('a', [0])
+  const connection = await run()
+  await take(open(connection, 'a'), 1)
+  const b = open(connection, 'b')
+  t.like(await b[Symbol.asyncIterator]().next(), { value: { activity: { k: 0 }, past: undefined } })
+  await publish('b', [1_100])
+  t.deepEqual(await take(b, 1_100), range(1, 1_101))
+})
+
+test('a subscription without a loop does not block the others', async (t) => {
+  const { run, publish } = await deviceWith(t, ['a', 'b'])
+  await publish('b', range(0, 300))
+  const connection = await run({ maxBuffered: 16 })
+  const [a, b] = [open(connection, 'a'), open(connection, 'b')]
+  for (const k of [0, 1]) {
+    await publish('a', [k])
+    t.deepEqual(await take(a, 1), [k])
+    t.deepEqual(await take(b, 100), range(100 * k, 100 * k + 100))
+  }
+  await connection.close()
+  await publish('a', [2])
+  const next = await run()
+  t.deepEqual(await take(open(next, 'a'), 1), [2])
+  t.deepEqual(await take(open(next, 'b'), 100), range(200, 300))
+})
+
+test('a subscription that is ahead of another does not repeat in the next run', async (t) => {
+  const { run, publish } = await deviceWith(t, ['a', 'b'])
+  await publish('b', [0, 1])
+  await publish('a', [0, 1])
+  const first = await run()
+  open(first, 'b')
+  t.deepEqual(await take(open(first, 'a'), 1), [0])
+  await first.close()
+  const second = await run()
+  const [a, b] = [open(second, 'a'), open(second, 'b')]
+  t.deepEqual([await take(a, 1), await take(b, 2)], [[1], [0, 1]])
+})
+
+test('one subscription to several filters continues each at its cursor, in log order', async (t) => {
+  const { run, publish } = await deviceWith(t, ['a', 'b'])
+  for (const k of range(0, 6)) await publish(k % 2 === 0 ? 'b' : 'a', [k])
+  const first = await run()
+  t.deepEqual(await take(open(first, 'a'), 2), [1, 3])
+  await first.close()
+  t.deepEqual(await take(open(await run(), ['a', 'b']), 4), [0, 2, 4, 5])
+})
+
+test('overlapping filters each get a message once', async (t) => {
+  const { run, publish } = await deviceWith(t, ['a/x', 'a/#'])
+  await publish('a/x', [0, 1])
+  const first = await run()
+  t.deepEqual(await take(open(first, 'a/x'), 2), [0, 1])
+  await first.close()
+  await publish('a/x', [2])
+  const second = await run()
+  const [narrow, wide] = [open(second, 'a/x'), open(second, 'a/#')]
+  t.deepEqual([await take(narrow, 1), await take(wide, 3)], [[2], [0, 1, 2]])
+})
+
+test('below feature level 3 nothing stalls or is lost, and the level stays', async (t) => {
+  const { run, publish, server } = await deviceWith(t, ['a', 'b'], { level: 'keep' })
+  await publish('b', range(0, 1_100))
+  await publish('a', [0])
+  const first = await run()
+  t.deepEqual(await take(open(first, 'a'), 1), [0])
+  await first.close()
+  t.deepEqual(await take(open(await run(), 'b'), 1_100), range(0, 1_100))
+  t.is(server.status().levels?.log, 1)
+})
+
+test('a held subscription keeps its backlog beyond the retention while the device is online', async (t) => {
+  const { run, publish, publisher, server } = await deviceWith(t, ['a', 'b'], {
+    retentionMs: 1_000,
+  })
+  await publisher.send({}, { topic: 'other' })
+  await publish('b', [0])
+  const connection = await run({ limits: { confirmEveryMs: 1 } })
+  await until(() => server.status().levels?.log === 3, 'the cursor entry')
+  await until(() => server.status().log.first > 1, 'the retention')
+  await publish('b', [1])
+  t.deepEqual(await take(open(connection, 'b'), 2), [0, 1])
+})
+
+test('a restarted durable subscription gets the retained messages, each once', async (t) => {
+  const { run, publish, publisher } = await deviceWith(t, ['lamp/+'])
+  await publisher.send({ k: 'on' }, { topic: 'lamp/a', retain: true })
+  for (const k of [0, 1]) {
+    const connection = await run()
+    const lamps = open(connection, 'lamp/+')
+    t.deepEqual(await take(lamps, 1), ['on'])
+    await connection.send({}, { topic: 'barrier' })
+    await publish('lamp/b', [k])
+    t.deepEqual(await take(lamps, 1), [k])
+    await connection.close()
+  }
+})

@@ -1,0 +1,106 @@
+/**
+ * A device's program with one subscription per durable filter. It opens each after a while of its own, reads each at its
+ * own pace, and suspends some for a time. A short run leaves some unopened.
+ */
+import type { Broadcast, ClientInput } from '@jwp/client/core'
+import { takes } from '../checks/takes.js'
+import type { WorldParts } from '../world-parts.js'
+import { Handling } from './handling.js'
+
+interface Loop {
+  readonly filter: string
+  readonly handling: Handling
+  state: 'unopened' | 'opening' | 'live' | 'suspended'
+  /** Messages handed to it, and how many of them it has not handled. */
+  readonly got: Set<string>
+  pending: number
+}
+
+export class DurableLoops {
+  /** Every message that a loop has handled, as `filter publisher:n`. */
+  readonly handled = new Set<string>()
+  /** Messages that a loop got twice in this run. */
+  readonly repeated: string[] = []
+  readonly #parts: WorldParts
+  readonly #handle: (input: ClientInput) => void
+  readonly #isAlive: () => boolean
+  readonly #loops = new Map<number, Loop>()
+  #count = 0
+
+  constructor(parts: WorldParts, handle: (input: ClientInput) => void, isAlive: () => boolean) {
+    this.#parts = parts
+    this.#handle = handle
+    this.#isAlive = isAlive
+  }
+
+  get whyWaiting(): string | undefined {
+    const loop = [...this.#loops.values()].find(({ state, pending }) => state !== 'live' || pending > 0)
+    return loop && `has ${loop.filter} ${loop.state}, with ${loop.pending} messages to handle`
+  }
+
+  /** At the first login. */
+  start(filters: Iterable<string>): void {
+    if (this.#count > 0) return
+    const { queue, random } = this.#parts
+    for (const filter of filters) {
+      const subscription = ++this.#count
+      const handling = new Handling(this.#parts, ({ publisher, n, epoch, index }) => {
+        if (!this.#isAlive()) return
+        loop.pending--
+        this.handled.add(`${filter} ${publisher}:${n}`)
+        this.#handle({ type: 'handled', epoch, index, subscription })
+      })
+      const loop: Loop = { filter, handling, state: 'unopened', got: new Set(), pending: 0 }
+      this.#loops.set(subscription, loop)
+      queue.after(random.pick([0, 0, 300, 2_500]), () => this.#open(subscription))
+    }
+  }
+
+  end(filter: string): void {
+    for (const [subscription, loop] of this.#loops) {
+      if (loop.filter !== filter) continue
+      if (loop.state === 'unopened') this.#open(subscription)
+      this.#loops.delete(subscription)
+      this.#handle({ type: 'unsubscribe', filters: [filter], subscription })
+    }
+  }
+
+  began(subscription: number): void {
+    const loop = this.#loops.get(subscription)
+    if (loop?.state !== 'opening') return
+    loop.state = 'live'
+    const { queue, random } = this.#parts
+    if (random.chance(0.3)) queue.after(random.between(0, 1_000), () => this.#suspend(subscription, loop))
+  }
+
+  /** @param only the subscription that it is for; undefined: it is live */
+  deliver(broadcast: Broadcast, only: number | undefined): void {
+    const { topic, publisher, n } = broadcast
+    if (topic === undefined) return
+    for (const [subscription, loop] of this.#loops) {
+      if (only === undefined ? loop.state !== 'live' || !takes(loop.filter, topic) : only !== subscription)
+        continue
+      const key = `${publisher}:${n}`
+      if (loop.got.has(key)) this.repeated.push(`${loop.filter} ${key}`)
+      loop.got.add(key)
+      loop.pending++
+      loop.handling.begin({ ...broadcast, text: '' })
+    }
+  }
+
+  #open(subscription: number): void {
+    const loop = this.#loops.get(subscription)
+    if (loop?.state !== 'unopened') return
+    loop.state = 'opening'
+    this.#handle({ type: 'subscribe', filters: [loop.filter], durable: true, subscription })
+  }
+
+  #suspend(subscription: number, loop: Loop): void {
+    loop.state = 'suspended'
+    this.#handle({ type: 'suspend', subscription })
+    this.#parts.queue.after(this.#parts.random.between(0, 1_500), () => {
+      loop.state = 'opening'
+      this.#handle({ type: 'resume', subscription })
+    })
+  }
+}

@@ -1,0 +1,95 @@
+/** A subscription that a device has not opened keeps its backlog, whatever happens to the servers and whichever release runs. */
+import { join } from 'node:path'
+import * as current from '@jwp/client'
+import test, { type ExecutionContext } from 'ava'
+import { RealNetwork } from '../support/real-network.js'
+import { buildOf } from '../support/releases.js'
+
+const account = { username: 'ann', secret: 'horse' }
+const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, k) => from + k)
+
+/** Runs of a device with the durable filters `a` and `b`. 1,100 messages wait on `b`, then one on `a`. */
+async function deviceAt(t: ExecutionContext, servers: string[]) {
+  const connect = async (library = current): Promise<current.Connection> => {
+    const connection = await library.connect({ servers, ...account, device: 'phone' })
+    t.teardown(() => connection.close({ now: true }))
+    return connection
+  }
+  const publish = async (topic: string, numbers: number[]): Promise<void> => {
+    const publisher = await current.connect({ servers })
+    await Promise.all(numbers.map((k) => publisher.send({ k }, { topic })))
+    await publisher.close()
+  }
+  const read = async (filter: string, count: number, library = current): Promise<unknown[]> => {
+    const connection = await connect(library)
+    const taken: unknown[] = []
+    for await (const { activity } of connection.subscribe(filter, { durable: true }))
+      if (taken.push(activity['k']) === count) break
+    await connection.close()
+    // A login is logged after the logout before it, at the same server.
+    await (await connect()).close()
+    return taken
+  }
+  await current.register({ servers, ...account })
+  const first = await connect()
+  await first.subscribe(['a', 'b'], { durable: true }).ready
+  await first.close()
+  await publish('b', range(0, 1_100))
+  await publish('a', [0])
+  t.deepEqual(await read('a', 1), [0])
+  return { publish, read }
+}
+
+const addressesOf = (network: RealNetwork, ...letters: string[]): Promise<string[]> =>
+  Promise.all(letters.map(async (letter) => `localhost:${await network.portFor(letter)}`))
+
+test.serial('cursors survive a failover, a restart from disk and a restore', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a')
+  await network.startOnDisk('b', 'a')
+  const { publish, read } = await deviceAt(t, await addressesOf(network, 'b', 'a', 'r'))
+  const check = async (round: number): Promise<void> => {
+    await publish('a', [round + 1])
+    t.deepEqual(await read('a', 1), [round + 1])
+    t.deepEqual(await read('b', 100), range(100 * round, 100 * round + 100))
+  }
+  await network.kill('a')
+  await check(0)
+
+  await network.kill('b')
+  await network.startOnDisk('b')
+  await check(1)
+
+  const file = join(network.folder, 'cluster.backup')
+  t.is(await network.start('backup', 0, ['backup', file, '-rp', String(network.server('b').port)]).ended, 0)
+  await network.kill('b')
+  t.is(
+    await network.start('restore', 0, ['restore', file, '--data', join(network.folder, 'data-r')]).ended,
+    0,
+  )
+  await network.startOnDisk('r')
+  await check(2)
+})
+
+test.serial('a released client gets a held backlog once', async (t) => {
+  const released = (await import((await buildOf('cc1a9ffd')).client)) as typeof current
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a')
+  const { publish, read } = await deviceAt(t, await addressesOf(network, 'a'))
+  t.deepEqual(await read('b', 600, released), range(0, 600))
+  t.deepEqual(await read('b', 500, released), range(600, 1_100))
+  await publish('b', [1_100])
+  await publish('a', [1])
+  t.deepEqual([await read('b', 1), await read('a', 1)], [[1_100], [1]])
+})
+
+test.serial('at a released server, an unopened filter neither stalls nor loses its backlog', async (t) => {
+  const { jwp: program } = await buildOf('cc1a9ffd')
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a', undefined, [], { program })
+  const { read } = await deviceAt(t, await addressesOf(network, 'a'))
+  t.deepEqual(await read('b', 1_100), range(0, 1_100))
+})
