@@ -27,8 +27,7 @@ import {
   LogRun,
   logRuns,
   type Address,
-  type LogEntry,
-} from '@jwp/protocol'
+  type LogEntry, newestLevel } from '@jwp/protocol'
 import {
   applyChange,
   nothingStored,
@@ -280,7 +279,7 @@ test('what older software cannot read is not given to it: the format rises befor
     await tables.root.close()
     return format
   }
-  const body = Buffer.from('{"level":2}')
+  const body = Buffer.from(JSON.stringify({ level: newestLevel }))
   for (const [n, kind, format] of [
     [1, 'activity', firstFormat],
     [2, 'level', newestFormat],

@@ -49,7 +49,7 @@ test('a level rises when all servers speak it, and never again to the same one',
   ])
   t.regex(
     JSON.stringify(answersIn(raise(root, newestLevel + 1))),
-    /knows no level above 2: install a newer one/,
+    new RegExp(`knows no level above ${newestLevel}: install a newer one`),
   )
 })
 

@@ -450,6 +450,13 @@ export const mutants: readonly Mutant[] = [
     in: 'people',
   },
   {
+    title: "an unopened durable subscription follows its device's cursor",
+    file: 'client/dist/core/cursors.js',
+    from: 'position === undefined && filterMatches(filter, topic)',
+    to: 'false',
+    in: 'people',
+  },
+  {
     title: 'a device that logs in again has subscribed to nothing',
     file: 'server/dist/core/projections/presence.js',
     from: '...durableOf(before),',
