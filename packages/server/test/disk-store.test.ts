@@ -27,7 +27,9 @@ import {
   LogRun,
   logRuns,
   type Address,
-  type LogEntry, newestLevel } from '@jwp/protocol'
+  type LogEntry,
+  newestLevel,
+} from '@jwp/protocol'
 import {
   applyChange,
   nothingStored,

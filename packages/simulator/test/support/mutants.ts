@@ -242,7 +242,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a second connection to a server begins with what comes',
     file: 'server/dist/core/presence/presence-tracker.js',
-    from: 'Math.max(connection[2], this.#hadHere(recipient))',
+    from: 'Math.max(connection[2], durableCursors.isPending(recipient) ? 0 : this.#hadHere(recipient))',
     to: 'row.connections.length > 1 ? index : connection[2]',
     in: 'people',
   },
