@@ -11,7 +11,15 @@ import { strikeFault } from './faults/strike-fault.js'
 import { findTarget, type Target } from './faults/target.js'
 import { Network } from './network/network.js'
 import { Observers, type Observer } from './observers.js'
-import type { ClientPlan, MembersPlan, ServerPlan, VisitPlan, WorldPlan } from './plan/world-plan.js'
+import type {
+  ClientPlan,
+  MembersPlan,
+  RoomsPlan,
+  ServerPlan,
+  VisitPlan,
+  WorldPlan,
+} from './plan/world-plan.js'
+import { EventSourceClient } from './processes/event-source-client.js'
 import { Account } from './processes/account.js'
 import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
@@ -64,6 +72,7 @@ export class World implements FaultScene {
   readonly users: readonly User[]
   /** Those that read topics. */
   readonly roomClients: RoomClient[] = []
+  readonly eventSources: EventSourceClient[] = []
   /** Those whose accounts are changed. */
   readonly members: MemberClient[] = []
   /** Those of another version, by the name of the server in whose place each is or was. */
@@ -131,6 +140,7 @@ export class World implements FaultScene {
         alive[server % Math.max(1, alive.length)]?.receive({ type: 'change-access', request: 0, change })
       })
     }
+    this.#startEventSource(plan.rooms?.eventSource)
     this.#startMembers(plan.members)
     for (const fault of plan.faults) {
       if (fault.atMs < plan.harmMs) this.queue.after(fault.atMs, () => strikeFault(this, fault))
@@ -170,7 +180,19 @@ export class World implements FaultScene {
     this.clock.start()
     for (const client of [...this.clients, ...this.topicClients, ...this.roomClients, ...this.members])
       client.stopPublishing()
-    for (const user of this.users) user.settle()
+    for (const client of [...this.users, ...this.eventSources]) client.settle()
+  }
+
+  #startEventSource(plan: RoomsPlan['eventSource']): void {
+    if (plan === undefined) return
+    const options = {
+      name: 'e0',
+      from: plan.last === 0 ? undefined : { last: plan.last },
+      servers: () => new Map(this.alive().map(({ host, core }) => [this.#endpointsOf([host])[0]!, core])),
+    }
+    this.queue.after(plan.startAtMs, () =>
+      this.eventSources.push(new EventSourceClient(this.#parts, options)),
+    )
   }
 
   #startMembers({ members, changes }: MembersPlan = { members: [], changes: [] }): void {

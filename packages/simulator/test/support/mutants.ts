@@ -37,6 +37,13 @@ export const maxRuns = 300
  */
 export const mutants: readonly Mutant[] = [
   {
+    title: 'an event stream that is resumed within its history sends that history again',
+    file: 'server/dist/core/sse/event-session.js',
+    from: 'index <= pending[progress] || ',
+    to: '',
+    in: 'none',
+  },
+  {
     title: 'a server that holds less takes over as well: no "better position"',
     file: 'server/dist/core/tree/election.js',
     from: 'isBetterPosition(answer.position, own)',

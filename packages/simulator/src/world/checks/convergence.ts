@@ -58,7 +58,7 @@ function whyClientsWait(world: World, root: ServerProcess): string | undefined {
   }
   let last = lastIndex
   while (last > 0 && entryAt(last)?.topic === undefined) last--
-  for (const room of world.roomClients) {
+  for (const room of [...world.roomClients, ...world.eventSources]) {
     const why = room.whyWaiting(last)
     if (why !== undefined) return `${room.options.name} ${why}`
   }

@@ -14,6 +14,7 @@ import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
 import { DurableDelivery } from './durable-delivery.js'
 import { DeliveryOrder } from './delivery-order.js'
+import { judgeEventStreams } from './event-streams.js'
 import { FairOffers } from './fair-offers.js'
 import { GrowthBounds } from './growth-bounds.js'
 import { ForeignVersions } from './foreign-versions.js'
@@ -285,6 +286,8 @@ export class Judge {
     const rules = new RoomRules(log)
     this.#readingRights.judge(log, world.roomClients, rules, this.#isOneHistory())
     this.#past.judge(log, world.roomClients, rules, this.#isOneHistory())
+    if (this.#isOneHistory())
+      judgeEventStreams(log, world.eventSources, rules, (promise, what) => this.accuse(promise, what))
     this.#letters.judge(log, world.roomClients, this.#isOneHistory())
     this.#refusals.judge(log, world.roomClients)
     if (this.#isOneHistory()) this.#quietMoves.judge(log)

@@ -66,7 +66,10 @@ export class MemoryBounds implements Observer {
     const sessions = roomClients.reduce((sum, client) => sum + client.sessions, 0)
     const processes = servers.length + programs.length + sessions + runs
     const living =
-      programs.filter((client) => client.isAlive).length + roomClients.length + world.members.length
+      programs.filter((client) => client.isAlive).length +
+      roomClients.length +
+      world.members.length +
+      world.eventSources.length
     const { limits } = world.plan
     // Where silent sessions are kept by entries now and then, the latest of those has not been dropped yet; and after a
     // clock that was behind it is old from the beginning.

@@ -17,7 +17,14 @@ import { drawUpgrade, oldLevel } from '../faults/upgrade-fault.js'
 import type { DiskPace } from '../processes/disk.js'
 import { longestPartitionMs } from '../simulated-timing.js'
 import { drawLongLines } from './draw-lines.js'
-import { drawLetters, drawPast, drawRetainedBytes, drawRooms, withSilences } from './draw-rooms.js'
+import {
+  drawEventSource,
+  drawLetters,
+  drawPast,
+  drawRetainedBytes,
+  drawRooms,
+  withSilences,
+} from './draw-rooms.js'
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
 import { withTokens } from './with-tokens.js'
@@ -96,7 +103,12 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
       ? {
           rooms: withSilences(
             seed,
-            { ...drawRooms(new Random(seed ^ 0x4005), harmMs), ...drawLetters(seed), ...drawPast(seed) },
+            {
+              ...drawRooms(new Random(seed ^ 0x4005), harmMs),
+              ...drawLetters(seed),
+              ...drawPast(seed),
+              ...drawEventSource(seed),
+            },
             harmMs,
           ),
         }

@@ -11,6 +11,14 @@ export const drawLetters = (seed: number): Pick<RoomsPlan, 'letters'> =>
 export const drawPast = (seed: number): Pick<RoomsPlan, 'asksForPast'> =>
   new Random(seed ^ 0x9a57).chance(0.6) ? { asksForPast: true } : {}
 
+/** Drawn apart as well. */
+export function drawEventSource(seed: number): Pick<RoomsPlan, 'eventSource'> {
+  const random = new Random(seed ^ 0x55e)
+  return random.chance(0.5)
+    ? { eventSource: { startAtMs: 1_500 + random.below(3_000), last: random.pick([0, 3, 20]) } }
+    : {}
+}
+
 /** Drawn apart, too: in some worlds clients may not publish everywhere either. */
 export function withSilences(seed: number, rooms: RoomsPlan, harmMs: number): RoomsPlan {
   const random = new Random(seed ^ 0x511e7)

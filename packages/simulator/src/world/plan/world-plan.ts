@@ -105,6 +105,8 @@ export interface UserPlan {
 
 /** Clients that read topics, and changes of who may. */
 export interface RoomsPlan {
+  /** A subscriber to all rooms over server-sent events, with so many messages of history. */
+  readonly eventSource?: { readonly startAtMs: number; readonly last: number }
   /** They also write to one another's inboxes, and try to read those of others. Default: no. */
   readonly letters?: boolean
   /** Some of what they say is retained, and they ask for what was said before. Default: no. */

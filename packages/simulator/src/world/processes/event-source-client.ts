@@ -1,0 +1,143 @@
+/**
+ * A browser's EventSource together with the server's `EventSession` for it. It keeps nothing but its last event id, loses
+ * its connection now and then, and reconnects to any server, as behind a load balancer.
+ */
+import {
+  anonymous,
+  asSessionToken,
+  positionAtEnd,
+  type LinePosition,
+  type ReplayStart,
+  type ServerCommand,
+} from '@jwp/protocol'
+import { EventSession, parseEventId, type LogPosition, type ServerCore } from '@jwp/server/core'
+import type { Surroundings } from '../surroundings.js'
+import { LineSocket } from './line-socket.js'
+
+export interface EventSourceOptions {
+  readonly name: string
+  readonly from: ReplayStart | undefined
+  /** The running servers, by `host:port`. */
+  readonly servers: () => ReadonlyMap<string, Pick<ServerCore, 'isBehind' | 'lineageTo'>>
+}
+
+const retryMs = 100
+const catchUpTimeoutMs = 2_000
+/** Longer than the server's ping interval, as the heartbeats of a stream are. */
+const silenceLimitMs = 12_000
+
+export class EventSourceClient {
+  readonly options: EventSourceOptions
+  readonly got: LinePosition[] = []
+  /** Its first event id. */
+  since: LogPosition | undefined
+  hasGap = false
+  connections = 0
+  readonly #parts: Surroundings
+  #lastEventId = ''
+  #socket: LineSocket | undefined
+  #heardMs = 0
+  #isFlaky = true
+
+  constructor(parts: Surroundings, options: EventSourceOptions) {
+    this.options = options
+    this.#parts = parts
+    this.#connect(undefined)
+  }
+
+  /** The faults are over. */
+  settle(): void {
+    this.#isFlaky = false
+  }
+
+  /** @param last the index of the last activity with a topic */
+  whyWaiting(last: number): string | undefined {
+    const index = parseEventId(this.#lastEventId)?.index ?? 0
+    return this.#socket === undefined || index < last ? `has got ${index} of ${last}` : undefined
+  }
+
+  #connect(wanted: string | undefined, untilMs = this.#parts.queue.nowMs + catchUpTimeoutMs): void {
+    const { queue, random, network, platform } = this.#parts
+    const servers = this.options.servers()
+    if (servers.size === 0) return this.#retry()
+    const endpoint = wanted !== undefined && servers.has(wanted) ? wanted : random.pick([...servers.keys()])
+    const server = servers.get(endpoint)!
+    const cursor = parseEventId(this.#lastEventId)
+    if (cursor !== undefined && server.isBehind(cursor) && queue.nowMs < untilMs)
+      return queue.after(20, () => this.#connect(endpoint, untilMs))
+    network.dial(this.options.name, endpoint, 'client', {
+      failed: () => this.#retry(),
+      opened: (connection) => {
+        const token = asSessionToken(
+          platform.sha256Hex(`${this.options.name} ${++this.connections}`).slice(0, 32),
+        )
+        const resume = cursor && { cursor, lineage: server.lineageTo(cursor), session: token }
+        const drop = (to?: string): void => this.#drop(socket, to)
+        const session = new EventSession(
+          { credentials: { username: anonymous }, filters: ['room/+'], from: this.options.from, resume },
+          {
+            toServer: (command) => socket.writeLine(JSON.stringify(command)),
+            write: (text) => this.#read(socket, text),
+            reject: () => drop(),
+            end: drop,
+          },
+        )
+        const socket: LineSocket = new LineSocket(connection, 'dialler', platform, {
+          line: (line) => {
+            if (this.#socket !== socket) return
+            this.#heardMs = queue.nowMs
+            const position = positionAtEnd(line)
+            const command = position === undefined ? (JSON.parse(line) as ServerCommand) : undefined
+            // The simulated connection is not pinned, so it goes where the servers expect it.
+            if (command?.command === 'REDIRECT') return drop(`${command.hostname}:${command.port}`)
+            if (command === undefined) session.message(position!, line)
+            else session.command(command)
+            if (this.#socket === socket) socket.flush()
+          },
+          closed: () => drop(),
+        })
+        this.#socket = socket
+        this.#heardMs = queue.nowMs
+        this.#watch(socket)
+        queue.after(0, () => {
+          session.start(platform)
+          socket.flush()
+        })
+        return socket
+      },
+    })
+  }
+
+  #read(socket: LineSocket, text: string): void {
+    if (this.#socket !== socket) return
+    for (const line of text.split('\n')) {
+      if (line === 'event: gap') this.hasGap = true
+      if (line.startsWith('id: ')) this.#lastEventId = line.slice(4)
+      const position = line.startsWith('data: ') ? positionAtEnd(line) : undefined
+      if (position !== undefined) this.got.push(position)
+    }
+    this.since ??= parseEventId(this.#lastEventId)
+    const isInThePast = parseEventId(this.#lastEventId)?.pending !== undefined
+    if (this.#isFlaky && this.#parts.random.chance(isInThePast ? 0.3 : 0.01)) this.#drop(socket)
+  }
+
+  #watch(socket: LineSocket): void {
+    const { queue } = this.#parts
+    queue.after(1_000, () => {
+      if (queue.nowMs - this.#heardMs > silenceLimitMs) this.#drop(socket)
+      if (this.#socket === socket) this.#watch(socket)
+    })
+  }
+
+  #drop(socket: LineSocket, to?: string): void {
+    if (this.#socket !== socket) return
+    this.#socket = undefined
+    socket.close()
+    if (to === undefined) this.#retry()
+    else this.#connect(to)
+  }
+
+  #retry(): void {
+    this.#parts.queue.after(retryMs, () => this.#connect(undefined))
+  }
+}
