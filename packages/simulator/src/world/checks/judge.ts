@@ -273,7 +273,7 @@ export class Judge {
     this.#acknowledged.judge(accounted)
     this.#accountsSurvive.judge(log)
     this.#changedAccounts.judge(log)
-    this.#memory.judge()
+    this.#memory.judge(this.#isOneHistory())
     this.#levels.judge()
     this.#presence.judge()
     this.#backlog.judge(log)

@@ -30,6 +30,7 @@ export class MemoryBounds implements Observer {
   readonly #accuse: Accuse
   readonly #seen = new Map<ServerProcess, Sighting[]>()
   readonly #bases = new Map<ServerProcess, LogIndex>()
+  #terms = 0
 
   constructor(world: () => World, shadow: LogShadow, accuse: Accuse) {
     this.#world = world
@@ -39,6 +40,7 @@ export class MemoryBounds implements Observer {
 
   /** Of what was cut, others have the places now. */
   serverReports(server: ServerProcess, event: ServerEvent): void {
+    if (event.event === 'became-root') this.#terms++
     if (event.event !== 'entries-cut') return
     const kept = this.#seen.get(server)?.filter(({ index }) => index < event.from)
     if (kept !== undefined) this.#seen.set(server, kept)
@@ -58,12 +60,15 @@ export class MemoryBounds implements Observer {
   }
 
   /** To be called when the world has been whole for a while; where little is kept, for longer than `dropLagMs`. */
-  judge(): void {
+  judge(isOneHistory: boolean): void {
     const world = this.#world()
     const { servers, roomClients } = world
     const programs = [...world.clients, ...world.topicClients]
     const runs = world.members.reduce((sum, member) => sum + member.runs, 0)
-    const sessions = roomClients.reduce((sum, client) => sum + client.sessions, 0)
+    // A client begins a new session only when the log has lost its old one: by expiry, or in a change of root.
+    const mostEach =
+      world.plan.limits?.sessionLifetimeMs === undefined ? (isOneHistory ? 1 : this.#terms) : Infinity
+    const sessions = roomClients.reduce((sum, client) => sum + Math.min(client.sessions, mostEach), 0)
     const processes = servers.length + programs.length + sessions + runs
     const living =
       programs.filter((client) => client.isAlive).length +

@@ -97,11 +97,11 @@ export class ToldEverywhere implements Observer {
     const step = this.#steps.find((other) => index !== undefined && other.index >= index)
     if (step === undefined) return
     this.judged++
-    const { elapsedMs, queue, network } = this.#world()
+    const { elapsedMs, queue } = this.#world()
     // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
     const waitedMs = Math.min(
       elapsedMs - Math.max(step.atMs, this.#troubleMs),
-      queue.nowMs - network.slowedUntilMs,
+      queue.nowMs - this.#slowedUntilMs(client, server),
     )
     const limitMs = this.#limitMs()
     this.most = Math.max(this.most, waitedMs / limitMs)
@@ -110,6 +110,16 @@ export class ToldEverywhere implements Observer {
         'everywhere is told in time',
         `${client.options.name} heard of its ${told + 1} ${Math.round(waitedMs)} ms after all had applied it, not in ${Math.round(limitMs)}`,
       )
+  }
+
+  /** Only the links of the tree and the client's own connection carry what the acknowledgement waits for. */
+  #slowedUntilMs(client: ClientProcess, server: ServerProcess): number {
+    const world = this.#world()
+    const ofTree = world.alive().map(({ host, core }) => {
+      const { parent } = core.status()
+      return parent === undefined ? 0 : world.network.slowedUntilMs(host, parent.name)
+    })
+    return Math.max(world.network.slowedUntilMs(client.options.name, server.host), ...ofTree)
   }
 
   #disturbed(): void {

@@ -57,8 +57,8 @@ export class Network implements Carrier {
   readonly #hurries = new Set<() => void>()
 
   frameSent: Carrier['frameSent']
-  /** What set out to or from a slow host is under way until then, even if the host is slow no more. */
-  slowedUntilMs = 0
+  /** By pair of hosts: a frame that left while one of them was slow is in flight until then. */
+  readonly #slowedUntilMs = new Map<string, number>()
 
   constructor(queue: EventQueue, shape: NetworkShape, seed: number) {
     this.queue = queue
@@ -136,8 +136,16 @@ export class Network implements Carrier {
       base += Math.max(leastRetransmissionMs, 2 * this.#baseLatencyMs(from, to))
     if (this.#slowLinks.size > 0) base *= this.#slowLinks.get(pairOf(from, to)) ?? 1
     const takesMs = base * (this.#slow.get(from) ?? 1) * (this.#slow.get(to) ?? 1)
-    if (takesMs > base) this.slowedUntilMs = Math.max(this.slowedUntilMs, this.queue.nowMs + takesMs)
+    if (takesMs > base)
+      this.#slowedUntilMs.set(
+        pairOf(from, to),
+        Math.max(this.slowedUntilMs(from, to), this.queue.nowMs + takesMs),
+      )
     return takesMs
+  }
+
+  slowedUntilMs(one: HostName, other: HostName): number {
+    return this.#slowedUntilMs.get(pairOf(one, other)) ?? 0
   }
 
   /** @returns a function that gives the attempt up; nothing is reported afterwards. */
