@@ -18,8 +18,6 @@ import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { minify } from 'terser'
 import * as coreOptions from '../server/dist/core/options.js'
-import { mutants } from '../simulator/test/dist/support/mutants.js'
-import { missingRules } from './dist/play/plan/missing-rules.js'
 
 const here = fileURLToPath(new URL('.', import.meta.url))
 const site = `${here}dist/site`
@@ -34,18 +32,13 @@ const pages = [
 /** Those on demand are fetched by who looks at a world of `jwp sim`; its servers are whole. */
 const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.json`, 'utf8'))
 
-const compiledFiles = (folder, names) => `${folder}/(${names.join('|')})\\.js$`
-
-/** Processes of a simulated world that the playground never starts, and what only operators ask a server for. */
+/** Processes of a simulation that the playground never starts. */
 const leftOut = new RegExp(
-  [
-    compiledFiles('simulator/dist/world', [
-      'faults/strike-fault',
-      'processes/(foreign-server|handling|provisioner|registration|user|wire-copy)',
-      'processes/(independent|member|plain|room|visit|visitor)-client',
-    ]),
-    compiledFiles('server/dist/core', ['backup/backup-messages', 'figures', 'users', 'watch/load-report']),
-  ].join('|'),
+  `simulator/dist/world/(${[
+    'faults/strike-fault',
+    'processes/(foreign-server|handling|provisioner|registration|user|wire-copy)',
+    'processes/(event-source|independent|member|plain|room|visit|visitor)-client',
+  ].join('|')})\\.js$`,
 )
 
 const withoutThem = {
@@ -54,51 +47,6 @@ const withoutThem = {
     onLoad({ filter: leftOut }, ({ path }) => {
       const names = [...readFileSync(path, 'utf8').matchAll(/^export (?:class|const|function\*?) (\w+)/gm)]
       return { contents: names.map(([, name]) => `export class ${name} {}`).join('\n') }
-    })
-  },
-}
-
-/**
- * Pieces of a server that have nothing to do in the playground: nobody there has an account or a topic, or asks for
- * what was said before, there is no operator, no session is a day old, and nobody starts or ends servers but the one
- * who plays. Each is there, and does nothing (a test compares what is seen with what whole servers do).
- */
-const idle = new RegExp(
-  [
-    compiledFiles('server/dist/core', [
-      'accounts/(authentication|login-flood|login-guard|login-inquiry|outside-accounts|registration)',
-      'accounts/(access-changes|account-changes|dismissals|jobs|provisional-accounts|secret-change)',
-      'clients/(durable-subscriptions|events-topic|login-ends|subscribing)',
-      'delivery/(replays|topic-readers)',
-      'log/(level-changes|session-expiry)',
-      'placement/(draining|idle-end|provisioning|refuge|start-permits)',
-      'presence/(absent-devices|moves|presence-tracker)',
-      'tree/handing-on',
-      'watch/tracing',
-    ]),
-    compiledFiles('client/dist/core', ['own-secret']),
-  ].join('|'),
-)
-
-/** What even an idle piece has to do. */
-const stillDone = {
-  // It draws a number when it is made. Without that, all that its server draws later would be others.
-  'IdleEnd.constructor': 'constructor(needs) { needs.random.between(1, 1.5) }',
-  // Each login asks.
-  'DurableSubscriptions.of': 'of() { return [] }',
-}
-
-const withIdlePieces = {
-  name: 'with-idle-pieces',
-  setup({ onLoad }) {
-    onLoad({ filter: idle }, ({ path }) => {
-      const code = readFileSync(path, 'utf8')
-      const [, name] = /^export class (\w+)/m.exec(code)
-      const members = [...code.matchAll(/^    ((?:get )?\w+)\(.*\{$/gm)].map(([, member]) => member)
-      const idleMembers = members.flatMap(
-        (member) => stillDone[`${name}.${member}`] ?? (member === 'constructor' ? [] : `${member}() {}`),
-      )
-      return { contents: `export class ${name} { ${idleMembers.join(' ')} }` }
     })
   },
 }
@@ -145,7 +93,7 @@ const without = ({ file, from, to }) => ({
 })
 
 /** Of the servers in a playground. */
-const small = [onlyDefinitions, withoutThem, withIdlePieces, optionsAsNumbers]
+const small = [onlyDefinitions, withoutThem, optionsAsNumbers]
 
 async function bundle(from, to, plugins = to.endsWith('.css') ? [] : small) {
   const { outputFiles } = await build({
@@ -174,12 +122,19 @@ function isNew() {
     'client/dist/core',
     'pages/dist',
   ]
-    .concat('simulator/dist/world', 'simulator/test/dist')
+    .concat('simulator/dist/world')
     .map((folder) => `../${folder}/tsconfig.tsbuildinfo`)
   const own = ['static', 'src'].flatMap((folder) =>
     readdirSync(here + folder, { recursive: true }).map((file) => `${folder}/${file}`),
   )
-  const files = [...stamps, ...own, 'make-pages.js', 'package.json', '../../node_modules/.package-lock.json']
+  const files = [
+    ...stamps,
+    ...own,
+    'make-pages.js',
+    'missing-rules.json',
+    'package.json',
+    '../../node_modules/.package-lock.json',
+  ]
   return files.every((file) => statSync(here + file).mtimeMs < statSync(made).mtimeMs)
 }
 
@@ -201,11 +156,9 @@ async function make() {
       bundle(from, to, [onlyDefinitions, optionsAsNumbers]),
     ),
     ...Object.entries(bundles).map(([to, from]) => bundle(from, to)),
-    ...missingRules.map(({ name, mutant: title }) => {
-      const mutant = mutants.find((known) => known.title === title)
-      if (mutant === undefined) throw new Error(`no mutant is called "${title}"`)
-      return bundle(bundles['play/world.js'], `play/without/${name}.js`, [...small, without(mutant)])
-    }),
+    ...Object.entries(JSON.parse(readFileSync(`${here}missing-rules.json`, 'utf8'))).map(([name, mutation]) =>
+      bundle(bundles['play/world.js'], `play/without/${name}.js`, [...small, without(mutation)]),
+    ),
   ])
   rmSync(site, { recursive: true, force: true })
   for (const folder of ['play/without', 'tree']) mkdirSync(`${site}/${folder}`, { recursive: true })

@@ -1,13 +1,12 @@
 /**
  * Servers that lack one rule: each is a file of its own, made from the code with that rule taken out, and fetched when
- * somebody asks for it. `make-pages.js` finds the rule by its title among the mutants of the simulator's tests.
+ * somebody asks for it. `missing-rules.json` has the change to the code, by the rule's name.
  */
 import type { Act } from '@jwp/simulator/play'
 
 export interface MissingRule {
   /** Name of its file, and in addresses. */
   readonly name: string
-  readonly mutant: string
   /** The rule that they do not have. */
   readonly rule: string
   /** What shows it, in words, and as it is done for those who want to watch. */
@@ -22,7 +21,6 @@ export interface MissingRule {
 export const missingRules: readonly MissingRule[] = [
   {
     name: 'most-wins',
-    mutant: 'a server that holds less takes over as well: no "better position"',
     rule: 'When the root dies, only the server that has most may take its place.',
     hint: 'kill the root',
     acts: [{ atMs: 500, does: 'kill', to: ['a'] }],
@@ -31,7 +29,6 @@ export const missingRules: readonly MissingRule[] = [
   },
   {
     name: 'send-again',
-    mutant: 'what is cut from the log does not wait again',
     rule: 'When two halves meet, the one that gives way sends its messages again.',
     hint: 'cut off b for four seconds',
     acts: [
@@ -43,7 +40,6 @@ export const missingRules: readonly MissingRule[] = [
   },
   {
     name: 'ask-the-root',
-    mutant: 'the first server that is attached says yes: no walk to the root',
     rule: 'Only the root may say who hangs where.',
     hint: 'kill the root, and wait for ten seconds',
     acts: [{ atMs: 500, does: 'kill', to: ['a'] }],
