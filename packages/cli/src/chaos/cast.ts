@@ -11,6 +11,7 @@ import type { Extra } from './extra.js'
 import type { CreateUser } from './named-users.js'
 import { PageClients } from './pages/page-clients.js'
 import { Device } from './readers/device.js'
+import { EventStreamReader } from './readers/event-stream-reader.js'
 import { judgeReading, placesOf, type ReadingResult, type TopicReader } from './readers/reading-promise.js'
 import { drawFilters, everyTopic, topicOf } from './readers/rooms.js'
 import { TopicSpeaker } from './readers/topic-speaker.js'
@@ -60,6 +61,7 @@ export class Cast {
   readonly #speakers: readonly TopicSpeaker[]
   readonly #devices: readonly Device[]
   readonly #pages: PageClients | undefined
+  readonly #streams: readonly EventStreamReader[]
 
   /** All hear whatever is said after it resolves. */
   static async join(options: CastOptions): Promise<Cast> {
@@ -68,7 +70,8 @@ export class Cast {
     const audience = await joinAudience(options, pages)
     const speakers = extras.includes('topics') ? await joinSpeakers(options) : []
     const devices = extras.includes('devices') ? await joinDevices(options) : []
-    return new Cast(audience, speakers, devices, pages)
+    const streams = extras.includes('web') ? [await EventStreamReader.join(options.servers)] : []
+    return new Cast(audience, speakers, devices, pages, streams)
   }
 
   private constructor(
@@ -76,12 +79,19 @@ export class Cast {
     speakers: readonly TopicSpeaker[],
     devices: readonly Device[],
     pages: PageClients | undefined,
+    streams: readonly EventStreamReader[],
   ) {
+    this.#streams = streams
     this.audience = audience
     this.pageCount = pages === undefined ? 0 : audience.filter((_member, at) => isPage(at)).length
     this.#speakers = speakers
     this.#devices = devices
     this.#pages = pages
+  }
+
+  /** Of the clients and event streams that get every broadcast. */
+  get receiverCount(): number {
+    return this.audience.length + this.#streams.length
   }
 
   get publishers(): readonly SteadyPublisher[] {
@@ -111,12 +121,14 @@ export class Cast {
   /** `troubles`: when faults struck. */
   judge(hasOneOrder: (receipt: Receipt) => boolean, troubles: readonly Span[]): Verdict {
     const receivers = this.audience.map((member) => member.notes())
+    const mayRepeat = !receivers.every(({ received }) => received.every(hasOneOrder))
+    const streams = this.#streams.map((stream) => stream.notes(mayRepeat))
     const published = this.audience.map((member) => member.publisher.notes())
     const everybody = [...this.audience, ...this.#speakers, ...this.#devices]
     const speakers = this.#speakers.map((speaker) => speaker.notes())
     const devices = this.#devices.map((device) => device.notes(troubles))
     return {
-      audit: auditDeliveries(published, receivers, hasOneOrder),
+      audit: auditDeliveries(published, [...receivers, ...streams], hasOneOrder),
       topics: speakers.length > 0 ? this.#judgeReaders(speakers, hasOneOrder) : undefined,
       devices: devices.length > 0 ? this.#judgeReaders(devices, hasOneOrder) : undefined,
       refusedLogins: this.#devices.reduce((sum, { refusals }) => sum + refusals, 0),
@@ -133,13 +145,14 @@ export class Cast {
     })
     return [
       ...this.audience.map((member) => ({ ...member.notes(), story: member.story })),
+      ...this.#streams.map((stream) => ({ ...stream.notes(false), story: [] })),
       ...this.#speakers.map((speaker) => read(speaker.notes(), speaker.story)),
       ...this.#devices.map((device) => read(device.notes([]), device.story)),
     ]
   }
 
   leave(): void {
-    for (const each of [...this.audience, ...this.#speakers, ...this.#devices]) each.leave()
+    for (const each of [...this.audience, ...this.#speakers, ...this.#devices, ...this.#streams]) each.leave()
     this.#pages?.close()
   }
 
@@ -147,7 +160,8 @@ export class Cast {
     const sent = this.audience.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
     return (
       this.publishers.every(({ unacknowledged }) => unacknowledged === 0) &&
-      this.audience.every(({ receivedCount }) => receivedCount >= sent)
+      this.audience.every(({ receivedCount }) => receivedCount >= sent) &&
+      this.#streams.every((stream) => stream.notes(true).received.length >= sent)
     )
   }
 

@@ -71,7 +71,7 @@ export async function tellStory(run: ChaosRun): Promise<ChaosReport> {
     const report: ChaosReport = {
       seed: settings.seed,
       servers: settings.servers,
-      clients: settings.clients,
+      clients: cast.receiverCount,
       pages: cast.pageCount,
       perSecond: settings.perSecond,
       data: settings.data,
