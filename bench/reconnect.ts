@@ -5,6 +5,8 @@ import { spreadOf, type Spread } from './spread.js'
 
 const clientCount = 2_000
 const loginsAtOnce = 8
+/** Fewer users keep the setup short: each registration is a hash. */
+const devicesPerUser = 10
 /** All clients have one address. */
 const flags = ['--trusted-address', '127.0.0.1']
 
@@ -18,7 +20,7 @@ export async function measureReconnect(rounds: number): Promise<Spread[]> {
   return [...spreads, spreadOf('ratio of the medians', 'times', [spreads[1]!.median / spreads[0]!.median])]
 }
 
-/** Each round kills the only server, after a new one has joined it. Registering the users takes about a minute. */
+/** Each round kills the only server, after a new one has joined it. */
 async function measure(rounds: number, isNamed: boolean): Promise<number[]> {
   const network = new BenchNetwork()
   const connections: Connection[] = []
@@ -28,9 +30,11 @@ async function measure(rounds: number, isNamed: boolean): Promise<number[]> {
     let next = 0
     const joinInTurn = async (): Promise<void> => {
       while (next < clientCount) {
-        const user = { username: `user${++next}`, secret: `password ${next}` }
+        const user = { username: `user${next}`, secret: `password ${next}` }
+        next += devicesPerUser
         if (isNamed) await register({ servers, ...user })
-        connections.push(await connect({ servers, ...(isNamed ? user : {}) }))
+        for (let device = 0; device < devicesPerUser; device++)
+          connections.push(await connect({ servers, ...(isNamed ? { ...user, device: `d${device}` } : {}) }))
       }
     }
     await Promise.all(Array.from({ length: loginsAtOnce }, joinInTurn))

@@ -55,7 +55,7 @@ function blockMix(input: Int32Array, start: number, output: Int32Array): void {
   }
 }
 
-/** Salsa20/8 of `a` xor `b`, 16 words each. The state is in variables, which is three times as fast as an array. */
+/** Salsa20/8 of `a` xor `b`, 16 words each. Unrolled, since V8 would not inline 32 calls of a helper. */
 // prettier-ignore
 function salsa(a: Int32Array, i: number, b: Int32Array, j: number, out: Int32Array, k: number): void {
   const y0 = a[i + 0]! ^ b[j + 0]!, y1 = a[i + 1]! ^ b[j + 1]!
@@ -69,20 +69,25 @@ function salsa(a: Int32Array, i: number, b: Int32Array, j: number, out: Int32Arr
   let x0 = y0, x1 = y1, x2 = y2, x3 = y3, x4 = y4, x5 = y5, x6 = y6, x7 = y7
   let x8 = y8, x9 = y9, x10 = y10, x11 = y11, x12 = y12, x13 = y13, x14 = y14, x15 = y15
   for (let round = 0; round < 8; round += 2) {
-    x4 ^= turn(x0, x12, 7); x8 ^= turn(x4, x0, 9); x12 ^= turn(x8, x4, 13); x0 ^= turn(x12, x8, 18)
-    x9 ^= turn(x5, x1, 7); x13 ^= turn(x9, x5, 9); x1 ^= turn(x13, x9, 13); x5 ^= turn(x1, x13, 18)
-    x14 ^= turn(x10, x6, 7); x2 ^= turn(x14, x10, 9); x6 ^= turn(x2, x14, 13); x10 ^= turn(x6, x2, 18)
-    x3 ^= turn(x15, x11, 7); x7 ^= turn(x3, x15, 9); x11 ^= turn(x7, x3, 13); x15 ^= turn(x11, x7, 18)
-    x1 ^= turn(x0, x3, 7); x2 ^= turn(x1, x0, 9); x3 ^= turn(x2, x1, 13); x0 ^= turn(x3, x2, 18)
-    x6 ^= turn(x5, x4, 7); x7 ^= turn(x6, x5, 9); x4 ^= turn(x7, x6, 13); x5 ^= turn(x4, x7, 18)
-    x11 ^= turn(x10, x9, 7); x8 ^= turn(x11, x10, 9); x9 ^= turn(x8, x11, 13); x10 ^= turn(x9, x8, 18)
-    x12 ^= turn(x15, x14, 7); x13 ^= turn(x12, x15, 9); x14 ^= turn(x13, x12, 13); x15 ^= turn(x14, x13, 18)
+    let sum = (x0 + x12) | 0; x4 ^= (sum << 7) | (sum >>> 25); sum = (x4 + x0) | 0; x8 ^= (sum << 9) | (sum >>> 23)
+    sum = (x8 + x4) | 0; x12 ^= (sum << 13) | (sum >>> 19); sum = (x12 + x8) | 0; x0 ^= (sum << 18) | (sum >>> 14)
+    sum = (x5 + x1) | 0; x9 ^= (sum << 7) | (sum >>> 25); sum = (x9 + x5) | 0; x13 ^= (sum << 9) | (sum >>> 23)
+    sum = (x13 + x9) | 0; x1 ^= (sum << 13) | (sum >>> 19); sum = (x1 + x13) | 0; x5 ^= (sum << 18) | (sum >>> 14)
+    sum = (x10 + x6) | 0; x14 ^= (sum << 7) | (sum >>> 25); sum = (x14 + x10) | 0; x2 ^= (sum << 9) | (sum >>> 23)
+    sum = (x2 + x14) | 0; x6 ^= (sum << 13) | (sum >>> 19); sum = (x6 + x2) | 0; x10 ^= (sum << 18) | (sum >>> 14)
+    sum = (x15 + x11) | 0; x3 ^= (sum << 7) | (sum >>> 25); sum = (x3 + x15) | 0; x7 ^= (sum << 9) | (sum >>> 23)
+    sum = (x7 + x3) | 0; x11 ^= (sum << 13) | (sum >>> 19); sum = (x11 + x7) | 0; x15 ^= (sum << 18) | (sum >>> 14)
+    sum = (x0 + x3) | 0; x1 ^= (sum << 7) | (sum >>> 25); sum = (x1 + x0) | 0; x2 ^= (sum << 9) | (sum >>> 23)
+    sum = (x2 + x1) | 0; x3 ^= (sum << 13) | (sum >>> 19); sum = (x3 + x2) | 0; x0 ^= (sum << 18) | (sum >>> 14)
+    sum = (x5 + x4) | 0; x6 ^= (sum << 7) | (sum >>> 25); sum = (x6 + x5) | 0; x7 ^= (sum << 9) | (sum >>> 23)
+    sum = (x7 + x6) | 0; x4 ^= (sum << 13) | (sum >>> 19); sum = (x4 + x7) | 0; x5 ^= (sum << 18) | (sum >>> 14)
+    sum = (x10 + x9) | 0; x11 ^= (sum << 7) | (sum >>> 25); sum = (x11 + x10) | 0; x8 ^= (sum << 9) | (sum >>> 23)
+    sum = (x8 + x11) | 0; x9 ^= (sum << 13) | (sum >>> 19); sum = (x9 + x8) | 0; x10 ^= (sum << 18) | (sum >>> 14)
+    sum = (x15 + x14) | 0; x12 ^= (sum << 7) | (sum >>> 25); sum = (x12 + x15) | 0; x13 ^= (sum << 9) | (sum >>> 23)
+    sum = (x13 + x12) | 0; x14 ^= (sum << 13) | (sum >>> 19); sum = (x14 + x13) | 0; x15 ^= (sum << 18) | (sum >>> 14)
   }
   out[k + 0] = x0 + y0; out[k + 1] = x1 + y1; out[k + 2] = x2 + y2; out[k + 3] = x3 + y3
   out[k + 4] = x4 + y4; out[k + 5] = x5 + y5; out[k + 6] = x6 + y6; out[k + 7] = x7 + y7
   out[k + 8] = x8 + y8; out[k + 9] = x9 + y9; out[k + 10] = x10 + y10; out[k + 11] = x11 + y11
   out[k + 12] = x12 + y12; out[k + 13] = x13 + y13; out[k + 14] = x14 + y14; out[k + 15] = x15 + y15
 }
-
-/** The 32-bit sum, rotated left. */
-const turn = (a: number, b: number, bits: number): number => ((a + b) << bits) | ((a + b) >>> (32 - bits))

@@ -1,0 +1,66 @@
+/** Tokens at real processes: a server without renewal, a WebSocket, and keys from certificates. */
+import { createPrivateKey, generateKeyPairSync, sign } from 'node:crypto'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { connect } from '@jwp/client'
+import { until } from '@jwp/transport'
+import test from 'ava'
+import { WebSocket } from 'ws'
+import { TestAuthority } from '#certificates'
+import { RealNetwork } from '../support/real-network.js'
+import { buildOf } from '../support/releases.js'
+
+const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+
+function tokenFor(seconds: number, padding = '', key = privateKey): string {
+  const signed = [{ alg: 'ES256' }, { sub: 'ann', exp: Date.now() / 1_000 + seconds, padding }]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.')
+  return `${signed}.${sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`
+}
+
+function keyFlags({ folder }: RealNetwork): string[] {
+  const file = join(folder, 'issuer.pem')
+  writeFileSync(file, publicKey.export({ type: 'spki', format: 'pem' }))
+  return ['--auth-jwt-key', file]
+}
+
+test('at a server of cc1a9ffd the library reconnects when its token expires, even past an expired one', async (t) => {
+  const { jwp } = await buildOf('cc1a9ffd')
+  const network = new RealNetwork(t)
+  const { port } = await network.startServer('a', undefined, keyFlags(network), { program: jwp })
+  const lifetimes = [0, -60]
+  const ann = await connect({ servers: `localhost:${port}`, token: () => tokenFor(lifetimes.shift() ?? 600) })
+  t.teardown(() => ann.close({ now: true }))
+  const reasons: string[] = []
+  ann.on('disconnected', (_server, info) => reasons.push(info))
+  await until(() => lifetimes.length === 0, 'the first token has expired')
+  await ann.send({})
+  t.is(reasons[0], 'not decided: your login has ended, log in again')
+})
+
+test('a token signed with the key of the second certificate in a file is accepted', async (t) => {
+  const network = new RealNetwork(t)
+  const authority = new TestAuthority()
+  t.teardown(() => authority.end())
+  const { ca, cert, key } = authority.issue()
+  const file = join(network.folder, 'chain.pem')
+  writeFileSync(file, Buffer.concat([readFileSync(ca), readFileSync(cert)]))
+  const { port } = await network.startServer('a', undefined, ['--auth-jwt-key', file])
+  const token = tokenFor(600, '', createPrivateKey(readFileSync(key)))
+  const ann = await connect({ servers: `localhost:${port}`, token })
+  t.is(ann.username, 'ann')
+  await ann.close()
+})
+
+test('a token of 60 kB works over a WebSocket', async (t) => {
+  const network = new RealNetwork(t)
+  const { port } = await network.startServer('a', undefined, keyFlags(network))
+  const socket = new WebSocket(`ws://localhost:${port}/`, 'jwp.v1')
+  t.teardown(() => socket.terminate())
+  await once(socket, 'open')
+  socket.send(JSON.stringify({ command: 'LOGIN', token: tokenFor(600, 'x'.repeat(45_000)) }))
+  const [line] = (await once(socket, 'message')) as [Buffer]
+  t.like(JSON.parse(line.toString()), { command: 'LOGIN_SUCCESS', username: 'ann' })
+})
