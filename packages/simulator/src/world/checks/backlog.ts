@@ -11,12 +11,14 @@ import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import { LibraryClient } from '../processes/library-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import type { Confirmation } from '../processes/library-client.js'
 import type { User } from '../processes/user.js'
 import type { World } from '../world.js'
 import { VisitClient } from '../processes/visit-client.js'
 import { isVisit } from './is-visit.js'
 import { positionsByKey, type LogShadow, type ShadowLog } from './log-shadow.js'
 import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
+import { takes } from './takes.js'
 import type { Accuse } from './violation.js'
 import { asciiOf, jsonOf } from './read-bytes.js'
 
@@ -128,7 +130,7 @@ export class Backlog implements Observer {
       if (this.#isOneHistory()) {
         if (policy !== 'none' && !this.#isFoundedApart()) this.#judgeBacklog(user, row, log, byText, policy)
         if (policy !== 'all') this.#judgeOutsideBacklog(user, model, places, byText, policy)
-        if (this.#isConnected()) this.#judgeOnce(user, model)
+        if (this.#isConnected()) this.#judgeOnce(user, model, log)
       }
     }
   }
@@ -241,7 +243,7 @@ export class Backlog implements Observer {
    * The log may hear of the next login before it hears of this end, since lines differ: then the user seems to have
    * been there all along, and may get the last of it twice. But not from the same server, which needs no log to know.
    */
-  #judgeOnce(user: User, model: PresenceModel): void {
+  #judgeOnce(user: User, model: PresenceModel, log: ShadowLog): void {
     for (const visit of user.visits) {
       const sitting = this.#sittings.filter((other) => other.visit === visit.host)
       if (!visit.isCareful || sitting.length !== 1 || visit.endedAtMs === undefined) continue
@@ -261,8 +263,19 @@ export class Backlog implements Observer {
       if (later.length === 0) continue
       // It may have been sent on before.
       const endedMs = Math.min(endedAtMs, visit.lostAtMs ?? Infinity)
-      const confirmed = visit.confirmed.findLast(({ atMs }) => atMs + heardWithinMs < endedMs)?.index ?? 0
-      const had = new Set(visit.had.filter(({ index }) => index <= confirmed).map(({ key }) => key))
+      const confirmations: readonly Confirmation[] = visit.confirmed
+      const { index: confirmed = 0, cursors = [] } =
+        confirmations.findLast(({ atMs }) => atMs + heardWithinMs < endedMs) ?? {}
+      // A confirmation does not cover what waits for a durable filter that it reports as behind.
+      const isWaiting = (key: string, index: number): boolean => {
+        const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
+        return topic !== undefined && cursors.some(([filter, at]) => index > at && takes(filter, topic))
+      }
+      const had = new Set(
+        visit.had
+          .filter(({ key, index }) => index <= confirmed && !isWaiting(key, index))
+          .map(({ key }) => key),
+      )
       this.once += had.size
       const [again] = later.flatMap((other) =>
         other.written.filter((key) => had.has(key)).map((key) => `${key} to ${other.visit}`),

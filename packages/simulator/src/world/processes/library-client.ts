@@ -33,6 +33,13 @@ import { LineSocket } from './line-socket.js'
 import { Registration } from './registration.js'
 import { TokenIssuer } from './token-issuer.js'
 
+export interface Confirmation {
+  readonly index: LogIndex
+  readonly atMs: number
+  /** Durable filters that are elsewhere. */
+  readonly cursors?: readonly (readonly [filter: string, index: LogIndex, epoch?: string])[]
+}
+
 export class LibraryClient extends ClientProcess<Observers> {
   /** Undefined: anonymous. */
   readonly account: Account | undefined
@@ -41,7 +48,7 @@ export class LibraryClient extends ClientProcess<Observers> {
   /** What it has handled, and where that stood when it came. */
   readonly had: { readonly key: string; readonly index: LogIndex }[] = []
   /** What it has confirmed, and when, over all its connections. */
-  readonly confirmed: { readonly index: LogIndex; readonly atMs: number }[] = []
+  readonly confirmed: Confirmation[] = []
   endedAtMs: number | undefined
   /** When it was last without a server that had let it in. */
   lostAtMs: number | undefined
@@ -239,7 +246,7 @@ export class LibraryClient extends ClientProcess<Observers> {
         this.parts.observers.clientSays(this, effect.command)
         if (effect.command.command === 'RECEIVED') this.#unreturned -= effect.command.count
         if (effect.command.command === 'DELIVERED')
-          this.confirmed.push({ index: effect.command.index, atMs: this.parts.queue.nowMs })
+          this.confirmed.push({ ...effect.command, atMs: this.parts.queue.nowMs })
         return
       case 'disconnect':
         this.#cancelDialling?.()
