@@ -180,3 +180,20 @@ test('what a device had not confirmed when it was killed comes again, and what h
   const [third] = await logIn(t, server, phone)
   t.deepEqual(await readUpTo(third, 'five'), ['two', 'five'])
 })
+
+test('malformed cursors are rejected, and one beyond what was sent skips nothing', async (t) => {
+  const server = await serve(t)
+  await annAt(t, server)
+  const phone = { ...ann, device: 'phone', features: [...features, 'cursors'] }
+  for (const cursors of ['a', [['a']], [['a', -1]], [['a/#/b', 0]]]) {
+    const [talker] = await logIn(t, server, phone)
+    const { info } = await answerOf(talker, { command: 'DELIVERED', index: 0, cursors }, 'INVALID_MESSAGE')
+    t.regex(String(info), /cursors/)
+  }
+  const [talker] = await logIn(t, server, phone)
+  const { index, epoch } = await subscribe(talker, 'a')
+  talker.say({ command: 'DELIVERED', index, epoch, cursors: [['a', 1_000_000, epoch]] })
+  talker.say({ command: 'LOGOUT' })
+  await talker.untilClosed()
+  t.false('cursors' in (await logIn(t, server, phone))[1])
+})
