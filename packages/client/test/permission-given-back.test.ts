@@ -1,4 +1,4 @@
-/** A permission to read is withdrawn and given back: each subscription gets what it might read when that was said. */
+/** A permission to read is withdrawn and given back: a subscription gets a message only if it may read it both then and now. */
 import test from 'ava'
 import { NotAllowed, register, type Subscription } from '@jwp/client'
 import type { RunningServer } from '@jwp/server'
@@ -54,7 +54,7 @@ test('a durable subscription goes on by itself when its permission is back', asy
   const again = second.subscribe('room', { durable: true })
   await rule(server, 'default')
   await say('four')
-  t.deepEqual(await readUpTo(again, 'four'), ['three', 'four'])
+  t.deepEqual(await readUpTo(again, 'four'), ['four'], 'its backlog was forbidden when it logged in')
 })
 
 test('whoever subscribes to what the device keeps waits for the permission as well, and ends nobody else', async (t) => {
@@ -73,7 +73,7 @@ test('whoever subscribes to what the device keeps waits for the permission as we
   for (const room of rooms) t.deepEqual(await readUpTo(room, 'one'), ['one'])
 })
 
-test('what was said before a permission was withdrawn comes also to who was between two servers', async (t) => {
+test('a subscriber that reconnects after its permission was withdrawn gets nothing more of the topic', async (t) => {
   const root = await start(undefined, { operatorToken })
   const home = await start(root, { operatorToken })
   t.teardown(() => {
@@ -98,5 +98,5 @@ test('what was said before a permission was withdrawn comes also to who was betw
     },
     { instanceOf: NotAllowed },
   )
-  t.deepEqual(heard, [...texts, 'last'])
+  t.deepEqual(heard, texts.slice(0, heard.length), 'only what the first server had sent')
 })

@@ -508,8 +508,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'what is retained is not sent if something was replayed',
     file: 'server/dist/core/delivery/replay.js',
-    from: 'if (index <= this.#after ||',
-    to: 'if (',
+    from: 'return index > this.#after && ',
+    to: 'return ',
     in: 'processes',
   },
   {
