@@ -8,59 +8,59 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.instance }} does not answer'
-          description: Start it again. If it runs, look whether Prometheus has its token.
+          summary: '{{ $labels.instance }} is down'
+          description: Restart it. If it is running, check the token that Prometheus sends.
       - alert: JwpNoRoot
         expr: sum(jwp_is_root) == 0
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: No server orders messages
-          description: Clients wait. Look at the live page of any server, and start servers that are down.
+          summary: The cluster has no root
+          description: Publishing is blocked. Check the dashboard and restart servers that are down.
       - alert: JwpSeveralTrees
         expr: sum(jwp_is_root) > 1
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: The network has {{ $value }} roots, each with an order of its own
-          description: Servers cannot reach one another, or were started without -rp. What both sides say is merged later.
+          summary: The cluster is split into {{ $value }} trees
+          description: Servers are partitioned or were started without -rp. The logs merge when the trees rejoin.
       - alert: JwpOrphan
         expr: jwp_is_orphan == 1
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.instance }} finds no parent'
-          description: Its log says whom it asks, and what they answer.
+          summary: '{{ $labels.instance }} cannot find a parent'
+          description: Check its log for rejected or failed join attempts.
       - alert: JwpClockLost
         expr: jwp_clock_is_lost == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
-          summary: The clock does not answer
-          description: Messages still go out, with times of the root's own machine. Start the clock again.
+          summary: The clock is unreachable
+          description: Delivery continues with the root's hybrid time. Restart the clock.
       - alert: JwpMessagesWait
         expr: jwp_pending_entries > 10000
         for: 1m
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $value }} messages wait at {{ $labels.instance }} for a place in the log'
-          description: The way to the root is cut or too slow.
+          summary: '{{ $value }} messages are pending at {{ $labels.instance }}, waiting for a log index'
+          description: The path to the root is down or too slow.
       - alert: JwpDiskIsBehind
         expr: jwp_unstored_bytes > 67108864
         for: 1m
         labels: { severity: ticket }
         annotations:
-          summary: The disk of {{ $labels.instance }} takes less than it is given
-          description: Look at the disk, or use --data-sync off where a loss of power may cost something.
+          summary: Disk writes on {{ $labels.instance }} are falling behind
+          description: Check the disk, or use --data-sync off if data loss on power failure is acceptable.
       - alert: JwpClientsMissMessages
         expr: increase(jwp_gaps_told_total[10m]) > 0
         labels: { severity: ticket }
         annotations:
-          summary: Clients were away for longer than the log is kept
+          summary: Clients missed messages that were past log retention
           description: Raise --retention-age or --retention-bytes.
       - alert: JwpTimersAreLate
         expr: increase(jwp_events_total{event="late-timers"}[10m]) > 5
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $labels.instance }} gets too little processor'
-          description: Other servers may take it for dead. Give it more, or raise --silence-limit everywhere.
+          summary: '{{ $labels.instance }} is stalling'
+          description: Peers may time it out. Give it more CPU, or raise --silence-limit on all servers.

@@ -67,7 +67,7 @@ const page = [
   '[flags]',
   '.SH DESCRIPTION',
   told(
-    'The servers form a tree that repairs itself. Every client sees the same messages in the same order, and no acknowledged message is lost or delivered twice.',
+    'JWP is a clustered pub/sub broker whose servers form a self-healing tree. Clients receive messages in one order, without loss or duplicates, under the conditions in docs/reference/guarantees.md.',
   ),
   '.SH COMMANDS',
   ...Object.entries(COMMANDS).flatMap(commandLines),

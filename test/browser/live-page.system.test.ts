@@ -32,7 +32,7 @@ async function open(
 const server = (page: Page, words: string) => page.getByRole('button', { name: words, exact: true })
 
 async function isWhole(page: Page): Promise<void> {
-  await page.getByText('One tree, and everybody is in it').waitFor()
+  await page.getByText('Healthy: all servers are in one tree').waitFor()
 }
 
 /** For the README, when they are asked for. */
@@ -63,7 +63,7 @@ test.serial('the tree is drawn, and drawn anew when a server dies, with what it 
     await page
       .getByRole('listitem')
       .filter({
-        hasText: new RegExp(`${letter} lost d, and hangs below \\w after [\\d,]+ ms`),
+        hasText: new RegExp(`${letter} lost d, and is attached to \\w after [\\d,]+ ms`),
       })
       .waitFor()
   await keepPicture(page, 'tree-healed.png')
@@ -96,10 +96,10 @@ test.serial('with a token, the page asks for it, and jwp dashboard leads around 
   const browser = await startChromium(t)
   const { page } = await open(browser, `http://localhost:${port}/`)
   const refusal = page.getByRole('alert')
-  await refusal.getByText('It says: it was started with a token, which this needs.').waitFor()
+  await refusal.getByText('Server response: this server requires its token.').waitFor()
   await page.getByLabel('Token').fill('guess')
   await page.getByRole('button', { name: 'Show the tree' }).click()
-  await refusal.getByText('this is not the token').waitFor()
+  await refusal.getByText('wrong token').waitFor()
   await page.getByLabel('Token').fill('open-sesame')
   await page.getByRole('button', { name: 'Show the tree' }).click()
   await isWhole(page)
@@ -135,17 +135,17 @@ test.serial('jwp up --open shows a page that kills, stops and starts servers', a
   await press('Kill')
   await server(page, `Server ${victim}, gone`).waitFor()
   await isWhole(page)
-  await press('Start it again')
+  await press('Restart')
   await page.getByRole('button', { name: new RegExp(`^Server ${victim}, below `) }).waitFor()
-  await press('Stop it for a while')
-  await server(page, `Server ${victim}, does not answer`).waitFor()
-  await press('Let it go on')
+  await press('Pause')
+  await server(page, `Server ${victim}, unreachable`).waitFor()
+  await press('Resume')
   await page.getByRole('button', { name: new RegExp(`^Server ${victim}, (below|the root)`) }).waitFor()
   await isWhole(page)
   t.deepEqual(faults, [])
 
   const { page: stranger } = await open(browser, new URL('/', address).href)
-  await stranger.getByText('this page opens from the address that jwp has printed').waitFor()
+  await stranger.getByText('open this page with the URL that jwp printed').waitFor()
   up.child.kill('SIGINT')
   t.is(await up.ended, 0, up.printed())
 })

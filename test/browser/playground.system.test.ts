@@ -62,10 +62,10 @@ test.serial(
       await page.keyboard.press('Enter')
     }
     const steps = [
-      ['Let Ann say something'],
+      ['Publish as Ann'],
       ['Kill server b'],
       ['Kill the root, a'],
-      ['Cut off b and all below it', 'Mend the cable'],
+      ['Partition b and its subtree', 'Heal the partition'],
       ['Cut the power', 'Power on'],
       ['Kill the root, a'],
     ]
@@ -117,7 +117,7 @@ test.serial('the same address gives the same picture twice', async (t) => {
     // Not the pixels: a corner that lies between two of them is drawn one way or the other.
     t.is(await drawn(one), await drawn(other), file)
     t.true(shot.length < 150_000)
-    t.is(await one.getByRole('button', { name: /, the root:/ }).count(), hash.includes('part') ? 2 : 1)
+    t.is(await one.getByRole('button', { name: /, the root\./ }).count(), hash.includes('part') ? 2 : 1)
     if (process.env['UPDATE_DOCS'] !== undefined) writeFileSync(docs + file, shot)
     await Promise.all([one.close(), other.close()])
   }
@@ -133,11 +133,11 @@ test.serial('one may click on everything, and go back in time', async (t) => {
   }
   await act(/^Server e,/, 'Kill')
   await page.getByRole('button', { name: 'Server e, dead' }).waitFor()
-  await act('Server e, dead', 'Start it again')
+  await act('Server e, dead', 'Restart')
   await page.getByRole('button', { name: /^Server e, below/ }).waitFor()
-  await act(/^cleo,/, 'Log in elsewhere')
+  await act(/^cleo,/, 'Move to another server')
   await page.getByRole('button', { name: /^cleo, at server [^f]/ }).waitFor()
-  await act(/^Server c,/, 'Add a server below')
+  await act(/^Server c,/, 'Add a child server')
   await page.getByRole('button', { name: 'Server h, below c' }).waitFor()
   await page.waitForURL(/add/)
   t.regex(page.url(), /acts=100\.kill\.e_\d+\.start\.e_\d+\.move\.cleo_\d+\.add\.h\.c/)
@@ -148,14 +148,14 @@ test.serial('one may click on everything, and go back in time', async (t) => {
   await page.getByRole('button', { name: 'Undo: kill e' }).click()
   await page.waitForURL(({ hash }) => !hash.includes('kill'))
   await isThere(page)
-  t.is(await lamp(page, 'Nothing lost').count(), 1)
+  t.is(await lamp(page, 'No loss').count(), 1)
   t.deepEqual(faults, [])
 })
 
 test.serial('each rule that servers may lack can be seen to be needed', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#seed=1&at=0')
-  const rules = page.getByLabel('A rule that they lack')
+  const rules = page.getByLabel('Disable a safety rule')
   const [none = '', ...missing] = await rules.locator('option').allInnerTexts()
   t.true(missing.length > 2)
   for (const label of missing) {
@@ -173,7 +173,7 @@ test.serial('each rule that servers may lack can be seen to be needed', async (t
 test.serial('a world of jwp sim can be looked at, and nothing can be done to it', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#seed=5&faults=all&at=2500')
-  await page.getByRole('heading', { name: 'World 5 of the simulator' }).waitFor()
+  await page.getByRole('heading', { name: 'Run 5 of the simulator' }).waitFor()
   await page.getByRole('button', { name: /^Server s1,/ }).click()
   t.deepEqual(await page.getByRole('dialog').getByRole('button').allInnerTexts(), ['Close'])
   await page.waitForURL(/#seed=5&faults=all&at=2500$/)
@@ -184,8 +184,8 @@ test.serial('an address that says nonsense is told so, and shows a world', async
   const { open, faults } = await playground(t)
   const page = await open('#servers=9999&acts=1.explode.b')
   t.deepEqual(await page.getByRole('alert').allInnerTexts(), [
-    'In this address “1.explode.b” is nothing that can be done here.',
-    'In this address servers is a whole number from 1 to 40, not “9999”.',
+    'Problem in this URL: unknown action “1.explode.b”.',
+    'Problem in this URL: servers must be an integer from 1 to 40, not “9999”.',
   ])
   t.is(await page.getByRole('button', { name: /^Server / }).count(), 7)
   t.deepEqual(faults, [])

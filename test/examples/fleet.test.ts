@@ -31,7 +31,7 @@ test('heaters report, and one or all of them do what they are told, also when th
   await devices[0]!.kill()
   fleet.type('all 19')
   await fleet.shows(/^heater-2: yes, 19°$/)
-  await fleet.shows(/^heater-1: no answer, but it may have heard \(.* has not answered within 3000 ms\)$/)
+  await fleet.shows(/^heater-1: no answer, but it may have heard \(request to .* timed out after 3000 ms\)$/)
   const late = new ExampleProgram(network, 'fleet/fleet.js', near)
   await late.shows(/^heater-1 has \d+°, and is to have 18°$/)
   t.is(await fleet.endInput(), 0)

@@ -75,10 +75,7 @@ test.serial('kill -9 at each step of a migration loses nothing', async (t) => {
 test.serial('a full disk fails the migration with an error, and a later start succeeds', async (t) => {
   const fixture = new Format1(t)
   const server = await fixture.attempt(undefined, { fileLimitKib: 1_024 })
-  await fixture.assertRefused(
-    server,
-    /cannot migrate .* the file may not grow any further.* The data is unchanged/,
-  )
+  await fixture.assertRefused(server, /cannot migrate .* file size limit exceeded.* The data is unchanged/)
   await fixture.assertOpens()
 })
 

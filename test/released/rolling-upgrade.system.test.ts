@@ -63,7 +63,7 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
     const account = { servers: [`localhost:${network.server('a').port}`], username: 'ann', secret: 'horse' }
     await register(account)
     const ann = await connect(account)
-    await t.throwsAsync(ann.changeSecret('horse', 'battery'), { message: /"jwp level 2" raises it/ })
+    await t.throwsAsync(ann.changeSecret('horse', 'battery'), { message: /then run "jwp level 2"/ })
     await ann.close()
   }
   t.like(await levelOf('c'), { log: 1 })

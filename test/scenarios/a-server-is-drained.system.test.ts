@@ -15,7 +15,7 @@ test('the root, an inner server and a leaf are drained and stopped, and nobody m
     return command.printed()
   }
 
-  t.regex(await drain(String(network.server('a').port)), /is drained: it may be stopped\n$/)
+  t.regex(await drain(String(network.server('a').port)), /is drained: safe to stop\n$/)
   const { role, clients, children, draining } = (await network.status('a'))!
   t.deepEqual(
     { role, clients, children, draining },

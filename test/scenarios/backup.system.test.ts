@@ -78,5 +78,5 @@ test('users, rules, what is retained and what absent users are owed outlive all 
 
   const { argv } = network.server('a')
   const joining = ['-rh', 'localhost', '-rp', String(network.server('r').port), '-s', 'rrr']
-  t.regex(await jwp(...argv, ...joining), /^4 [^]*one of the two networks was restored from a backup/)
+  t.regex(await jwp(...argv, ...joining), /^4 [^]*one cluster was restored from a backup/)
 })

@@ -57,7 +57,7 @@ test('C1: the sixth client is on a server that was started for it', async (t) =>
   for (const client of five) t.is(text(await client.take('ACTIVITY_BROADCAST')), 'am I in?')
   five[0]!.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'from the first server' } })
   t.is(text(await sixth.client.take('ACTIVITY_BROADCAST')), 'from the first server')
-  t.regex(a.printed(), /starting another server: this one is full/)
+  t.regex(a.printed(), /autoscaling: starting a server because this one is full/)
 })
 
 test('C1: the server that was started is killed: its clients get another one', async (t) => {
@@ -82,14 +82,14 @@ test('C1: a command that fails: clear words, and nothing is lost', async (t) => 
     const client = new LineClient(t, a.port)
     t.deepEqual(await client.ask(login), {
       command: 'LOGIN_FAILED',
-      info: 'not decided: all servers are full, and starting another failed (the command: it ended with exit code 7), try again later',
+      info: 'not decided: all servers are full, and starting another failed (the command: it exited with code 7), try again later',
     })
     await client.untilClosed()
   }
   first!.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'still here' } })
   t.is(text(await first!.take('ACTIVITY_BROADCAST')), 'still here')
   await eventually('the log tells why', () => /no room in the cloud/.test(a.printed()) || undefined)
-  t.is(a.printed().match(/starting another server: this one/g)!.length, 1, 'not once for each client')
+  t.is(a.printed().match(/starting a server because this one/g)!.length, 1, 'not once for each client')
 })
 
 test('C1: a command starts a server, with what is in its environment', async (t) => {
@@ -117,7 +117,7 @@ test('C1: never more servers than --autoscale-max', async (t) => {
   const second = await logInSomewhere(t, a.port)
   const asked = await Promise.all([a.port, second.port].map((port) => logInSomewhere(t, port)))
   t.deepEqual(asked.map(({ refusal }) => refusal).sort(), [
-    'not decided: all 3 servers are full, and there may be no more, try again later',
+    'not decided: all 3 servers are full and the autoscaling limit is reached, try again later',
     undefined,
   ])
   t.is(network.started().length, 2)

@@ -84,23 +84,20 @@ const untilHealth = (port: number, wanted: number): Promise<true> =>
 const healthOf = async (port: number): Promise<number> =>
   (await fetch(`http://127.0.0.1:${port}/healthz`)).status
 
-test.serial(
-  'kill -9 of the clock that leads: another one does, and the root finds it by itself',
-  async (t) => {
-    const stage = await busyNetwork(t, await startEtcd(t))
-    const { clocks, audience } = stage
-    for (let round = 0; round < 3; round++) {
-      const leader = await clocks.untilLed()
-      await untilServedBy(stage, 'a', leader)
-      await clocks.kill(leader)
-      const next = await clocks.untilLed(clocks.others(leader))
-      await untilServedBy(stage, 'a', next)
-      await audience.untilAcknowledged(20)
-      await clocks.start(leader)
-    }
-    await judge(t, stage)
-  },
-)
+test.serial('kill -9 of the clock leader: another one does, and the root finds it by itself', async (t) => {
+  const stage = await busyNetwork(t, await startEtcd(t))
+  const { clocks, audience } = stage
+  for (let round = 0; round < 3; round++) {
+    const leader = await clocks.untilLed()
+    await untilServedBy(stage, 'a', leader)
+    await clocks.kill(leader)
+    const next = await clocks.untilLed(clocks.others(leader))
+    await untilServedBy(stage, 'a', next)
+    await audience.untilAcknowledged(20)
+    await clocks.start(leader)
+  }
+  await judge(t, stage)
+})
 
 test.serial('a leader that is stopped for longer than its lease leads no more when it goes on', async (t) => {
   const stage = await busyNetwork(t, await startEtcd(t))
@@ -145,7 +142,7 @@ test.serial(
       for (const name of clocks.names) await untilHealth(clocks.port(name), 503)
       const asked = new LineClient(t, clocks.port(leader))
       t.deepEqual(await asked.ask({ command: 'GET_TIME' }), { command: 'NOT_LEADER' })
-      t.regex(clocks.process(leader).printed(), /no longer leads: etcd at http:\S+ does not answer: /)
+      t.regex(clocks.process(leader).printed(), /lost clock leadership: etcd at http:\S+ is unreachable: /)
       await audience.untilAcknowledged(20)
       await etcd.start()
       await clocks.untilLed()
@@ -206,7 +203,7 @@ test.serial(
     await eventually(
       'it says so',
       () =>
-        /waits for etcd: etcd at http:\S+ does not answer: connect ECONNREFUSED/.test(clock.printed()) ||
+        /waiting for etcd: etcd at http:\S+ is unreachable: connect ECONNREFUSED/.test(clock.printed()) ||
         undefined,
     )
     t.is(await healthOf(port), 503)
@@ -227,7 +224,7 @@ test.serial('what was written by no clock is left alone, and no clock leads on t
   const clock = network.start('clock', port, ['clock', '-lp', String(port), '--peers', etcd.url])
   await eventually(
     'it says so',
-    () => /jwp\/clock was written by no clock .*take another --key/.test(clock.printed()) || undefined,
+    () => /jwp\/clock does not hold a clock record .*use another --key/.test(clock.printed()) || undefined,
   )
   t.is(await healthOf(port), 503)
   const other = await freePort()

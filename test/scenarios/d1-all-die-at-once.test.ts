@@ -47,7 +47,7 @@ function someCameTooLate(servers: readonly JwpProcess[]): boolean {
         .map((line) => line.trim().split(' ')[0]!),
     )
   const listening = timesOf(/ listening on port /).sort()
-  const founding = timesOf(/ root of the tree/).sort()
+  const founding = timesOf(/ became root/).sort()
   // Times of day compare as text; a midnight between them only makes the test milder.
   return founding[0]! < listening.at(-1)!
 }

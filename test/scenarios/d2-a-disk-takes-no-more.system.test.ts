@@ -29,8 +29,8 @@ test('D2: a server whose disk is full leaves in order, and its clients lose noth
 
   t.is(await network.server('c').ended, 1)
   const said = network.server('c').printed()
-  t.regex(said, /cannot write to .*data-c: the file may not grow any further: raise the limit of file sizes/)
-  t.regex(said, /left the network in order, since cannot write/)
+  t.regex(said, /cannot write to .*data-c: file size limit exceeded: raise it/)
+  t.regex(said, /left the network gracefully: cannot write/)
   await eventually('a has no such child any more', async () =>
     (await network.status('a'))?.children.length === 1 ? true : undefined,
   )
@@ -70,7 +70,7 @@ test('D2: a folder that cannot be used is told at the start, and stays as it is'
   t.is(await server.ended, 1)
   t.regex(
     server.printed(),
-    /^error: .*letters is not empty and holds no data of a server \(but letter\.txt\)/m,
+    /^error: .*letters is not empty and is not a JWP data directory \(it contains letter\.txt\)/m,
   )
   t.deepEqual(readdirSync(folder), ['letter.txt'])
 })

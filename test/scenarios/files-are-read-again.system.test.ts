@@ -72,7 +72,7 @@ test('certificates are renewed under connected clients and links; those that do 
     const old = await shownAt(process.port)
     files.put(`cert-${k + 1}`, authority.issue())
     t.is(await shownAt(process.port), old, 'not before it is told')
-    await hangUp(t, process, /new from now on: the certificate/)
+    await hangUp(t, process, /reloaded the certificate/)
     t.not(await shownAt(process.port), old)
   }
   await connection.send({ text: 'over the old connection' })
@@ -86,9 +86,9 @@ test('certificates are renewed under connected clients and links; those that do 
   const shown = await shownAt(b.port)
   const [other, mine] = [another.issue(), authority.issue()]
   for (const [bad, says] of [
-    [{ ...other, ca: authority.ca }, /the certificate: kept as before, because .*not signed by the CA/],
-    [{ ...mine, key: other.key }, /the certificate: kept as before, because TLS cannot be spoken/],
-    [authority.issue({ days: -1 }), /the certificate: kept as before, because .*has expired/],
+    [{ ...other, ca: authority.ca }, /the certificate not reloaded: .*not signed by the cluster's CA/],
+    [{ ...mine, key: other.key }, /the certificate not reloaded: invalid TLS files/],
+    [authority.issue({ days: -1 }), /the certificate not reloaded: .*has expired/],
   ] as const) {
     files.put('cert-3', bad)
     await hangUp(t, b, says)
@@ -129,17 +129,15 @@ test('a log file is rotated; tokens and limits are read again, and what cannot c
         return undefined
       }
     })
-  await says(/new from now on: the log file, the operator token, the limits/)
-  t.regex(readFileSync(old, 'utf8'), /root of the tree/)
+  await says(/reloaded the log file, the operator token, the limits/)
+  t.regex(readFileSync(old, 'utf8'), /became root/)
   t.notRegex(readFileSync(old, 'utf8'), /SIGHUP/)
   t.deepEqual([await ask('first'), await ask('second')], [4, 0])
   t.is((await network.status('a'))!.maxClients, 9)
 
   appendFileSync(limits, 'silence-limit=5s\n')
   a.child.kill('SIGHUP')
-  await says(
-    /the limits: kept as before, because .*limits, line 2: --silence-limit cannot change while the server runs/,
-  )
+  await says(/the limits not reloaded: .*limits, line 2: --silence-limit cannot be reloaded/)
   t.is((await network.status('a'))!.maxClients, 9)
   t.is(a.printed(), '')
 })
@@ -155,9 +153,9 @@ test('operators are told of a certificate that expires, of another CA, and that 
     return running.printed()
   }
   const short = files.put('cert-1', authority.issue({ days: 3 }))
-  await hangUp(t, a, /new from now on: the certificate/)
+  await hangUp(t, a, /reloaded the certificate/)
   t.regex(await jwp('doctor', short), /the certificate of \S+ expires within 3 days/)
-  t.regex(await jwp('users', short), /no user is online/)
+  t.regex(await jwp('users', short), /no users online/)
   t.regex(await jwp('users', another.issue()), /signed by no CA that this side trusts/)
-  t.regex(await jwp('users'), /speaks TLS only\ntry: --tls-cert/)
+  t.regex(await jwp('users'), /requires TLS\ntry: pass --tls-cert/)
 })

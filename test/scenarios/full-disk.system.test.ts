@@ -57,7 +57,7 @@ withMount(
         if (shell.child.exitCode !== null) throw new Error(shell.printed())
         return what.test(shell.printed()) ? true : undefined
       })
-    await says(/root of the tree/)
+    await says(/became root/)
 
     // A user who is away all the time, and whose backlog is everything.
     const servers = [`localhost:${port}`]
@@ -77,10 +77,10 @@ withMount(
     }
     const acknowledgedBefore = acknowledged.length
     t.true(acknowledgedBefore > 100, String(acknowledgedBefore))
-    t.regex(shell.printed(), /cannot write to .*data: the disk is full: make room/)
+    t.regex(shell.printed(), /cannot write to .*data: the disk is full: free up space/)
     await says(/ended with 1\n/)
 
-    await says(/root of the tree[^]*root of the tree/)
+    await says(/became root[^]*became root/)
     await Promise.all(underWay)
     const reader = await connect(reading)
     t.teardown(() => reader.close({ now: true }))

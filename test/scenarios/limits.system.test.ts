@@ -40,7 +40,7 @@ test('more clients than a server takes: servers and HTTP still come through', as
   for (let clients = 0; clients < 2; clients++) await enterOnceThereIsRoom(t, port)
   t.deepEqual(await new LineClient(t, port).ask(anonymous), {
     command: 'LOGIN_FAILED',
-    info: 'not decided: this server has as many clients as it takes (2): try another one',
+    info: 'not decided: this server has reached its client limit (2): try another one',
   })
   const { port: other } = await network.startServer('b', 'a')
   await network.untilShape('a b<a')

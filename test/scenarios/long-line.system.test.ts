@@ -17,7 +17,7 @@ for (const oneWayMs of [70, 200]) {
     const line = await LongLine.to(t, a.port, oneWayMs)
     const b = await network.startServer('b', 'a', [], { throughPort: line.port })
     t.is((await network.status('b'))!.role, 'child')
-    t.notRegex(b.printed(), /root of the tree/)
+    t.notRegex(b.printed(), /became root/)
     await eventually('a has its child', async () =>
       (await network.status('a'))?.children.length === 1 ? true : undefined,
     )
@@ -45,7 +45,7 @@ test('400 ms: a server comes back on its disk', async (t) => {
   await flood(a.port, { count: 50, textBytes: 100 })
   const b = await network.startServer('b', 'a', data, { throughPort: line.port })
   t.is(await network.untilOneTree('a', 'b'), 'a')
-  t.notRegex(b.printed(), /root of the tree/)
+  t.notRegex(b.printed(), /became root/)
   await eventually('b has the rest', async () =>
     (await network.status('b'))!.log.applied >= 100 ? true : undefined,
   )
@@ -85,7 +85,7 @@ test('300 ms: a root that is alone has the time from its clock', async (t) => {
   const a = await network.startServer('a')
   await flood(a.port, { count: 1, textBytes: 10 })
   await eventually('a uses the clock', async () =>
-    (await network.metrics('a'))['jwp_clock_is_lost'] === 0 && /the clock is back/.test(a.printed())
+    (await network.metrics('a'))['jwp_clock_is_lost'] === 0 && /clock connection restored/.test(a.printed())
       ? true
       : undefined,
   )

@@ -38,11 +38,11 @@ test('a program is asked who a user is; one that hangs or talks nonsense keeps n
   })
   const hanging = connect({ servers, username: 'slow', secret: 'x', withinMs: 1_500 })
   const other = await connect({ servers, username: 'ann', secret: 'annann' })
-  await t.throwsAsync(hanging, { message: /whoever keeps the accounts does not answer, try again/ })
+  await t.throwsAsync(hanging, { message: /the authentication backend is unavailable, try again/ })
   await t.throwsAsync(connect({ servers, username: 'odd', secret: 'x', withinMs: 500 }), {
-    message: /does not answer, try again/,
+    message: /backend (timed out|is unavailable), try again/,
   })
-  t.regex(network.logs(), /nobody new can log in: whoever keeps the accounts does not answer \(it has not/)
+  t.regex(network.logs(), /new logins are failing: the authentication backend is unavailable \(it timed out/)
   t.false(network.logs().includes('annann'))
   await Promise.all([ann.close(), other.close()])
 })
@@ -180,10 +180,10 @@ test('over HTTP a key holds under another name and with a renewed token; SIGHUP 
   t.regex(first, /^200/)
   t.not(await publish(port, bearer(old, 'cleo')), first)
   writeFileSync(file, '{"keys":[]}')
-  await hangUp(/keys for tokens: kept as before/)
+  await hangUp(/JWT keys not reloaded/)
   t.is(await publish(port, bearer(old)), first)
   const next = newKey()
-  await hangUp(/new from now on: the keys/)
+  await hangUp(/reloaded the JWT keys/)
   t.is(await publish(port, bearer(next)), first)
   t.regex(await publish(port, bearer(old)), /^401 the token is not good/)
 })

@@ -33,9 +33,7 @@ test('two servers without -rp, once in one network, stay two', async (t) => {
   await network.startServer('b')
   for (const letter of ['a', 'b']) {
     await eventually(`${letter} says that it leaves the other alone`, () =>
-      network.server(letter).printed().includes('not asking 1 server that the run before knew')
-        ? true
-        : undefined,
+      network.server(letter).printed().includes('ignoring 1 server from the previous run') ? true : undefined,
     )
   }
   t.is(await network.shape('a', 'b'), 'a b')
@@ -92,5 +90,5 @@ test('a server whose parent is gone for good joins servers that it remembers, an
   await network.startServer('b')
   const c = await network.startServer('c', 'a')
   await network.untilOneTree('b', 'c')
-  t.regex(c.printed(), /does not answer: asking \d servers? that the run before knew as well/)
+  t.regex(c.printed(), /is unreachable: also contacting \d servers? from the previous run/)
 })

@@ -57,19 +57,19 @@ test('a root without a clock: hybrid time goes on an hour later, and does not fo
   )
 
   machine.sleep(a, hourMs)
-  await untilSaid(a, /this machine slept for .*hybrid time follows it/)
+  await untilSaid(a, /wall clock jumped forward by .*hybrid time follows it/)
   const after = aheadOfUs(await stamps.next())
   t.true(isAbout(after, hourMs), String(after))
 
   machine.sleep(a, -hourMs)
-  await untilSaid(a, /this machine's calendar was set back by .*hybrid time goes on as before/)
+  await untilSaid(a, /wall clock jumped back by .*hybrid time is unaffected/)
   const back = aheadOfUs(await stamps.next())
   t.true(isAbout(back, hourMs), String(back))
 
   // It is only behind what the log shows: nothing is counted twice.
   machine.sleep(a, hourMs)
   await eventually('it says so again', () =>
-    [...a.printed().matchAll(/this machine slept for/g)].length === 2 ? true : undefined,
+    [...a.printed().matchAll(/wall clock jumped forward by/g)].length === 2 ? true : undefined,
   )
   const again = aheadOfUs(await stamps.next())
   t.true(isAbout(again, hourMs), String(again))
@@ -85,7 +85,7 @@ test('a process that is only stopped has no sleep to tell of', async (t) => {
   await eventually('that takes a while', () => performance.now() - sinceMs > 12_000 || undefined)
   a.child.kill('SIGCONT')
   t.true(isAbout(aheadOfUs(await stamps.next()), 0))
-  t.notRegex(a.printed(), /this machine slept|calendar was set/)
+  t.notRegex(a.printed(), /wall clock jumped/)
 })
 
 test('a child whose machine sleeps gets the time of the tree, and keeps its parent', async (t) => {
@@ -97,7 +97,7 @@ test('a child whose machine sleeps gets the time of the tree, and keeps its pare
   const stamps = await Stamps.at(t, b)
   await stamps.next()
   machine.sleep(b, hourMs)
-  await untilSaid(b, /this machine slept for /)
+  await untilSaid(b, /wall clock jumped forward by /)
   t.true(isAbout(aheadOfUs(await stamps.next()), 0))
   await network.untilShape('a b<a')
 })

@@ -121,7 +121,7 @@ for (const [what, first, comingBack] of [
     const others = ['b', 'c', 'd'].filter((letter) => letter !== root)
     t.true(['b', 'c'].includes(root), `an heir took over, not ${root}`)
     for (const letter of others)
-      t.notRegex(network.server(letter).printed(), /root of the tree|took over/, `${letter} founded nothing`)
+      t.notRegex(network.server(letter).printed(), /became root|took over/, `${letter} founded nothing`)
     t.log(`${stalled.come} have come`)
   })
 
@@ -130,7 +130,7 @@ for (const [what, first, words] of [
   [
     'a whole first flight, and silence',
     clientHello,
-    /128 TLS handshakes at once from 127\.0\.0\.1, the most/,
+    /128 concurrent TLS handshakes from 127\.0\.0\.1, the per-address limit/,
   ],
 ] as const)
   test.serial(what, async (t) => {
@@ -148,6 +148,6 @@ for (const [what, first, words] of [
     if (words === undefined) t.is(closed(), 0, 'no place had to become free for it')
     await network.startServer('c', 'a')
     await network.untilShape('a b<a c<a')
-    t.notRegex(network.server('b').printed(), /silent|lost its parent|root of the tree/)
+    t.notRegex(network.server('b').printed(), /silent|lost its parent|became root/)
     if (words !== undefined) t.regex(network.server('a').printed(), words)
   })

@@ -51,12 +51,12 @@ async function floodTheParent(
   await Promise.all([flood(port), logins])
   // On a machine that stops the child itself for so long, it cannot be told which side was silent. Then one tree must
   // come back.
-  if (/stood still/.test(network.server('b').printed())) {
+  if (/process stalled/.test(network.server('b').printed())) {
     await network.untilOneTree('a', 'b')
     return network
   }
   t.is(await network.shape('a', 'b'), 'a b<a')
-  t.notRegex(network.server('b').printed(), /silent|lost its parent|root of the tree/)
+  t.notRegex(network.server('b').printed(), /silent|lost its parent|became root/)
   t.is((await network.metrics('b'))['jwp_is_root'], 0)
   t.is(await timesChild(network), 1, 'the child attached once, and stayed')
   return network
@@ -134,10 +134,10 @@ test.serial(
     const answers = clients.map(({ lines }) => lines[0])
     t.true(answers.filter((line) => line?.['command'] === 'LOGIN_SUCCESS').length >= 30)
     const refused = answers.find((line) => line?.['command'] === 'LOGIN_FAILED')
-    t.regex(String(refused?.['info']), /^not decided: .*(no place is left here|few places are left here) \(/)
+    t.regex(String(refused?.['info']), /^not decided: .*(no connection slots left|few slots are free) \(/)
     t.regex(
       network.server('b').printed(),
-      /128 files may be open \(ulimit -n\), \d+ of them are kept for links/,
+      /the open-file limit is 128 \(ulimit -n\), of which \d+ are reserved for links/,
     )
     // One that is new finds a place, too.
     await network.startServer('d', 'b')

@@ -21,7 +21,7 @@ test('a server joins over a line on which its log takes seconds, and no server i
     (await network.status('b'))!.log.applied >= count ? true : undefined,
   )
   const changes = `${a.printed()}${b.printed()}`.match(
-    /lost child|cannot join|orphaned|attached|joined|root of/g,
+    /lost child|cannot join|orphaned|attached|joined|became root/g,
   )
   t.deepEqual(changes, ['root of', 'joined', 'attached'])
 })

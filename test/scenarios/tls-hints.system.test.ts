@@ -55,7 +55,7 @@ interface Case {
   readonly advises: RegExp
 }
 
-const toClient = /^try: --tls-ca <file> with the CA of that network, or --tls if this system trusts it$/
+const toClient = /^try: pass the cluster's CA as --tls-ca <file>, or --tls if the system trusts it$/
 const cases: readonly Case[] = [
   {
     name: 'a TLS server asked in plain by a client',
@@ -87,15 +87,15 @@ const cases: readonly Case[] = [
     at: 'tls',
     exitCode: 4,
     says: /refused: this server speaks TLS only: connect with TLS$/,
-    advises: /^try: --tls-cert, --tls-key and --tls-ca, as for a server of that network$/,
+    advises: /^try: pass the cluster's --tls-cert, --tls-key and --tls-ca$/,
   },
   {
     name: 'a plain server asked with TLS by a client',
     line: 'client -rp PORT --tls',
     at: 'plain',
     exitCode: 5,
-    says: /^error: the TLS handshake failed \(.+\) with what listens at localhost:\d+$/,
-    advises: /^try: without --tls and --tls-ca, if that network speaks no TLS$/,
+    says: /^error: the TLS handshake failed \(.+\) with localhost:\d+$/,
+    advises: /^try: omit --tls and --tls-ca if the cluster does not use TLS$/,
   },
   {
     name: 'a plain clock asked with TLS by a client',
@@ -103,7 +103,7 @@ const cases: readonly Case[] = [
     at: 'clock',
     exitCode: 5,
     says: /^error: the TLS handshake failed/,
-    advises: /^try: without --tls and --tls-ca/,
+    advises: /^try: omit --tls and --tls-ca/,
   },
   {
     name: 'a plain server asked with TLS by jwp tree',
@@ -111,7 +111,7 @@ const cases: readonly Case[] = [
     at: 'plain',
     exitCode: 5,
     says: /^error: the TLS handshake failed/,
-    advises: /^try: without --tls-cert, --tls-key and --tls-ca, if that network speaks no TLS$/,
+    advises: /^try: omit --tls-cert, --tls-key and --tls-ca if the cluster does not use TLS$/,
   },
   {
     name: 'an authority that the system does not know',
@@ -119,7 +119,7 @@ const cases: readonly Case[] = [
     at: 'tls',
     exitCode: 5,
     says: /cannot be trusted: its certificate is signed by no CA that this side trusts$/,
-    advises: /^try: --tls-ca <file> with the CA of that network$/,
+    advises: /^try: pass the cluster's CA as --tls-ca <file>$/,
   },
   {
     name: 'the wrong authority, said by a client',
@@ -127,7 +127,7 @@ const cases: readonly Case[] = [
     at: 'tls',
     exitCode: 5,
     says: /cannot be trusted: its certificate is signed by no CA that this side trusts$/,
-    advises: /^try: --tls-ca <file> with the CA of that network$/,
+    advises: /^try: pass the cluster's CA as --tls-ca <file>$/,
   },
   {
     name: 'the wrong authority, said by jwp tree',
@@ -135,15 +135,15 @@ const cases: readonly Case[] = [
     at: 'tls',
     exitCode: 5,
     says: /cannot be trusted: its certificate is signed by no CA that this side trusts$/,
-    advises: /^try: --tls-ca <file> with the CA of that network, and a certificate that it signed/,
+    advises: /^try: pass the cluster's CA as --tls-ca, and a certificate signed by it/,
   },
   {
     name: 'a certificate of another authority, shown by jwp tree',
     line: `tree localhost:PORT -s aaa ${flagsOf({ ...foreign, ca: ours.ca })}`,
     at: 'tls',
     exitCode: 4,
-    says: /refused: your certificate is not signed by the CA of this network$/,
-    advises: /^try: --tls-cert, --tls-key and --tls-ca, as for a server of that network$/,
+    says: /refused: your certificate is not signed by the cluster's CA$/,
+    advises: /^try: pass the cluster's --tls-cert, --tls-key and --tls-ca$/,
   },
   {
     name: 'a certificate for another host, seen by a client',
@@ -151,7 +151,7 @@ const cases: readonly Case[] = [
     at: 'named',
     exitCode: 5,
     says: /cannot be trusted: its certificate is for another host: DNS:elsewhere\.example$/,
-    advises: /^try: -rh <host> with a name of its certificate$/,
+    advises: /^try: pass a host name listed in the certificate as -rh$/,
   },
 ]
 
@@ -186,13 +186,13 @@ test('a name that is taken, or cannot be, and a secret that is wrong: each has i
   t.is(taken.exitCode, 4)
   t.is(
     taken.printed,
-    'error: aaron is already registered with the system\ntry: -u aaron -s <secret>, if aaron is you; another name (-u) if not\n',
+    'error: aaron is already registered with the system\ntry: log in with -u aaron -s <password> if you are aaron, or choose another name (-u)\n',
   )
   const wrong = await client('-u aaron -s nonsense')
   t.is(wrong.exitCode, 4)
   t.regex(
     wrong.printed,
-    /^error: wrong secret for aaron\ntry: -s with the secret .*; another name \(-u\) if it is not yours\n$/,
+    /^error: wrong secret for aaron\ntry: pass the password .*, or choose another name \(-u\)\n$/,
   )
   const impossible = await client('-u p\u0430ypal')
   t.is(impossible.exitCode, 4)
@@ -200,11 +200,11 @@ test('a name that is taken, or cannot be, and a secret that is wrong: each has i
   const unknown = await client('-u p\u0430ypal -s nonsense')
   t.regex(
     unknown.printed,
-    /is not registered, and cannot be registered.*\ntry: the name as it was registered \(-u\)\n$/,
+    /is not registered, and cannot be registered.*\ntry: pass the name exactly as registered \(-u\)\n$/,
   )
   const impostor = await client('-u zoe -s nonsense')
   t.regex(
     impostor.printed,
-    /^error: zoe is not registered\ntry: .*-u zoe and no secret, which registers the name/,
+    /^error: zoe is not registered\ntry: .*register with jwp client -u zoe and no password/,
   )
 })

@@ -107,7 +107,7 @@ test('a server that cannot prove to be of the network is refused, and learns not
   })
   const trusting = { ...another.issue(), ca: authority.ca }
   for (const [what, files, words] of [
-    ['one of another CA', trusting, /your certificate is not signed by the CA of this network/],
+    ['one of another CA', trusting, /your certificate is not signed by the cluster's CA/],
     ['an expired one', authority.issue({ days: -1 }), /your certificate has expired/],
   ] as const) {
     const identity = identityFrom(files)
@@ -119,13 +119,13 @@ test('a server that cannot prove to be of the network is refused, and learns not
     const refused = network.start('x', 0, [...argv, ...network.tlsFlags(files)])
     t.is(await refused.ended, 4, refused.printed())
     t.regex(refused.printed(), words)
-    t.is(/our certificate has expired/.test(refused.printed()), what === 'an expired one')
+    t.is(/local certificate has expired/.test(refused.printed()), what === 'an expired one')
   }
   const learned = await learnedBy(port, asClient({ ca }))
   t.deepEqual(learned, [
     {
       type: 'AUTHENTICATION_FAIL',
-      info: 'a certificate of this network is needed (--tls-cert, --tls-key)',
+      info: "a certificate from the cluster's CA is required (--tls-cert, --tls-key)",
     },
   ])
   const after = await network.status('a')
@@ -164,10 +164,10 @@ test('certificates that are none, and keys that all users can read, are refused 
     t.is(await server.ended, 2)
     return server.printed()
   }
-  t.regex(await start({ cert, key: authority.issue().key, ca: file }), /TLS cannot be spoken with/)
-  t.regex(await start({ cert: '/nowhere', key, ca: file }), /\/nowhere cannot be read/)
+  t.regex(await start({ cert, key: authority.issue().key, ca: file }), /invalid TLS files/)
+  t.regex(await start({ cert: '/nowhere', key, ca: file }), /cannot read \/nowhere/)
   chmodSync(key, 0o644)
-  t.regex(await start({ cert, key, ca: file }), /every user of this machine may read or change the key/)
+  t.regex(await start({ cert, key, ca: file }), /the key file .* is accessible to all users/)
 })
 
 /** All that a peer hears that shows the right secret and asks everything it can, until it is cut off. */

@@ -71,7 +71,7 @@ test('TLS with a key of another certificate: refused before anything starts', as
   const files = network.tlsFlags({ cert, key: authority.issue().key, ca })
   const process = network.start('up', 0, ['up', ...files])
   t.is(await process.ended, 2)
-  t.regex(process.printed(), /^error: TLS cannot be spoken with/)
+  t.regex(process.printed(), /^error: invalid TLS files/)
 })
 
 test('retention: how much is kept, and what users who were away are given', async (t) => {
@@ -149,7 +149,10 @@ test('growth: what was started ends in order with the others', async (t) => {
   t.is(await process.ended, 0)
   // Only the system may still have to take note of it.
   await eventually('it has ended', () => !isRunning(started.pid) || undefined)
-  t.regex(readFileSync(`${network.folder}/started-${started.port}.log`, 'utf8'), /left the network in order/)
+  t.regex(
+    readFileSync(`${network.folder}/started-${started.port}.log`, 'utf8'),
+    /left the network gracefully/,
+  )
 })
 
 test('growth: what was started ends with a jwp up that is killed', async (t) => {

@@ -16,7 +16,7 @@ test('the words of the documentation are spelled as in Britain', (t) => {
 
 test('so are those of --help', (t) => {
   const text = sentencesOfManual(readFileSync(path.join(root, manual), 'utf8'))
-  t.true(text.includes('Start a whole network on this machine'))
+  t.true(text.includes('Start a local cluster'))
   t.deepEqual(misspellings([{ path: manual, text }], isKnown), [], isRight)
 })
 

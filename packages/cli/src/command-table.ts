@@ -27,29 +27,33 @@ import TreeCommand from './commands/tree.js'
 import UpCommand from './commands/up.js'
 import UsersCommand from './commands/users.js'
 
-/** In the order in which `jwp --help` shows them. */
-export const COMMANDS: Readonly<Record<string, Command.Class>> = {
-  up: UpCommand,
-  server: ServerCommand,
-  clock: ClockCommand,
-  client: ClientCommand,
-  sub: SubCommand,
-  pub: PubCommand,
-  tree: TreeCommand,
-  dashboard: DashboardCommand,
-  doctor: DoctorCommand,
-  events: EventsCommand,
-  drain: DrainCommand,
-  top: TopCommand,
-  trace: TraceCommand,
-  access: AccessCommand,
-  level: LevelCommand,
-  users: UsersCommand,
-  log: LogCommand,
-  backup: BackupCommand,
-  restore: RestoreCommand,
-  demo: DemoCommand,
-  chaos: ChaosCommand,
-  sim: SimCommand,
-  completion: CompletionCommand,
+type Commands = Readonly<Record<string, Command.Class>>
+
+/** The sections of `jwp --help`, in order. */
+export const commandGroups: Readonly<Record<string, Commands>> = {
+  'RUN A CLUSTER': { up: UpCommand, server: ServerCommand, clock: ClockCommand },
+  'PUBLISH AND SUBSCRIBE': { client: ClientCommand, sub: SubCommand, pub: PubCommand },
+  MONITOR: {
+    tree: TreeCommand,
+    dashboard: DashboardCommand,
+    doctor: DoctorCommand,
+    events: EventsCommand,
+    top: TopCommand,
+    trace: TraceCommand,
+    log: LogCommand,
+  },
+  ADMINISTER: {
+    users: UsersCommand,
+    access: AccessCommand,
+    drain: DrainCommand,
+    level: LevelCommand,
+    backup: BackupCommand,
+    restore: RestoreCommand,
+  },
+  TEST: { demo: DemoCommand, chaos: ChaosCommand, sim: SimCommand },
+  SHELL: { completion: CompletionCommand },
 }
+
+export const COMMANDS: Commands = Object.fromEntries(
+  Object.values(commandGroups).flatMap((group) => Object.entries(group)),
+)

@@ -26,25 +26,27 @@ test.serial('without TLS the token does not leave this machine', async (t) => {
   }
   subscribe('net.client.socket', moveAway)
   t.teardown(() => void unsubscribe('net.client.socket', moveAway))
-  await t.throwsAsync(askAsOperator(place, '/users', undefined), { message: /the token was not sent/ })
+  await t.throwsAsync(askAsOperator(place, '/users', undefined), {
+    message: /refusing to send the operator token/,
+  })
 })
 
 test('a server that hangs is given up, before its answer and within it', async (t) => {
   const place = await placeThat(t, ({ url }, response) => url === '/within' && response.write('{'))
   for (const path of ['/before', '/within'])
     await t.throwsAsync(askAsOperator(place, path, undefined, { silenceMs: 200 }), {
-      message: /has said nothing for 0.2 s$/,
+      message: /timed out after 0.2 s$/,
     })
 })
 
 test('a change that was sent and not answered may have been made', async (t) => {
   const place = await placeThat(t, ({ socket }) => socket.destroy())
-  await t.throwsAsync(askAsOperator(place, '/users', {}), { message: /may still happen/ })
+  await t.throwsAsync(askAsOperator(place, '/users', {}), { message: /may still take effect/ })
 })
 
 test('a token that no header can carry is refused in words', (t) => {
   const asked = { host: 'localhost', port: 1, token: '€', tls: undefined }
-  t.throws(() => operatorPlace(asked, ''), { message: /cannot carry/ })
+  t.throws(() => operatorPlace(asked, ''), { message: /invalid in an HTTP header/ })
 })
 
 test('the backup of a server that dies meanwhile leaves the one before as it was', async (t) => {
@@ -53,7 +55,7 @@ test('the backup of a server that dies meanwhile leaves the one before as it was
   t.teardown(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'backup')
   writeFileSync(file, 'before')
-  await t.throwsAsync(runBackup(file, place), { message: /the server has ended meanwhile/ })
+  await t.throwsAsync(runBackup(file, place), { message: /the server closed the connection/ })
   t.deepEqual([readdirSync(folder), readFileSync(file, 'utf8')], [['backup'], 'before'])
 })
 
@@ -73,5 +75,5 @@ test('an older server in the network does not keep the others from telling their
   })
   const told = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
   t.regex(told.stdout, /"event":"login"/)
-  t.regex(told.stderr, new RegExp(`${old.port} are missing`))
+  t.regex(told.stderr, new RegExp(`cannot read events from \\S+:${old.port}`))
 })

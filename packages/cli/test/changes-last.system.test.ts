@@ -12,7 +12,7 @@ test('bans, secrets, the level and who changed them are there after a restart an
   const start = (at: number) =>
     jwp.startUntil(
       `server -lp ${at} --clock localhost:${clock} --data ${join(jwp.folder, `data-${at}`)}`,
-      /root of the tree/,
+      /became root/,
     )
   const first = await start(port)
   for (const username of ['ann', 'bob'])
@@ -31,7 +31,7 @@ test('bans, secrets, the level and who changed them are there after a restart an
   for (const at of [port, other]) {
     await start(at)
     await jwp.runUntil(`log --admin -rp ${at}`, /eve: level 2\n.*eve: ban ann\n.*eve: passwd bob\n$/)
-    t.regex((await jwp.run(`level -rp ${at}`)).stdout, /at level 2/)
+    t.regex((await jwp.run(`level -rp ${at}`)).stdout, /at feature level 2/)
     const logIn = (username: string, secret: string) =>
       connect({ servers: [`localhost:${at}`], username, secret })
     await t.throwsAsync(logIn('ann', 'old'), { message: 'ann is banned' })

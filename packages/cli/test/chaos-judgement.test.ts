@@ -75,7 +75,7 @@ test('what was sent while the order was free is judged for all but the one order
   t.is(auditDeliveries(notes, receivers, inFreeOrder).outOfOrder, 0)
   const swapped = [receiver('x', 'p1 q1 p2 q2'), receiver('y', 'p2 p1 q1 q2')]
   t.is(auditDeliveries(notes, swapped, () => false).outOfOrder, 1, "a sender's own order is always judged")
-  t.regex(auditDeliveries(notes, swapped, () => false).examples[0]!, /y got p\/1 out of its sender's order/)
+  t.regex(auditDeliveries(notes, swapped, () => false).examples[0]!, /y received p\/1 out of publisher order/)
 })
 
 test('a range is free from what was not acknowledged at its beginning to what was sent at its end', (t) => {

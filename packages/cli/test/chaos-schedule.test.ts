@@ -91,11 +91,11 @@ test('faults are told in words', (t) => {
   )
   t.is(
     describeFault({ kind: 'cut-off', target: { server: 'b' }, way: 'mute', forMs: 5_420 }),
-    'cut b off (it is not heard) for 5.42 s',
+    'isolate b (outbound only) for 5.42 s',
   )
   t.is(
     describeFault({ kind: 'clock', how: 'kill', whom: 'leader', forMs: 900 }),
-    'kill -9 the clock that leads for 0.90 s',
+    'kill -9 the clock leader for 0.90 s',
   )
   t.is(describeFault({ kind: 'clock', how: 'cut', whom: 1, forMs: 900 }), 'cut clock 2 for 0.90 s')
 })

@@ -53,8 +53,8 @@ test.serial(
 test('unknown faults are usage errors', async (t) => {
   const ended = await runJwp(['chaos', '--faults', 'kill,earthquake'])
   t.is(ended.exitCode, 2)
-  t.regex(ended.stderr, /"earthquake" is none of kill, pause, restart, cut, clock/)
+  t.regex(ended.stderr, /unknown value "earthquake": expected kill, pause, restart, cut, clock/)
   const without = await runJwp(['chaos', '--with', 'topics,luck'])
   t.is(without.exitCode, 2)
-  t.regex(without.stderr, /"luck" is none of clocks, topics, devices, web, far/)
+  t.regex(without.stderr, /unknown value "luck": expected clocks, topics, devices, web, far/)
 })

@@ -8,7 +8,7 @@ async function oneServer(t: ExecutionContext): Promise<[JwpSession, number]> {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)
-  await jwp.startUntil(`server -lp ${port} --clock localhost:${clock}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${port} --clock localhost:${clock}`, /became root/)
   return [jwp, port!]
 }
 
@@ -54,11 +54,11 @@ test.serial(
     t.is(unknown.exitCode, 4)
     t.regex(
       unknown.stderr,
-      /^error: zoe is not registered\ntry: .*-u zoe and no secret, which registers the name/,
+      /^error: zoe is not registered\ntry: .*register with jwp client -u zoe and no password/,
     )
     const wrong = await jwp.run(`client -rp ${port} -u aaron -s wrong`)
     t.is(wrong.exitCode, 4)
-    t.regex(wrong.stderr, /^error: .*\ntry: -s with the secret/)
+    t.regex(wrong.stderr, /^error: .*\ntry: pass the password/)
   },
 )
 
@@ -68,14 +68,17 @@ test.serial('no process there, and a process there that is no server', async (t)
   const [unused, clock] = await freePorts(2)
   const alone = await jwp.run(`client -rp ${unused}`)
   t.is(alone.exitCode, 5)
-  t.regex(alone.stderr, /^error: no server listens at localhost:\d+\ntry: .*jwp server -lp/)
+  t.regex(alone.stderr, /^error: no server is listening at localhost:\d+\ntry: .*jwp server -lp/)
   await jwp.startUntil(`clock -lp ${clock}`, /listening on port/)
   const misled = await jwp.run(`client -rp ${clock}`)
   t.is(misled.exitCode, 4)
-  t.regex(misled.stderr, /^error: .*a clock answers GET_TIME only\ntry: the port of a server/)
+  t.regex(misled.stderr, /^error: .*a clock answers GET_TIME only\ntry: pass a server's port/)
   const drawn = await jwp.run(`tree localhost:${clock} -s x`)
   t.is(drawn.exitCode, 5)
-  t.regex(drawn.stderr, /^error: localhost:\d+ is a clock, no JWP server\ntry: jwp tree with the address/)
+  t.regex(
+    drawn.stderr,
+    /^error: localhost:\d+ is a clock, not a JWP server\ntry: jwp tree <host:port> with the address/,
+  )
   const [port] = await freePorts(1)
   await jwp.startUntil(`server -lp ${port} -rp ${clock} -s x`, /is a clock; servers listen at other ports/)
 })
@@ -101,12 +104,12 @@ test.serial('a long input is published whole and in order, and a listener gets i
 })
 
 test.serial(
-  'a line that is no JSON object is named, the others go out, and the exit code tells',
+  'a line that is not a JSON object is named, the others go out, and the exit code tells',
   async (t) => {
     const [jwp, port] = await oneServer(t)
     const mixed = await jwp.run(`client -rp ${port}`, {}, 'nonsense\n\n{"a":1}\n[2]\n')
     t.is(mixed.exitCode, 1)
-    t.regex(mixed.stderr, /^line 1 is no JSON object and was not published\nline 4 is no JSON object/)
+    t.regex(mixed.stderr, /^line 1 is not a JSON object and was not published\nline 4 is not a JSON object/)
     t.is(linesOf(mixed.stdout).length, 1)
   },
 )

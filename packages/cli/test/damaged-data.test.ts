@@ -11,7 +11,7 @@ test('data that is gone: words and exit code 1; with --set-aside the server join
   const [first, second] = await freePorts(2)
   const data = join(jwp.folder, 'data')
   const aside = (): string[] => readdirSync(data).filter((name) => name.startsWith('aside-'))
-  await jwp.startUntil(`server -lp ${first} -ms aaa`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/)
   const line = `server -lp ${second} -rp ${first} -s aaa --data ${data}`
   const leave = async (arguments_: string): Promise<string> => {
     const server = await jwp.startUntil(arguments_, /attached to/)
@@ -28,7 +28,7 @@ test('data that is gone: words and exit code 1; with --set-aside the server join
   t.regex(refused.stderr, /^error: the data in .* is damaged \(data\.mdb is missing\): .*--set-aside.*\n$/)
   t.deepEqual(aside(), [])
 
-  t.regex(await leave(`${line} --set-aside`), /data\.mdb is missing: what was in .* is in .*aside-/)
+  t.regex(await leave(`${line} --set-aside`), /data\.mdb is missing: moved the contents of .* to .*aside-/)
   t.is(aside().length, 1)
   t.notRegex(await leave(`${line} --set-aside`), /is missing/)
   t.is(aside().length, 1)
@@ -52,11 +52,11 @@ test('a clock whose file is missing where one has been says so, and begins anew;
   t.notRegex(await wordsOfALife(), /is missing/)
   t.notRegex(await wordsOfALife(), /is missing/)
   rmSync(file)
-  t.regex(await wordsOfALife(), /! clock .*clock\.json is missing, though a clock was started on it before/)
+  t.regex(await wordsOfALife(), /! clock .*clock\.json is missing but was used before/)
   t.notRegex(await wordsOfALife(), /is missing/)
 
   writeFileSync(file, '')
   const refused = await jwp.run(line)
   t.is(refused.exitCode, 1)
-  t.regex(refused.stderr, /^error: the clock's file .*clock\.json cannot be used: it is empty\. Restore it/)
+  t.regex(refused.stderr, /^error: cannot use the clock file .*clock\.json: it is empty\. Restore it/)
 })

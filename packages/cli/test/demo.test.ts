@@ -58,10 +58,10 @@ test('the table of a run without a flaw', (t) => {
   t.true(isSuccess(flawless))
   t.deepEqual(drawReport(flawless, plain), [
     'killed with SIGKILL (measured)',
-    'server            tree whole again  longest silence  its client  before kill',
-    'b (inner server)             41 ms            30 ms    1,200 ms         4 ms',
+    'server            tree healed  longest delivery gap  its client  before kill',
+    'b (inner server)        41 ms                 30 ms    1,200 ms         4 ms',
     '',
-    '1,000 messages, each due at 6 clients (promised)',
+    '1,000 messages, each expected at 6 clients (guaranteed)',
     'acknowledged         1,000',
     'not acknowledged         0',
     'delivered            6,000',
@@ -70,7 +70,7 @@ test('the table of a run without a flaw', (t) => {
     'out of order             0',
     'one tree at the end    yes',
     '',
-    'Nothing lost, nothing twice, one order everywhere. (12.3 s)',
+    'No loss, no duplicates, one total order. (12.3 s)',
   ])
   const widest = { ...flawless.kills[0]!, wholeAfterMs: undefined, longestSilenceMs: 12_345 }
   const lines = drawReport({ ...flawless, kills: [widest] }, plain)
@@ -84,7 +84,7 @@ for (const flaw of ['lost', 'twice', 'outOfOrder', 'unacknowledged'] as const) {
   test(`one message ${flaw} is a broken promise`, (t) => {
     const flawed = { ...flawless, audit: { ...flawless.audit, [flaw]: 1 } }
     t.false(isSuccess(flawed))
-    t.regex(drawReport(flawed, plain).at(-1)!, /A promise was broken/)
+    t.regex(drawReport(flawed, plain).at(-1)!, /A guarantee was violated/)
   })
 }
 
@@ -97,5 +97,5 @@ test('a tree that has not healed at the end is a broken promise', (t) => {
 test('a tree that healed later than the demo waits is no broken promise', (t) => {
   const slow = { ...flawless, kills: [{ ...flawless.kills[0]!, wholeAfterMs: undefined }] }
   t.true(isSuccess(slow))
-  t.regex(drawReport(slow, plain)[2]!, /not in time/)
+  t.regex(drawReport(slow, plain)[2]!, /timed out/)
 })

@@ -67,16 +67,16 @@ const now = look(
 test('what has happened between two looks, the busiest first', (t) => {
   t.deepEqual(drawLoad(networkLoad(before, now), 'o', { columns: 80, rows: 40, palette: plain }), [
     '2 servers · 32 clients · 205 messages/s in, 12.0k out',
-    'log: 1,200 entries, 0B, kept for as long as the retention says',
+    'log: 1,200 entries, 0B, retained by the retention policy',
     '',
     'SERVER  CLIENTS  IN/s  OUT/s  PROC   MEM   LINE  BEHIND  WAITING',
     'b            30   200  12.0k    0%  123M  1.3ms     100        7',
     'a*            2     5    2.5   25%  123M      –       0        0',
     '',
-    'TOPIC                  IN/s  OUT/s',
-    'team/red                150  1.50k',
-    '(none: for everybody)    40    400',
-    '$user/+                  10      –',
+    'TOPIC        IN/s  OUT/s',
+    'team/red      150  1.50k',
+    '(broadcast)    40    400',
+    '$user/+        10      –',
     '',
     'SLOW READER  BEHIND  AT',
     'ann (phone)   1.23k  b',
@@ -117,7 +117,7 @@ test('what does not fit is cut at the right and counted at the end of the longes
   t.regex(lines.join('\n'), /^team\/red/m)
 })
 
-test('what keeps the log has a name: a server that lags, or a reader who is away', (t) => {
+test('what keeps the log has a name: a server that lags, or a reader who is offline', (t) => {
   const line = (hold: Load['report']['hold']): string => {
     const held = load(root, { atMs: 3_000, report: { hold } })
     const lagging = load({ ...child, log: { ...child.log, applied: 200 } }, { atMs: 3_000 })
@@ -127,18 +127,18 @@ test('what keeps the log has a name: a server that lags, or a reader who is away
     )
     return drawLoad(seen, 'o', { columns: 90, rows: 40, palette: plain })[1]!
   }
-  t.is(line({ by: 'server' }), 'log: 1,200 entries, 9B, kept because b has not got it: 1,000 behind')
+  t.is(line({ by: 'server' }), 'log: 1,200 entries, 9B, retained for b, which is 1,000 behind')
   t.is(
     line({ by: 'reader', recipient: 'ann\nphone' }),
-    'log: 1,200 entries, 9B, kept for ann (phone), who is away',
+    'log: 1,200 entries, 9B, retained for ann (phone), who is offline',
   )
 })
 
 test('servers that are silent are named, also when all are', (t) => {
   const silent = { loads: new Map(), silent: [silentServer('b', 'connection refused')] }
   const lines = drawLoad(networkLoad(before, silent), 'o', { columns: 80, rows: 40, palette: plain })
-  t.is(lines[1], 'no server answers')
-  t.true(lines.includes('localhost:3702 is silent: connection refused'))
+  t.is(lines[1], 'no server reachable')
+  t.true(lines.includes('localhost:3702 is unreachable: connection refused'))
 })
 
 test('amounts take five characters at most', (t) => {

@@ -49,8 +49,8 @@ test('orphans stand beside the root, with what waits in them', (t) => {
   }
   t.deepEqual(drawNetwork(view, plain), [
     '3 servers · 0 clients · epoch 3 · no clock: hybrid time · jwp 0.1.0, protocol 1',
-    'a     localhost:3701  root    0 clients  log 1,200  no answer from the clock localhost:3779',
-    'd     localhost:3704  orphan  0 clients  log 1,200  looking for a parent, 12 waiting',
+    'a     localhost:3701  root    0 clients  log 1,200  clock localhost:3779 unreachable',
+    'd     localhost:3704  orphan  0 clients  log 1,200  looking for a parent, 12 pending',
     '└─ e  localhost:3705  child   0 clients  log 1,200  ok',
   ])
   t.false(isWhole(view))
@@ -62,7 +62,7 @@ test('a silent server is drawn below the parent that names it', (t) => {
     silent: [silentServer('c', 'connection refused')],
   }
   t.deepEqual(drawNetwork(view, plain), [
-    '2 servers · 0 clients · 1 silent · epoch 3 · clock localhost:3779 · jwp 0.1.0, protocol 1',
+    '2 servers · 0 clients · 1 unreachable · epoch 3 · clock localhost:3779 · jwp 0.1.0, protocol 1',
     'a     localhost:3701  root    0 clients  log 1,200  ok',
     '├─ b  localhost:3702  child   0 clients  log 1,200  ok',
     '└─ ?  localhost:3703  silent                        connection refused',

@@ -27,13 +27,13 @@ test('SIGTERM while a command is still being loaded: nothing has begun, exit cod
 test('SIGTERM again and again: the server still ends in order, with exit code 0', async (t) => {
   const jwp = session(t)
   const [port] = await freePorts(1)
-  const server = await jwp.startUntil(`server -lp ${port}`, /root of the tree/)
+  const server = await jwp.startUntil(`server -lp ${port}`, /became root/)
   const again = setInterval(() => server.child.kill('SIGTERM'), 2)
   server.child.kill('SIGTERM')
   const ended = await server.ended
   clearInterval(again)
   t.deepEqual([ended.signal, ended.exitCode], [null, 0])
-  t.regex(ended.stderr, /left the network in order/)
+  t.regex(ended.stderr, /left the network gracefully/)
 })
 
 test('SIGHUP never ends a server or a clock', async (t) => {
@@ -41,11 +41,11 @@ test('SIGHUP never ends a server or a clock', async (t) => {
   const [port, clockPort] = await freePorts(2)
   for (const [line, until] of [
     [`clock -lp ${clockPort}`, /listening/],
-    [`server -lp ${port} --clock localhost:${clockPort}`, /root of the tree/],
+    [`server -lp ${port} --clock localhost:${clockPort}`, /became root/],
   ] as const) {
     const running = await jwp.startUntil(line, until)
     running.child.kill('SIGHUP')
-    await jwp.until(running, /SIGHUP changes nothing/)
+    await jwp.until(running, /SIGHUP ignored/)
     running.child.kill('SIGHUP')
     running.child.kill('SIGTERM')
     t.is((await running.ended).exitCode, 0)
@@ -67,7 +67,7 @@ test('SIGHUP ends jwp up, with all that it has started, and jwp client, in order
   up.child.kill('SIGHUP')
   const ended = await up.ended
   t.is(ended.exitCode, 0)
-  t.is((ended.stdout.match(/left the network in order/g) ?? []).length, 2)
+  t.is((ended.stdout.match(/left the network gracefully/g) ?? []).length, 2)
 })
 
 /** Everything that it prints meets a full disk. */
@@ -88,7 +88,7 @@ function onFullDisk(argv: readonly string[], environment: Readonly<Record<string
 test('standard output on a full disk: words, exit code 1, no stack trace', async (t) => {
   const jwp = session(t)
   const [port] = await freePorts(1)
-  await jwp.startUntil(`server -lp ${port} -ms aaa`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${port} -ms aaa`, /became root/)
   for (const line of [
     '--help',
     'server --help',
@@ -99,7 +99,7 @@ test('standard output on a full disk: words, exit code 1, no stack trace', async
   ]) {
     const { exitCode, stderr } = await onFullDisk(line.split(' '), jwp.environment).ended
     t.is(exitCode, 1, line)
-    t.is(stderr, 'error: standard output cannot be written: the disk is full\n', line)
+    t.is(stderr, 'error: cannot write to standard output: the disk is full\n', line)
   }
 })
 
@@ -107,7 +107,7 @@ test('a user without an account and without a home can do everything that needs 
   const jwp = session(t)
   const [port, clockPort] = await freePorts(2)
   const environment = { NODE_OPTIONS: `--import=${supportFile('no-account.js')}`, HOME: '', SHELL: '' }
-  await jwp.startUntil(`server -lp ${port} -ms aaa`, /root of the tree/, environment)
+  await jwp.startUntil(`server -lp ${port} -ms aaa`, /became root/, environment)
   const tree = await jwp.run(`tree ${port} -s aaa`, environment)
   t.deepEqual([tree.exitCode, tree.stderr], [0, ''])
   const clock = await jwp.run(`clock -lp ${clockPort}`, {
@@ -115,5 +115,8 @@ test('a user without an account and without a home can do everything that needs 
     JWP_RUNTIME_DIR: '/proc/jwp',
   })
   t.is(clock.exitCode, 1)
-  t.regex(clock.stderr, /^error: the clock cannot keep its file: .*\(--file or --data say where else\)\n$/)
+  t.regex(
+    clock.stderr,
+    /^error: cannot store the clock file: .*\(choose another location with --file or --data\)\n$/,
+  )
 })

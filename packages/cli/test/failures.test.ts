@@ -50,7 +50,7 @@ const table: readonly {
   {
     typed: 'clock --peers http://ann:pass@a',
     exitCode: 2,
-    says: /a user or a password in it is not supported/,
+    says: /credentials in a URL are not supported/,
     advises: /--help/,
   },
   { typed: 'clock --peers http://a --data x', exitCode: 2, says: /--data/, advises: /--help/ },
@@ -75,12 +75,12 @@ const table: readonly {
     typed: 'help servre',
     exitCode: 2,
     says: /servre not found/,
-    advises: /did you mean server\? jwp --help/,
+    advises: /did you mean server\? See jwp --help/,
   },
   {
     typed: 'server -lp 3781 -lh a/b',
     exitCode: 2,
-    says: /-lh: a host name or an IP address/,
+    says: /-lh: expected a host name or an IP address/,
     advises: /--help/,
   },
   {
@@ -94,13 +94,13 @@ const table: readonly {
   {
     typed: `server -lp 3781 --name ${'n'.repeat(257)}`,
     exitCode: 2,
-    says: /--name: a text of at most 256 characters was expected, not "n{59}…/,
+    says: /--name: expected a string of at most 256 characters, not "n{59}…/,
     advises: /--help/,
   },
   {
     typed: `server -lp 3781 -ms ${'s'.repeat(1_025)}`,
     exitCode: 2,
-    says: /-ms: a text of at most 1024 characters was expected$/m,
+    says: /-ms: expected a string of at most 1024 characters$/m,
     advises: /--help/,
   },
   {
@@ -109,13 +109,13 @@ const table: readonly {
     says: /--servers: 1 to 100 servers, not 1000/,
     advises: /jwp up --help/,
   },
-  { typed: 'servre', exitCode: 2, says: /servre not found/, advises: /did you mean server\? jwp --help/ },
+  { typed: 'servre', exitCode: 2, says: /servre not found/, advises: /did you mean server\? See jwp --help/ },
   { typed: 'nonsense', exitCode: 2, says: /nonsense not found/, advises: /^try: jwp --help$/ },
   {
     typed: 'server -lp 3781 --max-childern 3',
     exitCode: 2,
     says: /Nonexistent flag: --max-childern/,
-    advises: /did you mean --max-children\? jwp server --help/,
+    advises: /did you mean --max-children\? See jwp server --help/,
   },
   { typed: 'client -pr 3781', exitCode: 2, says: /Nonexistent flag/, advises: /jwp client --help/ },
 ]
@@ -156,13 +156,13 @@ test('an autoscale command that would do nothing is refused', async (t) => {
     ' ',
   ])
   t.is(ended.exitCode, 2)
-  t.regex(ended.stderr, /^error: --autoscale-command: a command is needed\ntry: jwp server --help\n$/)
+  t.regex(ended.stderr, /^error: --autoscale-command: a command is required\ntry: jwp server --help\n$/)
 })
 
 test('what a secret file stands for does not depend on where --help sorts it', async (t) => {
   const { stdout } = await runJwp(['server', '--help'])
-  t.regex(stdout, /--parent-secret-file=<file>\s+The secret of -s,/)
-  t.regex(stdout, /--secret-file=<file>\s+The secret of -ms,/)
+  t.regex(stdout, /--parent-secret-file=<file>\s+Read -s from/)
+  t.regex(stdout, /--secret-file=<file>\s+Read -ms from/)
 })
 
 test('jwp help, jwp help COMMAND and jwp version are what they are elsewhere', async (t) => {

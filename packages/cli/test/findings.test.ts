@@ -25,34 +25,46 @@ test('nor has a machine with enough of everything', (t) => {
 })
 
 const cases: readonly [name: string, servers: readonly ServerStatus[], finding: RegExp][] = [
-  ['two trees', [root, status('b', { role: 'root' })], /^wrong: there are 2 trees, .*: the roots are a, b$/],
-  ['no parent', [root, status('b', { role: 'orphan' })], /^wrong: b finds no parent$/],
+  [
+    'two trees',
+    [root, status('b', { role: 'root' })],
+    /^wrong: the cluster is split into 2 trees .*: the roots are a, b$/,
+  ],
+  ['no parent', [root, status('b', { role: 'orphan' })], /^wrong: b cannot find a parent$/],
   [
     'no clock',
     [status('a', { role: 'root', children: 'b', clock: 'hybrid' }), child],
-    /^wrong: the clock localhost:3779 does not answer/,
+    /^wrong: the clock localhost:3779 is unreachable/,
   ],
-  ['messages wait', [root, status('b', { parents: 'a', pending: 5_000 })], /^wrong: 5000 messages wait at b/],
+  [
+    'messages wait',
+    [root, status('b', { parents: 'a', pending: 5_000 })],
+    /^wrong: 5000 messages are pending at b/,
+  ],
   [
     'a calendar that is ahead',
     [root, { ...child, times: { machineMs: 100_000, logMs: 95_000 } }],
-    /^wrong: the calendar of b is 5\.0 s ahead of the network$/,
+    /^wrong: the wall clock of b is 5\.0 s ahead of the cluster$/,
   ],
   ['a full disk', on({ disk: { bytes: 1e10, freeBytes: 2e8 } }), /^risk: the disk of b .* 200 MB/],
   ['an old certificate', on({ certificateEndsMs: 1.1e9 }), /^risk: .* of b expires within 2 days/],
   ['an expired certificate', on({ certificateEndsMs: 1 }), /^wrong: .* of b has expired/],
-  ['few files', on({ openFiles: 1_024 }), /^risk: b may open only 1024 files/],
-  ['late timers', on({ stoodStillMs: 4_000 }), /^risk: b stood still for 4 s/],
-  ['localhost, to clients from elsewhere', on({ hasFarClients: true }), /^risk: b calls itself localhost/],
+  ['few files', on({ openFiles: 1_024 }), /^risk: b is limited to 1024 open files/],
+  ['late timers', on({ stoodStillMs: 4_000 }), /^risk: b stalled for 4 s/],
+  ['localhost, to clients from elsewhere', on({ hasFarClients: true }), /^risk: b advertises localhost/],
   ['versions', [root, { ...child, version: '0.2.0' }], /^risk: versions differ: 0\.1\.0, 0\.2\.0$/],
-  ['localhost', [root, { ...child, hostname: 'beta' }], /^risk: a calls itself localhost/],
-  ['a long line', [root, { ...child, parentLatencyMs: 400 }], /^risk: b is 400 ms from its parent/],
+  ['localhost', [root, { ...child, hostname: 'beta' }], /^risk: a advertises localhost/],
+  [
+    'a long line',
+    [root, { ...child, parentLatencyMs: 400 }],
+    /^risk: b has a round-trip time of 400 ms to its parent/,
+  ],
   ['a drained server', [root, { ...child, draining: true }], /^risk: b is drained/],
-  ['alone', [status('a', { role: 'root', clock: 'clock' })], /^risk: a is alone/],
+  ['alone', [status('a', { role: 'root', clock: 'clock' })], /^risk: a is the only server/],
   [
     'nobody is up to date',
     [{ ...root, children: root.children.map((each) => ({ ...each, core: false })) }, child],
-    /^risk: no server has all that a has/,
+    /^risk: a has no in-sync child/,
   ],
 ]
 for (const [name, servers, finding] of cases)
@@ -64,6 +76,6 @@ for (const [name, servers, finding] of cases)
 
 test('it finds: a server that does not answer', (t) => {
   t.deepEqual(whats([root, child], [silentServer('c', 'connection refused')]), [
-    'wrong: localhost:3703 does not answer: connection refused',
+    'wrong: localhost:3703 is unreachable: connection refused',
   ])
 })

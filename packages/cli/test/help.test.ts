@@ -39,13 +39,17 @@ test('flags stand in groups, in our order, with default and variable at the end 
     'DESCRIPTION',
     'EXAMPLES',
   ])
-  t.regex(help, /^ {2}--max-children=<n> +Most servers [^-]*\(default: 8;\s+env: JWP_MAX_CHILDREN\)$/m)
-  t.regex(help, /^ {2}-lp=<port> +\(required\) Listen/m)
+  t.regex(
+    help,
+    /^ {2}--max-children=<n> +Maximum children (?:(?!--)[^])*\(default: 8;\s+env: JWP_MAX_CHILDREN\)$/m,
+  )
+  t.regex(help, /^ {2}-lp=<port> +\(required\) Port/m)
 })
 
 test('jwp --help begins with what is needed first', async (t) => {
   const commands = [...(await helpAt(80)).matchAll(/^ {2}(\w+) {2,}[A-Z]/gm)].map(([, command]) => command)
   t.deepEqual(commands, Object.keys(COMMANDS))
+  t.regex(await helpAt(80), /^RUN A CLUSTER\n {2}up [^]*^MONITOR\n {2}tree /m)
   t.deepEqual(commands.slice(0, 3), ['up', 'server', 'clock'])
 })
 

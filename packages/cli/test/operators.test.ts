@@ -12,7 +12,7 @@ test('events are told as JSON in a pipe, also those of servers that join later, 
   t.teardown(() => jwp.close())
   const [alpha, beta, clock] = await freePorts(3)
   const more = `--clock localhost:${clock} --no-balance`
-  await jwp.startUntil(`server -lp ${alpha} --name alpha ${more}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${alpha} --name alpha ${more}`, /became root/)
   const told = await jwp.run('events')
   const events = told.stdout.trim().split('\n')
   t.like(JSON.parse(events[0]!), { server: 'alpha', event: 'became-root', epochNumber: 1 })
@@ -39,7 +39,7 @@ test('events go on when their server is started again, with another token', asyn
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)
   const line = `server -lp ${port} --clock localhost:${clock}`
-  const server = await jwp.startUntil(line, /root of the tree/)
+  const server = await jwp.startUntil(line, /became root/)
   const following = await jwp.startUntil('events --follow', /became-root/)
   server.child.kill('SIGKILL')
   await server.ended
@@ -58,7 +58,7 @@ test('a token that is replaced ends all that it has opened, and no pipe is opene
   const [server] = await Promise.all([
     jwp.startUntil(
       `server -lp ${port} --clock localhost:${clock} ${token} --http-token-file ${pipe}`,
-      /root of the tree/,
+      /became root/,
     ),
     writeFile(pipe, 'for HTTP'),
   ])
@@ -82,6 +82,6 @@ test('a token that is replaced ends all that it has opened, and no pipe is opene
   t.is((await ask('/tree/events', pass)).status, 403)
   for (const command of commands) {
     t.is((await command.ended).exitCode, 4)
-    t.regex(command.printed(), /error: this is not the operator's token/)
+    t.regex(command.printed(), /error: wrong operator token/)
   }
 })

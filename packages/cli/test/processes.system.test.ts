@@ -14,7 +14,7 @@ test.serial("the user's own lines: a clock, a server, and one that joins it with
   const jwp = session(t)
   const [clock, first, second] = await freePorts(3)
   await jwp.startUntil(`clock -lp ${clock}`, /listening on port/)
-  await jwp.startUntil(`server -lp ${first} -ms aaa --clock localhost:${clock}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${first} -ms aaa --clock localhost:${clock}`, /became root/)
   await jwp.startUntil(`server -lp ${second} -rp ${first} -ms bbb`, /attached to/)
 
   const tree = await jwp.run('tree')
@@ -38,7 +38,7 @@ test.serial('a server joins another that is only being started', async (t) => {
   const jwp = session(t)
   const [first, second] = await freePorts(2)
   const joining = jwp.startUntil(`server -lp ${second} -rp ${first}`, /attached to/)
-  await jwp.startUntil(`server -lp ${first}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${first}`, /became root/)
   await t.notThrowsAsync(joining)
 })
 
@@ -46,11 +46,11 @@ test.serial('SIGTERM and SIGINT: the server leaves in order and the exit code is
   const jwp = session(t)
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     const [port] = await freePorts(1)
-    const server = await jwp.startUntil(`server -lp ${port}`, /root of the tree/)
+    const server = await jwp.startUntil(`server -lp ${port}`, /became root/)
     server.child.kill(signal)
     const ended = await server.ended
     t.is(ended.exitCode, 0)
-    t.regex(ended.stderr, /left the network in order/)
+    t.regex(ended.stderr, /left the network gracefully/)
   }
   const tree = await jwp.run('tree')
   t.is(tree.exitCode, 5, 'the keyring is empty')
@@ -60,7 +60,7 @@ test.serial('SIGTERM and SIGINT: the server leaves in order and the exit code is
 test.serial('secrets in the environment work as flags do', async (t) => {
   const jwp = session(t)
   const [first, second] = await freePorts(2)
-  await jwp.startUntil(`server -lp ${first}`, /root of the tree/, { JWP_SECRET: 'aaa' })
+  await jwp.startUntil(`server -lp ${first}`, /became root/, { JWP_SECRET: 'aaa' })
   const wrong = await jwp.run(`server -lp ${second} -rp ${first}`, { JWP_PARENT_SECRET: 'wrong' })
   t.is(wrong.exitCode, 4)
   t.regex(wrong.stderr, /error: .*wrong secret/)
@@ -79,7 +79,7 @@ test.serial('a port in use, for server and clock', async (t) => {
     const ended = await jwp.run(line)
     t.is(ended.exitCode, 3)
     t.regex(ended.stderr, new RegExp(`error: port ${port} is in use`))
-    t.regex(ended.stderr, /try: another port/)
+    t.regex(ended.stderr, /try: use another port/)
     t.notRegex(ended.stderr, /\n +at /)
   }
 })
@@ -87,7 +87,7 @@ test.serial('a port in use, for server and clock', async (t) => {
 test.serial('a name that is taken, an unknown host, a secret that is missing across machines', async (t) => {
   const jwp = session(t)
   const [first, second] = await freePorts(2)
-  await jwp.startUntil(`server -lp ${first} -ms aaa --name alpha`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${first} -ms aaa --name alpha`, /became root/)
   const table = [
     {
       line: `server -lp ${second} -rp ${first} --name alpha`,
@@ -98,7 +98,7 @@ test.serial('a name that is taken, an unknown host, a secret that is missing acr
     {
       line: `server -lp ${second} -rh 192.0.2.1 -rp ${first}`,
       exitCode: 2,
-      says: /needs its secret/,
+      says: /requires its secret/,
       advises: /-s <secret>/,
     },
     { line: `tree ${first} -s wrong`, exitCode: 4, says: /wrong secret/, advises: /-s/ },
@@ -122,11 +122,11 @@ test.serial('jwp up ends everything in order on Ctrl-C', async (t) => {
     /3 servers up/,
   )
   await jwp.runUntil('tree', /3 servers .*\n[^]*└─ /)
-  await jwp.runUntil('doctor', /✓ 3 servers, and all is well/)
+  await jwp.runUntil('doctor', /✓ 3 servers, no problems found/)
   up.child.kill('SIGINT')
   const ended = await up.ended
   t.is(ended.exitCode, 0)
-  t.is((ended.stdout.match(/left the network in order/g) ?? []).length, 3)
+  t.is((ended.stdout.match(/left the network gracefully/g) ?? []).length, 3)
   t.regex(ended.stdout, /clock.*stopped/)
 })
 
@@ -135,7 +135,7 @@ test.serial('jwp up --json: each line of clock and servers is JSON', async (t) =
   const base = await freePortRange(2)
   const up = await jwp.startUntil(
     `up --servers 1 --clock-port ${base} --port-base ${base + 1} --json`,
-    /root of the tree/,
+    /became root/,
   )
   up.child.kill('SIGINT')
   const { stdout, exitCode } = await up.ended
@@ -153,7 +153,7 @@ test.serial('no process outlives a jwp up that was killed', async (t) => {
   await jwp.runUntil('tree', /^2 servers/)
   up.child.kill('SIGKILL')
   await up.ended
-  await jwp.runUntil('tree', /no server of yours runs/)
+  await jwp.runUntil('tree', /no local server found/)
   await jwp.startUntil(`clock -lp ${base}`, /listening on port/)
   t.pass('even the port of the clock is free again')
 })
@@ -161,7 +161,7 @@ test.serial('no process outlives a jwp up that was killed', async (t) => {
 test.serial('jwp up: a port in use ends all processes with the number of that failure', async (t) => {
   const jwp = session(t)
   const base = await freePortRange(4)
-  await jwp.startUntil(`server -lp ${base + 2}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${base + 2}`, /became root/)
   const up = await jwp.run(`up --servers 3 --clock-port ${base} --port-base ${base + 1}`)
   t.is(up.exitCode, 3)
   t.regex(

@@ -11,7 +11,7 @@ const session = (t: ExecutionContext): JwpSession => {
   return made
 }
 
-const warnings = (text: string): number => (text.match(/the runtime folder cannot be used/g) ?? []).length
+const warnings = (text: string): number => (text.match(/cannot use the runtime directory/g) ?? []).length
 
 test('without a runtime folder servers run, join and end in order, and say so once', async (t) => {
   const jwp = session(t)
@@ -20,7 +20,7 @@ test('without a runtime folder servers run, join and end in order, and say so on
   for (const folder of ['/proc/jwp', join(jwp.folder, 'file', 'below')]) {
     const environment = { JWP_RUNTIME_DIR: folder }
     const [first, second] = await freePorts(2)
-    const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /root of the tree/, environment)
+    const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/, environment)
     const child = await jwp.startUntil(`server -lp ${second} -rp ${first} -s aaa`, /attached to/, environment)
     await jwp.until(root, /child .* joined/)
     for (const running of [child, root]) {
@@ -41,7 +41,7 @@ test('a runtime folder may be a link, and may be removed while servers run', asy
   symlinkSync(join(jwp.folder, 'real'), join(jwp.folder, 'link'))
   const environment = { JWP_RUNTIME_DIR: join(jwp.folder, 'link') }
   const [first, second] = await freePorts(2)
-  const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /root of the tree/, environment)
+  const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/, environment)
   t.is((await jwp.run('tree', environment)).exitCode, 0)
   rmSync(join(jwp.folder, 'real'), { recursive: true })
   await jwp.startUntil(`server -lp ${second} -rp ${first} -s aaa`, /attached to/, environment)
@@ -54,15 +54,15 @@ test('a runtime folder that was removed while a server runs: the server warns on
   const folder = join(jwp.folder, 'real')
   const environment = { JWP_RUNTIME_DIR: folder }
   const [first, second] = await freePorts(2)
-  const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /root of the tree/, environment)
+  const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/, environment)
   const child = await jwp.startUntil(`server -lp ${second} -rp ${first}`, /attached to/, environment)
   // Out of reach first: a file where the folder should be.
   rmSync(folder, { recursive: true })
   writeFileSync(folder, '')
-  await jwp.until(root, /the runtime folder cannot be used/)
+  await jwp.until(root, /cannot use the runtime directory/)
   rmSync(folder)
   for (const server of [root, child])
-    await jwp.until(server, /entry of this server in the runtime folder was missing: it is written again/)
+    await jwp.until(server, /recreated this server's missing entry in the runtime directory/)
   const tree = await jwp.run('tree', environment)
   t.is(tree.exitCode, 0, tree.stderr)
   t.regex(tree.stdout, new RegExp(`localhost:${second}`))
@@ -84,9 +84,9 @@ test('a data folder that cannot be made is an error in words, for servers, clock
   for (const line of [`server -lp ${port} --data /proc/x`, 'up --servers 1 --data /proc/x']) {
     const ended = await jwp.run(line)
     t.is(ended.exitCode, 1, line)
-    t.is(ended.stderr, 'error: cannot use /proc/x: no folder can be made there\n', line)
+    t.is(ended.stderr, 'error: cannot use /proc/x: cannot create a directory there\n', line)
   }
   const clock = await jwp.run(`clock -lp ${port} --data /proc/x`)
   t.is(clock.exitCode, 1)
-  t.regex(clock.stderr, /^error: the clock cannot keep its file: .*\/proc\/x/)
+  t.regex(clock.stderr, /^error: cannot store the clock file: .*\/proc\/x/)
 })

@@ -30,17 +30,17 @@ test('the first line of a file is the secret, whatever ends it', (t) => {
 test('a file that others may read or change keeps no secret', (t) => {
   for (const mode of [0o604, 0o620, 0o660, 0o644]) {
     const failure = t.throws(() => readSecretFile(fileWith(t, 'aaa\n', mode)), { instanceOf: CliFailure })
-    t.regex(failure.message, new RegExp(`others on this machine may read or change .*${mode.toString(8)}`))
+    t.regex(failure.message, new RegExp(`is accessible to other users .*${mode.toString(8)}`))
     t.regex(failure.advice!, /^chmod 600 /)
     t.is(failure.exitCode, 2)
   }
 })
 
 test('what is no file with a secret says so', (t) => {
-  t.throws(() => readSecretFile(fileWith(t, '')), { message: /no secret in its first line/ })
-  t.throws(() => readSecretFile(fileWith(t, '\nsecond')), { message: /no secret in its first line/ })
+  t.throws(() => readSecretFile(fileWith(t, '')), { message: /is empty: expected a secret/ })
+  t.throws(() => readSecretFile(fileWith(t, '\nsecond')), { message: /is empty: expected a secret/ })
   t.throws(() => readSecretFile(fileWith(t, 'x'.repeat(20_000))), { message: /too long for a secret/ })
-  t.throws(() => readSecretFile('/nowhere/at/all'), { message: /cannot be read: .*ENOENT/ })
+  t.throws(() => readSecretFile('/nowhere/at/all'), { message: /cannot read the secret file .*ENOENT/ })
 })
 
 test('a flag wins over a file, and a file over the environment', (t) => {
@@ -69,7 +69,7 @@ test.serial('servers, tree and client take their secrets from files', async (t) 
   t.teardown(() => jwp.close())
   const [first, second] = await freePorts(2)
   const own = fileWith(t, 'aaa\n')
-  await jwp.startUntil(`server -lp ${first} --secret-file ${own} --no-balance`, /root of the tree/, {
+  await jwp.startUntil(`server -lp ${first} --secret-file ${own} --no-balance`, /became root/, {
     JWP_SECRET: 'not this one',
   })
   const wrong = fileWith(t, 'bbb\n')
@@ -78,7 +78,7 @@ test.serial('servers, tree and client take their secrets from files', async (t) 
   const open = fileWith(t, 'aaa\n', 0o644)
   const unsafe = await jwp.run(`server -lp ${second} -rp ${first} --parent-secret-file ${open}`)
   t.is(unsafe.exitCode, 2)
-  t.regex(unsafe.stderr, /error: others on this machine may read/)
+  t.regex(unsafe.stderr, /error: the secret file .* is accessible to other users/)
   await jwp.startUntil(`server -lp ${second} -rp ${first} --parent-secret-file ${own}`, /attached to/)
 
   const tree = await jwp.run(`tree localhost:${first} --secret-file ${own}`)

@@ -81,5 +81,5 @@ withOwnAddresses(
 test('a silence limit that one lost heartbeat would reach is refused in words', async (t) => {
   const ended = await runJwp(['server', '-lp', '1', '--heartbeat', '500ms', '--silence-limit', '900ms'])
   t.is(ended.exitCode, 2)
-  t.regex(ended.stderr, /900 ms is too short for heartbeats every 500 ms: at least twice/)
+  t.regex(ended.stderr, /\(900 ms\) must be at least twice the heartbeat interval \(500 ms\)/)
 })

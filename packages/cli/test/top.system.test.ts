@@ -10,7 +10,7 @@ test('it is drawn until q or Ctrl-C, and a server that is gone is silent', async
   const [port, clock] = await freePorts(2)
   const server = await jwp.startUntil(
     `server -lp ${port} --clock localhost:${clock} --name only`,
-    /root of the tree/,
+    /became root/,
   )
   const begin = (): TerminalSession => {
     const terminal = new TerminalSession(['top', '-d', '100ms'], {
@@ -26,7 +26,7 @@ test('it is drawn until q or Ctrl-C, and a server that is gone is silent', async
   t.is(await one.ended, 0)
   await other.shows(/^only\*/m)
   server.child.kill('SIGKILL')
-  await other.shows(/no server answers[^]*localhost:\d+ is silent: /)
+  await other.shows(/no server reachable[^]*localhost:\d+ is unreachable: /)
   other.type('\u0003')
   t.is(await other.ended, 0)
   t.is((await jwp.run('top')).exitCode, 5)

@@ -7,7 +7,7 @@ async function oneServer(t: ExecutionContext, flags = ''): Promise<[JwpSession, 
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)
-  await jwp.startUntil(`server -lp ${port} --clock localhost:${clock}${flags}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${port} --clock localhost:${clock}${flags}`, /became root/)
   return [jwp, port!]
 }
 
@@ -103,7 +103,10 @@ test.serial('who may not read a topic is told so, and the command ends', async (
   const [jwp, port] = await oneServer(t)
   const { exitCode, stderr } = await jwp.run(`sub team/red $user/ann -rp ${port}`)
   t.is(exitCode, 4)
-  t.regex(stderr, /anonymous may not read \$user\/ann\n.*-u and -s of a user who may read it/)
+  t.regex(
+    stderr,
+    /anonymous may not read \$user\/ann\n.*log in \(-u, -s\) as a user with subscribe permission/,
+  )
 })
 
 test.serial('with --json, pub prints the place of each activity', async (t) => {
@@ -121,14 +124,14 @@ test.serial(
     const jwp = new JwpSession()
     t.teardown(() => jwp.close())
     for (const [typed, says] of [
-      ['sub a/#/b', /"a\/#\/b" is no filter: in a filter, # is the last level/],
-      ['pub team/# hello', /"team\/#" is no topic: a topic has no \+ and no #/],
+      ['sub a/#/b', /invalid filter "a\/#\/b": in a filter, # is the last level/],
+      ['pub team/# hello', /invalid topic "team\/#": a topic has no \+ and no #/],
       ['pub team/red {"text"', /neither plain text nor a JSON object/],
-      ['client -rp 1 --topic a+', /"a\+" is no topic/],
+      ['client -rp 1 --topic a+', /invalid topic "a\+"/],
       ['sub', /filter/],
-      ['sub a --from yesterday', /a date such as .* or an age such as 10min, was expected, not "yesterday"/],
-      ['sub a --from 2999-01-01', /2999-01-01 is still to come/],
-      ['sub a --from 1h --last 3', /--last and --from say two beginnings/],
+      ['sub a --from yesterday', /expected a date such as .* or an age such as 10min, not "yesterday"/],
+      ['sub a --from 2999-01-01', /2999-01-01 is in the future/],
+      ['sub a --from 1h --last 3', /--last and --from cannot be used together/],
     ] as const) {
       const { exitCode, stderr } = await jwp.run(typed)
       t.is(exitCode, 2, typed)
@@ -148,7 +151,7 @@ test.serial(
     t.is(published.exitCode, 1)
     t.regex(
       published.stderr,
-      /^line 2: the activity was not published: what is retained would take \d+ bytes/,
+      /^line 2: the activity was not published: retained messages would take \d+ bytes/,
     )
     t.is(published.stdout.trim().split('\n').length, 2)
     for (const command of [`pub news hello -rp ${port}`, `client --topic news -rp ${port}`]) {

@@ -47,7 +47,7 @@ test('a message is told when all servers have told of it', (t) => {
     ['b', 'a'],
   )
   const lines = drawMessage(message, 60, plain)
-  t.regex(lines[0]!, /^\d\d:\d\d:\d\d\.000 team\/red from ann, 80 bytes, place 12, 1,200 skipped$/)
+  t.regex(lines[0]!, /^\d\d:\d\d:\d\d\.000 team\/red from ann, 80 bytes, index 12, 1,200 skipped$/)
   t.deepEqual(lines.slice(1), [
     '  SERVER    RECEIVED  LOGGED  COMMITTED  DELIVERED      CLIENTS',
     '  b       client 0.0     3.0        3.5        4.0  3 (+1 slow)',

@@ -39,11 +39,14 @@ test('where no user can be asked, what is unclear is not published', (t) => {
 test('commands are known in any case, others are said to be none, with the one that was meant', (t) => {
   t.is(terminalCommandOf('help'), 'help')
   t.is(terminalCommandOf('WHO'), 'who')
-  t.regex((terminalCommandOf('hlep') as { info: string }).info, /no command \/hlep: did you mean \/help\?/)
+  t.regex(
+    (terminalCommandOf('hlep') as { info: string }).info,
+    /unknown command \/hlep: did you mean \/help\?/,
+  )
   t.regex((terminalCommandOf('quti') as { info: string }).info, /did you mean \/quit\?/)
   t.regex(
     (terminalCommandOf('shrug') as { info: string }).info,
-    /see \/help \(nothing was published; \/\/shrug would be\)/,
+    /see \/help \(nothing was published; type \/\/shrug to send it as text\)/,
   )
   for (const name of ['/help', '/who', '/quit', '//text'])
     t.true(helpLines().some((line) => line.startsWith(name)))
@@ -59,7 +62,8 @@ test('/msg finds names with spaces among the users that are connected, and tells
     { isAway: false },
     'it may be among the rest',
   )
-  for (const rest of ['', 'ann', 'ann ']) t.regex((messageIn(rest, here) as { info: string }).info, /to whom/)
+  for (const rest of ['', 'ann', 'ann '])
+    t.regex((messageIn(rest, here) as { info: string }).info, /usage: \/msg/)
 })
 
 test('a word is meant when it is a slip of the finger or a beginning away', (t) => {

@@ -9,7 +9,7 @@ test('users are listed, put out, given secrets and removed; the log names who di
   t.teardown(() => jwp.close())
   const [port, other, clock] = await freePorts(3)
   const flags = `--clock localhost:${clock}`
-  await jwp.startUntil(`server -lp ${port} -ms aaa ${flags}`, /root of the tree/)
+  await jwp.startUntil(`server -lp ${port} -ms aaa ${flags}`, /became root/)
   await jwp.startUntil(`server -lp ${other} -rp ${port} -ms bbb ${flags}`, /attached to/)
   const servers = [`localhost:${other}`]
   await register({ servers, username: 'ann', secret: 'horse' })
@@ -24,14 +24,14 @@ test('users are listed, put out, given secrets and removed; the log names who di
   await ann.send({ text: 'still here' })
   const ended = new Promise((resolve) => ann.once('closed', resolve))
   const banned = await jwp.run(`users ban ann --reason spam --as bob -rp ${port}`)
-  t.regex(banned.stdout, /^done: it holds behind place \d+ of the log\n$/)
+  t.regex(banned.stdout, /^done: applies after log index \d+\n$/)
   const why = (await ended) as Error
   t.deepEqual([why instanceof LoginFailed, why.message], [true, 'ann is banned: spam'])
   t.regex((await jwp.run('users show ann')).stdout, /^ann +banned: spam, away\n.*phone +away since/)
-  t.is((await jwp.run('users')).stdout, 'no user is online\n')
+  t.is((await jwp.run('users')).stdout, 'no users online\n')
   t.is((await jwp.run('users unban ann')).exitCode, 0)
   const given = await jwp.run(`users passwd ann -rp ${other}`)
-  const [, secret] = /^ann has the secret (\S+)\n$/.exec(given.stderr)!
+  const [, secret] = /^new password for ann: (\S+)\n$/.exec(given.stderr)!
   const again = await connect({ servers, username: 'ann', secret })
   await again.close()
   t.is((await jwp.run('users delete ann')).exitCode, 0)

@@ -12,45 +12,42 @@ const registerWith = (...args: unknown[]): Promise<unknown> =>
 const servers = ['localhost:1']
 
 const wrong: readonly (readonly [options: unknown, says: RegExp])[] = [
-  [
-    undefined,
-    /^connect takes an object of options, such as \{"servers":\["localhost:3781"\]\}, not undefined$/,
-  ],
-  ['localhost:3781', /^connect takes an object of options/],
-  [{}, /^servers: at least one is needed, such as servers: \['localhost:3781'\]$/],
+  [undefined, /^connect takes an options object, such as \{"servers":\["localhost:3781"\]\}, not undefined$/],
+  ['localhost:3781', /^connect takes an options object/],
+  [{}, /^servers: at least one is required, such as servers: \['localhost:3781'\]$/],
   [{ servers: [] }, /^servers: at least one/],
   [{ servers: null }, /^servers: at least one/],
-  [{ servers: 'localhost' }, /^servers: "localhost" is no address: write 'host:port' or \{ host, port \}/],
-  [{ servers: 3781 }, /^servers: 3781 is no address/],
-  [{ servers: [undefined] }, /^servers: undefined is no address/],
+  [{ servers: 'localhost' }, /^servers: invalid address "localhost": use 'host:port' or \{ host, port \}/],
+  [{ servers: 3781 }, /^servers: invalid address 3781/],
+  [{ servers: [undefined] }, /^servers: invalid address undefined/],
   [
     { servers: [{ host: 'localhost', port: '3781' }] },
-    /^servers: \{"host":"localhost","port":"3781"\} is no/,
+    /^servers: invalid address \{"host":"localhost","port":"3781"\}/,
   ],
-  [{ servers: [{ hostname: 'localhost', port: 3781 }] }, /^servers: .* is no address/],
+  [{ servers: [{ hostname: 'localhost', port: 3781 }] }, /^servers: invalid address /],
   [{ server: 'localhost:3781' }, /^connect has no option server; it has servers, username, /],
-  [{ servers, username: 7 }, /^username is a text, not 7$/],
+  [{ servers, username: 7 }, /^username must be a string, not 7$/],
   [{ servers, username: '' }, /^username is empty$/],
-  [{ servers, username: 'aaron' }, /^secret: aaron needs one/],
-  [{ servers, username: 'aaron', secret: {} }, /^secret is a text, not \{\}$/],
-  [{ servers, ackLevel: 'safe' }, /^ackLevel is one of held, logged, everywhere, not "safe"$/],
-  [{ servers, withinMs: '5s' }, /^withinMs is a number of milliseconds, 0 or more, not "5s"$/],
+  [{ servers, username: 'aaron' }, /^secret: required for aaron/],
+  [{ servers, username: 'aaron', secret: {} }, /^secret must be a string, not \{\}$/],
+  [{ servers, ackLevel: 'safe' }, /^ackLevel must be one of held, logged, everywhere, not "safe"$/],
+  [{ servers, withinMs: '5s' }, /^withinMs must be a number of milliseconds, 0 or more, not "5s"$/],
   [{ servers, withinMs: NaN }, /^withinMs .* not NaN$/],
-  [{ servers, signal: {} }, /^signal is an AbortSignal, not \{\}$/],
-  [{ servers, maxBuffered: 0 }, /^maxBuffered is a number, 1 or more, not 0$/],
-  [{ servers, maxBufferedBytes: '1MB' }, /^maxBufferedBytes is a number/],
-  [{ servers, window: 0 }, /^window is a whole number, 1 or more, not 0$/],
-  [{ servers, tls: true }, /^tls is an object: \{ ca \} or \{\}, not true$/],
-  [{ servers, tls: { ca: 5 } }, /^tls.ca is a certificate in PEM, not 5$/],
-  [{ servers, tls: { ca: 'nonsense' } }, /^tls.ca is no certificate/],
+  [{ servers, signal: {} }, /^signal must be an AbortSignal, not \{\}$/],
+  [{ servers, maxBuffered: 0 }, /^maxBuffered must be a number, 1 or more, not 0$/],
+  [{ servers, maxBufferedBytes: '1MB' }, /^maxBufferedBytes must be a number/],
+  [{ servers, window: 0 }, /^window must be an integer, 1 or more, not 0$/],
+  [{ servers, tls: true }, /^tls must be an object: \{ ca \} or \{\}, not true$/],
+  [{ servers, tls: { ca: 5 } }, /^tls\.ca must be a PEM certificate, not 5$/],
+  [{ servers, tls: { ca: 'nonsense' } }, /^tls.ca is not a certificate/],
   [{ servers, tls: { cert: 'x' } }, /^tls has no option cert; it has ca$/],
-  [{ servers, presence: 'yes' }, /^presence is true or false, not "yes"$/],
-  [{ servers, device: 'phone' }, /^device: anonymous has none, give a username as well$/],
+  [{ servers, presence: 'yes' }, /^presence must be true or false, not "yes"$/],
+  [{ servers, device: 'phone' }, /^device: not allowed for anonymous; pass a username$/],
   [{ servers, username: 'aaron', secret: 'x', device: '' }, /^device is empty$/],
   [{ servers, username: 'aaron', secret: 'x', device: 'a\nb' }, /^device: .* no control characters/],
-  [{ servers, limits: 5 }, /^limits is an object of numbers, not 5$/],
+  [{ servers, limits: 5 }, /^limits must be an object of numbers, not 5$/],
   [{ servers, limits: { windowsize: 5 } }, /^limits has no option windowsize; it has windowSize, /],
-  [{ servers, limits: { windowSize: 'x' } }, /^limits.windowSize is a number, 0 or more, not "x"$/],
+  [{ servers, limits: { windowSize: 'x' } }, /^limits\.windowSize must be a number, 0 or more, not "x"$/],
 ]
 
 for (const [options, says] of wrong) {
@@ -60,11 +57,11 @@ for (const [options, says] of wrong) {
 }
 
 const wrongToRegister: readonly (readonly [options: unknown, says: RegExp])[] = [
-  [undefined, /^register takes an object of options/],
-  [{}, /^register needs a username: register\(/],
-  [{ servers, username: 'aaron' }, /^register needs a secret/],
-  [{ username: 'aaron', secret: 'x' }, /^servers: at least one is needed/],
-  [{ servers, username: 'aaron', secret: 'x', withinMs: -1 }, /^withinMs is a number of milliseconds/],
+  [undefined, /^register takes an options object/],
+  [{}, /^register requires a username: register\(/],
+  [{ servers, username: 'aaron' }, /^register requires a secret/],
+  [{ username: 'aaron', secret: 'x' }, /^servers: at least one is required/],
+  [{ servers, username: 'aaron', secret: 'x', withinMs: -1 }, /^withinMs must be a number of milliseconds/],
   [{ servers, username: 'aaron', password: 'x' }, /^register has no option password; it has servers, /],
 ]
 
@@ -80,15 +77,15 @@ test('send and close name their bad options in the same way, and have done nothi
   const connection = await connect({ servers: server.address })
   t.teardown(() => connection.close({ now: true }))
   for (const [options, says] of [
-    [5_000, /^send takes an object of options, such as \{"withinMs":5000\}, not 5000$/],
-    [null, /^send takes an object/],
+    [5_000, /^send takes an options object, such as \{"withinMs":5000\}, not 5000$/],
+    [null, /^send takes an options object/],
     [{ within: 5 }, /^send has no option within; it has topic, retain, withinMs$/],
-    [{ withinMs: 'x' }, /^withinMs is a number of milliseconds/],
+    [{ withinMs: 'x' }, /^withinMs must be a number of milliseconds/],
   ] as const)
     await t.throwsAsync(connection.send({}, options as never), { instanceOf: BadOption, message: says })
   await t.throwsAsync(connection.close({ now: 1 as never }), {
     instanceOf: BadOption,
-    message: /^now is true/,
+    message: /^now must be true/,
   })
   await t.throwsAsync(connection.close(null as never), { instanceOf: BadOption })
   t.like(await connection.send({ text: 'fine' }), { id: 1 })

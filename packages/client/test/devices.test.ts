@@ -32,7 +32,7 @@ test('a server that does not know devices is left', (t) => {
   bench.take()
   bench.say({ ...welcomeLine(), features: ['ack', 'resume'] })
   const [event] = bench.takeAll('report')
-  t.like(event, { event: { event: 'offline', info: 'it does not know devices' } })
+  t.like(event, { event: { event: 'offline', info: 'it does not support devices' } })
 })
 
 test('what one device has handled is still owed to the other', async (t) => {

@@ -134,7 +134,7 @@ test('who has no device is told so before anything happens', async (t) => {
   t.teardown(() => server.kill())
   const connection = await connect({ servers: [addressOf(server)] })
   const error = t.throws(() => connection.subscribe('a', { durable: true }), { instanceOf: BadOption })
-  t.regex(error.message, /^a durable subscription belongs to a device of a user: connect/)
+  t.regex(error.message, /^a durable subscription requires a user and a device: connect/)
   t.throws(() => connection.subscribe('a', { durable: 1 as unknown as boolean }), { instanceOf: BadOption })
   await connection.close()
 })

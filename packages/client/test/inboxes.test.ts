@@ -87,7 +87,7 @@ test.serial('a request that nobody answers says so, and whether it was published
   const asker = await connect({ servers: home })
   await t.throwsAsync(asker.request('nobody', {}, { withinMs: 2_000 }), {
     instanceOf: NotAnswered,
-    message: 'nobody has not answered within 2000 ms',
+    message: 'request to nobody timed out after 2000 ms',
   })
   await t.throwsAsync(asker.request('a/#', {}), { instanceOf: BadOption })
   await t.throwsAsync(asker.request('a', {}, { withinMs: -1 }), { instanceOf: BadOption })

@@ -160,8 +160,8 @@ for (const [what, line] of Object.entries({
   nothing: null,
   'a list': [],
   'an object without a command': { activity: {} },
-  'a broadcast without its place': { command: 'ACTIVITY_BROADCAST', activity: {} },
-  'a redirect to nowhere': { command: 'REDIRECT', hostname: 'jwp.test', port: 70_000 },
+  'a broadcast without a log index': { command: 'ACTIVITY_BROADCAST', activity: {} },
+  'a redirect without a valid address': { command: 'REDIRECT', hostname: 'jwp.test', port: 70_000 },
 })) {
   test(`a server that says ${what} is left for another`, (t) => {
     const bench = new CoreBench()

@@ -56,7 +56,7 @@ test.serial('10,000 requests at once get their own answers, whoever else answers
   t.is((await asker.request('echo', { k: 'last' })).activity['k'], 'last')
   await Promise.all([asker, neighbour, echoes, stranger].map((each) => each.close()))
   const errors = new Set((await Promise.all(unanswered)).map(String))
-  t.deepEqual([...errors], ['NotAnswered: no answer can come any more: the connection was closed'])
+  t.deepEqual([...errors], ['NotAnswered: the request can no longer be answered: the connection was closed'])
 })
 
 test.serial('an answer to nothing that can be answered fails at its sender, and in words', async (t) => {
@@ -67,7 +67,7 @@ test.serial('an answer to nothing that can be answered fails at its sender, and 
   for (const nonsense of ['', 'ann', 'root#1', '$user/ann', '../..', 7, undefined, `${'ab'.repeat(16)}x`])
     await t.throwsAsync(connection.respond({ publisher: nonsense as string, n: 1 }, {}), {
       instanceOf: BadOption,
-      message: 'respond: whoever has published this takes no answers',
+      message: 'respond: this message is not a request',
     })
   for (const n of ['+', '#', 'a\n'])
     await t.throwsAsync(connection.respond({ publisher, n: n as never }, {}), { instanceOf: BadOption })

@@ -44,7 +44,7 @@ test('a durable subscription goes on by itself when its permission is back', asy
   await rule(server, 'default')
   await say('two')
   t.deepEqual(await readUpTo(room, 'two'), ['one', 'two'])
-  t.deepEqual(warnings, ['ann may not read room now: nothing of it comes until that is allowed again'])
+  t.deepEqual(warnings, ['ann may not read room now: delivery is suspended until access is restored'])
 
   await first.close()
   await say('three')

@@ -95,7 +95,7 @@ test('an acknowledged message that servers lack and refuse is never withdrawn: o
   }
   const effects = refuseAtNext()
   t.deepEqual(linesIn(effects), [])
-  const info = 'the network has lost what this session sent: a new session begins'
+  const info = "the cluster has lost this session's messages: a new session begins"
   t.deepEqual(eventsIn(effects)[0], { event: 'warning', info })
   for (let k = 0; k < 100 && dialledIn(bench.take()).length === 0; k++) bench.advance(50)
   bench.give({ type: 'connected' })

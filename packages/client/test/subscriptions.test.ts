@@ -117,7 +117,7 @@ test('what is no filter and no topic is refused in words', async (t) => {
   const instanceOf = BadOption
   t.throws(() => connection.subscribe('a+'), {
     instanceOf,
-    message: /^subscribe: "a\+" is no filter: in a filter/,
+    message: /^subscribe: invalid filter "a\+": in a filter/,
   })
   t.throws(() => connection.subscribe([]), { instanceOf, message: /^subscribe needs a filter/ })
   const many = Array.from({ length: 1_024 }, (_, k) => `${k}`)
@@ -125,7 +125,7 @@ test('what is no filter and no topic is refused in words', async (t) => {
   connection.subscribe(many)
   t.throws(() => connection.subscribe('one more'), { instanceOf, message: /at most 1024 filters/ })
   const topic = 'a/#'
-  await t.throwsAsync(connection.send({}, { topic }), { instanceOf, message: /^topic: "a\/#" is no topic/ })
+  await t.throwsAsync(connection.send({}, { topic }), { instanceOf, message: /^topic: invalid topic "a\/#"/ })
   await connection.close()
 })
 

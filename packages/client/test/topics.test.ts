@@ -96,7 +96,7 @@ test('where topics are unknown, a message for a few does not go to everybody', (
   t.like(bench.take()[0], {
     type: 'failed',
     mayHaveHappened: false,
-    info: 'this server does not know topics',
+    info: 'this server does not support topics',
   })
   bench.give({ type: 'disconnected' })
   bench.give({ type: 'publish', ticket: 2, activity: {}, topic: 'a' })

@@ -129,7 +129,7 @@ test('a file that is a link is kept where it leads, and one that leads nowhere i
   const error = await t.throwsAsync(startClock({ listenPort: 0, file: link, log: { silent: true } }), {
     instanceOf: CannotStartClock,
   })
-  t.regex(error.message, /is a link that leads nowhere/)
+  t.regex(error.message, /is a dangling symlink/)
   t.false(existsSync(elsewhere))
 
   writeFileSync(elsewhere, '{"ceiling":5}')
@@ -194,7 +194,7 @@ test('a frame of more questions than a server has is refused in words, and costs
     Array.from({ length: 5_000 }, (_, nonce) => ({ type: 'TIME', nonce, count: 1, atLeast: 0 })),
     1,
   )
-  t.like(refusal, { type: 'TIME_REFUSED', nonce: 0, info: 'more than 1024 questions in one frame' })
+  t.like(refusal, { type: 'TIME_REFUSED', nonce: 0, info: 'more than 1024 requests in one frame' })
   await closed
   const [grant] = await answersTo(good, [{ type: 'TIME', nonce: 7, count: 1, atLeast: 0 }])
   t.is(grant!.type, 'GRANT')
@@ -287,5 +287,5 @@ test('a folder that cannot be written is reported before the first request is se
     startClock({ listenPort: 0, file: join(place, 'no-folder', 'c.json'), log: { silent: true } }),
     { instanceOf: CannotStartClock },
   )
-  t.regex(error?.message ?? '', /cannot keep its file/)
+  t.regex(error?.message ?? '', /cannot store the clock file/)
 })

@@ -37,33 +37,33 @@ const kvs = (value: unknown, revision = '7'): string =>
   JSON.stringify({ header, kvs: [{ mod_revision: revision, value: base64(value) }] })
 
 const cases: readonly [string, RequestListener, RegExp][] = [
-  ['a page that is not there', saying('not found', 404), /does not serve as an etcd: HTTP 404/],
-  ['an answer that says nothing', saying('{}'), /does not say which etcd it is/],
-  ['null', saying('null'), /does not say which etcd it is/],
-  ['a page for people', saying('<html>'), /does not serve as an etcd: no JSON/],
+  ['a page that is not there', saying('not found', 404), /is not a usable etcd endpoint: HTTP 404/],
+  ['an answer that says nothing', saying('{}'), /has no cluster ID/],
+  ['null', saying('null'), /has no cluster ID/],
+  ['a page for people', saying('<html>'), /is not a usable etcd endpoint: invalid JSON/],
   [
     'words of an etcd in trouble',
     saying('{"message":"etcdserver: no leader","code":14}', 503),
     /: etcdserver: no leader/,
   ],
-  ['a record without a revision', saying(kvs(record, 'many')), /answer has no revision/],
+  ['a record without a revision', saying(kvs(record, 'many')), /response has no revision/],
   [
     'a record of another program',
     saying(kvs({ a: 1 })),
-    /under k was written by no clock .*leader is not a text/,
+    /key k does not hold a clock record .*leader is not a text/,
   ],
   [
     'a record that is cut off',
     saying(JSON.stringify({ header, kvs: [{ mod_revision: '7', value: 'eyJh' }] })),
-    /written by no clock/,
+    /does not hold a clock record/,
   ],
-  ['a lease of a year', saying(kvs({ ...record, leaseMs: 3e10 })), /written by no clock .*leaseMs/],
+  ['a lease of a year', saying(kvs({ ...record, leaseMs: 3e10 })), /does not hold a clock record .*leaseMs/],
   [
     'a way to somewhere else',
     (_request, response) => response.writeHead(307, { location: 'http://127.0.0.1:1/' }).end(),
-    /does not answer/,
+    /is unreachable/,
   ],
-  ['a closed line', (request) => request.socket.destroy(), /does not answer/],
+  ['a closed line', (request) => request.socket.destroy(), /is unreachable/],
 ]
 
 for (const [what, listener, words] of cases) {
@@ -77,7 +77,7 @@ test('one that hangs is given up, and the next member is asked', async (t) => {
   const hanging = await serve(t, () => undefined)
   const well = await serve(t, saying(kvs(record)))
   const etcd = at([hanging, well], 1_000)
-  await t.throwsAsync(etcd.read(), { instanceOf: EtcdTrouble, message: /no answer in 1000 ms/ })
+  await t.throwsAsync(etcd.read(), { instanceOf: EtcdTrouble, message: /timed out after 1000 ms/ })
   t.deepEqual(await etcd.read(), { revision: 7, record })
   t.deepEqual(await etcd.read(), { revision: 7, record }, 'and stays the one')
 })
@@ -94,7 +94,7 @@ test('members of two etcds are not taken for one', async (t) => {
   await t.throwsAsync(etcd.read())
   await t.throwsAsync(etcd.read(), {
     instanceOf: EtcdTrouble,
-    message: /not the etcd of before/,
+    message: /etcd cluster ID changed/,
   })
 })
 

@@ -57,7 +57,7 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
   lookupQuickly(host, from === undefined ? 0 : isIP(from), (error, addresses) => {
     if (isOver) return
     if (error !== null || addresses.length === 0) {
-      fail(error ?? Object.assign(new Error(`no address of ${host} can be used`), { code: 'EADDRNOTAVAIL' }))
+      fail(error ?? Object.assign(new Error(`no usable address for ${host}`), { code: 'EADDRNOTAVAIL' }))
       return
     }
     const race = raceAddresses(

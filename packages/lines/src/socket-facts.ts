@@ -52,11 +52,11 @@ export function fateOf(error: Error): string {
   switch ((error as NodeJS.ErrnoException).code) {
     case 'ECONNRESET':
     case 'EPIPE':
-      return 'the other end is gone'
+      return 'connection reset by peer'
     case 'ETIMEDOUT':
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
-      return 'the other end is out of reach'
+      return 'peer unreachable'
     default:
       return error.message
   }

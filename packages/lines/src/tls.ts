@@ -52,8 +52,8 @@ const wornOutMs = 14 * 86_400_000
 export function certificateWarning({ cert }: TlsIdentity, unixMs: number): string | undefined {
   const { validTo } = new X509Certificate(cert)
   const leftMs = Date.parse(validTo) - unixMs
-  if (leftMs <= 0) return `our certificate has expired (${validTo}): no server and no client will trust it`
-  return leftMs < wornOutMs ? `our certificate expires soon (${validTo})` : undefined
+  if (leftMs <= 0) return `the local certificate has expired (${validTo}): servers and clients will reject it`
+  return leftMs < wornOutMs ? `the local certificate expires soon (${validTo})` : undefined
 }
 
 /**
@@ -62,7 +62,7 @@ export function certificateWarning({ cert }: TlsIdentity, unixMs: number): strin
  */
 export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string | undefined {
   const [ours, ...between] = certificatesIn(cert)
-  if (ours === undefined) return 'there is no certificate in it'
+  if (ours === undefined) return 'it contains no certificate'
   if (Date.parse(ours.validTo) <= unixMs) return `it has expired (${ours.validTo})`
   if (Date.parse(ours.validFrom) > unixMs) return `it is not valid yet (${ours.validFrom})`
   const trusted = certificatesIn(ca)
@@ -76,7 +76,7 @@ export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string 
     const next = between.findIndex((signer) => isSignedBy(signed, signer))
     at = next === -1 ? undefined : between.splice(next, 1)[0]
   }
-  return 'it is not signed by the CA of this network'
+  return "it is not signed by the cluster's CA"
 }
 
 function certificatesIn(pem: Pem): X509Certificate[] {
@@ -115,7 +115,7 @@ export function tlsFailureInfo(code: string, message: string): string | undefine
   if (code.startsWith('ERR_SSL_') || code === 'EPROTO')
     return `the TLS handshake failed (${reasonIn(message)})`
   if (code.startsWith('CERT_') || code.startsWith('UNABLE_TO_') || code === 'INVALID_PURPOSE')
-    return `its certificate is not good (${reasonIn(message)})`
+    return `its certificate is invalid (${reasonIn(message)})`
   return undefined
 }
 

@@ -42,12 +42,12 @@ test('what an address says wrongly is named, and the rest of it is shown', (t) =
     '#seed=1&servers=900&acts=5.kill.b_x_7.kill_9.toString.a&tour=99&without=x',
   )
   t.deepEqual(trouble, [
-    '“x” is nothing that can be done here',
-    '“7.kill” is nothing that can be done here',
-    '“9.toString.a” is nothing that can be done here',
-    'servers is a whole number from 1 to 40, not “900”',
-    'tour is a whole number from 1 to 7, not “99”',
-    'no rule is called “x”',
+    'unknown action “x”',
+    'unknown action “7.kill”',
+    'unknown action “9.toString.a”',
+    'servers must be an integer from 1 to 40, not “900”',
+    'tour must be an integer from 1 to 7, not “99”',
+    'unknown rule “x”',
   ])
   t.is(place.scene.servers, 7)
   t.deepEqual(place.scene.acts, [{ atMs: 5, does: 'kill', to: ['b'] }])

@@ -39,8 +39,8 @@ test('a server dies, and those below it say how long they had no parent', (t) =>
     [root, server('c', { healed: { ...healed, atMs: 500 } })],
   )
   t.deepEqual(past.happenings, [
-    { atMs: 400, text: 'c lost b, and hangs below a', tookMs: 43 },
-    { atMs: 1_000, text: 'b has gone' },
+    { atMs: 400, text: 'c lost b, and is attached to a', tookMs: 43 },
+    { atMs: 1_000, text: 'b left' },
   ])
   const [standing, fallen] = standingAndFallen(past)
   t.deepEqual(
@@ -51,10 +51,10 @@ test('a server dies, and those below it say how long they had no parent', (t) =>
 
 test('a server that comes back is the same one, in another process', (t) => {
   const past = told([root, server('b')], [root], [root, server('b', { id: asServerId('b#2') })])
-  t.deepEqual(texts(past), ['b is new, and hangs below a', 'b has gone'])
+  t.deepEqual(texts(past), ['b joined and is attached to a', 'b left'])
   t.deepEqual(standingAndFallen(past)[1], [])
   const quick = told([root, server('b')], [root, server('b', { id: asServerId('b#2') })])
-  t.deepEqual(texts(quick), ['b was started again, and hangs below a'])
+  t.deepEqual(texts(quick), ['b restarted and is attached to a'])
 })
 
 test('those who vanish are not drawn for ever', (t) => {
@@ -66,7 +66,10 @@ test('what is wrong with the tree is said in a few words', (t) => {
   const says = (...servers: SampledServer[]) => troubleIn({ atMs: 0, users: 0, online: 0, servers })
   t.is(says(root, server('b')), undefined)
   t.is(says(root, server('b', { role: 'root' })), '2 roots: a, b')
-  t.is(says(root, server('b', { role: 'orphan' }), server('c', { role: 'orphan' })), 'b, c look for a parent')
+  t.is(
+    says(root, server('b', { role: 'orphan' }), server('c', { role: 'orphan' })),
+    'b, c are looking for a parent',
+  )
   t.is(says(server('b')), 'no root')
 })
 

@@ -115,12 +115,12 @@ test('only the token makes an operator, and nonsense is answered in words', asyn
   t.is((await ask(server, 'GET', undefined, '')).code, 403)
   const wrong: readonly (readonly [unknown, RegExp])[] = [
     ['no json', /JSON/],
-    [null, /names who/],
+    [null, /who and filter are required/],
     [{ ...good, who: 'me' }, /everyone, anonymous or user:NAME/],
-    [{ ...good, may: 'eat' }, /may is one of/],
-    [{ ...good, verdict: 'perhaps' }, /verdict is one of/],
+    [{ ...good, may: 'eat' }, /may must be one of/],
+    [{ ...good, verdict: 'perhaps' }, /verdict must be one of/],
     [{ ...good, filter: 'a/#/b' }, /# is the last level/],
-    ['x'.repeat(100_000), /at most 16384 bytes/],
+    ['x'.repeat(100_000), /exceeds 16384 bytes/],
   ]
   for (const [body, says] of wrong) {
     const answer = await ask(server, 'POST', body)

@@ -56,15 +56,15 @@ test('a program that hangs is killed, with all that it has started', async (t) =
   const file = join(tmpdir(), `jwp-hangs-${process.pid}`)
   t.teardown(() => rmSync(file, { force: true }))
   const program = programOf(t, `read -r question; sleep 600 & echo $! > ${file}; wait`)
-  await t.throwsAsync(program.ask('a', 1_000), { message: /has not answered within \d+ ms, and was killed/ })
+  await t.throwsAsync(program.ask('a', 1_000), { message: /timed out after \d+ ms and was killed/ })
   const pid = Number(readFileSync(file, 'utf8'))
   t.true(pid > 0)
   await until(() => !isRunning(pid))
 })
 
 for (const [what, command, message] of [
-  ['dies', 'exit 3', /ended without an answer \(exit code 3\)/],
-  ['is not there', 'exec /no/such/program', /ended without an answer \(exit code 127\)/],
+  ['dies', 'exit 3', /exited without a response \(exit code 3\)/],
+  ['is not there', 'exec /no/such/program', /exited without a response \(exit code 127\)/],
   ['says too much', 'read -r q; printf "1\\n2\\n"; sleep 600', /more than one line/],
   ['never ends its line', 'read -r q; head -c 100000 /dev/zero; sleep 600', /longer than 65536 bytes/],
 ] as const)
@@ -91,8 +91,8 @@ test('a web service is asked by POST', async (t) => {
   const at = (path: string) =>
     new AccountService(`http://127.0.0.1:${(service.address() as AddressInfo).port}${path}`)
   t.is(await at('/').ask('{"a":1}', withinMs), 'POST application/json {"a":1}')
-  await t.throwsAsync(at('/fails').ask('{}', withinMs), { message: 'it answered with code 500' })
-  await t.throwsAsync(at('/hangs').ask('{}', 50), { message: 'it has not answered within 50 ms' })
+  await t.throwsAsync(at('/fails').ask('{}', withinMs), { message: 'HTTP status 500' })
+  await t.throwsAsync(at('/hangs').ask('{}', 50), { message: 'timed out after 50 ms' })
   await t.throwsAsync(at('/elsewhere').ask('{}', withinMs), { message: /redirect/ })
   await t.throwsAsync(new AccountService('http://127.0.0.1:1/').ask('{}', withinMs), {
     message: /REFUSED|bad port/,
@@ -107,11 +107,11 @@ test('an answer is taken for what it says, and nonsense for none', (t) => {
   t.like(readAccount('{"allowed":true,"username":"bob"}', 'ann'), { username: 'bob' })
   t.deepEqual(readAccount('{"allowed":false}', 'ann'), { ok: false, info: 'wrong name or secret for ann' })
   for (const [answer, message] of [
-    ['yes', /no JSON/],
+    ['yes', /not JSON/],
     ['{}', /allowed is not true or false/],
     ['{"allowed":"true"}', /allowed is not true or false/],
-    ['{"allowed":true}', /names no user/],
-    [`{"allowed":true,"username":"${'ü'.repeat(100)}"}`, /more than 128 bytes/],
+    ['{"allowed":true}', /has no user name/],
+    [`{"allowed":true,"username":"${'ü'.repeat(100)}"}`, /exceeds 128 bytes/],
     ['{"allowed":true,"username":"a","permissions":[{"may":"fly"}]}', /may is none of publish, subscribe/],
   ] as const)
     t.throws(() => readAccount(answer, undefined), { message })
@@ -162,14 +162,14 @@ test('a source that fails is no judgement on the user, and the log says so once'
   const ask = (): Promise<string> =>
     isDown ? Promise.reject(new Error('it is on fire')) : Promise.resolve('{"allowed":true}')
   const { logIn, warnings } = asking(ask, 0)
-  const failed = { type: 'job-failed', info: 'whoever keeps the accounts does not answer' }
+  const failed = { type: 'job-failed', info: 'the authentication backend is unavailable' }
   t.like(await logIn('horse'), failed)
   t.like(await logIn('horse'), failed)
   isDown = false
   t.like(await logIn('horse'), { type: 'accounts-answered' })
   t.is(warnings.length, 2)
-  t.regex(warnings[0]!, /does not answer \(it is on fire\)/)
-  t.regex(warnings[1]!, /answers again/)
+  t.regex(warnings[0]!, /is unavailable \(it is on fire\)/)
+  t.regex(warnings[1]!, /has recovered/)
 })
 
 test('what was answered for one address does not hold for another', async (t) => {

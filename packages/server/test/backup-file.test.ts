@@ -61,7 +61,9 @@ test('a file that is cut short or changed anywhere is refused, and no folder is 
   ]
   for (const bytes of flawed) {
     writeFileSync(path, bytes)
-    await t.throwsAsync(restoreBackup(path, join(folder, 'data')), { message: /file is not whole/ })
+    await t.throwsAsync(restoreBackup(path, join(folder, 'data')), {
+      message: /file is truncated or corrupt/,
+    })
   }
   t.deepEqual(readdirSync(folder), ['file'])
 })
@@ -71,9 +73,9 @@ test('another file, and one of a newer version, are refused in words', async (t)
   const other = join(folder, 'other')
   for (const text of ['', 'hello\n', 'JWP backup of mine\n'.repeat(9)]) {
     writeFileSync(other, text)
-    await t.throwsAsync(checkBackup(other), { message: /other is no backup of JWP/ })
+    await t.throwsAsync(checkBackup(other), { message: /other is not a JWP backup/ })
   }
-  await t.throwsAsync(checkBackup(join(folder, 'none')), { message: /^there is no file/ })
+  await t.throwsAsync(checkBackup(join(folder, 'none')), { message: /^file not found/ })
   const path = await backupIn(folder, { protocol: serverProtocolVersions[1] + 1, software: '99.0.0' })
   await t.throwsAsync(checkBackup(path), { message: /written by a newer version of JWP \(99.0.0\)/ })
 })
@@ -81,6 +83,6 @@ test('another file, and one of a newer version, are refused in words', async (t)
 test('a folder that holds anything is left as it is', async (t) => {
   const folder = folderFor(t)
   const path = await backupIn(folder)
-  await t.throwsAsync(restoreBackup(path, folder), { message: /is not empty \(there is file\)/ })
+  await t.throwsAsync(restoreBackup(path, folder), { message: /is not empty \(it contains file\)/ })
   t.deepEqual(readdirSync(folder), ['file'])
 })

@@ -151,7 +151,7 @@ test('a start that fails is told to all who wait, and to those who come soon aft
   const root = new Root({ maxClients: 1, maxServers: 4 })
   root.logIn(1)
   const waiting = [2, 3].map((number) => root.logIn(number))
-  const info = 'the command: it ended with exit code 7'
+  const info = 'the command: it exited with code 7'
   root.turn({ type: 'start-failed', attempt: root.starts()[0]!.attempt, info })
   waiting.push(root.logIn(4))
   const words = `LOGIN_FAILED: not decided: all servers are full, and starting another failed (${info}), try again later`
@@ -180,14 +180,14 @@ test('nobody waits longer than for any login, and a start that never ends is giv
   t.false(root.effects.some(({ type }) => type === 'abandon-start'))
   root.pass(startWithinMs - decideWithinMs)
   t.true(root.effects.some(({ type }) => type === 'abandon-start'))
-  t.regex(root.told(root.logIn(3))[0]!, /starting another failed \(it did not come within 30000 ms\)/)
+  t.regex(root.told(root.logIn(3))[0]!, /starting another failed \(it did not join within 30000 ms\)/)
 })
 
 test('at the most nobody is started', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 1 })
   root.logIn(1)
   t.deepEqual(root.told(root.logIn(2)), [
-    'LOGIN_FAILED: not decided: the only server is full, and there may be no more, try again later',
+    'LOGIN_FAILED: not decided: the only server is full and the autoscaling limit is reached, try again later',
   ])
   t.deepEqual(root.starts(), [])
 })
@@ -197,7 +197,7 @@ test('whoever waits when the server leaves is told', (t) => {
   root.logIn(1)
   const waits = root.logIn(2)
   root.turn({ type: 'leave' })
-  t.deepEqual(root.told(waits), ['LOGIN_FAILED: not decided: this server ends, try another one'])
+  t.deepEqual(root.told(waits), ['LOGIN_FAILED: not decided: this server is shutting down, try another one'])
 })
 
 test('a first message without LOGIN waits for a place, and is not lost without a word', (t) => {

@@ -178,7 +178,7 @@ async function written(path: string): Promise<void> {
 test('two may not use one folder at a time', async (t) => {
   const path = newFolder(t)
   const store = await openAndBegin(path)
-  await refusal(t, path, /process \d+ uses .*: give this server another --data, or stop that one/)
+  await refusal(t, path, /process \d+ uses .*: stop it, or give this server another --data/)
   await store.close()
   await (await openAndBegin(path)).close()
   t.pass()
@@ -208,7 +208,7 @@ test('a folder with something else in it is refused', async (t) => {
   const path = newFolder(t)
   const folder = join(path, '..')
   writeFileSync(join(folder, 'letter.txt'), 'dear reader')
-  await refusal(t, folder, /is not empty and holds no data of a server \(but letter\.txt\)/)
+  await refusal(t, folder, /is not empty and is not a JWP data directory \(it contains letter\.txt\)/)
   t.is(readFileSync(join(folder, 'letter.txt'), 'utf8'), 'dear reader')
 })
 
@@ -217,7 +217,7 @@ test("a file that is not LMDB's is refused, and stays as it is", async (t) => {
   await written(path)
   const nonsense = 'x'.repeat(20_000)
   writeFileSync(join(path, 'data.mdb'), nonsense)
-  await refusal(t, path, /is damaged \(data\.mdb is no file of LMDB\): .*--set-aside/)
+  await refusal(t, path, /is damaged \(data\.mdb is not an LMDB file\): .*--set-aside/)
   t.is(readFileSync(join(path, 'data.mdb'), 'utf8'), nonsense)
 })
 
@@ -348,7 +348,7 @@ for (const [story, restartAfter] of [
     t.is(failure.type, 'store-failed')
     t.regex(
       failure.type === 'store-failed' ? failure.info : '',
-      /^cannot write to .*: the file may not grow any further/,
+      /^cannot write to .*: file size limit exceeded/,
     )
     const entries = entriesIn((await restoredFrom(path)).runs)
     t.true(inputs.length >= 10)
@@ -454,10 +454,10 @@ test('data that is gone is an error, not a new server', async (t) => {
   for (const [spoil, words] of [
     [(file: string) => rmSync(file), /is damaged \(journal-2 is missing\)/],
     [(file: string) => truncateSync(file, 0), /is damaged \(journal-2 is empty\)/],
-    [(file: string) => truncateSync(file, 13), /is damaged \(journal-2 is no journal\)/],
+    [(file: string) => truncateSync(file, 13), /is damaged \(journal-2 is not a journal\)/],
     // What is left is a whole journal, and a shorter one.
     [(file: string) => truncateSync(file, 4_096), /is damaged \(the end of journal-2 is missing\)/],
-    [spoilSeed, /is damaged \(the beginning of journal-2 is not what was written there\)/],
+    [spoilSeed, /is damaged \(the header of journal-2 is corrupt\)/],
   ] as const) {
     const path = newFolder(t)
     await written(path)
@@ -470,7 +470,7 @@ test('data that is gone is an error, not a new server', async (t) => {
   await written(path)
   await (await DiskStore.open({ path: other, sync: false })).close()
   cpSync(join(other, 'data.mdb'), join(path, 'data.mdb'))
-  await refusal(t, path, /is damaged \(nothing of a server is in data\.mdb\)/)
+  await refusal(t, path, /is damaged \(data\.mdb contains no server state\)/)
 })
 
 test('a server that was killed before it had written anything begins again', async (t) => {
@@ -504,7 +504,7 @@ test('a byte that is wrong is an error in words or does no harm, and ends nobody
     }
   }
   t.log(whys)
-  t.true(whys.some((why) => why.startsWith('reading it ends a process with SIG')))
+  t.true(whys.some((why) => why.startsWith('reading it crashes with SIG')))
 })
 
 test('--set-aside moves aside what is damaged, and nothing else', async (t) => {

@@ -49,7 +49,7 @@ test('where nobody has room the client stays, and the operator hears why', (t) =
   }
   t.like(hop.core.drainProgress, {
     clients: 1,
-    waitsFor: 'no other server has room for the clients that are left',
+    waitsFor: 'no other server has capacity for the remaining clients',
   })
   t.is(hop.core.status().clients, 1)
 })

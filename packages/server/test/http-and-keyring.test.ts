@@ -145,7 +145,7 @@ test('a wrong parent secret, or a name that is taken, ends the server with a wor
     info: `localhost:${root.port} refused this server: wrong secret`,
   })
   const twin = await serve(t, { remote, name: 'bob' })
-  t.like(await twin.stopped, { exitCode: 4, info: 'the name bob is in use in that network' })
+  t.like(await twin.stopped, { exitCode: 4, info: 'the name bob is in use in that cluster' })
 })
 
 test('a parent that is not there yet is waited for', async (t) => {
@@ -176,7 +176,7 @@ test.serial('without its runtime folder a server keeps its contacts, or says tha
   contacts.remember(met)
   await contacts.close()
   t.is(troubles.length, 1)
-  t.regex(troubles[0]!, /is no folder$/)
+  t.regex(troubles[0]!, /is not a directory$/)
 })
 
 test.serial('files of servers that have been gone for a month are removed, others are not', async (t) => {

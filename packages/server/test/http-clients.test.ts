@@ -160,16 +160,16 @@ test('what a rule forbids is 403 over HTTP, and what it allows goes on', async (
 const wrongAddresses: readonly (readonly [string, RegExp])[] = [
   ['/publish?topic=', /a topic is not empty/],
   ['/publish?topic=team/%23', /a topic has no \+ and no #/],
-  ['/publish?topic=a&topic=b', /one topic at most/],
-  ['/publish?topic=%FF', /no UTF-8/],
+  ['/publish?topic=a&topic=b', /only one topic/],
+  ['/publish?topic=%FF', /not valid UTF-8/],
   ['/events?subscribe=', /a filter is not empty/],
   ['/events?subscribe=a/%23/b', /# is the last level/],
-  ['/events?subscribe=%FF', /no UTF-8/],
-  ['/publish?topic=a&retain=yes', /retain is true or false/],
-  ['/publish?retain', /only what has a topic can be retained/],
-  ['/events?subscribe=a&last=none', /last is a number of activities/],
-  ['/events?subscribe=a&from=yesterday', /from is a date/],
-  ['/events?subscribe=a&from=2020-01-01&last=3', /two beginnings/],
+  ['/events?subscribe=%FF', /not valid UTF-8/],
+  ['/publish?topic=a&retain=yes', /retain must be true or false/],
+  ['/publish?retain', /retain requires a topic/],
+  ['/events?subscribe=a&last=none', /last must be a number of messages/],
+  ['/events?subscribe=a&from=yesterday', /from must be a date/],
+  ['/events?subscribe=a&from=2020-01-01&last=3', /cannot be used together/],
   ['/events?last=3', /add subscribe=/],
 ]
 test('addresses that name no topic are refused in words', async (t) => {
@@ -203,7 +203,7 @@ test('one activity is refused, and the connection publishes the next', async (t)
   for (const headers of [json, { ...json, 'idempotency-key': 'k1' }]) {
     const { code, text } = await publish(server, long, headers, '?topic=a&retain')
     t.is(code, 409)
-    t.regex(text, /^the activity was not published: what is retained would take /)
+    t.regex(text, /^the activity was not published: retained messages would take /)
     t.is((await publish(server, '{"n":1}', headers)).code, 200)
     t.like((await witness.next())['activity'], { n: 1 })
   }
@@ -306,7 +306,7 @@ test('a reader that does not read costs no memory, and gets everything when it d
 const refused: readonly (readonly [string, string, Record<string, string>, number, RegExp])[] = [
   ['no JSON', 'hello', json, 400, /JSON parse error/],
   ['more than an activity', '{"a":1},"x":{}', json, 400, /JSON parse error/],
-  ['no object', '[1]', json, 400, /an activity is a JSON object/],
+  ['no object', '[1]', json, 400, /an activity must be a JSON object/],
   [
     'what a form of a foreign page may send',
     '{"a":1}',
@@ -342,7 +342,7 @@ test('wrong methods, wrong secrets and full servers are told in words', async (t
   await wrong.text()
   const only = listen(t, server)
   await eventually('it listens', () => (only.code === 200 ? true : undefined))
-  t.regex((await publish(server, '{}')).text, /as many clients as it takes/)
+  t.regex((await publish(server, '{}')).text, /reached its client limit/)
   only.stop()
   await eventually('there is room again', async () =>
     (await publish(server, '{}')).code === 200 ? true : undefined,

@@ -42,14 +42,14 @@ test('a level rises when all servers speak it, and never again to the same one',
   t.like(answersIn(raise(root, newestLevel))[0], { request: 1, info: undefined })
   t.is(root.core.status().levels?.log, newestLevel)
   t.deepEqual(answersIn(raise(root, newestLevel)), [
-    answered(`the network is at level ${newestLevel} already`),
+    answered(`the cluster is already at feature level ${newestLevel}`),
   ])
   t.deepEqual(answersIn(raise(root, 1)), [
-    answered(`the network is at level ${newestLevel} already, and a level never falls`),
+    answered(`the cluster is already at feature level ${newestLevel}, and the level cannot be lowered`),
   ])
   t.regex(
     JSON.stringify(answersIn(raise(root, newestLevel + 1))),
-    new RegExp(`knows no level above ${newestLevel}: install a newer one`),
+    new RegExp(`supports feature levels up to ${newestLevel}: upgrade all servers`),
   )
 })
 
@@ -86,7 +86,7 @@ function started(settings: CoreSettings = {}): CoreAtHand {
   return server
 }
 
-const needsOperator = /this needs level 2: once all servers are upgraded, "jwp level 2" raises it/
+const needsOperator = /this needs level 2: upgrade all servers, then run "jwp level 2"/
 
 test('a new cluster raises its level on first need, also after a restart', (t) => {
   const first = started()
@@ -126,7 +126,7 @@ test('an orphan raises no level: it does not know who else is there', (t) => {
   const orphan = new CoreAtHand({ disk: undefined, remote: address('parent') })
   orphan.turn({ type: 'start' })
   const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
-  t.regex(JSON.stringify(answers), /is looking for its network.*nothing was changed/)
+  t.regex(JSON.stringify(answers), /is disconnected from its cluster.*nothing was changed/)
 })
 
 test('a server takes up no level that it does not speak, whatever it hears', (t) => {

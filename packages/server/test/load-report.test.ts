@@ -48,8 +48,8 @@ test('topics are counted from where the last question ended, with their readers,
   ])
   t.like(load['figures'], { activitiesIn: 7, activitiesOut: 2 + 3 + 2 })
   t.notRegex(JSON.stringify(load), /of-the-server/)
-  t.regex(String((await ask(server.port, '/load', 'guess'))['error']), /not the operator's token/)
-  t.regex(String((await ask(server.port, '/load?after=x'))['error']), /a place of the log/)
+  t.regex(String((await ask(server.port, '/load', 'guess'))['error']), /wrong operator token/)
+  t.regex(String((await ask(server.port, '/load?after=x'))['error']), /must be a log index/)
 })
 
 test('a client whose socket is full is a slow reader, as far behind as messages have come since', (t) => {

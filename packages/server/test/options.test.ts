@@ -72,7 +72,7 @@ for (const [name, option] of Object.entries<Option>(serverOptions)) {
 }
 
 const table: readonly (readonly [options: object, says: string])[] = [
-  [{ silenceLimit: 5 }, 'there is no option silenceLimit, there are '],
+  [{ silenceLimit: 5 }, 'unknown option silenceLimit: expected '],
   [{ listenPort: 70_000 }, 'listenPort (-lp): a number from 0 to 65535, not 70000'],
   [{ clientSilenceMs: 900 }, 'clientSilenceMs (--client-silence): at least 1000 ms, not 900'],
   [{ maxChildren: 0 }, 'maxChildren (--max-children): a whole number of servers, 1 or more, not 0'],
@@ -86,13 +86,13 @@ const table: readonly (readonly [options: object, says: string])[] = [
     { advertisedHost: 'a b' },
     'advertisedHost (-lh): a host name or an IP address, without port and brackets, not "a b"',
   ],
-  [{ name: '' }, 'name (--name): a text that is not empty, not ""'],
-  [{ name: 'n'.repeat(257) }, 'name (--name): a text of at most 256 characters, not "n'],
-  [{ secret: 's'.repeat(1_025) }, 'secret (-ms): a text of at most 1024 characters, not a string'],
+  [{ name: '' }, 'name (--name): a non-empty string, not ""'],
+  [{ name: 'n'.repeat(257) }, 'name (--name): a string of at most 256 characters, not "n'],
+  [{ secret: 's'.repeat(1_025) }, 'secret (-ms): a string of at most 1024 characters, not a string'],
   [{ data: {} }, 'data.path (--data) is needed'],
   [
     { maxClients: 1, autoscale: { program: () => ({}), command: ' ' } },
-    'autoscale.command (--autoscale-command): a command for the shell, not " "',
+    'autoscale.command (--autoscale-command): a shell command, not " "',
   ],
 ]
 

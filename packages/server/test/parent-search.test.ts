@@ -423,7 +423,7 @@ test('a name in use is at first perhaps our own last run; when it stays so the s
   t.deepEqual(bench.stops, [])
   t.deepEqual(
     bench.events.filter(({ event }) => event === 'parent-unreachable').map(({ info }) => info),
-    ['the name me is in use in that network'],
+    ['the name me is in use in that cluster'],
     'said once',
   )
   bench.pass(300)

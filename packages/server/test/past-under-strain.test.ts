@@ -120,7 +120,7 @@ test.serial(
     t.is(kept, 19)
     t.regex(
       refusal as string,
-      /what is retained would take \d+ bytes, and servers keep 100000 \(--retained-bytes\)/,
+      /retained messages would take \d+ bytes, over the limit of 100000 \(--retained-bytes\)/,
     )
     t.is(await refusalOf(retain('lamp/1', 'off')), undefined, 'a shorter one in the place of another')
     t.is(await refusalOf({ ...retain('lamp/new', 'y'.repeat(20_000)), retain: false }), undefined)

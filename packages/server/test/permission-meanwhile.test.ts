@@ -32,7 +32,7 @@ test('an operator hears that a change does not hold, since a stricter one was ma
   hop.turn({ type: 'change-access', request: 1, change })
   hop.learns({ ...rule, verdict: 'deny' })
   hop.logsWhatWentUp()
-  t.regex(JSON.stringify(answers()), /"info":".*deny.* holds: it was said elsewhere at the same time/)
+  t.regex(JSON.stringify(answers()), /"info":"a concurrent, stricter change .*deny.* won/)
   hop.turn({ type: 'change-access', request: 2, change })
   hop.logsWhatWentUp()
   t.deepEqual(answers().slice(1), [{ type: 'answer-operator', request: 2, index: 4 }])

@@ -41,7 +41,7 @@ test('a confirmation of what was never sent is refused, and costs nobody else an
   for (const index of [1_000_000, -1, 1.5, '7', null, undefined]) {
     const [liar] = await logIn(t, server, { ...ann, features })
     liar.say({ command: 'DELIVERED', index })
-    t.is((await take(liar, 'INVALID_MESSAGE'))['info'], 'DELIVERED tells an index that was never sent')
+    t.is((await take(liar, 'INVALID_MESSAGE'))['info'], 'DELIVERED names an index that was never sent')
     await eventually('the server closes', () => liar.closed || undefined)
   }
   await say(other, 1, 'hello')

@@ -150,9 +150,9 @@ test('what cannot be is refused in words', async (t) => {
   const message = { command: 'ACTIVITY_MESSAGE', activity: { text: 'x'.repeat(500) }, retain: true }
   t.regex(
     (await refusal({ ...message, topic: 'new' })) as string,
-    /^the activity was not published: what is retained would take \d+ bytes, and servers keep 1000 \(--retained-bytes\)/,
+    /^the activity was not published: retained messages would take \d+ bytes, over the limit of 1000 \(--retained-bytes\)/,
   )
-  t.is(await refusal(message), 'the activity was not published: only what has a topic can be retained')
+  t.is(await refusal(message), 'the activity was not published: retain requires a topic')
   t.is(
     await refusal({ ...message, topic: 'a', retain: 'yes' }),
     'the activity was not published: retain must be true or false',

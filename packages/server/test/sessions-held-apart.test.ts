@@ -184,7 +184,7 @@ test('two that name no holder are taken for one: the older is ended, and the log
   await first.client.untilClosed()
   await eventually(
     'it is said',
-    () => /lost 1 message of a client: .* another program used the same session/.test(pair.log) || undefined,
+    () => /lost 1 message: .* two clients used the same session/.test(pair.log) || undefined,
   )
   await publish(second, 2, 'alone')
   t.false(second.client.closed)

@@ -25,7 +25,7 @@ const [first, second, rsa, edwards] = await Promise.all([
   issuerKey('3', 'RS256'),
   issuerKey('4', 'EdDSA'),
 ])
-const unknownKey = 'the token is not good: it is not signed with a key of this network'
+const unknownKey = 'the token is not good: it is not signed with a trusted key'
 
 function readerAt(location: string) {
   const clock = { nowMs: 0 }

@@ -63,12 +63,12 @@ test('all others are refused, in words', async (t) => {
   const shared = `${said}.${createHmac('sha256', pem).update(said).digest('base64url')}`
   t.is(await whyNot(tokenOf(right)), 'it is good')
   for (const token of ['', 'abc', unsigned, shared, tokenOf(right, theirs.privateKey)])
-    t.is(await whyNot(token), 'the token is not good: it is not signed with a key of this network')
+    t.is(await whyNot(token), 'the token is not good: it is not signed with a trusted key')
   t.regex(await whyNot(tokenOf({ ...right, exp: nowMs / 1_000 - 60 })), /it has expired/)
-  t.regex(await whyNot(tokenOf({ ...right, iss: 'them' })), /its iss is missing, or another one/)
+  t.regex(await whyNot(tokenOf({ ...right, iss: 'them' })), /its iss claim is missing or does not match/)
   t.regex(await whyNot(tokenOf({ iss: 'us' })), /its aud is missing/)
   t.regex(await whyNot(tokenOf({ ...right, exp: undefined })), /its exp is missing/)
-  t.regex(await whyNot(tokenOf({ ...right, sub: '' })), /names no user/)
+  t.regex(await whyNot(tokenOf({ ...right, sub: '' })), /has no user name/)
 })
 
 test('a file without a public key is refused at the start', (t) => {

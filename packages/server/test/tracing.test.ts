@@ -104,7 +104,7 @@ test('a trace ends with who has asked for it, and there are few at once', async 
   for (const feed of feeds) t.is((await feed.open(server)).status, 200)
   const refused = await new Feed(t).open(server)
   t.is(refused.status, 503)
-  t.regex(await refused.text(), /8 traces are running/)
+  t.regex(await refused.text(), /8 traces are already running/)
   feeds[0]!.stop()
   await eventually('there is room again', async () =>
     (await new Feed(t).open(server)).status === 200 ? true : undefined,

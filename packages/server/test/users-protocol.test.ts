@@ -160,10 +160,10 @@ test('nonsense, strangers and old networks are answered in words, and change not
   })
   const wrong: readonly (readonly [object, RegExp])[] = [
     [{ does: 'eat' }, /one of ban, unban/],
-    [{ username: '' }, /names a user/],
-    [{ why: 'x'.repeat(1_000) }, /a reason is a line/],
-    [{ by: 'two\nlines' }, /name of an operator is a line/],
-    [{ does: 'passwd' }, /needs the new secret/],
+    [{ username: '' }, /a user name is required/],
+    [{ why: 'x'.repeat(1_000) }, /a reason must be one line/],
+    [{ by: 'two\nlines' }, /operator name must be one line/],
+    [{ does: 'passwd' }, /requires the new password/],
   ]
   for (const [more, says] of wrong) {
     const answer = await change(root, 'ban', more)

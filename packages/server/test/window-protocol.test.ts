@@ -50,10 +50,10 @@ test('a full window holds up nobody else, and what waits comes in order', async 
 })
 
 const refused: readonly (readonly [what: string, login: object, count: unknown, says: RegExp])[] = [
-  ['more than was sent', { window: 3 }, 1, /RECEIVED returns a count of lines that were sent/],
-  ['no count', { window: 3 }, undefined, /RECEIVED returns a count/],
-  ['less than nothing', { window: 3 }, -1, /RECEIVED returns a count/],
-  ['without a window', {}, 1, /RECEIVED is for clients that have asked for a window/],
+  ['more than was sent', { window: 3 }, 1, /RECEIVED must carry a count of delivered lines/],
+  ['no count', { window: 3 }, undefined, /RECEIVED must carry a count/],
+  ['less than nothing', { window: 3 }, -1, /RECEIVED must carry a count/],
+  ['without a window', {}, 1, /RECEIVED requires a window/],
   ['without the feature', { features: ['ack'], window: 3 }, 1, /unknown command "RECEIVED"/],
 ]
 

@@ -35,6 +35,6 @@ function rangeFrom(text: string): readonly [Address, number] {
   const address = addressFrom(host)
   const bits = address?.kind() === 'ipv4' ? 32 : 128
   if (address === undefined || Number(length ?? bits) > bits)
-    throw new Error(`${JSON.stringify(text)} is no IP address and no network such as 10.0.0.0/8`)
+    throw new Error(`${JSON.stringify(text)} is not an IP address or a CIDR range such as 10.0.0.0/8`)
   return [address, Number(length ?? bits)]
 }

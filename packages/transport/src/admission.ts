@@ -107,7 +107,7 @@ export class Admission {
     const visitor = this.#visitorAt(host, nowMs)
     visitor.open++
     if (visitor.open > connectionsPerAddress) {
-      const pool = `${connectionsPerAddress} connections from ${addressGroup(host)}, the most from one address`
+      const pool = `${connectionsPerAddress} connections from ${addressGroup(host)}, the per-address limit`
       return {
         ok: false,
         info: `too many connections from your address: ${connectionsPerAddress} at most`,
@@ -124,7 +124,7 @@ export class Admission {
       return {
         ok: false,
         info: 'too many new connections from your address, try again in a few seconds',
-        pool: `new connections from ${addressGroup(host)} come faster than ${newPerSecondPerAddress} a second`,
+        pool: `new connections from ${addressGroup(host)} exceed ${newPerSecondPerAddress} per second`,
       }
     visitor.tokens--
     return { ok: true, waitMs }
@@ -158,8 +158,8 @@ export class Admission {
     if (this.#clients >= clients)
       return {
         ok: false,
-        info: `this server has as many clients as it takes (${clients}): try another one`,
-        pool: `${clients} clients, as many as --max-connections allows`,
+        info: `this server has reached its client limit (${clients}): try another one`,
+        pool: `${clients} clients, the --max-connections limit`,
       }
     this.#clients++
     return { ok: true, waitMs: 0 }
@@ -175,16 +175,16 @@ export class Admission {
     if (unauthenticated === undefined) return undefined
     const { places, openFiles, reserve } = unauthenticated
     const free = places - this.#unauthenticated + 1
-    const kept = `${openFiles} files may be open (ulimit -n), ${reserve} of them are kept for links, disk and clock`
+    const kept = `the open-file limit is ${openFiles} (ulimit -n), of which ${reserve} are reserved for links, disk and clock`
     if (free <= 0)
       return {
-        info: `no place is left here (${places} connections at most): try another server`,
-        pool: `${places} connections of clients and unauthenticated links, as many as there is room for: ${kept}`,
+        info: `no connection slots left (${places} at most): try another server`,
+        pool: `all ${places} connection slots for clients and unauthenticated links are in use: ${kept}`,
       }
     if (open - 1 < 4 * free) return undefined
     return {
-      info: `too many connections from your address while few places are left here (${free} of ${places}): try another server`,
-      pool: `few of ${places} places for clients and unauthenticated links are left, and one address has too many of them: ${kept}`,
+      info: `too many connections from your address while few slots are free (${free} of ${places}): try another server`,
+      pool: `few of ${places} connection slots for clients and unauthenticated links are free, and one address holds too many: ${kept}`,
     }
   }
 

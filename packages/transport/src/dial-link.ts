@@ -117,9 +117,9 @@ class LinkAttempt {
   #noHandshakeInfo(socket: Socket, error: Error | undefined): string {
     const place = `${this.#target.host}:${this.#target.port}`
     if (hasSeenEnd(socket) || (error as NodeJS.ErrnoException | undefined)?.code !== undefined)
-      return `what listens at ${place} closed the connection before it answered`
-    if (error === undefined) return `what listens at ${place} does not answer`
-    return `what listens at ${place} does not speak net-ipc`
+      return `${place} closed the connection before it answered`
+    if (error === undefined) return `${place} does not answer`
+    return `${place} does not speak net-ipc`
   }
 
   /** True once. */

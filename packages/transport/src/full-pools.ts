@@ -22,7 +22,7 @@ export class FullPools {
     const [oldest] = this.#pools.keys()
     if (this.#pools.size > mostPools) this.#pools.delete(oldest!)
     const more =
-      known === undefined || known.since === 0 ? '' : ` (${known.since} more since this was last said)`
+      known === undefined || known.since === 0 ? '' : ` (${known.since} more since the last report)`
     return `${pool}: a connection was refused${more}`
   }
 }

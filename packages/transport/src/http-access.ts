@@ -33,13 +33,13 @@ export function whyNoAccess(request: IncomingMessage, options: HttpAccessOptions
   const { token } = options
   const given = bearerOf(request)
   if (token !== undefined && given !== undefined)
-    return isSameText(given, token) ? undefined : `this is not the token; asking from elsewhere ${bringToken}`
-  if (!isFromThisMachine(request.socket)) return `from another machine this ${bringToken}`
+    return isSameText(given, token) ? undefined : `wrong token; remote access ${bringToken}`
+  if (!isFromThisMachine(request.socket)) return `remote access ${bringToken}`
   // A page in a browser of this machine may ask under a name that its owner lets point here.
   if (!isOwnName(request.headers.host, options.ownHosts()))
-    return `under a name that is not the server's own this ${bringToken}`
+    return `access under another host name ${bringToken}`
   if (forwardingHeaders.some((name) => request.headers[name] !== undefined))
-    return `through a proxy this ${bringToken}`
+    return `access through a proxy ${bringToken}`
   return undefined
 }
 

@@ -53,7 +53,7 @@ export class HttpRouter {
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return send(response, {
         code: 405,
-        text: 'only GET is answered here\n',
+        text: 'only GET is allowed\n',
         headers: { allow: 'GET, HEAD' },
       })
     const { route, shared } = found
@@ -67,7 +67,7 @@ export class HttpRouter {
         send(response, answer)
       },
       () => {
-        send(response, { code: 503, text: `${route.onFailure ?? 'no answer can be given now'}\n` })
+        send(response, { code: 503, text: `${route.onFailure ?? 'temporarily unavailable'}\n` })
       },
     )
   }

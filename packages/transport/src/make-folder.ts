@@ -18,7 +18,7 @@ export function makeFolder(path: string, mode: number): void {
     }
   }
   if (statSync(path).isDirectory()) return
-  throw Object.assign(new Error(`${path} is no folder`), { code: 'ENOTDIR' })
+  throw Object.assign(new Error(`${path} is not a directory`), { code: 'ENOTDIR' })
 }
 
 function exists(path: string): boolean {

@@ -44,7 +44,7 @@ export class MetricsRegistry {
     for (const name of tooDear) this.#registry.removeSingleMetric(name)
     this.counter(
       'nodejs_eventloop_active_seconds_total',
-      'Time for which the event loop had something to do',
+      'Time the event loop was busy',
       () => performance.eventLoopUtilization().active / 1_000,
     )
     this.gauge('process_open_fds', 'Number of open file descriptors.', () => descriptors.count())
@@ -52,7 +52,7 @@ export class MetricsRegistry {
     const about = { version: softwareVersion, protocol_oldest: oldest!, protocol_newest: newest! }
     new this.#library.Gauge({
       name: 'jwp_version_info',
-      help: 'Always 1: the version of the software, and the versions of the protocol that it speaks',
+      help: 'Always 1; labels give the software version and supported protocol versions',
       labelNames: Object.keys(about),
       registers: [this.#registry],
     }).set(about, 1)

@@ -317,12 +317,12 @@ export class SharedPort {
       onAbsent: () => {
         this.#reportFull(`${proxy} is in --proxy-protocol-from, and has sent no PROXY protocol header`)
         this.#awaitDialect(socket, (dialect) => {
-          const info = `from ${proxy} this server takes connections with a PROXY protocol header only`
+          const info = `this server requires a PROXY protocol header from ${proxy}`
           this.#refuse(socket, dialect, info)
         })
       },
       onBroken: (info) => {
-        this.#reportFull(`${proxy} has sent a PROXY protocol header that cannot be read (${info})`)
+        this.#reportFull(`${proxy} sent an invalid PROXY protocol header (${info})`)
       },
     })
   }
@@ -451,7 +451,7 @@ export class SharedPort {
     // It was reset before we saw its address, as health checks of proxies are: nothing says that it is a stranger.
     if (from === '') return void socket.destroy()
     this.#reportFull(`${from} has sent a PROXY protocol header, and is not in --proxy-protocol-from`)
-    this.#refuse(socket, 'lines', `this server takes no PROXY protocol header from ${from}`)
+    this.#refuse(socket, 'lines', `this server does not accept a PROXY protocol header from ${from}`)
   }
 
   #awaitDialect(socket: Socket, onTold: (dialect: Dialect) => void): void {

@@ -52,7 +52,7 @@ export function takeProxyHeader(socket: Socket, withinMs: number, handlers: Prox
     socket.destroy()
   }
   const timer = setTimeout(() => {
-    giveUp(first.length === 0 ? 'nothing was said' : 'it does not end')
+    giveUp(first.length === 0 ? 'no data received' : 'it is incomplete')
   }, withinMs)
   socket.once('close', () => {
     clearTimeout(timer)

@@ -165,13 +165,13 @@ export class TlsHandshakes {
     if (this.#countOf(group) >= mostPerAddress)
       return this.#pushOut(
         group,
-        `${mostPerAddress} TLS handshakes at once from ${group}, the most from one address`,
+        `${mostPerAddress} concurrent TLS handshakes from ${group}, the per-address limit`,
       )
     const places = this.#ours.has(group) ? most : most - keptForLinks
     if (this.#underWay.size < places) return true
     if (!this.#isAnyStalled()) return false
     const [largest] = [...this.#counts].reduce((before, next) => (next[1] > before[1] ? next : before))
-    return this.#pushOut(largest, `${places} TLS handshakes at once, the most for those who are not known`)
+    return this.#pushOut(largest, `${places} concurrent TLS handshakes, the limit for unauthenticated peers`)
   }
 
   #isAnyStalled(): boolean {
@@ -229,7 +229,7 @@ const contextOptions = (identity: TlsIdentity): SecureContextOptions => ({
 /** Undefined: it has proved to belong to this network. Else what is missing, in words. */
 export function flawOfPeer(socket: TLSSocket): string | undefined {
   const hasShownNone = Object.keys(socket.getPeerCertificate()).length === 0
-  if (hasShownNone) return 'a certificate of this network is needed (--tls-cert, --tls-key)'
+  if (hasShownNone) return "a certificate from the cluster's CA is required (--tls-cert, --tls-key)"
   if (socket.authorized) return undefined
   // Node calls it an Error and gives its code.
   switch (String(socket.authorizationError)) {
@@ -239,12 +239,12 @@ export function flawOfPeer(socket: TLSSocket): string | undefined {
     case 'DEPTH_ZERO_SELF_SIGNED_CERT':
     case 'SELF_SIGNED_CERT_IN_CHAIN':
     case 'CERT_SIGNATURE_FAILURE':
-      return 'your certificate is not signed by the CA of this network'
+      return "your certificate is not signed by the cluster's CA"
     case 'CERT_HAS_EXPIRED':
       return 'your certificate has expired'
     case 'CERT_NOT_YET_VALID':
       return 'your certificate is not valid yet'
     default:
-      return `your certificate is not good (${String(socket.authorizationError)})`
+      return `your certificate is invalid (${String(socket.authorizationError)})`
   }
 }

@@ -21,14 +21,14 @@ export interface WebAccessOptions {
 export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptions): string | undefined {
   const { host, origin } = headers
   if (host !== undefined && !isAllowedHost(hostWithoutPort(host), options))
-    return 'this server does not answer under that name: allow it with --allow-host'
+    return 'host name not allowed: add it with --allow-host'
   if (origin === undefined || options.allowedOrigins.some((allowed) => isOrigin(allowed, origin)))
     return undefined
   const from = hostAndPortOf(origin)
   const isOwn = from !== undefined && from === hostAndPortOf(`http://${host}`, origin)
   if (isOwn || (from !== undefined && options.otherServers().some((server) => isSame(server, origin, from))))
     return undefined
-  return 'pages from there may not speak to this server: allow them with --allow-origin'
+  return 'origin not allowed: add it with --allow-origin'
 }
 
 /** Browsers send an origin in lower case and Punycode, and without the default port. */

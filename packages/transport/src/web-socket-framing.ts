@@ -36,7 +36,7 @@ export class WebSocketFraming implements LineFraming {
     this.#receiver = makeReceiver(longestLineBytes + 2, {
       onMessage: (data, isBinary) => {
         if (this.#flaw !== undefined) return
-        if (isBinary) this.#give(closeCodes.binary, 'lines come in text frames here, not in binary ones')
+        if (isBinary) this.#give(closeCodes.binary, 'binary frames are not supported: use text frames')
         else if (!isUtf8(data)) this.#give(closeCodes.notUtf8, `${jsonError}: not UTF-8`)
         else if (data.length > 0) this.#messages.push(data)
       },
@@ -50,7 +50,7 @@ export class WebSocketFraming implements LineFraming {
         if (code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH')
           this.#give(closeCodes.tooLong, `a line is longer than ${longestLineBytes} bytes`)
         else if (code === 'WS_ERR_TOO_MANY_BUFFERED_PARTS')
-          this.#give(closeCodes.tooMany, 'a WebSocket message comes in too many pieces')
+          this.#give(closeCodes.tooMany, 'a WebSocket message has too many fragments')
         else this.#give(closeCodes.badFrame, info)
       },
     })

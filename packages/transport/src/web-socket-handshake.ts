@@ -22,15 +22,16 @@ const hasToken = (list: string | undefined, token: string): boolean =>
 /** The answer's head, or why there is no WebSocket. */
 export function answerHandshake({ headers, url = '/' }: IncomingMessage): string | HttpRefusal {
   const key = headers['sec-websocket-key'] ?? ''
-  if (url.split('?', 1)[0] !== '/') return { status: '404 Not Found', info: 'WebSockets begin at the path /' }
+  if (url.split('?', 1)[0] !== '/')
+    return { status: '404 Not Found', info: 'the WebSocket endpoint is at the path /' }
   if (headers['sec-websocket-version'] !== '13')
-    return { status: '426 Upgrade Required', info: 'version 13 of WebSocket is spoken here' }
+    return { status: '426 Upgrade Required', info: 'only WebSocket version 13 is supported' }
   if (!/^[+/\dA-Za-z]{22}==$/.test(key))
-    return { status: '400 Bad Request', info: 'Sec-WebSocket-Key: 16 bytes in base64 are needed' }
+    return { status: '400 Bad Request', info: 'Sec-WebSocket-Key must be 16 bytes in base64' }
   const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim())
   // Tools for people (websocat) offer none.
   if (offered?.includes(subprotocol) === false)
-    return { status: '400 Bad Request', info: `the subprotocol ${subprotocol} is spoken here` }
+    return { status: '400 Bad Request', info: `only the subprotocol ${subprotocol} is supported` }
   return [
     'HTTP/1.1 101 Switching Protocols',
     'Upgrade: websocket',

@@ -24,5 +24,5 @@ for (const text of [
   '010.0.0.1',
 ])
   test(`${JSON.stringify(text)} is no address`, (t) => {
-    t.throws(() => new AddressRanges([text]), { message: /is no IP address and no network/ })
+    t.throws(() => new AddressRanges([text]), { message: /is not an IP address or a CIDR range/ })
   })

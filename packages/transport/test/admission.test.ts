@@ -21,7 +21,7 @@ test('one address has only so many connections, and gets a place when one is clo
   t.deepEqual(port.opened(home, 0), {
     ok: false,
     info: 'too many connections from your address: 2 at most',
-    pool: '2 connections from 192.0.2.1, the most from one address',
+    pool: '2 connections from 192.0.2.1, the per-address limit',
   })
   t.deepEqual(port.opened(elsewhere, 0), atOnce)
   port.closed(home, 0)
@@ -44,7 +44,7 @@ test('after its burst an address waits its turn, and is refused when that is far
   t.deepEqual(later.at(-1), {
     ok: false,
     info: 'too many new connections from your address, try again in a few seconds',
-    pool: 'new connections from 192.0.2.1 come faster than 10 a second',
+    pool: 'new connections from 192.0.2.1 exceed 10 per second',
   })
   // Refusals cost no turn: the address is no worse off for having tried.
   t.deepEqual(port.opened(home, 1_100), { ok: true, waitMs: 5_000 })
@@ -82,8 +82,8 @@ test('clients in all', (t) => {
   t.deepEqual([port.clientCame(), port.clientCame()], [atOnce, atOnce])
   t.deepEqual(port.clientCame(), {
     ok: false,
-    info: 'this server has as many clients as it takes (2): try another one',
-    pool: '2 clients, as many as --max-connections allows',
+    info: 'this server has reached its client limit (2): try another one',
+    pool: '2 clients, the --max-connections limit',
   })
   port.clientLeft()
   t.deepEqual(port.clientCame(), atOnce)
@@ -110,10 +110,10 @@ test('clients have the places that are not kept; one address leaves some to othe
   t.true(theirs >= 5, `${theirs} of another address`)
   const refused = port.opened(elsewhere, 0)
   t.like(refused, { ok: false, mayBeLink: true })
-  t.regex(refused.ok ? '' : refused.info, /few places are left here \(\d of 50\): try another server/)
+  t.regex(refused.ok ? '' : refused.info, /few slots are free \(\d of 50\): try another server/)
   for (let i = 0; port.opened(`10.0.0.${i}`, 0).ok; i++);
   const full = port.opened('10.1.0.1', 0)
-  t.regex(full.ok ? '' : full.info, /no place is left here \(50 connections at most\)/)
+  t.regex(full.ok ? '' : full.info, /no connection slots left \(50 at most\)/)
   // Some of them turn out to be links of the network: those who come later have their places.
   for (let i = 0; i < 20; i++) port.proved()
   t.true(port.opened('10.1.0.2', 0).ok)
@@ -134,7 +134,7 @@ test('a full pool is said at once, and then once a minute with how many there we
   for (let atMs = 100; atMs < 60_000; atMs += 100) t.is(pools.turnedAway('places', atMs), undefined)
   t.is(
     pools.turnedAway('places', 60_000),
-    'places: a connection was refused (599 more since this was last said)',
+    'places: a connection was refused (599 more since the last report)',
   )
 })
 

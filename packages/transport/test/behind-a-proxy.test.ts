@@ -114,13 +114,16 @@ test('a stranger with a header, and a proxy without one, are refused in words', 
   const { port, hosts, told } = await behind(t, { proxies: new AddressRanges(['192.0.2.1']) })
   const stranger = new RawClient(t, port)
   await stranger.write(`${header}1\n`)
-  t.regex(await stranger.ended(), /INVALID_MESSAGE.*takes no PROXY protocol header from 127\.0\.0\.1/)
+  t.regex(
+    await stranger.ended(),
+    /INVALID_MESSAGE.*does not accept a PROXY protocol header from 127\.0\.0\.1/,
+  )
   t.regex(told.join(), /127\.0\.0\.1 has sent a PROXY protocol header, and is not in --proxy-protocol-from/)
 
   const { port: expecting, told: words } = await behind(t)
   const plain = new RawClient(t, expecting)
   await plain.write('GET / HTTP/1.1\r\n\r\n')
-  t.regex(await plain.ended(), /^HTTP\/1\.1 400 [^]*with a PROXY protocol header only/)
+  t.regex(await plain.ended(), /^HTTP\/1\.1 400 [^]*requires a PROXY protocol header/)
   t.regex(words.join(), /127\.0\.0\.1 is in --proxy-protocol-from, and has sent no PROXY protocol header/)
   const wrong = new RawClient(t, expecting)
   await wrong.write('PROXY TCP4 me you 1 2\r\n1\n')
@@ -136,7 +139,7 @@ test('a header that does not end holds its place for a while only', async (t) =>
     await client.write(half)
     t.is(await client.ended(), '')
   }
-  t.regex(told.join(), /it does not end[^]*nothing was said/)
+  t.regex(told.join(), /it is incomplete[^]*no data received/)
 })
 
 test.serial('a health check that is reset before it is accepted is not taken for a stranger', async (t) => {

@@ -70,7 +70,7 @@ for (const host of ['localhost', '127.0.0.1']) {
   test(`nothing listens at ${host}: refused, the process is dead`, async (t) => {
     const port = await freePort(t)
     const { why, info } = await outcomeOf({ host, port })
-    t.deepEqual({ why, info }, { why: 'refused', info: `nothing listens at ${host}:${port}` })
+    t.deepEqual({ why, info }, { why: 'refused', info: `nothing is listening at ${host}:${port}` })
   })
 }
 
@@ -201,5 +201,5 @@ test('lines are dialled the same way', async (t) => {
       { onOpen: () => resolve('open'), onFailure: (why, info) => resolve([why, info]) },
     )
   })
-  t.deepEqual(dead, ['refused', `nothing listens at ${localhost}:1`])
+  t.deepEqual(dead, ['refused', `nothing is listening at ${localhost}:1`])
 })

@@ -54,7 +54,7 @@ test('paths, methods and types', async (t) => {
   for (const path of ['/', '/d', '/a/', '/A', '/__proto__', '//a'])
     t.like(await ask(path), { code: 404, text: 'try /a, /b, /esc or /c\n' }, path)
   for (const method of ['POST', 'PUT', 'DELETE', 'OPTIONS'])
-    t.like(await ask('/a', method), { code: 405, text: 'only GET is answered here\n' }, method)
+    t.like(await ask('/a', method), { code: 405, text: 'only GET is allowed\n' }, method)
 })
 
 test('who may not ask is told why, and costs no answer', async (t) => {
@@ -112,7 +112,7 @@ test('what fails is answered 503, in its own words, and is tried again', async (
       { path: '/b', answer: fail },
     ])
     t.like(await ask('/a'), { code: 503, text: 'the library cannot be loaded now\n' })
-    t.like(await ask('/b'), { code: 503, text: 'no answer can be given now\n' })
+    t.like(await ask('/b'), { code: 503, text: 'temporarily unavailable\n' })
     // The same answer serves for a moment.
     while ((await ask('/a')).code === 503);
     t.is(tries, 3)

@@ -27,7 +27,7 @@ test('where the size is not told they are listed, at most once a minute', (t) =>
 
 test('where nothing is told the count is not a number, and no error', (t) => {
   const refuse = (): never => {
-    throw new Error('there is no such folder')
+    throw new Error('no such directory')
   }
   t.is(new OpenDescriptors({ size: refuse, list: refuse }).count(), NaN)
 })

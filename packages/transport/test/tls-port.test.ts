@@ -95,8 +95,8 @@ test('a link without a certificate of the CA is refused, and nothing that it say
     t.is(await ask(link, 'let me in'), 'no')
   }
   t.deepEqual(refused, [
-    'a certificate of this network is needed (--tls-cert, --tls-key)',
-    'your certificate is not signed by the CA of this network',
+    "a certificate from the cluster's CA is required (--tls-cert, --tls-key)",
+    "your certificate is not signed by the cluster's CA",
     'your certificate has expired',
   ])
 })
@@ -118,13 +118,16 @@ test('a session that is resumed proves nothing: Node takes its ticket for a cert
     await until(() => refused.length === i)
     session ??= socket.getSession()
   }
-  t.deepEqual([...new Set(refused)], ['a certificate of this network is needed (--tls-cert, --tls-key)'])
+  t.deepEqual(
+    [...new Set(refused)],
+    ["a certificate from the cluster's CA is required (--tls-cert, --tls-key)"],
+  )
 })
 
 test('a plain port that is spoken to in TLS says so at once', async (t) => {
   const { port } = await testPort(t, { onLink: echoLink, onLines: echoLines })
   await t.throwsAsync(dial(port, undefined, asServer(identity)), {
-    message: /unreachable: the TLS handshake failed \(.*\) with what listens at /,
+    message: /unreachable: the TLS handshake failed \(.*\) with /,
   })
   // The same beginning as a writeUTF message of 5,635 bytes is no TLS.
   const long = Buffer.concat([Buffer.from([0x16, 0x03]), Buffer.from(`"${'x'.repeat(5_632)}"\n`)])

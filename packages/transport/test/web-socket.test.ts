@@ -110,7 +110,7 @@ const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, co
       clientFrame('', { isLast: false }),
       ...Array<Buffer>(300).fill(clientFrame('', { opcode: 0, isLast: false })),
     ],
-    /too many pieces/,
+    /too many fragments/,
     '1008',
   ],
   ['a frame without a mask', [clientFrame('1', { isMasked: false })], /MASK must be set/, '1002'],
@@ -148,11 +148,11 @@ test('a long message in pieces of one byte is not kept in as many buffers', asyn
     await new Promise((resolve) => client.socket.write(Buffer.of(byte), () => setImmediate(resolve)))
   }
   await until(() => framesIn(client.bytes).length > 0)
-  t.regex(framesIn(client.bytes)[0]!.text, /too many pieces|echo/)
+  t.regex(framesIn(client.bytes)[0]!.text, /too many fragments|echo/)
 })
 
 const refused: readonly (readonly [string, Record<string, string>, string, RegExp])[] = [
-  ['another path', {}, '/chat', /^HTTP\/1\.1 404 .*begin at the path \//s],
+  ['another path', {}, '/chat', /^HTTP\/1\.1 404 .*endpoint is at the path \//s],
   ['an old version', { 'Sec-WebSocket-Version': '8' }, '/', /^HTTP\/1\.1 426 .*version 13/s],
   ['no key', { 'Sec-WebSocket-Key': 'x' }, '/', /^HTTP\/1\.1 400 .*16 bytes/s],
   ['another subprotocol', { 'Sec-WebSocket-Protocol': 'mqtt, x' }, '/', /^HTTP\/1\.1 400 .*jwp\.v1/s],
@@ -226,7 +226,7 @@ test('a WebSocket counts as a client', async (t) => {
   const [first] = await open(t, `ws://${localhost}:${port}`)
   const second = new RawClient(t, port)
   await second.write(handshakeOf())
-  t.regex(await second.ended(), /^HTTP\/1\.1 503 .*as many clients as it takes/s)
+  t.regex(await second.ended(), /^HTTP\/1\.1 503 .*reached its client limit/s)
   first.close()
   await new Promise((resolve) => first.on('close', resolve))
   await t.notThrowsAsync(open(t, `ws://${localhost}:${port}`))

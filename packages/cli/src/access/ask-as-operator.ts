@@ -39,19 +39,19 @@ export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere:
   const server = findLocalServer(host, port)
   const place = port ?? server?.port ?? (host === defaultHost ? undefined : defaultServerPort)
   if (place === undefined)
-    throw new CliFailure('no server of yours runs on this machine', {
+    throw new CliFailure('no local server found for this user', {
       advice: elsewhere,
       exitCode: exitCodes.unreachable,
     })
   const shown = token ?? server?.operatorToken
   if (shown === undefined)
-    throw new CliFailure(`the operator token of ${host}:${place} is not known here`, {
-      advice: 'JWP_OPERATOR_TOKEN=<token>, the one that the server was started with',
+    throw new CliFailure(`no operator token found for ${host}:${place}`, {
+      advice: 'set JWP_OPERATOR_TOKEN to the token the server was started with',
       exitCode: exitCodes.refused,
     })
   if (/[^\t\x20-\x7e\x80-\xff]/.test(shown))
-    throw new CliFailure('this operator token has characters that HTTP cannot carry', {
-      advice: 'a token of letters and digits, such as that of: openssl rand -hex 16',
+    throw new CliFailure('the operator token contains characters that are invalid in an HTTP header', {
+      advice: 'use letters and digits only, for example from: openssl rand -hex 16',
       exitCode: exitCodes.usage,
     })
   // The token goes over no network that it need not: a server of this machine listens here, whatever it is called.
@@ -146,7 +146,7 @@ function unsentRequest({ host, port, token, tls }: OperatorPlace, more: RequestO
 }
 
 const inTheClear = ({ host, port }: OperatorPlace): CliFailure =>
-  new CliFailure(`the token was not sent to ${host}:${port}: without TLS others could read it`, {
-    advice: '--tls-cert, --tls-key and --tls-ca, or the same command on that machine',
+  new CliFailure(`refusing to send the operator token to ${host}:${port} without TLS`, {
+    advice: 'pass --tls-cert, --tls-key and --tls-ca, or run the command on that host',
     exitCode: exitCodes.refused,
   })

@@ -12,7 +12,7 @@ export interface NamedServer {
   readonly tls: TlsIdentity | undefined
 }
 
-const advice = 'its host and port: <host:port>'
+const advice = 'give its address as <host:port>'
 
 /** @throws CliFailure when there is no such server, or its token is not known */
 export async function findServer({ server, token, tls }: NamedServer): Promise<OperatorPlace> {
@@ -22,8 +22,8 @@ export async function findServer({ server, token, tls }: NamedServer): Promise<O
   const asked = { host: 'localhost', port: undefined, token, tls }
   const found = (await allPlaces(operatorPlace(asked, advice), asked)).find(({ name }) => name === server)
   if (found === undefined)
-    throw new CliFailure(`no server is called ${JSON.stringify(server)}, as far as can be seen from here`, {
-      advice: 'jwp tree, to see their names',
+    throw new CliFailure(`no reachable server is named ${JSON.stringify(server)}`, {
+      advice: 'jwp tree, to list server names',
       exitCode: exitCodes.unreachable,
     })
   if (found.place instanceof CliFailure) throw found.place

@@ -37,17 +37,17 @@ function refusal({ code, text }: Said, command: string, advice = `${command} --h
   if (typeof error === 'string')
     return code === 403
       ? new TokenRefused(error, {
-          advice: '--operator-token-file with the token that the server has now',
+          advice: "pass the server's current token with --operator-token-file",
           exitCode: exitCodes.refused,
         })
       : new CliFailure(error, { advice, exitCode: exitCodes.failed })
   if (text.includes('speaks TLS only'))
-    return new CliFailure('this server speaks TLS only', {
-      advice: '--tls-cert, --tls-key and --tls-ca',
+    return new CliFailure('this server requires TLS', {
+      advice: 'pass --tls-cert, --tls-key and --tls-ca',
       exitCode: exitCodes.refused,
     })
-  return new CliFailure(`what answers there does not know "${command}"`, {
-    advice: 'jwp tree, to see which version the servers have',
+  return new CliFailure(`the server does not support "${command}"`, {
+    advice: 'jwp tree, to check server versions',
     exitCode: exitCodes.unreachable,
   })
 }

@@ -40,12 +40,12 @@ export async function runAccess(asked: AccessRequest): Promise<void> {
     'jwp access list',
   )
   if (change !== undefined) {
-    process.stdout.write(`done: it holds behind place ${String(answer['index'])} of the log\n`)
+    process.stdout.write(`done: applies after log index ${String(answer['index'])}\n`)
     return
   }
   const rules = answer['rules'] as readonly Rule[]
   if (asked.json) process.stdout.write(`${JSON.stringify({ rules })}\n`)
-  else if (rules.length === 0) process.stdout.write('there are no rules\n')
+  else if (rules.length === 0) process.stdout.write('no ACL rules\n')
   else
     for (const { verdict, may, filter, who } of rules)
       process.stdout.write(visibleLines(`${verdict} ${may} ${filter} --who ${who}\n`))
@@ -53,10 +53,11 @@ export async function runAccess(asked: AccessRequest): Promise<void> {
 
 function changeOf({ action, may, filter, who, as }: AccessRequest): Rule & { readonly by: string } {
   const verdict = Object.hasOwn(verdicts, action) ? verdicts[action] : undefined
-  if (verdict === undefined) throw wrong(`${JSON.stringify(action)} is none of list, allow, deny, reset`)
+  if (verdict === undefined)
+    throw wrong(`unknown action ${JSON.stringify(action)}: expected list, allow, deny, reset`)
   if (may === undefined || !accessKinds.some((kind) => kind === may))
-    throw wrong(`a rule is about one of ${accessKinds.join(', ')}`)
-  if (filter === undefined) throw wrong('a rule needs a filter of topics')
+    throw wrong(`a rule requires an operation: ${accessKinds.join(', ')}`)
+  if (filter === undefined) throw wrong('a rule requires a topic filter')
   const whyNot = whyNoRuleFilter(filter) ?? whyNobody(who)
   if (whyNot !== undefined) throw wrong(whyNot)
   return { who, may, filter, verdict, by: operatorName(as) }

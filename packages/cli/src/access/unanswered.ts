@@ -5,7 +5,7 @@ import { exitCodes } from '../failure/exit-codes.js'
 
 export class Silence extends Error {
   constructor(forMs: number) {
-    super(`the server has said nothing for ${forMs / 1_000} s`)
+    super(`the server timed out after ${forMs / 1_000} s`)
   }
 }
 
@@ -20,12 +20,12 @@ export function unanswered(
   const ofTls = tlsFailureInfo(cause.code ?? '', cause.message)
   if (ofTls !== undefined)
     return failure(
-      `TLS cannot be spoken with ${host}:${port}: ${ofTls}`,
-      '--tls-ca with the CA of that network; no --tls flags if its servers have none',
+      `TLS handshake with ${host}:${port} failed: ${ofTls}`,
+      "pass the cluster's CA as --tls-ca, or omit the --tls flags if it does not use TLS",
     )
-  const why = cause.code === 'ECONNREFUSED' ? 'nothing listens there' : cause.message
-  const what = `no server answers at ${host}:${port}: ${why}`
+  const why = cause.code === 'ECONNREFUSED' ? 'connection refused' : cause.message
+  const what = `cannot reach a server at ${host}:${port}: ${why}`
   return mayHaveChanged
-    ? failure(`${what}. What was asked may still happen`, 'another server (-rp), to see whether it has')
-    : failure(what, 'jwp tree, to see where servers are')
+    ? failure(`${what}. The request may still take effect`, 'check the result on another server (-rp)')
+    : failure(what, 'jwp tree, to list server addresses')
 }

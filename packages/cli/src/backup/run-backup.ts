@@ -28,11 +28,11 @@ export async function runBackup(file: string, asked: AskedPlace): Promise<void> 
       counted(about.retainedTopics, 'retained topic'),
       counted(entries, 'log entry', 'log entries'),
     ]
-    process.stdout.write(visibleLines(`${file}: ${what.join(', ')}, of ${about.made}\n`))
+    process.stdout.write(visibleLines(`${file}: ${what.join(', ')}, taken at ${about.made}\n`))
   } catch (error) {
     await rm(draft, { force: true })
     throw new CliFailure(`no backup was written to ${file}: ${whyNot(error)}`, {
-      advice: 'the same again; if the server has ended, another one of the network (-rp)',
+      advice: 'run it again, or use another server (-rp) if this one is down',
       exitCode: exitCodes.failed,
       cause: error,
     })
@@ -42,9 +42,10 @@ export async function runBackup(file: string, asked: AskedPlace): Promise<void> 
 function whyNot(error: unknown): string {
   if (error instanceof NoBackup) return error.message
   const { code } = error as NodeJS.ErrnoException
-  if (code === 'ENOENT') return 'there is no such folder'
-  if (code === 'EISDIR') return 'that is a folder'
-  if (code === 'ECONNRESET' || code === 'ERR_STREAM_PREMATURE_CLOSE') return 'the server has ended meanwhile'
+  if (code === 'ENOENT') return 'no such directory'
+  if (code === 'EISDIR') return 'it is a directory'
+  if (code === 'ECONNRESET' || code === 'ERR_STREAM_PREMATURE_CLOSE')
+    return 'the server closed the connection'
   return describeTrouble(error)
 }
 

@@ -10,7 +10,7 @@ export async function runRestore(file: string, folder: string): Promise<void> {
     const { made, server } = await restoreBackup(file, folder)
     process.stdout.write(
       visibleLines(
-        `${folder} has what ${server} knew at ${made}\nnow start a server with it: jwp server -lp <port> --data ${folder}\n`,
+        `restored the backup of ${server}, taken at ${made}, to ${folder}\nstart a server with it: jwp server -lp <port> --data ${folder}\n`,
       ),
     )
   } catch (error) {

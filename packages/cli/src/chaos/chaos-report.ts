@@ -91,24 +91,21 @@ export function brokenPromises(report: ChaosReport): string[] {
   tell(audit.twice, 'twice')
   tell(audit.outOfOrder, 'out of order')
   tell(audit.unacknowledged, 'never acknowledged')
-  for (const [who, result] of [['readers of topics', topics] as const, ['devices', devices] as const]) {
+  for (const [who, result] of [['topic subscribers', topics] as const, ['devices', devices] as const]) {
     if (result === undefined) continue
     tell(result.lost, `lost for ${who}`)
-    tell(result.twice, `twice for ${who}`)
+    tell(result.twice, `duplicated for ${who}`)
     tell(result.outOfOrder, `out of order for ${who}`)
-    tell(result.unasked, `that no filter means, for ${who}`)
+    tell(result.unasked, `not matching any filter, for ${who}`)
   }
-  tell(report.missed, 'missed, though younger than the retention')
-  tell(report.refusedLogins, 'logins of devices refused')
-  tell(report.timestampFaults.length, 'timestamps that do not rise')
-  tell(report.clocks?.faults.length ?? 0, 'timestamps given twice, or too late')
-  tell(
-    rounds.filter(({ wholeAfterMs }) => wholeAfterMs === undefined).length,
-    'times not one tree with a clock again in time',
-  )
-  tell(pauses.movesInShort, 'moved for a pause that should go unnoticed')
-  tell(pauses.movesAfterLong, 'lost their parent after a paused server woke up')
-  for (const end of report.unexpectedEnds) broken.push(`${end} ended unexpectedly`)
+  tell(report.missed, 'missed within retention')
+  tell(report.refusedLogins, 'device logins rejected')
+  tell(report.timestampFaults.length, 'non-increasing timestamps')
+  tell(report.clocks?.faults.length ?? 0, 'duplicate or stale timestamps')
+  tell(rounds.filter(({ wholeAfterMs }) => wholeAfterMs === undefined).length, 'recoveries that timed out')
+  tell(pauses.movesInShort, 'moved during a short pause')
+  tell(pauses.movesAfterLong, 'lost their parent after a paused server resumed')
+  for (const end of report.unexpectedEnds) broken.push(`${end} exited unexpectedly`)
   return broken
 }
 

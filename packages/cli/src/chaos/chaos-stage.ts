@@ -79,14 +79,14 @@ async function visibleStage(): Promise<ChaosStage> {
       }
     },
     round({ wholeAfterMs, longestSilenceMs, longestSilenceOfStruckMs, orderFreeSince }, left) {
-      const silence = `longest silence ${silenceWords(longestSilenceMs)} (at struck servers ${silenceWords(longestSilenceOfStruckMs)})`
+      const silence = `longest delivery gap ${silenceWords(longestSilenceMs)} (at faulted servers ${silenceWords(longestSilenceOfStruckMs)})`
       say(
         wholeAfterMs === undefined
-          ? palette('red', 'the network has not become whole again')
-          : `  whole after ${Math.round(wholeAfterMs)} ms, ${silence}, ${counted(left, 'round')} to go` +
+          ? palette('red', 'the cluster has not healed')
+          : `  healed after ${Math.round(wholeAfterMs)} ms, ${silence}, ${counted(left, 'round')} to go` +
               (orderFreeSince === undefined
                 ? ''
-                : palette('dim', `; one order not judged: ${orderFreeSince}`)),
+                : palette('dim', `; total order not checked: ${orderFreeSince}`)),
       )
     },
     watch(watch, audience) {
@@ -114,8 +114,8 @@ function surroundings({ extras: here, leftOut }: ChosenExtras, regions: readonly
   return [
     ...(here.length > 0 ? [`  with ${words(here)}`] : []),
     ...(others.length > 0 ? [`  without ${words(others)}`] : []),
-    ...leftOut.map(({ extra, why }) => `  ${extraInWords[extra]} left out: ${why}`),
-    ...(regions.length > 0 ? [`  far from each other: ${regionsInWords(regions)}`] : []),
+    ...leftOut.map(({ extra, why }) => `  ${extraInWords[extra]} skipped: ${why}`),
+    ...(regions.length > 0 ? [`  regions: ${regionsInWords(regions)}`] : []),
   ]
 }
 

@@ -103,12 +103,12 @@ async function startAll({ settings, folder, fleet, watch, stage }: ChaosRun): Pr
   const clocks = fleet.etcd === undefined ? 'a clock' : `${fleet.clockNames.length} clocks over etcd`
   stage.say(`starting ${clocks} and ${settings.servers} servers, each behind a relay`)
   if (!fleet.cutsKnowSpeakers)
-    stage.say('this system has one loopback address: a cut stops only what others opened to a server')
+    stage.say("this system has one loopback address: partitions block only a server's inbound connections")
   await fleet.startAll()
   if ((await waitUntil(() => watch.isWhole(), { everyMs: 20, limitMs: startLimitMs })) !== undefined) return
   const kept = await keepLogs(folder, settings.seed)
-  throw new CliFailure(`the servers did not become one tree within ${startLimitMs / 1_000} seconds`, {
-    advice: `again when the machine has less to do; if it stays, please report it with the logs in ${kept}`,
+  throw new CliFailure(`the servers did not form one tree within ${startLimitMs / 1_000} seconds`, {
+    advice: `retry when the machine is less busy; if it persists, please report it with the logs in ${kept}`,
     exitCode: exitCodes.failed,
   })
 }

@@ -22,7 +22,7 @@ export async function chooseExtras(seed: number, asked?: readonly Extra[]): Prom
     const why = await whyNot(extra)
     if (why === undefined) continue
     if (asked !== undefined)
-      throw new CliFailure(`--with ${extra} is not possible here: ${why}`, { exitCode: exitCodes.usage })
+      throw new CliFailure(`--with ${extra} is unavailable: ${why}`, { exitCode: exitCodes.usage })
     leftOut.push({ extra, why })
   }
   return { extras: wanted.filter((extra) => leftOut.every((each) => each.extra !== extra)), leftOut }
@@ -32,6 +32,6 @@ async function whyNot(extra: Extra): Promise<string | undefined> {
   if (extra === 'clocks' && !EtcdProcess.isInstalled())
     return 'etcd is not installed (apt-get install etcd-server)'
   if (extra === 'far' && !(await loopbackAddresses()).areOwn)
-    return 'this system has one loopback address, and a relay cannot tell who is far'
+    return 'this system has one loopback address, so relays cannot tell regions apart'
   return undefined
 }

@@ -7,19 +7,19 @@ export function describeFault(fault: Fault, who?: string): string {
     case 'kill':
       return `kill -9 ${subject(fault.target, who)}, back after ${seconds(fault.backAfterMs)}`
     case 'restart':
-      return `restart ${subject(fault.target, who)} in order`
+      return `restart ${subject(fault.target, who)} gracefully`
     case 'pause':
       return `pause ${subject(fault.target, who)} for ${seconds(fault.forMs)}`
     case 'cut-off':
-      return `cut ${subject(fault.target, who)} off${wayWords(fault.way)} for ${seconds(fault.forMs)}`
+      return `isolate ${subject(fault.target, who)}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
     case 'cut-pair':
-      return `cut between ${subject(fault.target, who)} and ${fault.other}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
+      return `partition ${subject(fault.target, who)} from ${fault.other}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
     case 'cut-apart':
-      return `cut ${fault.side.join(', ')} from all others for ${seconds(fault.forMs)}`
+      return `partition ${fault.side.join(', ')} from all others for ${seconds(fault.forMs)}`
     case 'cut-clients':
-      return `cut ${subject(fault.target, who)} from its clients for ${seconds(fault.forMs)}`
+      return `partition ${subject(fault.target, who)} from its clients for ${seconds(fault.forMs)}`
     case 'hang-up':
-      return `break all connections to ${subject(fault.target, who)}`
+      return `reset all connections to ${subject(fault.target, who)}`
     case 'clock':
       return `${fault.how === 'kill' ? 'kill -9' : fault.how} ${clockWords(fault.whom)} for ${seconds(fault.forMs)}`
     case 'blackout':
@@ -35,13 +35,13 @@ export function kindOf(fault: Fault, isRoot: boolean): string {
     case 'pause':
       return `${fault.kind} ${isRoot ? 'the root' : 'another server'}`
     case 'cut-off':
-      return `cut ${isRoot ? 'the root' : 'another server'} off`
+      return `isolate ${isRoot ? 'the root' : 'another server'}`
     case 'cut-pair':
-      return 'cut between two servers'
+      return 'partition two servers'
     case 'cut-apart':
-      return 'cut the network apart'
+      return 'partition the cluster'
     case 'cut-clients':
-      return 'cut a server from its clients'
+      return 'partition a server from its clients'
     case 'hang-up':
       return 'break connections'
     case 'clock':
@@ -53,7 +53,7 @@ export function kindOf(fault: Fault, isRoot: boolean): string {
 
 function clockWords(whom: ClockTarget | undefined): string {
   if (whom === undefined) return 'the clock'
-  if (whom === 'leader') return 'the clock that leads'
+  if (whom === 'leader') return 'the clock leader'
   return whom === 'etcd' ? 'etcd' : `clock ${whom + 1}`
 }
 
@@ -65,5 +65,4 @@ function subject(target: Target, who: string | undefined): string {
   return who === undefined ? role : `${role} (${who})`
 }
 
-const wayWords = (way: Way) =>
-  way === 'both' ? '' : way === 'deaf' ? ' (it hears nothing)' : ' (it is not heard)'
+const wayWords = (way: Way) => (way === 'both' ? '' : way === 'deaf' ? ' (inbound only)' : ' (outbound only)')

@@ -18,13 +18,13 @@ export function drawChaosReport(report: ChaosReport, palette: Palette): string[]
     ...(report.clocks?.faults ?? []),
   ]
   return [
-    palette('bold', 'what struck, and how long healing took where it struck alone'),
+    palette('bold', 'faults, and healing times of single faults'),
     ...textColumns([healingHeader, ...report.healing.map(healingRow)], palette),
     '',
-    palette('bold', 'who got what'),
+    palette('bold', 'deliveries'),
     ...textColumns([readerHeader, ...readerRows(report)], palette),
     '',
-    palette('bold', 'what else was checked'),
+    palette('bold', 'other checks'),
     ...textColumns(checkRows(report), palette),
     '',
     ...examples.slice(0, mostExamples).map((example) => palette('red', visibleText(example))),
@@ -39,15 +39,7 @@ const mostExamples = 20
 const headerOf = (...names: string[]): Cell[] =>
   names.map((text, at) => ({ text, style: 'dim', align: at === 0 ? 'left' : 'right' }))
 
-const healingHeader = headerOf(
-  'fault',
-  'times',
-  'alone',
-  'silence median',
-  'p99',
-  'whole again median',
-  'p99',
-)
+const healingHeader = headerOf('fault', 'times', 'alone', 'silence median', 'p99', 'healing median', 'p99')
 
 const healingRow = ({ fault, times, alone, silenceMs, wholeMs }: HealingFigure): Cell[] => [
   { text: fault },
@@ -59,10 +51,10 @@ const healingRow = ({ fault, times, alone, silenceMs, wholeMs }: HealingFigure):
   })),
 ]
 
-const readerHeader = headerOf('', 'due', 'came', 'lost', 'twice', 'out of order', 'not asked for')
+const readerHeader = headerOf('', 'due', 'came', 'lost', 'twice', 'out of order', 'not subscribed')
 
 function readerRows({ audit, clients, pages, topics, devices }: ChaosReport): Cell[][] {
-  const inPages = pages > 0 ? `, ${pages} of them with a WebSocket` : ''
+  const inPages = pages > 0 ? `, ${pages} of them over WebSocket` : ''
   const readers = (name: string, result: ReadingResult): Cell[] => [
     { text: name },
     ...[result.due, result.delivered].map(plain),
@@ -70,12 +62,12 @@ function readerRows({ audit, clients, pages, topics, devices }: ChaosReport): Ce
   ]
   return [
     [
-      { text: `${counted(clients, 'client')} that hear everything${inPages}` },
+      { text: `${counted(clients, 'client')} receiving everything${inPages}` },
       ...[audit.acknowledged * clients, audit.delivered].map(plain),
       ...[audit.lost, audit.twice, audit.outOfOrder].map(judged),
       { text: '-', align: 'right' },
     ],
-    ...(topics ? [readers(counted(topics.readers, 'reader of topics', 'readers of topics'), topics)] : []),
+    ...(topics ? [readers(counted(topics.readers, 'topic subscriber', 'topic subscribers'), topics)] : []),
     ...(devices
       ? [readers(`${counted(devices.readers, 'device')} in ${counted(devices.visits, 'visit')}`, devices)]
       : []),
@@ -87,12 +79,12 @@ function checkRows(report: ChaosReport): Cell[][] {
   const checked = (text: string, value: number): Cell[] => [{ text }, judged(value)]
   return [
     checked(`never acknowledged, of ${counted(audit.sent, 'message')}`, audit.unacknowledged),
-    checked('kept no longer when somebody needed them', report.missed),
-    checked('timestamps that do not rise along the order', report.timestampFaults.length),
+    checked('past retention when needed', report.missed),
+    checked('non-increasing timestamps in the log', report.timestampFaults.length),
     ...(clocks
-      ? [checked(`wrong answers of the clocks, of ${grouped(clocks.asked)}`, clocks.faults.length)]
+      ? [checked(`invalid clock responses, of ${grouped(clocks.asked)}`, clocks.faults.length)]
       : []),
-    ...(report.devices ? [checked('logins of devices refused', report.refusedLogins)] : []),
+    ...(report.devices ? [checked('device logins rejected', report.refusedLogins)] : []),
     checked(`moves of others in ${counted(pauses.short, 'short pause')}`, pauses.movesInShort),
     checked(`and after ${counted(pauses.long, 'longer one')} had ended`, pauses.movesAfterLong),
   ]
@@ -112,35 +104,35 @@ function notes(report: ChaosReport): string[] {
   return [
     ...(free.length > busy
       ? [
-          `In ${counted(free.length - busy, 'round')} living servers were partitioned for longer than one order is ` +
-            'promised for.',
+          `In ${counted(free.length - busy, 'round')} a partition outlasted the bound of the total-order ` +
+            'guarantee.',
         ]
       : []),
     ...(busy > 0
       ? [
-          `In ${counted(busy, 'round')} the machine itself left the bounds of docs/reference/guarantees.md: it had too much ` +
-            'to do.',
+          `In ${counted(busy, 'round')} the machine was overloaded beyond the bounds in ` +
+            'docs/reference/guarantees.md.',
         ]
       : []),
     ...(report.withoutOrder > 0
       ? [
-          `${counted(report.withoutOrder, 'message')} of these times judged for loss, doubles and their sender's ` +
-            'order only.',
+          `${counted(report.withoutOrder, 'message')} from these periods checked only for loss, duplicates and ` +
+            'per-publisher order.',
         ]
       : []),
     ...(devices !== undefined && devices.repeated > 0
-      ? [`${counted(devices.repeated, 'message')} came again when a device returned, as is documented.`]
+      ? [`${counted(devices.repeated, 'message')} redelivered to returning devices, as documented.`]
       : []),
     ...(longestStandstill === undefined
       ? []
       : [
-          `The machine was busy: ${longestStandstill.who} got no processor for ` +
-            `${milliseconds(lengthOf(longestStandstill))} once.`,
+          `The machine was busy: ${longestStandstill.who} was starved of CPU for up to ` +
+            `${milliseconds(lengthOf(longestStandstill))}.`,
         ]),
     ...(stalls.count > 0
       ? [
-          `Servers stood still ${counted(stalls.count, 'time')} although they were not paused, for ` +
-            `${milliseconds(stalls.longestMs)} at most.`,
+          `Servers stalled ${counted(stalls.count, 'time')} without being paused, for at most ` +
+            `${milliseconds(stalls.longestMs)}.`,
         ]
       : []),
   ]
@@ -150,8 +142,8 @@ function verdict(report: ChaosReport, palette: Palette): string {
   const lasted = `${(report.faultsMs / 1_000).toFixed(0)} s, ${counted(report.struck, 'fault')}, seed ${report.seed}`
   const broken = brokenPromises(report)
   return broken.length === 0
-    ? palette('green', `Every promise held. (${lasted})`)
-    : palette('red', `Broken: ${visibleText(broken.join('; '))}. (${lasted})`)
+    ? palette('green', `All guarantees held. (${lasted})`)
+    : palette('red', `Violated: ${visibleText(broken.join('; '))}. (${lasted})`)
 }
 
 const milliseconds = (value: number) => `${grouped(Math.round(value))} ms`

@@ -10,8 +10,8 @@ export type Extra = (typeof extras)[number]
 export const extraInWords: Readonly<Record<Extra, string>> = {
   clocks: 'three clocks over etcd',
   topics: 'topics',
-  devices: 'devices that come and go',
-  web: 'clients with a WebSocket',
+  devices: 'reconnecting devices',
+  web: 'WebSocket clients',
   far: 'far lines',
   users: 'named users',
   tokens: 'expiring tokens in place of passwords',

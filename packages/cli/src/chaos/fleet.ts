@@ -275,7 +275,7 @@ export class Fleet {
 
   #member(name: string): Member {
     const member = this.#members.get(name)
-    if (member === undefined) throw new Error(`no server is called ${name}`)
+    if (member === undefined) throw new Error(`no server is named ${name}`)
     return member
   }
 }

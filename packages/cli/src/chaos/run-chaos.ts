@@ -45,7 +45,7 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
     onLine: (name, line) => book.read(name, line, run.scene?.wasPaused.has(name) ?? false),
     onUnexpectedEnd: (name) => {
       unexpectedEnds.push(name)
-      stage.say(`${name} has ended unexpectedly`)
+      stage.say(`${name} exited unexpectedly`)
     },
   })
   const watch = new FleetWatch(fleet)

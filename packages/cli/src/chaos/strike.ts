@@ -74,7 +74,7 @@ export async function strike(
   const words = describeFault(fault, server)
   const told = { fault, words, kind: kindOf(fault, scene.isRoot(server)), server, fromMs }
   const sparedSince = reasonToSpare(fault, fleet, scene, server)
-  onStruck(sparedSince === undefined ? words : `${words}: spared, ${sparedSince}`)
+  onStruck(sparedSince === undefined ? words : `${words}: skipped, ${sparedSince}`)
   if (sparedSince !== undefined) return { ...told, toMs: fromMs, sparedSince }
   if (fault.kind === 'blackout') {
     const returnSpreadMs = await blackout(fault.backAfterMs, fleet)
@@ -100,7 +100,7 @@ function reasonToSpare(
   if (server === undefined) return 'there is none at the moment'
   if (!fleet.process(server).isRunning) return 'it is down'
   if ((fault.kind === 'kill' || fault.kind === 'restart') && scene.wouldEndCore(server))
-    return 'it is the last of the root and its core'
+    return 'it is the last of the root and its in-sync children'
   if (fault.kind === 'restart' && scene.paused.has(server)) return 'it is paused'
   if (fault.kind === 'pause' && scene.paused.has(server)) return 'it is paused already'
   return undefined

@@ -42,7 +42,7 @@ export class TimestampHunter {
     this.stop()
     const sorted = [...this.grants].sort((a, b) => a.start - b.start)
     const twice = sorted.filter((grant, i) => i > 0 && grant.start <= sorted[i - 1]!.end)
-    const doubles = twice.map(({ start, place }) => `${start} came twice, last from ${place}`)
+    const doubles = twice.map(({ start, place }) => `${start} was issued twice, last by ${place}`)
     return [...this.#faults, ...doubles].slice(0, mostFaults)
   }
 
@@ -104,7 +104,8 @@ export class TimestampHunter {
     if (message.type !== 'GRANT' || knownBefore === undefined) return
     const { start } = message
     const end = start + message.count - 1
-    if (start <= knownBefore) this.#faults.push(`${place} gave ${start} to who knew ${knownBefore}`)
+    if (start <= knownBefore)
+      this.#faults.push(`${place} issued ${start} to a client that had already seen ${knownBefore}`)
     this.grants.push({ start, end, place })
     this.#highest = Math.max(this.#highest, end)
   }

@@ -22,9 +22,9 @@ export function timestampFaults(
       const told = known.get(key)
       known.set(key, timestamp)
       if (told !== undefined && told !== timestamp)
-        faults.push(`${name} got ${key} with timestamp ${timestamp}, another client with ${told}`)
+        faults.push(`${name} received ${key} with timestamp ${timestamp}, another client with ${told}`)
       else if (timestamp <= latest)
-        faults.push(`${name} got ${key} with timestamp ${timestamp}, after ${latest}`)
+        faults.push(`${name} received ${key} with timestamp ${timestamp}, after ${latest}`)
       latest = Math.max(latest, timestamp)
     }
   }

@@ -41,7 +41,7 @@ export async function converse(
 
   const region = new TypingRegion(process.stdin, screen, { onLine: typed, onEnd: () => wantsToEnd() })
   const prompt = (): void => {
-    const waiting = onTheirWay > 0 ? ` ${onTheirWay} on their way` : ''
+    const waiting = onTheirWay > 0 ? ` ${onTheirWay} in flight` : ''
     const room = rooms.current === undefined ? '' : ` ${rooms.current}`
     const name = isOnline ? connection.username : `${connection.username} (offline${waiting})`
     if (secrets !== undefined) return region.prompt(secrets.prompt)
@@ -62,7 +62,7 @@ export async function converse(
     if (meaning.is === 'activity') publish(meaning.activity, line)
     else if (meaning.is === 'command') obey(meaning.name, meaning.rest)
     else if (meaning.is === 'unclear') {
-      note(`this is no JSON object: ${meaning.text}`)
+      note(`not a JSON object: ${meaning.text}`)
       asked = meaning.text
       prompt()
     }
@@ -94,7 +94,7 @@ export async function converse(
   }
 
   function askForSecrets(): void {
-    if (connection.username === anonymous) return note('anonymous has no secret')
+    if (connection.username === anonymous) return note('anonymous has no password')
     secrets = new SecretDialogue()
     region.hide(true)
     prompt()
@@ -109,7 +109,7 @@ export async function converse(
     if (given.is === 'over') return note(given.info)
     connection
       .changeSecret(given.old, given.new)
-      .then(() => note('you have the new secret; other programs that came with the old one are logged out'))
+      .then(() => note('password changed; other clients that used the old one are logged out'))
       .catch((error: Error) => note(error.message, 'red'))
   }
 
@@ -120,7 +120,8 @@ export async function converse(
     // It does not come back, as a broadcast does.
     publish({ text }, text, inboxOf(to), () => {
       note(`to ${to}: ${text}`)
-      if (isAway) note(`${to} is not connected: it waits for programs that ${to} has begun with --device`)
+      if (isAway)
+        note(`${to} is offline: the message is queued for devices that ${to} has used with --device`)
     })
   }
 
@@ -140,36 +141,36 @@ export async function converse(
   connection.on('disconnected', (server, info) => {
     if (isOnline)
       note(
-        `lost ${server ? `${server.hostname}:${server.port}` : 'the server'} (${info}); looking for another`,
+        `disconnected from ${server ? `${server.hostname}:${server.port}` : 'the server'} (${info}); reconnecting`,
       )
     isOnline = false
     prompt()
   })
   connection.on('connected', (server) => {
     isOnline = true
-    note(`now at ${server.hostname}:${server.port}`)
+    note(`reconnected to ${server.hostname}:${server.port}`)
     prompt()
   })
   if (tellsPresence)
-    connection.on('presence', ({ username, online }) => note(`${username} has ${online ? 'come' : 'gone'}`))
-  connection.on('gap', ({ missed }) =>
-    note(`${missed} activities were missed: no server keeps them any more`),
-  )
+    connection.on('presence', ({ username, online }) =>
+      note(`${username} is ${online ? 'online' : 'offline'}`),
+    )
+  connection.on('gap', ({ missed }) => note(`missed ${missed} messages: they are past log retention`))
 
   if (connection.username !== anonymous)
     // Without a permission there are none; the end of the connection is noticed elsewhere.
     hearDirectMessages(connection, hear, isKept).catch(() => undefined)
-  for (const topic of rooms.joinAgain()) note(`you are in ${topic}, as before`)
+  for (const topic of rooms.joinAgain()) note(`rejoined ${topic}`)
   if (firstTopic !== undefined) rooms.join(firstTopic)
   prompt()
   if (connection.server)
     note(
-      `at ${connection.server.hostname}:${connection.server.port}. Type to publish; /help tells more, Ctrl-D ends.`,
+      `connected to ${connection.server.hostname}:${connection.server.port}. Type to publish; /help for commands, Ctrl-D to quit.`,
     )
   if (tellsPresence && connection.online.size > 0) note(whoIsHere(connection))
   await ended(connection, wanted, () => {
     region.end()
-    if (onTheirWay > 0) note(`waiting for ${onTheirWay} on their way (Ctrl-C: don't)`)
+    if (onTheirWay > 0) note(`waiting for ${onTheirWay} in flight (Ctrl-C to quit now)`)
   })
 }
 
@@ -179,7 +180,7 @@ const mostNames = 40
 function whoIsHere({ online, onlineMore }: Connection): string {
   const names = [...online].slice(0, mostNames).join(', ')
   const all = onlineMore || online.size > mostNames ? `${names} and more` : names
-  return `here: ${all === '' ? 'no named users' : all}`
+  return `online: ${all === '' ? 'no named users' : all}`
 }
 
 /** Ctrl-D, Ctrl-C, `/quit`, a signal, or the end of the connection. A further Ctrl-C ends at once. */

@@ -19,7 +19,7 @@ export function messageIn(
   const known = [...online].filter((name) => typed === name || typed.startsWith(`${name} `))
   const to = known.sort((a, b) => b.length - a.length)[0] ?? typed.split(' ', 1)[0]!
   const text = typed.slice(to.length).trim()
-  if (to === '' || text === '') return { info: 'to whom, and what? /msg ann hello' }
+  if (to === '' || text === '') return { info: 'usage: /msg <user> <text>' }
   return { to, text, isAway: known.length === 0 && !onlineMore }
 }
 

@@ -17,19 +17,19 @@ export function explainLogin(error: unknown, who: Who): unknown {
   const { message } = error
   if (message.includes('speaks TLS only')) {
     return new CliFailure(message.replace(/^[A-Z_]+: /, ''), {
-      advice: '--tls-ca <file> with the CA of that network, or --tls if this system trusts it',
+      advice: "pass the cluster's CA as --tls-ca <file>, or --tls if the system trusts it",
       exitCode: exitCodes.refused,
     })
   }
   if (message.includes('no protocol version in common')) {
     return new CliFailure(message, {
-      advice: 'upgrade the servers, or use a client of the same version of JWP as the server',
+      advice: "upgrade the servers, or use a client of the server's JWP version",
       exitCode: exitCodes.refused,
     })
   }
   if (error instanceof Refused) {
-    return new CliFailure(`what listens there rejects logins: ${message}`, {
-      advice: 'the port of a server (-rp); jwp tree shows those of this machine',
+    return new CliFailure(`that port does not accept logins: ${message}`, {
+      advice: "pass a server's port as -rp; jwp tree lists local servers",
       exitCode: exitCodes.refused,
     })
   }
@@ -39,26 +39,26 @@ export function explainLogin(error: unknown, who: Who): unknown {
 
 function afterRegister(message: string, { username, newSecret }: Who): string {
   if (message.includes('is already registered'))
-    return `-u ${username} -s <secret>, if ${username} is you; another name (-u) if not`
+    return `log in with -u ${username} -s <password> if you are ${username}, or choose another name (-u)`
   // No one else knows the secret that was made up.
   if (/may (have been|still become) registered/.test(message))
-    return `-u ${username} -s ${newSecret}, and if that is not registered, -u ${username} alone again`
-  if (message.includes('cannot be registered')) return 'another name (-u)'
+    return `-u ${username} -s ${newSecret}; if that user is not registered, retry with only -u ${username}`
+  if (message.includes('cannot be registered')) return 'choose another name (-u)'
   if (message.includes('kept elsewhere'))
-    return `-u ${username} -s <secret> with the secret that you have there, or --token-file <file>`
-  if (message.includes('try again')) return 'the same again in a while'
-  return 'the same again; jwp tree shows how the network is'
+    return `-u ${username} -s <password> with your external password, or --token-file <file>`
+  if (message.includes('try again')) return 'retry later'
+  return 'retry; jwp tree shows the state of the cluster'
 }
 
 function afterLogin(message: string, { username }: Who): string {
-  if (message.includes(' is banned')) return 'ask an operator of this network'
-  if (message.includes('cannot be registered')) return `the name as it was registered (-u)`
+  if (message.includes(' is banned')) return "contact the cluster's operator"
+  if (message.includes('cannot be registered')) return 'pass the name exactly as registered (-u)'
   if (message.includes('is not registered'))
-    return `jwp client with -u ${username} and no secret, which registers the name; or check its spelling`
-  if (message.includes('try again')) return 'the same again in a while'
-  if (message.includes('is banned')) return 'ask an operator of this network'
+    return `check the spelling, or register with jwp client -u ${username} and no password`
+  if (message.includes('try again')) return 'retry later'
+  if (message.includes('is banned')) return "contact the cluster's operator"
   // Without a name it was a token, whatever words its issuer has for it.
   if (username === undefined || message.includes('token is not good'))
-    return 'a new token (--token-file, JWP_CLIENT_TOKEN)'
-  return `-s with the secret that was shown when ${username} was registered; another name (-u) if it is not yours`
+    return 'get a new token (--token-file, JWP_CLIENT_TOKEN)'
+  return `pass the password shown when ${username} was registered (-s), or choose another name (-u)`
 }

@@ -72,7 +72,7 @@ async function registerWith(
 }
 
 const notOnline = ({ hostname, port }: Endpoint) =>
-  new CliFailure(`${hostname}:${port} accepted no login for ${onlineLimitMs / 1_000} seconds`, {
-    advice: 'jwp tree, to see how the network is',
+  new CliFailure(`login at ${hostname}:${port} timed out after ${onlineLimitMs / 1_000} seconds`, {
+    advice: 'jwp tree, to check the state of the cluster',
     exitCode: exitCodes.unreachable,
   })

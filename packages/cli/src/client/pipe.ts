@@ -31,9 +31,7 @@ export async function pipe(
   const finish = (): void => done.abort()
   const requests = endRequests(finish)
   connection.once('closed', finish)
-  connection.on('gap', ({ missed }) =>
-    complain(`${missed} activities were missed: no server keeps them any more`),
-  )
+  connection.on('gap', ({ missed }) => complain(`missed ${missed} messages: they are past log retention`))
 
   printPresence(connection)
   const source =

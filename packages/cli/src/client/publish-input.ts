@@ -31,7 +31,7 @@ export async function publishInput(
     if (line.trim() === '') continue
     const activity = activityOf(line)
     if (!activity) {
-      const what = process.stdin.isTTY ? 'neither plain text nor a JSON object' : 'no JSON object'
+      const what = process.stdin.isTTY ? 'neither plain text nor a JSON object' : 'not a JSON object'
       complain(`line ${lineNumber} is ${what} and was not published`)
       continue
     }

@@ -19,10 +19,7 @@ export function reachServer({ hostname, port }: Endpoint, tls: ClientTls | undef
     }
     const patience = setTimeout(() => {
       attempt.cancel()
-      fail(
-        `${hostname}:${port} does not answer`,
-        'check host and port (-rh, -rp), and firewalls between here and there',
-      )
+      fail(`${hostname}:${port} is not responding`, 'check the host, port (-rh, -rp) and firewalls')
     }, limitMs)
     const attempt = dialLines(
       { host: hostname, port, tls: tls && dialTlsFrom(tls) },
@@ -34,18 +31,19 @@ export function reachServer({ hostname, port }: Endpoint, tls: ClientTls | undef
         },
         onFailure: (_why, info) => {
           if (info.includes('there is no host'))
-            fail(`there is no host called ${hostname}`, 'check the spelling of -rh, or give an IP address')
+            fail(`unknown host ${hostname}`, 'check the spelling of -rh, or give an IP address')
           else if (info.includes('the TLS handshake failed'))
-            fail(info, 'without --tls and --tls-ca, if that network speaks no TLS')
-          else if (info.includes('for another host')) fail(info, '-rh <host> with a name of its certificate')
+            fail(info, 'omit --tls and --tls-ca if the cluster does not use TLS')
+          else if (info.includes('for another host'))
+            fail(info, 'pass a host name listed in the certificate as -rh')
           else if (info.includes('no CA that this side trusts'))
-            fail(info, '--tls-ca <file> with the CA of that network')
+            fail(info, "pass the cluster's CA as --tls-ca <file>")
           else if (info.includes('cannot be trusted'))
-            fail(info, 'ask who runs that server for a certificate that is valid')
+            fail(info, "ask the server's operator to install a valid certificate")
           else
             fail(
-              `no server listens at ${hostname}:${port}`,
-              `another port (-rp), or start one: jwp server -lp ${port}`,
+              `no server is listening at ${hostname}:${port}`,
+              `use another port (-rp), or start a server: jwp server -lp ${port}`,
             )
         },
       },
@@ -58,8 +56,8 @@ function dialTlsFrom(tls: ClientTls): DialTls {
   try {
     return asClient(tls)
   } catch (error) {
-    throw new CliFailure(`--tls-ca is no certificate: ${(error as Error).message}`, {
-      advice: 'a file in PEM',
+    throw new CliFailure(`--tls-ca is not a certificate: ${(error as Error).message}`, {
+      advice: 'pass a PEM file',
       exitCode: exitCodes.usage,
     })
   }

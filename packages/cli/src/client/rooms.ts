@@ -34,13 +34,13 @@ export class Rooms {
 
   /** @returns what to say of it */
   join(topic: string): string {
-    if (topic === '') return 'which topic? /join team/red'
+    if (topic === '') return 'usage: /join <topic>'
     const whyNot = whyNoTopic(topic)
-    if (whyNot !== undefined) return `${topic} is no topic: ${whyNot}`
+    if (whyNot !== undefined) return `invalid topic ${topic}: ${whyNot}`
     const joined = this.#joined.get(topic)
     this.#joined.delete(topic)
     this.#joined.set(topic, joined ?? this.#listenTo(topic))
-    return `you speak to ${topic}; /leave ends that`
+    return `publishing to ${topic}; /leave to stop`
   }
 
   /** @returns what to say of it */
@@ -48,10 +48,10 @@ export class Rooms {
     const left = topic === '' ? this.current : topic
     const joined = left === undefined ? undefined : this.#joined.get(left)
     if (joined === undefined)
-      return left === undefined ? 'you speak to everybody' : `you have not joined ${left}`
+      return left === undefined ? 'broadcasting to all clients' : `you have not joined ${left}`
     this.#joined.delete(left!)
     joined.unsubscribe()
-    return `left ${left}; you speak to ${this.current ?? 'everybody'}`
+    return `left ${left}; publishing to ${this.current ?? 'everybody'}`
   }
 
   #listenTo(topic: string): Subscription {

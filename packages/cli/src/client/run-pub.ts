@@ -21,7 +21,7 @@ export interface PubSettings extends Omit<LoginSettings, 'presence'> {
 export async function runPub({ topic, retain, text, json, ...login }: PubSettings): Promise<void> {
   const activity = text === undefined ? undefined : activityOfTypedLine(text)
   if (text !== undefined && activity === undefined)
-    throw new CliFailure(`this is neither plain text nor a JSON object: ${text}`, {
+    throw new CliFailure(`neither plain text nor a JSON object: ${text}`, {
       advice: `jwp pub ${topic} '{"text":"hello"}'`,
       exitCode: exitCodes.usage,
     })

@@ -40,7 +40,7 @@ export async function runSub({
   void requests.first.then(finish)
   connection.once('closed', finish)
   connection.on('gap', ({ missed }) =>
-    complain(`up to ${missed} activities were missed: no server keeps them any more`),
+    complain(`missed up to ${missed} messages: they are past log retention`),
   )
   connection.on('warning', complain)
   const subscription = connection.subscribe(filters, { durable, ...(from === undefined ? {} : { from }) })
@@ -48,7 +48,8 @@ export async function runSub({
   done.signal.addEventListener('abort', end)
   await subscription.ready.catch(() => undefined)
   if (forget) finish()
-  if (!json && process.stdout.isTTY) process.stderr.write(`listening to ${filters.join(', ')}; Ctrl-C ends\n`)
+  if (!json && process.stdout.isTTY)
+    process.stderr.write(`subscribed to ${filters.join(', ')}; Ctrl-C to stop\n`)
   const palette = paletteFor(process.stdout, process.env)
   let printed = 0
   try {
@@ -65,7 +66,7 @@ export async function runSub({
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error
     throw new CliFailure(error.message, {
-      advice: '-u and -s of a user who may read it',
+      advice: 'log in (-u, -s) as a user with subscribe permission',
       exitCode: exitCodes.refused,
     })
   } finally {

@@ -1,5 +1,5 @@
 /** `/passwd`: asks for the old secret and twice for the new one, since nobody sees what is typed. */
-const questions = ['old secret', 'new secret', 'new secret once more'] as const
+const questions = ['old password', 'new password', 'repeat new password'] as const
 
 export type SecretsGiven =
   | { readonly is: 'changed'; readonly old: string; readonly new: string }
@@ -15,11 +15,11 @@ export class SecretDialogue {
 
   /** @returns undefined: there is more to ask */
   answer(line: string): SecretsGiven | undefined {
-    if (line === '') return { is: 'over', info: 'the secret was not changed' }
+    if (line === '') return { is: 'over', info: 'password not changed' }
     this.#answers.push(line)
     const [old, secret, again] = this.#answers
     if (again === undefined) return undefined
-    if (secret !== again) return { is: 'over', info: 'the new secrets differ: the old one stays' }
+    if (secret !== again) return { is: 'over', info: 'the new passwords do not match: password not changed' }
     return { is: 'changed', old: old!, new: secret }
   }
 }

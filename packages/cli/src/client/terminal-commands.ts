@@ -9,13 +9,13 @@ export interface TerminalCommand {
 }
 
 export const terminalCommands: readonly TerminalCommand[] = [
-  { name: 'help', does: 'what can be typed here' },
-  { name: 'join', takes: 'TOPIC', does: 'speak to those who take this topic, and hear them' },
-  { name: 'leave', takes: '[TOPIC]', does: 'hear this topic no more (default: the one spoken to)' },
-  { name: 'msg', takes: 'NAME TEXT', does: 'say it to this user alone' },
-  { name: 'who', does: 'the users that are connected somewhere in the network' },
-  { name: 'passwd', does: 'change your secret: you are asked for it, and nothing is shown' },
-  { name: 'quit', does: 'log out and end, as Ctrl-D does' },
+  { name: 'help', does: 'list commands' },
+  { name: 'join', takes: 'TOPIC', does: 'subscribe and publish to a topic' },
+  { name: 'leave', takes: '[TOPIC]', does: 'unsubscribe from a topic (default: the current one)' },
+  { name: 'msg', takes: 'NAME TEXT', does: 'send a direct message' },
+  { name: 'who', does: 'list online users' },
+  { name: 'passwd', does: 'change your password (prompts without echo)' },
+  { name: 'quit', does: 'log out and quit (same as Ctrl-D)' },
 ]
 
 /** The lines of `/help`. */
@@ -42,6 +42,6 @@ export function terminalCommandOf(typed: string): TerminalCommand['name'] | { re
   )
   const instead = meant === undefined ? 'see /help' : `did you mean /${meant}?`
   return {
-    info: `there is no command /${typed}: ${instead} (nothing was published; /${`/${typed}`} would be)`,
+    info: `unknown command /${typed}: ${instead} (nothing was published; type /${`/${typed}`} to send it as text)`,
   }
 }

@@ -27,12 +27,12 @@ async function start(options: ClockProcessOptions): Promise<RunningClock> {
     switch (error.code) {
       case 'port-in-use':
         throw new CliFailure(`port ${options.listenPort} is in use`, {
-          advice: `another port (-lp), or nothing, if that is the clock of your network already`,
+          advice: "use another port (-lp), unless your cluster's clock already runs there",
           exitCode: exitCodes.cannotListen,
         })
       case 'cannot-listen':
         throw new CliFailure(error.message, {
-          advice: 'another port or address (-lp, -lh)',
+          advice: 'use another port or address (-lp, -lh)',
           exitCode: exitCodes.cannotListen,
         })
       case 'bad-option':

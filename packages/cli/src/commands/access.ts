@@ -6,33 +6,31 @@ import { accessOptions } from '../options/access-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class AccessCommand extends Command {
-  static override summary = 'Say who may publish and read which topics.'
+  static override summary = 'Manage ACLs: who may publish or subscribe to which topics.'
 
-  static override description =
-    prose(`A rule is about somebody, about publishing or subscribing, and about a filter of topics; $broadcast stands for what
-has no topic. Rules that deny win. What no rule is about is allowed, unless the servers run with --access closed. With
-reset the rule is withdrawn. A change holds for everything behind its place in the log, at all servers.
-
-On one machine, the token is found by itself. From elsewhere, give the --operator-token of the server, and speak TLS.
-
-Exit codes: 0 done; 1 it was not done, or not yet; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    'A rule names a principal, an operation (publish or subscribe) and a topic filter; $broadcast matches messages without a\ntopic. Deny rules win. Anything no rule matches is allowed, unless the servers run with --access closed. "reset" removes a\nrule. A change applies on all servers to everything after its log index.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  )
 
   static override usage =
     'access list | access allow|deny|reset publish|subscribe <filter> [--who <who>] [flags]'
 
   static override examples = [
-    { description: 'All rules', command: 'jwp access list' },
+    { description: 'List all rules', command: 'jwp access list' },
     {
-      description: 'Nobody without a name publishes news',
+      description: 'Stop anonymous clients from publishing news',
       command: "jwp access deny publish 'news/#' --who anonymous",
     },
-    { description: 'A secret room', command: 'jwp access deny subscribe team/secret --who user:aaron' },
+    {
+      description: 'Hide a topic from one user',
+      command: 'jwp access deny subscribe team/secret --who user:aaron',
+    },
   ]
 
   static override args = {
     action: argument({ required: true, description: 'list, allow, deny or reset' }),
     may: argument({ description: 'publish or subscribe' }),
-    filter: argument({ description: 'Topics, such as team/#, or $broadcast' }),
+    filter: argument({ description: 'Topic filter, such as team/#, or $broadcast' }),
   }
 
   static override flags = { ...flagsFrom(accessOptions), ...flagsFrom(tlsOptions) }

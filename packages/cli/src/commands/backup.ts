@@ -6,22 +6,17 @@ import { backupOptions } from '../options/backup-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class BackupCommand extends Command {
-  static override summary = 'Copy all that a running network knows into one file.'
+  static override summary = 'Back up a running cluster to a file.'
 
-  static override description =
-    prose(`The file has the users, the rules, what is retained, the log as far as it is kept, and what is owed to users who are
-away: all of one moment, while the server goes on. It takes the place of an older file of that name once it is whole, and
-was read back. Keep it as you keep secrets. jwp restore makes a new network of it.
-
-On one machine, the token is found by itself. From elsewhere, give the --operator-token of the server, and speak TLS.
-
-Exit codes: 0 written; 1 there is no new file, and an older one is as it was; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    'Writes a consistent snapshot without stopping the server: users, ACLs, retained messages, the retained log and the backlogs\nof offline users. An existing file is replaced only after the new one is complete and verified. The file is sensitive: protect\nit like a secret. Use jwp restore to start a new cluster from it.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 written; 1 failed (an existing file is unchanged); 2 usage; 4 wrong token; 5 server unreachable.',
+  )
 
   static override usage = 'backup <file> [-rh <host>] [-rp <port>] [flags]'
 
   static override examples = [
-    { description: 'Of the network of this machine', command: 'jwp backup monday.jwp' },
-    { description: 'What a file is', command: 'head -1 monday.jwp' },
+    { description: 'Back up the local cluster', command: 'jwp backup monday.jwp' },
+    { description: "Show a backup's header", command: 'head -1 monday.jwp' },
   ]
 
   static override args = { file: argument({ required: true, description: 'The file to write' }) }

@@ -5,37 +5,26 @@ import { prose } from '../flags/prose.js'
 import { chaosOptions } from '../options/chaos-options.js'
 
 export default class ChaosCommand extends Command {
-  static override summary = 'Break a network of real processes at random, and account for every message.'
+  static override summary = 'Inject random faults into a real cluster and verify every delivery.'
 
-  static override description =
-    prose(`Starts a clock and servers as processes on this machine, each behind a small relay that can fall silent. Clients publish
-steadily, and a seed draws the faults: SIGKILL, SIGSTOP and SIGCONT, restarts, silent cuts in one direction or both, broken
-connections, and the same for the clock. After each round of faults it waits for one whole tree. At the end it compares,
-message by message, what was acknowledged with what every client received.
-
-The seed also draws what else is there: several clocks over an etcd (if one is installed), topics, devices that come and go,
-clients with a WebSocket, far lines. --with says it instead.
-
-The verdict is on the promises in docs/reference/guarantees.md. Always: nothing lost, nothing twice, each sender in order. One
-order for all clients, unless living servers were cut off for longer than it is promised for. A server is spared when it is
-the last of the root and its in-sync children. The same seed draws the same faults; how processes race depends on the machine.
-
-Exit codes: 0 every promise held; 1 one was broken, and logs and deliveries are kept in ./jwp-chaos-<seed>.`)
+  static override description = prose(
+    'Starts a clock and servers as local processes, each behind a relay that can drop traffic. Clients publish steadily while a\nseed selects the faults: SIGKILL, SIGSTOP and SIGCONT, restarts, one-way and two-way partitions and connection resets, for\nservers and the clock. After each round it waits for the tree to heal. At the end it compares every acknowledged message\nwith what each client received.\n\nThe seed also selects optional features: replicated clocks (if etcd is installed), topics, reconnecting devices, WebSocket\nclients and high-latency links. Use --with to choose them yourself.\n\nIt checks the guarantees in docs/reference/guarantees.md: no loss, no duplicates and per-publisher order always; total order\nunless a partition outlasted the bound for that guarantee. The last survivor of the root and its in-sync children is never\nkilled. A seed always gives the same faults, but timing depends on the machine.\n\nExit codes: 0 all guarantees held; 1 violation (logs and deliveries are kept in ./jwp-chaos-<seed>).',
+  )
 
   static override usage = 'chaos [--seed <seed>] [--seconds <n>] [--servers <n>] [--clients <n>] [flags]'
 
   static override examples = [
-    { description: 'A minute of faults', command: 'jwp chaos' },
-    { description: 'The faults of one seed again', command: 'jwp chaos --seed 4711' },
+    { description: 'Inject faults for one minute', command: 'jwp chaos' },
+    { description: 'Repeat the faults of a seed', command: 'jwp chaos --seed 4711' },
     {
-      description: 'Pauses and cuts only, for ten minutes',
+      description: 'Only pauses and partitions, for ten minutes',
       command: 'jwp chaos --faults pause,cut --seconds 600',
     },
     {
-      description: 'Three clocks over etcd, and readers of topics',
+      description: 'Add three replicated clocks and topic subscribers',
       command: 'jwp chaos --with clocks,topics',
     },
-    { description: 'With disks, and all processes killed at once now and then', command: 'jwp chaos --data' },
+    { description: 'Use disks, and occasionally kill all processes at once', command: 'jwp chaos --data' },
   ]
 
   static override flags = flagsFrom(chaosOptions)

@@ -4,39 +4,28 @@ import { prose } from '../flags/prose.js'
 import { clientOptions } from '../options/client-options.js'
 
 export default class ClientCommand extends Command {
-  static override summary = 'Publish activities, and see those of all clients.'
+  static override summary = 'Publish and receive messages interactively or in a pipe.'
 
-  static override description =
-    prose(`On a terminal, each line that you type is published. A JSON object is published as it is, any other text as
-{"text": "..."}. If a line starts like JSON and is not, you are asked. /join team/red speaks to a topic, and /leave to everybody
-again. /help, /who and /quit are further commands; //text publishes
-"/text". Each activity of others appears with its user and its time. When its server dies, the client goes on at another
-one, and nothing is lost or doubled.
-
-With --device, topics stay joined until you leave them: the next time you are there again, and see what was said meanwhile.
-
-In a pipe, each line of the input is one JSON object, and each line of the output is one broadcast as JSON. The client ends
-with its input, when the network has acknowledged everything. With --listen it stays, and prints what others publish.
-
-Without -u you are anonymous. With -u alone, the name is registered with a new secret, which is shown once. With -u and -s
-you log in.
-
-Exit codes: 0 everything acknowledged; 1 something was not; 2 usage; 4 refused (wrong secret, name taken); 5 no server
-there.`)
+  static override description = prose(
+    'On a terminal, each line you type is published: a JSON object as is, other text as {"text": "..."}. Malformed JSON asks for\nconfirmation. /join team/red switches to a topic and /leave returns to broadcasts; see also /help, /who and /quit. //text\npublishes "/text". Incoming messages show their user and time. If the server fails, the client fails over without loss or\nduplicates.\n\nWith --device, subscriptions are durable: the next run rejoins your topics and shows the messages you missed.\n\nIn a pipe, input and output are JSON lines. The client exits once its input has ended and every message is acknowledged.\nWith --listen it keeps running and prints incoming messages.\n\nWithout -u you are anonymous. -u alone registers the name with a generated password, shown once. -u with -s logs in.\n\nExit codes: 0 all acknowledged; 1 not all acknowledged; 2 usage; 4 rejected (wrong password, name taken); 5 server\nunreachable.',
+  )
 
   static override usage = 'client -rp <port> [-rh <host>] [-u <name> [-s <secret>]] [flags]'
 
   static override examples = [
-    { description: 'Talk without a name', command: 'jwp client -rp 3781' },
+    { description: 'Connect anonymously', command: 'jwp client -rp 3781' },
     { description: 'Register the name aaron', command: 'jwp client -rp 3781 -u aaron' },
     { description: 'Log in', command: 'JWP_CLIENT_SECRET=... jwp client -rp 3781 -u aaron' },
     {
-      description: 'Publish one activity from a script',
+      description: 'Publish one message from a script',
       command: `echo '{"text":"hello"}' | jwp client -rp 3781`,
     },
-    { description: 'Talk to those who take a topic', command: 'jwp client -rp 3781 --topic team/red' },
-    { description: 'See who comes and goes', command: 'jwp client -rp 3781 --presence' },
-    { description: 'Follow the network', command: 'jwp client -rp 3781 --listen </dev/null | jq .activity' },
+    { description: 'Join a topic', command: 'jwp client -rp 3781 --topic team/red' },
+    { description: 'Show users going online and offline', command: 'jwp client -rp 3781 --presence' },
+    {
+      description: 'Print all broadcasts',
+      command: 'jwp client -rp 3781 --listen </dev/null | jq .activity',
+    },
   ]
 
   static override flags = flagsFrom(clientOptions)

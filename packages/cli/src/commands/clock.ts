@@ -7,30 +7,22 @@ import { clockCommandOptions } from '../options/clock-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class ClockCommand extends Command {
-  static override summary = 'Start the clock, which gives the network its timestamps.'
+  static override summary = "Start the clock, the cluster's timestamp service."
 
-  static override description =
-    prose(`Timestamps are unique and always rise, across restarts too: before the clock gives out a timestamp, it has written a higher
-one, the ceiling, to a file. A network without its clock goes on with time of its own, and says so.
-
-With --peers there may be several clocks. They share an etcd, which keeps the ceiling and who leads. One of them serves.
-The others answer where it is, and one of them takes over when it is gone. Without its etcd a clock waits, and says so.
-
-Every client may ask for the time with the line {"command":"GET_TIME"}.
-
-Exit codes: 0 ended in order; 1 failed (the ceiling cannot be kept); 2 usage; 3 cannot listen. An etcd that does not
-answer ends no clock: /healthz is 503 then.`)
+  static override description = prose(
+    'Timestamps are unique and increasing, even across restarts: the clock persists an upper bound, the ceiling, before it issues\nany timestamp below it. While the clock is unreachable, the cluster falls back to hybrid time and logs a warning.\n\nWith --peers, several clocks elect a leader and store the ceiling in etcd. Standbys redirect requests to the leader and take\nover if it fails. While etcd is unreachable, a clock waits and logs a warning.\n\nAny client can request a timestamp with the line {"command":"GET_TIME"}.\n\nExit codes: 0 graceful shutdown; 1 cannot persist the ceiling; 2 usage; 3 cannot listen. An etcd outage does not stop the\nclock: /healthz returns 503.',
+  )
 
   static override usage = 'clock [-lp <port>] [flags]'
 
   static override examples = [
-    { description: 'Where servers look for it', command: 'jwp clock -lp 3779' },
+    { description: 'Listen on the port that servers use by default', command: 'jwp clock -lp 3779' },
     {
-      description: 'Keep the ceiling in a folder of your own',
+      description: 'Store the ceiling in a given directory',
       command: 'jwp clock --data /var/lib/jwp/clock',
     },
     {
-      description: 'One of several clocks (start it on other machines, too)',
+      description: 'Run a replicated clock (repeat on other hosts)',
       command: 'jwp clock --peers http://etcd.lan:2379 --advertise alpha.lan:3779',
     },
   ]

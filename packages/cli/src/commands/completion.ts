@@ -3,12 +3,11 @@ import { argument } from '../flags/argument.js'
 import { prose } from '../flags/prose.js'
 
 export default class CompletionCommand extends Command {
-  static override summary = 'Print a script that lets your shell complete commands and flags.'
+  static override summary = 'Print a shell completion script.'
 
-  static override description =
-    prose(`The script is for bash, zsh or fish. Put the line below into the file that your shell reads at its start.
-
-Exit codes: 0 printed; 2 usage.`)
+  static override description = prose(
+    "Supports bash, zsh and fish. Add the matching line below to your shell's startup file.\n\nExit codes: 0 printed; 2 usage.",
+  )
 
   static override usage = 'completion bash|zsh|fish'
 

@@ -5,22 +5,17 @@ import { dashboardOptions } from '../options/dashboard-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class DashboardCommand extends Command {
-  static override summary = 'Print an address that shows the live tree in a browser.'
+  static override summary = 'Print a login URL for the live dashboard.'
 
-  static override description =
-    prose(`Every server has a page that shows the tree as it is now. A browser of the same machine may open it as it is, at the
-address of any server. This command prints an address that also opens it from elsewhere, or behind a proxy: it is good
-once, and for half a minute. Who has opened it sees the tree for as long as the tab is open.
-
-On one machine, the token is found by itself. From elsewhere, give the --operator-token of the server, and speak TLS.
-
-Exit codes: 0 printed; 1 no browser could be opened; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    "Every server serves a live view of the tree. A browser on the same host can open it directly at the server's address. For\nremote or proxied access, this command prints a single-use URL that expires after 30 seconds. Access lasts while the tab\nstays open.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 printed; 1 cannot open a browser; 2 usage; 4 wrong token; 5 server unreachable.",
+  )
 
   static override usage = 'dashboard [-rh <host>] [-rp <port>] [--open] [flags]'
 
   static override examples = [
-    { description: 'Of the network of this machine', command: 'jwp dashboard --open' },
-    { description: 'Of another server', command: 'jwp dashboard -rp 3782' },
+    { description: "Open the local cluster's dashboard", command: 'jwp dashboard --open' },
+    { description: 'Use a specific server', command: 'jwp dashboard -rp 3782' },
   ]
 
   static override flags = { ...flagsFrom(dashboardOptions), ...flagsFrom(tlsOptions) }

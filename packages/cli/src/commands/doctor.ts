@@ -7,24 +7,21 @@ import { doctorOptions } from '../options/tree-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class DoctorCommand extends Command {
-  static override summary = 'Say what is wrong with a network, or will be, and what to do next.'
+  static override summary = 'Diagnose a cluster and suggest fixes.'
 
-  static override description =
-    prose(`Asks all servers, as "jwp tree" does: which are silent or find no parent, whether there are several trees, whether
-the clock answers, whether calendars and versions differ, what waits, and who would take over. It also tells of
-disks that are nearly full, certificates that expire, late timers, and too low a limit of open files.
-
-Exit codes: 0 nothing is wrong now (there may be risks); 1 something is; 2 usage; 4 wrong secret; 5 no server found.`)
+  static override description = prose(
+    'Queries all servers, like "jwp tree". Reports unreachable or orphaned servers, partitions, an unreachable clock, clock skew,\nmixed versions, pending messages and missing failover. Also warns about nearly full disks, expiring certificates, process\nstalls and low open-file limits.\n\nExit codes: 0 no problems (warnings are possible); 1 problems found; 2 usage; 4 wrong secret; 5 no server found.',
+  )
 
   static override usage = 'doctor [<host:port>] [-s <secret>] [--json]'
 
   static override examples = [
-    { description: 'The network of this machine', command: 'jwp doctor' },
-    { description: 'For a script', command: `jwp doctor --json | jq '.findings[].what'` },
+    { description: 'Check the local cluster', command: 'jwp doctor' },
+    { description: 'Print findings as JSON', command: `jwp doctor --json | jq '.findings[].what'` },
   ]
 
   static override args = {
-    address: argument({ description: 'A server of the network, host:port or a port of this machine' }),
+    address: argument({ description: 'Any server of the cluster: host:port or a local port' }),
   }
 
   static override flags = { ...flagsFrom(doctorOptions), ...flagsFrom(tlsOptions) }

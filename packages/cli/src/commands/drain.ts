@@ -9,33 +9,26 @@ import { drainOptions } from '../options/drain-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class DrainCommand extends Command {
-  static override summary = 'Empty a server, so that nobody notices when it stops.'
+  static override summary = 'Move clients and children off a server before stopping it.'
 
-  static override description =
-    prose(`The clients of the server go to other servers, and the servers below it to another parent. If it is the root, another
-server becomes the root. It stays a member of the network, with a copy of everything, until it is stopped. Clients that
-come meanwhile are sent on. Where no other server has room, they stay, and the command says so.
-
-A server is named by its name, by host and port, or by its port on this machine. On one machine, the token is found by
-itself. From elsewhere, give the --operator-token of the server, and speak TLS.
-
-Exit codes: 0 drained, and stopped with --exit; 1 not drained in time, or it cannot be; 2 usage; 4 wrong token;
-5 no server there.`)
+  static override description = prose(
+    'Clients move to other servers and children to another parent. A root steps down. The server remains a replica until it is\nstopped, and redirects new clients. If no other server has capacity, its clients stay and the command reports it.\n\nIdentify the server by name, host:port or local port. The operator token of a local server is found automatically. For a\nremote server, pass --operator-token and use TLS.\n\nExit codes: 0 drained (and stopped, with --exit); 1 timed out or cannot be drained; 2 usage; 4 wrong token;\n5 server unreachable.',
+  )
 
   static override usage = 'drain <server> [--exit | --undo] [flags]'
 
   static override examples = [
-    { description: 'Before a machine is taken away', command: 'jwp drain beta --exit' },
-    { description: 'It stays after all', command: 'jwp drain beta --undo' },
+    { description: 'Drain and stop a server', command: 'jwp drain beta --exit' },
+    { description: 'Return it to service', command: 'jwp drain beta --undo' },
     {
-      description: 'From another machine',
+      description: 'Drain a remote server',
       command:
         'JWP_OPERATOR_TOKEN=ttt jwp drain beta.lan:3781 --tls-cert my.pem --tls-key my.key --tls-ca ca.pem',
     },
   ]
 
   static override args = {
-    server: argument({ description: 'Its name, host:port, or a port of this machine' }),
+    server: argument({ description: 'Server name, host:port or local port' }),
   }
 
   static override flags = { ...flagsFrom(drainOptions), ...flagsFrom(tlsOptions) }

@@ -6,33 +6,28 @@ import { eventsOptions } from '../options/events-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class EventsCommand extends Command {
-  static override summary = 'Tell what happens to the servers: who joins, is lost, becomes the root, logs in.'
+  static override summary = 'Show cluster events: joins, failures, failovers and logins.'
 
-  static override description =
-    prose(`Events of all servers of the network, or of the one that is named. On a terminal they are words, in a pipe lines of JSON
-with the fields that the servers' logs have (--json), and logins besides.
-
-On one machine, the tokens are found by themselves. From elsewhere, give the --operator-token that all servers were
-started with, and speak TLS. Programs without that token can subscribe to $sys/events, if a rule allows them to.
-
-Exit codes: 0 done, or ended by Ctrl-C; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    "Shows events from all servers, or from the one you name. Prints text on a terminal, and JSON lines in a pipe or with --json.\nThe fields match the servers' JSON logs; logins are included as well.\n\nOperator tokens of local servers are found automatically. For remote servers, pass their shared --operator-token and use\nTLS. Clients without the token can subscribe to $sys/events if an ACL rule allows it.\n\nExit codes: 0 done or interrupted; 2 usage; 4 wrong token; 5 server unreachable.",
+  )
 
   static override usage = 'events [<server>] [--follow] [--last <n>] [--json] [flags]'
 
   static override examples = [
-    { description: 'As it happens', command: 'jwp events --follow' },
+    { description: 'Follow events live', command: 'jwp events --follow' },
     {
-      description: 'Which servers were lost',
+      description: 'List lost servers',
       command: `jwp events --last 1000 | jq 'select(.event == "child-lost")'`,
     },
     {
-      description: 'Let a program of the user ops hear of them',
+      description: 'Let the user ops subscribe to events',
       command: "jwp access allow subscribe '$sys/events' --who user:ops",
     },
   ]
 
   static override args = {
-    server: argument({ description: 'Only this one: its name, host:port, or a port of this machine' }),
+    server: argument({ description: 'Show one server only: name, host:port or local port' }),
   }
 
   static override flags = { ...flagsFrom(eventsOptions), ...flagsFrom(tlsOptions) }

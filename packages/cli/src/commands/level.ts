@@ -6,25 +6,20 @@ import { levelOptions } from '../options/level-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class LevelCommand extends Command {
-  static override summary = 'End an upgrade: let the network use what only newer servers know.'
+  static override summary = "Show or raise the cluster's feature level."
 
-  static override description =
-    prose(`Servers of two versions can be in one network. What only the newer ones know begins when the network comes to a new
-level. Raise it when all servers are upgraded and you will not go back: from then on older servers are refused, and say
-why. Without a number the command tells the level, and which servers are behind.
-
-On one machine, the token is found by itself. From elsewhere, give the --operator-token of the server, and speak TLS.
-
-Exit codes: 0 done; 1 it was not raised, or not yet; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    'Servers of two versions can share a cluster. New features become available when the feature level is raised. Raise it once\nall servers are upgraded and you will not roll back: older servers are rejected from then on. Without a number, prints the\ncurrent level and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  )
 
   static override usage = 'level [<number>] [-rh <host>] [-rp <port>] [flags]'
 
   static override examples = [
-    { description: 'Where the network is, and who is behind', command: 'jwp level' },
-    { description: 'All servers are upgraded, and stay so', command: 'jwp level 2' },
+    { description: 'Show the level and any outdated servers', command: 'jwp level' },
+    { description: 'Finish an upgrade', command: 'jwp level 2' },
   ]
 
-  static override args = { level: argument({ description: 'The level that the network comes to' }) }
+  static override args = { level: argument({ description: 'The feature level to raise the cluster to' }) }
 
   static override flags = { ...flagsFrom(levelOptions), ...flagsFrom(tlsOptions) }
 

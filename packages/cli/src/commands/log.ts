@@ -5,22 +5,17 @@ import { logOptions } from '../options/log-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class LogCommand extends Command {
-  static override summary = 'Read the log that all servers share, or what operators have changed.'
+  static override summary = 'Print the replicated log or the audit log.'
 
-  static override description =
-    prose(`Each line is an entry: its place, its time, what it is and who has published it, and what it says, shortened. A server
-has what was said lately (--retention-age). The last 1,000 changes by operators are remembered longer: --admin shows
-them.
+  static override description = prose(
+    'Prints one entry per line: index, time, kind, publisher and truncated content. Servers keep entries for --retention-age. The\nlast 1,000 operator changes are kept longer; --admin shows them.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 cannot read the log; 2 usage; 4 wrong token; 5 server unreachable.',
+  )
 
-On one machine, the token is found by itself. From elsewhere, give the --operator-token of the network, and speak TLS.
-
-Exit codes: 0 done; 1 it could not be read; 2 usage; 4 wrong token; 5 no server there.`)
-
-  static override usage = 'log [--admin | --from <place> --follow] [--json] [flags]'
+  static override usage = 'log [--admin | --from <index> --follow] [--json] [flags]'
 
   static override examples = [
-    { description: 'Who has changed what', command: 'jwp log --admin' },
-    { description: 'Everything that comes', command: 'jwp log --follow' },
+    { description: 'Show the audit log', command: 'jwp log --admin' },
+    { description: 'Follow new entries', command: 'jwp log --follow' },
   ]
 
   static override flags = { ...flagsFrom(logOptions), ...flagsFrom(tlsOptions) }

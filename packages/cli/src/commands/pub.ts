@@ -8,27 +8,24 @@ import { prose } from '../flags/prose.js'
 import { pubOptions } from '../options/pub-options.js'
 
 export default class PubCommand extends Command {
-  static override summary = 'Publish to one topic.'
+  static override summary = 'Publish messages to a topic.'
 
-  static override description =
-    prose(`Only clients that have subscribed to the topic get the activity. A JSON object is published as it is, any other text as
-{"text": "..."}. With -, or without an activity, each line of the input is a JSON object. It ends when the network has
-acknowledged everything.
-
-Exit codes: 0 everything acknowledged; 1 something was not; 2 usage; 4 refused (wrong secret); 5 no server there.`)
+  static override description = prose(
+    'Only subscribers of the topic receive the message. A JSON object is published as is, other text as {"text": "..."}. With -\nor no message, reads one JSON object per line from standard input. Exits once every message is acknowledged.\n\nExit codes: 0 all acknowledged; 1 not all acknowledged; 2 usage; 4 rejected (wrong password); 5 server unreachable.',
+  )
 
   static override usage = 'pub <topic> [<activity> | -] [--retain] [-rp <port>] [-rh <host>] [flags]'
 
   static override examples = [
-    { description: 'One activity', command: `jwp pub team/red '{"text":"hi"}'` },
-    { description: 'A text', command: 'jwp pub team/red hello' },
-    { description: 'How a lamp is, also for who asks later', command: 'jwp pub lamp/kitchen on --retain' },
-    { description: 'A file of JSON lines', command: 'jwp pub team/red - <lines.json' },
+    { description: 'Publish a JSON message', command: `jwp pub team/red '{"text":"hi"}'` },
+    { description: 'Publish text', command: 'jwp pub team/red hello' },
+    { description: 'Retain a value for future subscribers', command: 'jwp pub lamp/kitchen on --retain' },
+    { description: 'Publish a file of JSON lines', command: 'jwp pub team/red - <lines.json' },
   ]
 
   static override args = {
-    topic: argument({ required: true, description: 'Who takes it gets the activity, such as team/red' }),
-    activity: argument({ description: 'A JSON object, or text; - reads lines' }),
+    topic: argument({ required: true, description: 'Topic to publish to, such as team/red' }),
+    activity: argument({ description: 'A JSON object or text; - reads standard input' }),
   }
 
   static override flags = flagsFrom(pubOptions)
@@ -38,7 +35,7 @@ Exit codes: 0 everything acknowledged; 1 something was not; 2 usage; 4 refused (
     const { topic, activity } = args
     const whyNot = whyNoTopic(topic)
     if (whyNot !== undefined)
-      throw new CliFailure(`${JSON.stringify(topic)} is no topic: ${whyNot}`, {
+      throw new CliFailure(`invalid topic ${JSON.stringify(topic)}: ${whyNot}`, {
         advice: 'jwp pub team/red hello',
         exitCode: exitCodes.usage,
       })

@@ -5,13 +5,11 @@ import { prose } from '../flags/prose.js'
 import { restoreOptions } from '../options/backup-options.js'
 
 export default class RestoreCommand extends Command {
-  static override summary = 'Make the first server of a new network from a backup.'
+  static override summary = 'Restore a backup into a new data directory.'
 
-  static override description =
-    prose(`Writes a data folder. Start a server with it, and let the others join that one with empty folders. Servers and sessions
-that know what came after the backup are refused: the network that they belong to ends with it.
-
-Exit codes: 0 restored; 1 the file is no whole backup, or the folder cannot be used, and nothing was changed; 2 usage.`)
+  static override description = prose(
+    'Start one server on the restored directory, then join the others with empty directories. This creates a new cluster: servers\nand sessions with state newer than the backup are rejected.\n\nExit codes: 0 restored; 1 invalid backup or unusable directory (nothing was changed); 2 usage.',
+  )
 
   static override usage = 'restore <file> --data <folder>'
 
@@ -20,7 +18,7 @@ Exit codes: 0 restored; 1 the file is no whole backup, or the folder cannot be u
     { description: 'Then start it', command: 'jwp server -lp 3781 --data /var/lib/jwp/3781' },
   ]
 
-  static override args = { file: argument({ required: true, description: 'What jwp backup has written' }) }
+  static override args = { file: argument({ required: true, description: 'A file written by jwp backup' }) }
 
   static override flags = flagsFrom(restoreOptions)
 

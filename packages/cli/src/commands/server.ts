@@ -14,37 +14,22 @@ import { limitsFileOption, logOptions, placeOptions } from '../options/server-co
 import { tlsOptions } from '../options/tls-options.js'
 
 export default class ServerCommand extends Command {
-  static override summary = 'Start one server: the first of a network, or one that joins another.'
+  static override summary = 'Start a server, in a new cluster or joining an existing one.'
 
-  static override description =
-    prose(`The first server founds a network. Every other one names a server to join: its port with -rp, and its host with -rh if it
-runs on another machine. It proves itself with the secret of that server (-s), which it finds by itself on one machine.
-When its parent dies, a server finds a new place by itself.
-
-Without --data a server keeps everything in memory: an acknowledged message is safe as long as one server that has it
-lives. With --data, log, users and sessions also outlive the process, and even all processes at once. Give every server a
-folder of its own, on a local disk. A server whose disk fills up leaves in order.
-
-SIGTERM or one Ctrl-C: the server leaves in order, and tells its children and clients where to go. A second Ctrl-C ends it
-at once. SIGHUP: it reads certificates, tokens and --limits-file again, and opens --log-file anew.
-
-A flag may have one dash or two. Other users can read a secret that is given as a flag (-ms, -s) in the list of processes.
-They cannot read it in the environment (JWP_SECRET, JWP_PARENT_SECRET) or in a file (--secret-file, --parent-secret-file).
-A flag wins over a file, and a file over the environment.
-
-Exit codes: 0 left in order; 1 failed (the data folder cannot be used, the disk is full); 2 usage; 3 cannot listen;
-4 refused (wrong secret, name taken, another protocol version); 5 no server there.`)
+  static override description = prose(
+    "The first server starts a new cluster. Others join through any member: pass its port as -rp and, if it is remote, its host as\n-rh. A joining server authenticates with that member's secret (-s), which is found automatically on the same host. If its\nparent fails, a server reattaches automatically.\n\nWithout --data, state is in memory only: an acknowledged message survives while any server that holds it is running. With\n--data, the log, users and sessions survive a restart, even of the whole cluster. Give each server its own directory on a\nlocal disk. A server shuts down gracefully when its disk is full.\n\nSIGTERM or Ctrl-C shuts down gracefully and redirects children and clients. A second Ctrl-C exits immediately. SIGHUP\nreloads certificates, tokens and --limits-file, and reopens --log-file.\n\nFlags take one dash or two. Secrets passed as flags (-ms, -s) are visible in the process list; prefer the environment\n(JWP_SECRET, JWP_PARENT_SECRET) or files (--secret-file, --parent-secret-file). Precedence: flag, file, environment.\n\nExit codes: 0 graceful shutdown; 1 failed (unusable data directory, disk full); 2 usage; 3 cannot listen;\n4 rejected (wrong secret, name taken, incompatible protocol version); 5 server unreachable.",
+  )
 
   static override usage = 'server -lp <port> [-rp <port>] [-rh <host>] [-s <secret>] [-ms <secret>] [flags]'
 
   static override examples = [
     {
-      description: 'Found a network (a clock runs on localhost:3779)',
+      description: 'Start a new cluster (with a clock on localhost:3779)',
       command: 'jwp server -lp 3781 -ms aaa',
     },
     { description: 'Join it from the same machine', command: 'jwp server -lp 3782 -rp 3781 -ms bbb' },
     {
-      description: 'Keep everything on disk',
+      description: 'Persist data on disk',
       command: 'jwp server -lp 3781 -ms aaa --data /var/lib/jwp/3781',
     },
     {
@@ -52,7 +37,7 @@ Exit codes: 0 left in order; 1 failed (the data folder cannot be used, the disk 
       command: 'JWP_PARENT_SECRET=aaa JWP_SECRET=ccc jwp server -lp 3783 -lh beta.lan -rh alpha.lan -rp 3781',
     },
     {
-      description: 'The same as a service, with its secrets in files',
+      description: 'Join with secrets read from files',
       command:
         'jwp server -lp 3783 -lh beta.lan -rh alpha.lan -rp 3781 --secret-file own.key --parent-secret-file alpha.key',
     },

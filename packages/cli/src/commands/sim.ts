@@ -4,21 +4,19 @@ import { prose } from '../flags/prose.js'
 import { simOptions } from '../options/sim-options.js'
 
 export default class SimCommand extends Command {
-  static override summary = 'Hunt for broken promises in a simulated network, one seed at a time.'
+  static override summary = 'Check the guarantees in a deterministic simulation.'
 
-  static override description =
-    prose(`Each seed makes a world: many real server cores on simulated time and a simulated network, with crashes, partitions and
-pauses. Checkers that share no code with the cores judge every promise. The same seed always tells the same story.
-
-Exit codes: 0 every promise held; 1 one was broken; 2 usage.`)
+  static override description = prose(
+    'Each seed defines one run: real server cores on simulated time and a simulated network, with crashes, partitions and pauses.\nIndependent checkers verify every guarantee. A seed always produces the same run.\n\nExit codes: 0 all guarantees held; 1 violation; 2 usage.',
+  )
 
   static override usage = 'sim [--seeds <n>] [--first <seed>] | --seed <seed> [--trace | --open] [--shrink]'
 
   static override examples = [
-    { description: 'A thousand worlds', command: 'jwp sim --seeds 1000' },
-    { description: 'New worlds', command: 'jwp sim --seeds 1000 --first 500000' },
-    { description: 'What happened in one world', command: 'jwp sim --seed 4711 --trace' },
-    { description: 'The same to look at, in a browser', command: 'jwp sim --seed 4711 --open' },
+    { description: 'Run 1,000 seeds', command: 'jwp sim --seeds 1000' },
+    { description: 'Run a different range of seeds', command: 'jwp sim --seeds 1000 --first 500000' },
+    { description: 'Trace one run', command: 'jwp sim --seed 4711 --trace' },
+    { description: 'Replay it in a browser', command: 'jwp sim --seed 4711 --open' },
   ]
 
   static override flags = flagsFrom(simOptions)

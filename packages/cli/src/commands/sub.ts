@@ -8,45 +8,38 @@ import { prose } from '../flags/prose.js'
 import { subOptions } from '../options/sub-options.js'
 
 export default class SubCommand extends Command {
-  static override summary = 'Print the activities of some topics.'
+  static override summary = 'Subscribe to topics and print their messages.'
 
-  static override description =
-    prose(`A topic has levels, separated by slashes. In a filter, + stands for one level, and # at the end for all that follow. Quote
-it: shells take # for a comment. An activity is printed once, however many filters match.
-
-First come the activities that were published with --retain, the last one of each topic. With --last or --from, what was said
-before comes as well.
-
-When its server dies, it goes on at another one, and nothing is lost or doubled.
-
-With --device, the filters belong to this device of the user until --forget: what comes while the command does not run is
-printed first when it runs again, for as long as servers keep it.
-
-Exit codes: 0 ended as asked; 2 usage; 4 refused (wrong secret); 5 no server there.`)
+  static override description = prose(
+    "Topic levels are separated by slashes. In a filter, + matches one level and a trailing # matches all remaining levels. Quote\nfilters, since # starts a shell comment. A message is printed once even if several filters match.\n\nEach topic's retained message is printed first. --last and --from also replay history.\n\nIf the server fails, the subscriber fails over without loss or duplicates.\n\nWith --device, the subscription is durable until --forget: the next run first prints the messages it missed, within the\nservers' retention.\n\nExit codes: 0 done; 2 usage; 4 rejected (wrong password); 5 server unreachable.",
+  )
 
   static override usage =
     'sub <filter>... [-rp <port>] [-rh <host>] [--json] [--count <n>] [--last <n> | --from <time>] [flags]'
 
   static override examples = [
-    { description: 'All that concerns the teams', command: `jwp sub 'team/#'` },
-    { description: 'Two topics', command: 'jwp sub team/red lobby' },
+    { description: 'Subscribe to all team topics', command: `jwp sub 'team/#'` },
+    { description: 'Subscribe to two topics', command: 'jwp sub team/red lobby' },
     {
-      description: 'What was said in the last ten minutes, and what follows',
+      description: 'Replay the last ten minutes, then follow',
       command: `jwp sub 'team/#' --from 10min`,
     },
     {
-      description: 'All that came since the last time, and the end of it',
+      description: 'Resume a durable subscription, then delete it',
       command: `jwp sub 'team/#' -u ann --device laptop
 jwp sub 'team/#' -u ann --device laptop --forget`,
     },
-    { description: 'The next activity, for a script', command: `jwp sub 'team/+/chat' --json --count 1` },
+    {
+      description: 'Print the next message as JSON and exit',
+      command: `jwp sub 'team/+/chat' --json --count 1`,
+    },
   ]
 
   /** Further filters follow the first. */
   static override strict = false
 
   static override args = {
-    filter: argument({ required: true, description: 'What to listen to, such as team/red or team/#' }),
+    filter: argument({ required: true, description: 'Topic filter, such as team/red or team/#' }),
   }
 
   static override flags = flagsFrom(subOptions)
@@ -57,14 +50,14 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
     for (const filter of filters) {
       const whyNot = whyNoFilter(filter)
       if (whyNot !== undefined)
-        throw new CliFailure(`${JSON.stringify(filter)} is no filter: ${whyNot}`, {
+        throw new CliFailure(`invalid filter ${JSON.stringify(filter)}: ${whyNot}`, {
           advice: `jwp sub 'team/#'`,
           exitCode: exitCodes.usage,
         })
     }
     const { json, count, forget, last, from: time, ...login } = settingsOf(subOptions, flags)
     if (last !== undefined && time !== undefined)
-      throw new CliFailure('--last and --from say two beginnings: use one of them', {
+      throw new CliFailure('--last and --from cannot be used together', {
         advice: `jwp sub 'team/#' --last 10`,
         exitCode: exitCodes.usage,
       })

@@ -5,26 +5,18 @@ import { tlsOptions } from '../options/tls-options.js'
 import { topOptions } from '../options/top-options.js'
 
 export default class TopCommand extends Command {
-  static override summary = 'Watch what the network has to do: rates, slow readers, what keeps the log.'
+  static override summary = 'Monitor message rates, slow subscribers and log retention.'
 
-  static override description =
-    prose(`Messages per second of each server and of the busiest topics, clients that do not take what they are sent, and why the
-oldest entry of the log is still kept. A star marks the root. LINE is the way to the parent and back, BEHIND what a server has
-not applied yet, and WAITING what has no place in the log yet.
-
-Press the first letter of a column to sort by it, and q to end. Servers count nothing for it: they are asked.
-
-On one machine, the tokens are found by themselves. From elsewhere, give the --operator-token that all servers were started with,
-and speak TLS.
-
-Exit codes: 0 ended as asked; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    "Shows messages per second by server and for the busiest topics, slow subscribers, and why the oldest log entry is still\nretained. A star marks the root. LINE is the round-trip time to the parent, BEHIND counts entries not yet applied, and WAITING\ncounts entries without a log index.\n\nPress a column's first letter to sort by it, or q to quit. Servers are polled and keep no extra counters.\n\nOperator tokens of local servers are found automatically. For remote servers, pass their shared --operator-token and use TLS.\n\nExit codes: 0 done; 2 usage; 4 wrong token; 5 server unreachable.",
+  )
 
   static override usage = 'top [-rp <port>] [--every <time>] [--count <n>] [--json] [flags]'
 
   static override examples = [
-    { description: 'The network of this machine', command: 'jwp top' },
+    { description: 'Monitor the local cluster', command: 'jwp top' },
     {
-      description: 'The busiest topic of the next ten seconds, for a script',
+      description: 'Print the busiest topic over ten seconds as JSON',
       command: `jwp top --every 10s --count 1 --json | jq '.topics[0]'`,
     },
   ]

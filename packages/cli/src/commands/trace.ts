@@ -9,34 +9,25 @@ import { tlsOptions } from '../options/tls-options.js'
 import { traceOptions } from '../options/trace-options.js'
 
 export default class TraceCommand extends Command {
-  static override summary = 'Follow messages through the network, with the time of each step.'
+  static override summary = 'Trace messages through the cluster with per-hop timings.'
 
-  static override description =
-    prose(`For each message there is a line for each server, in the order in which it came there: when it was received (from a
-client, or from a server below), logged, committed, and delivered to the clients of that server, in milliseconds since the
-first step. A star marks the root, which gave it its place.
-
-A filter chooses topics, as for "jwp sub"; $broadcast stands for messages without a topic. Of many messages only some are
-followed: --rate says how many. What is in them is shown with --bodies only.
-
-On one machine, the tokens are found by themselves. From elsewhere, give the --operator-token that all servers were started with,
-and speak TLS. Servers remember nothing for it unless a trace runs, and it ends with this command.
-
-Exit codes: 0 ended as asked; 1 a server cannot trace; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    'Prints one line per server for each message, in order of arrival: when it was received (from a client or child), logged,\ncommitted and delivered, in milliseconds since the first step. A star marks the root, which assigned its log index.\n\nFilters work as in "jwp sub"; $broadcast matches messages without a topic. Messages are sampled at up to --rate per second.\nPayloads are shown only with --bodies. Servers record traces only while this command runs.\n\nOperator tokens of local servers are found automatically. For remote servers, pass their shared --operator-token and use TLS.\n\nExit codes: 0 done; 1 a server cannot trace; 2 usage; 4 wrong token; 5 server unreachable.',
+  )
 
   static override usage = 'trace [<filter>] [--rate <n>] [--count <n>] [--bodies] [--json] [flags]'
 
   static override examples = [
-    { description: 'Some of all messages', command: 'jwp trace' },
-    { description: 'What concerns the teams', command: `jwp trace 'team/#'` },
+    { description: 'Sample all messages', command: 'jwp trace' },
+    { description: 'Trace the team topics', command: `jwp trace 'team/#'` },
     {
-      description: 'How long the next hundred messages took, for a script',
+      description: 'Print the latency of the next 100 messages',
       command: `jwp trace --count 100 --json | jq '[.servers[].delivered] | max'`,
     },
   ]
 
   static override args = {
-    filter: argument({ description: 'Topics, such as team/#, or $broadcast (default: all messages)' }),
+    filter: argument({ description: 'Topic filter, such as team/#, or $broadcast (default: all messages)' }),
   }
 
   static override flags = { ...flagsFrom(traceOptions), ...flagsFrom(tlsOptions) }
@@ -45,7 +36,7 @@ Exit codes: 0 ended as asked; 1 a server cannot trace; 2 usage; 4 wrong token; 5
     const { args, flags } = await this.parse(TraceCommand)
     const whyNot = args.filter === undefined ? undefined : whyNoRuleFilter(args.filter)
     if (whyNot !== undefined)
-      throw new CliFailure(`${JSON.stringify(args.filter)} is no filter: ${whyNot}`, {
+      throw new CliFailure(`invalid filter ${JSON.stringify(args.filter)}: ${whyNot}`, {
         advice: `jwp trace 'team/#'`,
         exitCode: exitCodes.usage,
       })

@@ -7,26 +7,23 @@ import { tlsOptions } from '../options/tls-options.js'
 import { treeOptions } from '../options/tree-options.js'
 
 export default class TreeCommand extends Command {
-  static override summary = 'Draw the network: which server hangs below which, and how each of them is.'
+  static override summary = "Show the cluster topology and each server's status."
 
-  static override description =
-    prose(`Asks one server, and then every server that it hears of. Without an address it finds the servers of this machine in the
-local keyring. For a server on another machine, give the secret (-ms) of that server with -s. The secrets of the others
-are learned on the way.
-
-Exit codes: 0 drawn; 2 usage; 4 wrong secret; 5 no server found.`)
+  static override description = prose(
+    "Queries one server and discovers the rest from it. Without an address, it finds local servers in the keyring. For a remote\nserver, pass its secret (-ms) with -s; the other servers' secrets are discovered automatically.\n\nExit codes: 0 done; 2 usage; 4 wrong secret; 5 no server found.",
+  )
 
   static override usage = 'tree [<host:port> | [-rh <host>] -rp <port>] [-s <secret>] [--watch] [--json]'
 
   static override examples = [
-    { description: 'The network of this machine', command: 'jwp tree' },
-    { description: 'As it changes', command: 'jwp tree --watch' },
-    { description: 'From another machine', command: 'JWP_PARENT_SECRET=aaa jwp tree alpha.lan:3781' },
-    { description: 'For a script', command: `jwp tree --json | jq '.servers[].port'` },
+    { description: 'Show the local cluster', command: 'jwp tree' },
+    { description: 'Watch for changes', command: 'jwp tree --watch' },
+    { description: 'Show a remote cluster', command: 'JWP_PARENT_SECRET=aaa jwp tree alpha.lan:3781' },
+    { description: 'Print as JSON', command: `jwp tree --json | jq '.servers[].port'` },
   ]
 
   static override args = {
-    address: argument({ description: 'A server of the network, host:port or a port of this machine' }),
+    address: argument({ description: 'Any server of the cluster: host:port or a local port' }),
   }
 
   static override flags = { ...flagsFrom(treeOptions), ...flagsFrom(tlsOptions) }

@@ -8,26 +8,24 @@ import { tlsOptions } from '../options/tls-options.js'
 import { upOptions } from '../options/up-options.js'
 
 export default class UpCommand extends Command {
-  static override summary = 'Start a whole network on this machine: a clock and a tree of servers.'
+  static override summary = 'Start a local cluster: a clock and a tree of servers.'
 
-  static override description =
-    prose(`Every server is a process of its own. Its log lines appear behind its port, and on a terminal the tree is drawn below them.
-Ctrl-C ends all of them in order, a second Ctrl-C at once. However this command ends, no process stays behind, not even
-those that --autoscale has started.
-
-The flags in groups are handed on to every server. With TLS all servers share one certificate, which must name localhost.
-
-Exit codes: 0 ended in order; 1 a server died; 2 usage; 3 a port is in use.`)
+  static override description = prose(
+    'Each server runs as a separate process, and its log lines are prefixed with its port. On a terminal, the tree is drawn below\nthem. Ctrl-C shuts down gracefully; a second Ctrl-C exits immediately. No process outlives this command, including those\nstarted by --autoscale.\n\nGrouped flags are passed to every server. With TLS, all servers share one certificate, which must be valid for localhost.\n\nExit codes: 0 graceful shutdown; 1 a server died; 2 usage; 3 port in use.',
+  )
 
   static override usage = 'up [--servers <n>] [flags]'
 
   static override examples = [
     { description: 'Three servers on 3781, 3782, 3783 and a clock on 3779', command: 'jwp up' },
-    { description: 'Seven servers, three below each', command: 'jwp up --servers 7 --fan-out 3' },
-    { description: 'A network that goes on where it ended', command: 'jwp up --data ./network' },
-    { description: 'Beside another network', command: 'jwp up --clock-port 4779 --port-base 4781' },
     {
-      description: 'A network that grows when its servers are full',
+      description: 'Seven servers with up to three children each',
+      command: 'jwp up --servers 7 --fan-out 3',
+    },
+    { description: 'Persist data across restarts', command: 'jwp up --data ./network' },
+    { description: 'Run beside another cluster', command: 'jwp up --clock-port 4779 --port-base 4781' },
+    {
+      description: 'Add servers when all are full',
       command: 'jwp up --max-clients 200 --autoscale',
     },
   ]

@@ -6,29 +6,23 @@ import { tlsOptions } from '../options/tls-options.js'
 import { usersOptions } from '../options/users-options.js'
 
 export default class UsersCommand extends Command {
-  static override summary = 'Say who is online, end sessions, ban users, change secrets, remove accounts.'
+  static override summary = 'List online users; kick, ban or delete them; reset passwords.'
 
-  static override description =
-    prose(`"list" shows who is connected where, since when and from which address; "show" tells what is known of one user, and what
-waits for it. A change is made at any server and holds in the whole network behind its place in the log: a user who is
-banned, deleted or has got another secret is logged out there, and told why. "kick" ends the sessions that there are;
-the user may log in again. A name that was deleted is free.
-
-On one machine, the token is found by itself. From elsewhere, give the --operator-token of the network, and speak TLS.
-
-Exit codes: 0 done; 1 it was not done, or not yet; 2 usage; 4 wrong token; 5 no server there.`)
+  static override description = prose(
+    '"list" shows each connection\'s user, server, login time and address. "show" prints one user\'s details and backlog. Changes\ncan be made on any server and apply cluster-wide after their log index. "ban", "delete" and "passwd" log the user out with a\nreason. "kick" ends current sessions but allows new logins. A deleted name can be registered again.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  )
 
   static override usage = 'users [list] | users show|kick|ban|unban|passwd|delete <name> [flags]'
 
   static override examples = [
-    { description: 'Who is online', command: 'jwp users' },
-    { description: 'Keep somebody out', command: "jwp users ban aaron --reason 'ask us by mail'" },
-    { description: 'Somebody has forgotten the secret', command: 'jwp users passwd aaron' },
+    { description: 'List online users', command: 'jwp users' },
+    { description: 'Ban a user', command: "jwp users ban aaron --reason 'ask us by mail'" },
+    { description: 'Reset a password', command: 'jwp users passwd aaron' },
   ]
 
   static override args = {
     action: argument({ default: 'list', description: 'list, show, kick, ban, unban, passwd or delete' }),
-    name: argument({ description: 'The user' }),
+    name: argument({ description: 'User name' }),
   }
 
   static override flags = { ...flagsFrom(usersOptions), ...flagsFrom(tlsOptions) }

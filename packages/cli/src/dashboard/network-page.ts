@@ -33,7 +33,7 @@ export async function openNetworkPage(options: NetworkPageOptions): Promise<Loca
     },
     act: async (does, name) => {
       const deed = Object.hasOwn(deeds, does) ? deeds[does] : undefined
-      if (deed === undefined) return `nothing is called ${JSON.stringify(does)}`
+      if (deed === undefined) return `unknown action ${JSON.stringify(does)}`
       const whyNot = whyNoDeed?.()
       if (whyNot !== undefined) return whyNot
       try {
@@ -44,7 +44,7 @@ export async function openNetworkPage(options: NetworkPageOptions): Promise<Loca
       }
     },
   })
-  say(`Watch it, and kill servers, in the browser: ${page.address}`)
+  say(`Watch the cluster and kill servers in the browser: ${page.address}`)
   // Where there is none, the address is enough.
   void openBrowser(page.address)
   return page

@@ -21,8 +21,8 @@ export async function runDashboard(settings: DashboardSettings): Promise<void> {
   if (settings.json) process.stdout.write(`${JSON.stringify({ address })}\n`)
   else process.stdout.write(`${address}\n`)
   if (settings.open && !(await openBrowser(address)))
-    throw new CliFailure('no browser could be opened', {
-      advice: 'open the address above within half a minute',
+    throw new CliFailure('cannot open a browser', {
+      advice: 'open the address above within 30 seconds',
       exitCode: exitCodes.failed,
     })
 }

@@ -47,7 +47,7 @@ export function followChanges(
 ): void {
   connection.on('gap', (gap) => {
     missed(gap.missed)
-    changed(`was told that it missed ${gap.missed}`)
+    changed(`missed ${gap.missed} messages`)
   })
   connection.on('connected', (server) => {
     changed(`connected to ${server.hostname}:${server.port}`)
@@ -56,9 +56,9 @@ export function followChanges(
     changed(`disconnected: ${info}`)
   })
   connection.on('warning', (info) => {
-    changed(`warned: ${info}`)
+    changed(`warning: ${info}`)
   })
   connection.on('closed', (error) => {
-    changed(`closed: ${error?.message ?? 'as asked'}`)
+    changed(`closed: ${error?.message ?? 'on request'}`)
   })
 }

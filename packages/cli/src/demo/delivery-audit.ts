@@ -75,7 +75,7 @@ export function auditDeliveries(
       const key = keyOf(receipt)
       if (had.has(key)) {
         twice += 1
-        note(`${name} got ${key} twice`)
+        note(`${name} received ${key} twice`)
         continue
       }
       had.add(key)
@@ -84,14 +84,14 @@ export function auditDeliveries(
       const breaksSenderOrder = receipt.number < (latestNumber.get(receipt.publisher) ?? 0)
       if (breaksOneOrder || breaksSenderOrder) {
         outOfOrder += 1
-        note(`${name} got ${key} out of ${breaksSenderOrder ? "its sender's" : 'the one'} order`)
+        note(`${name} received ${key} out of ${breaksSenderOrder ? 'publisher' : 'total'} order`)
       }
       if (place !== undefined) latestPosition = Math.max(latestPosition, place)
       latestNumber.set(receipt.publisher, Math.max(receipt.number, latestNumber.get(receipt.publisher) ?? 0))
     }
     const missing = acknowledged.filter((key) => !had.has(key))
     lost += missing.length
-    for (const key of missing) note(`${name} did not get ${key}`)
+    for (const key of missing) note(`${name} did not receive ${key}`)
   }
   return {
     sent,

@@ -43,7 +43,7 @@ export function drawReport(report: DemoReport, palette: Palette): string[] {
     '',
     palette(
       'bold',
-      `${grouped(report.audit.sent)} messages, each due at ${report.clients} clients (promised)`,
+      `${grouped(report.audit.sent)} messages, each expected at ${report.clients} clients (guaranteed)`,
     ),
     ...textColumns(auditRows(report), palette),
     '',
@@ -51,12 +51,12 @@ export function drawReport(report: DemoReport, palette: Palette): string[] {
   ]
 }
 
-const killHeader: Cell[] = ['server', 'tree whole again', 'longest silence', 'its client', 'before kill'].map(
+const killHeader: Cell[] = ['server', 'tree healed', 'longest delivery gap', 'its client', 'before kill'].map(
   (text, at) => ({ text, style: 'dim', align: at === 0 ? 'left' : 'right' }),
 )
 
 function killRow(kill: KillReport): Cell[] {
-  const whole = kill.wholeAfterMs === undefined ? 'not in time' : milliseconds(kill.wholeAfterMs)
+  const whole = kill.wholeAfterMs === undefined ? 'timed out' : milliseconds(kill.wholeAfterMs)
   return [
     { text: `${kill.server} (${kill.role})` },
     { text: whole, align: 'right', style: kill.wholeAfterMs === undefined ? 'yellow' : undefined },
@@ -92,8 +92,8 @@ function auditRows({ audit, isHealed }: DemoReport): Cell[][] {
 function verdict(report: DemoReport, palette: Palette): string {
   const seconds = (report.durationMs / 1_000).toFixed(1)
   return isSuccess(report)
-    ? palette('green', `Nothing lost, nothing twice, one order everywhere. (${seconds} s)`)
-    : palette('red', `A promise was broken. (${seconds} s)`)
+    ? palette('green', `No loss, no duplicates, one total order. (${seconds} s)`)
+    : palette('red', `A guarantee was violated. (${seconds} s)`)
 }
 
 const milliseconds = (value: number) => `${grouped(Math.round(value))} ms`

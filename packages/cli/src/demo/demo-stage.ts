@@ -64,8 +64,8 @@ async function visibleStage(): Promise<DemoStage> {
       const whole = report.wholeAfterMs
       say(
         whole === undefined
-          ? palette('yellow', 'the tree has not become whole again yet')
-          : `one whole tree again after ${Math.round(whole)} ms; longest silence elsewhere ${Math.round(report.longestSilenceMs)} ms`,
+          ? palette('yellow', 'the tree has not healed yet')
+          : `tree healed after ${Math.round(whole)} ms; longest delivery gap elsewhere ${Math.round(report.longestSilenceMs)} ms`,
       )
     },
     picture(view) {

@@ -45,7 +45,7 @@ export async function runDemo(settings: DemoSettings): Promise<void> {
   // One client at each server is shown: only the clients of killed servers move.
   const plan = { ...sixServerPlan(await freePorts(7)), runtimeFolder: folder, serverFlags: ['--no-balance'] }
   const network = new LocalNetwork(plan, {
-    onUnexpectedEnd: (label) => stage.say(`server ${label} has ended unexpectedly`),
+    onUnexpectedEnd: (label) => stage.say(`server ${label} exited unexpectedly`),
   })
   const watch = new NetworkWatch(network)
   process.once('exit', () => network.endAtOnce())
@@ -57,7 +57,7 @@ export async function runDemo(settings: DemoSettings): Promise<void> {
     if (settings.open) {
       await network.listening()
       const whyNoDeed = (): string | undefined =>
-        isOver ? undefined : 'the demo kills servers itself: when it is over, you may'
+        isOver ? undefined : 'wait until the demo finishes before killing servers'
       page = await openNetworkPage({ network, watch, whyNoDeed, say: (line) => stage.say(line) })
     }
     const story = tellStory(network, watch, stage, settings, startedMs)
@@ -70,7 +70,7 @@ export async function runDemo(settings: DemoSettings): Promise<void> {
       if (page !== undefined) {
         isOver = true
         if (!settings.json)
-          process.stdout.write('The servers stay: kill them in the browser. Ctrl-C ends them.\n')
+          process.stdout.write('The servers keep running: kill them in the browser. Ctrl-C stops them.\n')
         await requests.first
       }
     }
@@ -93,10 +93,10 @@ async function tellStory(
   settings: DemoSettings,
   startedMs: number,
 ): Promise<DemoReport> {
-  stage.say('Starting a clock and six servers, each a process of its own.')
+  stage.say('Starting a clock and six servers as separate processes.')
   await network.listening()
   const count = network.plan.servers.length
-  await until('the six servers did not become one tree', startLimitMs, async () =>
+  await until('the six servers did not form one tree', startLimitMs, async () =>
     isWhole(await watch.look(), count),
   )
   stage.picture(await watch.look())
@@ -105,7 +105,7 @@ async function tellStory(
   try {
     stage.watch(watch, audience)
     stage.say(
-      `${audience.length} clients, one at each server, publish ${settings.perSecond} messages a second together.`,
+      `${audience.length} clients, one per server, publish ${settings.perSecond} messages per second in total.`,
     )
     for (const [at, member] of audience.entries()) member.publisher.start(at / audience.length)
     await until('no message arrived', drainLimitMs, () =>
@@ -185,7 +185,7 @@ async function until(
 ): Promise<void> {
   if ((await waitUntil(question, { everyMs: 20, limitMs })) !== undefined) return
   throw new CliFailure(`${failure} within ${limitMs / 1_000} seconds`, {
-    advice: 'again when the machine has less to do; if it stays, please report it',
+    advice: 'retry when the machine is less busy; if it persists, please report it',
     exitCode: exitCodes.failed,
   })
 }

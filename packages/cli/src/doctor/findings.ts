@@ -20,63 +20,63 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
 
   for (const { endpoint, reason } of silent)
     wrong(
-      `${endpoint.hostname}:${endpoint.port} does not answer: ${reason}`,
-      'see whether it runs, and whether a firewall lets its port through',
+      `${endpoint.hostname}:${endpoint.port} is unreachable: ${reason}`,
+      'check that it is running and that no firewall blocks its port',
     )
   for (const server of servers.filter(({ role }) => role === 'orphan'))
-    wrong(`${server.name} finds no parent`, 'read its log: it says whom it asks, and what they answer')
+    wrong(`${server.name} cannot find a parent`, 'check its log for rejected or failed join attempts')
   if (roots.length > 1)
     wrong(
-      `there are ${roots.length} trees, each with an order of its own: the roots are ${listed(roots)}`,
-      'start one of them again with -rh and -rp of another, or mend the line between them',
+      `the cluster is split into ${roots.length} trees that order messages independently: the roots are ${listed(roots)}`,
+      'restore connectivity, or restart one root with the -rh and -rp of another',
     )
   if (root?.clock.mode === 'hybrid')
     wrong(
-      `the clock ${root.clock.host}:${root.clock.port} does not answer: times come from ${root.name} itself`,
-      `start it again: jwp clock -lp ${root.clock.port}`,
+      `the clock ${root.clock.host}:${root.clock.port} is unreachable: ${root.name} is using hybrid time`,
+      `restart it: jwp clock -lp ${root.clock.port}`,
     )
   for (const server of servers.filter(({ pending }) => pending >= mostPending))
     wrong(
-      `${server.pending} messages wait at ${server.name} for a place in the log`,
-      'look for a slow line or a busy server above it: jwp tree --watch',
+      `${server.pending} messages are pending at ${server.name}, waiting for a log index`,
+      'look for a slow link or an overloaded server between it and the root: jwp tree --watch',
     )
   for (const server of servers) {
     const skewMs = skewOf(server)
     if (Math.abs(skewMs) > mostSkewMs)
       wrong(
-        `the calendar of ${server.name} is ${seconds(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the network`,
-        'let the machine keep time: timedatectl set-ntp true',
+        `the wall clock of ${server.name} is ${seconds(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the cluster`,
+        'enable time synchronisation: timedatectl set-ntp true',
       )
   }
   for (const { name } of servers.filter(({ draining }) => draining))
     risk(
-      `${name} is drained: others do its work`,
-      `stop it, or let it take clients again: jwp drain ${name} --undo`,
+      `${name} is drained and accepts no clients`,
+      `stop it, or return it to service: jwp drain ${name} --undo`,
     )
   const versions = new Set(servers.map(({ version }) => version))
   if (versions.size > 1)
-    risk(`versions differ: ${[...versions].sort().join(', ')}`, 'bring all servers to the newest one')
+    risk(`versions differ: ${[...versions].sort().join(', ')}`, 'upgrade all servers to the newest version')
   const isSpread = servers.some(({ hostname }) => !isLoopbackHost(hostname))
   const isSought = ({ machine }: ServerStatus): boolean => isSpread || machine?.hasFarClients === true
   for (const server of servers.filter((each) => isLoopbackHost(each.hostname) && isSought(each)))
     risk(
-      `${server.name} calls itself ${server.hostname}: from another machine nobody finds it`,
-      'start it with -lh and its host name',
+      `${server.name} advertises ${server.hostname}, which other hosts cannot reach`,
+      'restart it with -lh <host name>',
     )
   for (const server of servers.filter(({ parentLatencyMs = 0 }) => parentLatencyMs > mostLatencyMs))
     risk(
-      `${server.name} is ${Math.round(server.parentLatencyMs!)} ms from its parent: others may take it for dead`,
+      `${server.name} has a round-trip time of ${Math.round(server.parentLatencyMs!)} ms to its parent and risks heartbeat timeouts`,
       'raise --silence-limit on all servers',
     )
   if (root !== undefined && servers.length === 1)
     risk(
-      `${root.name} is alone: if it dies, nobody goes on`,
-      `start another one: jwp server -lp … -rp ${root.port}`,
+      `${root.name} is the only server: no failover available`,
+      `add a server: jwp server -lp … -rp ${root.port}`,
     )
   else if (root !== undefined && !root.children.some(({ core }) => core))
     risk(
-      `no server has all that ${root.name} has: if it dies now, messages may be lost`,
-      'wait a moment and look again; if it stays, the lines to its children are too slow',
+      `${root.name} has no in-sync child: messages may be lost if it fails now`,
+      'check again shortly; if this persists, the links to its children are too slow',
     )
   findings.push(...servers.flatMap(machineFindings))
   return findings.sort((a, b) => Number(b.kind === 'wrong') - Number(a.kind === 'wrong'))

@@ -26,25 +26,25 @@ export function machineFindings({ name, clients, times, machine }: ServerStatus)
   const risk = (what: string, next: string): void => void findings.push({ kind: 'risk', what, next })
 
   const leftMs = certificateEndsMs - (times?.machineMs ?? 0)
-  const renew = 'put a new one in its place, and send the server SIGHUP'
+  const renew = 'replace the certificate and send the server SIGHUP'
   if (leftMs <= 0)
     findings.push({ kind: 'wrong', what: `the certificate of ${name} has expired`, next: renew })
   else if (leftMs < leastCertificateMs)
     risk(`the certificate of ${name} expires within ${counted(Math.ceil(leftMs / dayMs), 'day')}`, renew)
   if (disk !== undefined && disk.freeBytes < Math.min(leastFree.bytes, disk.bytes * leastFree.share))
     risk(
-      `the disk of ${name} is nearly full: ${Math.floor(disk.freeBytes / 1e6)} MB are free`,
-      'make room, or lower --retention-bytes: a server with a full disk leaves',
+      `the disk of ${name} is nearly full: ${Math.floor(disk.freeBytes / 1e6)} MB free`,
+      'free up space or lower --retention-bytes; a server shuts down when its disk is full',
     )
   if (openFiles <= fewOpenFiles || clients > openFiles * mostShareOfFiles)
     risk(
-      `${name} may open only ${openFiles} files, and each client takes one`,
-      'start it with a higher limit: ulimit -n, or LimitNOFILE in its unit',
+      `${name} is limited to ${openFiles} open files, and each client needs one`,
+      'raise the limit: ulimit -n, or LimitNOFILE in the systemd unit',
     )
   if (stoodStillMs >= mostStandstillMs)
     risk(
-      `${name} stood still for ${Math.round(stoodStillMs / 1_000)} s of the last ten minutes`,
-      'give it more processor time or memory, or raise --silence-limit everywhere',
+      `${name} stalled for ${Math.round(stoodStillMs / 1_000)} s in the last ten minutes`,
+      'give it more CPU or memory, or raise --silence-limit on all servers',
     )
   return findings
 }

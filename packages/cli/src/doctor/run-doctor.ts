@@ -35,6 +35,6 @@ export async function runDoctor(settings: DoctorSettings): Promise<void> {
   }
   if (findings.length === 0)
     process.stdout.write(
-      `${palette('green', '✓')} ${counted(view.servers.length, 'server')}, and all is well\n`,
+      `${palette('green', '✓')} ${counted(view.servers.length, 'server')}, no problems found\n`,
     )
 }

@@ -25,14 +25,14 @@ const endsWithinMs = 15_000
 /** @throws CliFailure when it is not drained in time, or cannot be */
 export async function runDrain(settings: DrainSettings): Promise<void> {
   if (settings.exit && settings.undo)
-    throw new CliFailure('--exit stops the server, and --undo keeps it: only one of them can be meant', {
+    throw new CliFailure('--exit and --undo cannot be used together', {
       advice: 'jwp drain --help',
       exitCode: exitCodes.usage,
     })
   const place = await findServer(settings)
   const wish = settings.undo ? 'undo' : 'drain'
   const begun = await ask(place, { wish })
-  if (settings.undo) return say(settings, begun, `${begun.server} takes clients and children again`)
+  if (settings.undo) return say(settings, begun, `${begun.server} accepts clients and children again`)
   const { server } = await untilDrained(place, begun, settings)
   if (!settings.exit) return
   await ask(place, { wish: 'leave' })
@@ -63,12 +63,12 @@ async function untilDrained(
   region.end('clear')
   if (!now.isDone)
     throw new CliFailure(`${now.server} is not drained yet: ${inWords(now)}`, {
-      advice: `it goes on: jwp drain ${settings.server}, to look again, or --undo`,
+      advice: `draining continues; check with jwp drain ${settings.server}, or cancel with --undo`,
       exitCode: exitCodes.failed,
     })
   if (!settings.json)
     process.stdout.write(
-      visibleText(`${now.server} is drained${settings.exit ? '' : ': it may be stopped'}`) + '\n',
+      visibleText(`${now.server} is drained${settings.exit ? '' : ': safe to stop'}`) + '\n',
     )
   return now
 }
@@ -79,7 +79,8 @@ function inWords({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
     ...(clients > 0 ? [counted(clients, 'client')] : []),
     ...(children > 0 ? [counted(children, 'child', 'children')] : []),
   ]
-  const what = left.length > 0 ? `${left.join(' and ')} left` : isRoot ? 'still the root' : 'nobody is left'
+  const what =
+    left.length > 0 ? `${left.join(' and ')} left` : isRoot ? 'still the root' : 'no clients or children left'
   return waitsFor === undefined ? what : `${what} (${waitsFor})`
 }
 
@@ -101,8 +102,8 @@ async function untilGone(place: OperatorPlace, server: string): Promise<void> {
     )
     if (!isThere) return
     if (performance.now() >= untilMs)
-      throw new CliFailure(`${server} was asked to stop, and is still there`, {
-        advice: 'its log, which says what it waits for',
+      throw new CliFailure(`${server} was asked to stop but is still running`, {
+        advice: 'check its log for what delays the shutdown',
         exitCode: exitCodes.failed,
       })
     await sleep(lookEveryMs)

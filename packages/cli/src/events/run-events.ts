@@ -47,8 +47,7 @@ async function placesOf(settings: EventsSettings): Promise<OperatorPlace[]> {
   const named = await allPlaces(operatorPlace(settings, elsewhere), settings)
   const places = named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
   const others = named.filter(({ place }) => place instanceof CliFailure).map(({ name }) => visibleText(name))
-  if (others.length > 0)
-    process.stderr.write(`not asked, since their operator token is not known here: ${others.join(', ')}\n`)
+  if (others.length > 0) process.stderr.write(`skipped (operator token unknown): ${others.join(', ')}\n`)
   return places
 }
 
@@ -142,7 +141,7 @@ async function nowKnown(
 const keyOf = ({ host, port }: OperatorPlace): string => `${host}:${port}`
 
 function tellMissing(key: string, { message }: Error): void {
-  process.stderr.write(`${visibleText(`the events of ${key} are missing: ${message}`)}\n`)
+  process.stderr.write(`${visibleText(`cannot read events from ${key}: ${message}`)}\n`)
 }
 
 const inWords = ({ timestamp, server, message }: EventLine): string =>

@@ -23,7 +23,7 @@ export function explainFailure(
 /** This failure was not foreseen, so it is probably a defect of JWP. */
 const unexpectedFailure = (thrown: Error) =>
   new CliFailure(thrown.message, {
-    advice: 'the same with JWP_DEBUG=1, which shows where it happened, and please report it',
+    advice: 'rerun with JWP_DEBUG=1 for a stack trace, and please report it',
     exitCode: exitCodes.failed,
     cause: thrown,
   })
@@ -40,7 +40,7 @@ function usageFailure(thrown: Error, command: string | undefined, known: KnownWo
   const help = unknownCommand !== undefined || command === undefined ? 'jwp --help' : `jwp ${command} --help`
   const meant =
     unknownCommand === undefined ? meantFlag(message, known) : didYouMean(unknownCommand, known.commands)
-  const advice = meant === undefined ? help : `did you mean ${meant}? ${help} has all of them`
+  const advice = meant === undefined ? help : `did you mean ${meant}? See ${help}`
   return new CliFailure(asTyped(message, known), { advice, exitCode: exitCodes.usage })
 }
 
@@ -71,14 +71,14 @@ function asTyped(message: string, { singleDash }: KnownWords): string {
 const byCode: Record<string, { exitCode: ExitCode; advice: string }> = {
   EADDRINUSE: {
     exitCode: exitCodes.cannotListen,
-    advice: 'another port (-lp), or end the process that holds this one',
+    advice: 'use another port (-lp), or stop the process that holds this one',
   },
-  EACCES: { exitCode: exitCodes.cannotListen, advice: 'a port above 1023 (-lp)' },
-  EADDRNOTAVAIL: { exitCode: exitCodes.cannotListen, advice: 'an address that this machine has (-lh)' },
-  ENOTFOUND: { exitCode: exitCodes.unreachable, advice: 'check the spelling of the host (-rh)' },
+  EACCES: { exitCode: exitCodes.cannotListen, advice: 'use a port above 1023 (-lp)' },
+  EADDRNOTAVAIL: { exitCode: exitCodes.cannotListen, advice: 'use an address of this host (-lh)' },
+  ENOTFOUND: { exitCode: exitCodes.unreachable, advice: 'check the host name (-rh)' },
   EAI_AGAIN: {
     exitCode: exitCodes.unreachable,
-    advice: 'check the spelling of the host (-rh), and the network',
+    advice: 'check the host name (-rh) and DNS',
   },
   ECONNREFUSED: {
     exitCode: exitCodes.unreachable,
@@ -86,7 +86,7 @@ const byCode: Record<string, { exitCode: ExitCode; advice: string }> = {
   },
   ETIMEDOUT: {
     exitCode: exitCodes.unreachable,
-    advice: 'check host and port (-rh, -rp), and firewalls between here and there',
+    advice: 'check the host, port (-rh, -rp) and firewalls',
   },
 }
 

@@ -44,7 +44,7 @@ function fileOption({ needs, group, ownOnly, ...option }: Option, flag: string):
     flag,
     kind: text('<file>'),
     otherwise: 'none',
-    help: `The secret of ${flagName(option)}, as the first line of a file that only its owner may read`,
+    help: `Read ${flagName(option)} from the first line of this file, which only its owner may read`,
     ...(needs && { needs }),
     ...(group && { group }),
     ...(ownOnly && { ownOnly }),

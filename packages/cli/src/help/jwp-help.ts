@@ -6,7 +6,7 @@ import { defaultServerPort } from '@jwp/protocol/options'
 import { CommandHelp, Help } from '@oclif/core/help'
 import type { Command } from '@oclif/core/command'
 import stringWidth from 'string-width'
-import { COMMANDS } from '../command-table.js'
+import { commandGroups } from '../command-table.js'
 
 /** Longer labels stand alone, so that their like do not squeeze the texts of all. */
 const widestColumn = 24
@@ -64,18 +64,23 @@ class JwpCommandHelp extends CommandHelp {
 
 /** The first commands for new users. */
 const beginnings = [
-  ['jwp up', 'start a network on this machine'],
-  [`jwp client -rp ${defaultServerPort}`, 'talk there, in another terminal'],
-  ['jwp server --help', 'all about one command'],
+  ['jwp up', 'start a local cluster'],
+  [`jwp client -rp ${defaultServerPort}`, 'connect from another terminal'],
+  ['jwp server --help', 'show help for a command'],
 ]
 
 export default class JwpHelp extends Help {
   protected override CommandHelpClass = JwpCommandHelp
 
-  /** As the table of commands has them: the most needed first. */
-  protected override get sortedCommands(): Command.Loadable[] {
-    const order = Object.keys(COMMANDS)
-    return super.sortedCommands.toSorted((one, other) => order.indexOf(one.id) - order.indexOf(other.id))
+  /** One section per group, with all summaries in one column. */
+  protected override formatCommands(commands: Command.Loadable[]): string {
+    const width = Math.max(...commands.map(({ id }) => id.length))
+    return Object.entries(commandGroups)
+      .map(([title, group]) => {
+        const rows = Object.entries(group).map(([id, { summary }]) => [id.padEnd(width), summary])
+        return this.section(title, this.renderList(rows, { indentation: 2 }))
+      })
+      .join('\n\n')
   }
 
   override formatRoot(): string {

@@ -27,25 +27,25 @@ export async function runLevel(asked: LevelRequest): Promise<void> {
     process.stdout.write(visibleLines(`${wordsOf(answer as unknown as LevelAnswer)}\n`))
   else
     process.stdout.write(
-      `done: the network is at level ${change.level} behind place ${String(answer['index'])} of the log\n`,
+      `done: feature level ${change.level} applies after log index ${String(answer['index'])}\n`,
     )
 }
 
 function levelFrom(text: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)
-  throw new CliFailure(`${JSON.stringify(text)} is no level`, {
-    advice: 'jwp level, to see which one the servers speak',
+  throw new CliFailure(`${JSON.stringify(text)} is not a feature level`, {
+    advice: 'jwp level, to see which level the servers support',
     exitCode: exitCodes.usage,
   })
 }
 
 function wordsOf({ level, speaks, behind, newest }: LevelAnswer): string {
-  const lines = [`The network is at level ${level}.`]
+  const lines = [`The cluster is at feature level ${level}.`]
   if (speaks < newest)
-    lines.push(`Behind level ${newest}: ${behind.join(', ')}. Install a newer version of JWP there.`)
+    lines.push(`Servers without support for level ${newest}: ${behind.join(', ')}. Upgrade JWP on them.`)
   if (speaks > level)
     lines.push(
-      `All servers speak level ${speaks}. "jwp level ${speaks}" raises it, and then older versions cannot come back.`,
+      `All servers support level ${speaks}. Run "jwp level ${speaks}" to enable it; older versions can then no longer join.`,
     )
   return lines.join('\n')
 }

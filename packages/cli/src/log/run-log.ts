@@ -44,7 +44,7 @@ export async function runLog(asked: LogRequest): Promise<void> {
   if (asked.admin) {
     const { changes } = await ask<{ readonly changes: readonly Entry[] }>('/log?admin')
     print(changes)
-    if (changes.length === 0 && !asked.json) process.stdout.write('no operator has changed anything\n')
+    if (changes.length === 0 && !asked.json) process.stdout.write('the audit log is empty\n')
     return
   }
   const ending = new AbortController()

@@ -107,7 +107,7 @@ export class JwpProcess {
   }
 
   #startFailure(): CliFailure {
-    const said = this.#failure?.message ?? this.#lastLines.at(-1) ?? 'it said nothing'
+    const said = this.#failure?.message ?? this.#lastLines.at(-1) ?? 'no output'
     return new CliFailure(`${this.label} did not start: ${said}`, {
       ...(this.#failure?.advice === undefined ? {} : { advice: this.#failure.advice }),
       exitCode: this.#failure?.exitCode ?? exitCodes.failed,

@@ -99,7 +99,7 @@ export class LocalNetwork {
   async startAgain(name: string): Promise<void> {
     const gone = this.#serverCalled(name)
     if (!this.#killed.has(gone) && !gone.isGone)
-      throw new CliFailure(`server ${name} runs`, { exitCode: exitCodes.failed })
+      throw new CliFailure(`server ${name} is already running`, { exitCode: exitCodes.failed })
     await gone.ended
     const at = this.#servers.indexOf(gone)
     if (at === -1 || this.#isEnding) return
@@ -118,7 +118,7 @@ export class LocalNetwork {
 
   #serverCalled(name: string): JwpProcess {
     const server = this.#servers[this.plan.servers.findIndex((server) => server.name === name)]
-    if (!server) throw new CliFailure(`no server is called ${name}`, { exitCode: exitCodes.failed })
+    if (!server) throw new CliFailure(`no server is named ${name}`, { exitCode: exitCodes.failed })
     return server
   }
 

@@ -5,7 +5,7 @@ import { accessOptions } from './access-options.js'
 const { port, host, operatorToken } = accessOptions
 
 export const backupOptions = defineOptions({
-  port: { ...port, help: 'Port of the server that is asked; each one knows the whole network' },
+  port: { ...port, help: 'Port of any server in the cluster' },
   host,
   operatorToken,
 })
@@ -15,6 +15,6 @@ export const restoreOptions = defineOptions({
     flag: dataOptions.path.flag,
     kind: dataOptions.path.kind,
     required: true,
-    help: 'The folder for a server of the new network, which must be empty or missing',
+    help: 'Data directory to create; must be empty or missing',
   },
 })

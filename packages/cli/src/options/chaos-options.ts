@@ -22,14 +22,14 @@ export const chaosOptions = defineOptions({
   seed: {
     flag: 'seed',
     kind: count('seeds', '<seed>'),
-    otherwise: 'a random one',
-    help: 'Draws the faults: the same seed draws the same',
+    otherwise: 'random',
+    help: 'Random seed; the same seed gives the same faults',
   },
   seconds: {
     flag: 'seconds',
     kind: count('seconds'),
     default: 60,
-    help: 'How long faults go on; healing may add to it',
+    help: 'Duration of fault injection, excluding final healing',
   },
   servers: {
     flag: 'servers',
@@ -37,52 +37,53 @@ export const chaosOptions = defineOptions({
     default: 6,
     min: 2,
     max: 60,
-    help: 'How many servers',
+    help: 'Number of servers',
   },
   clients: {
     flag: 'clients',
     kind: count('clients'),
     default: 8,
     min: 2,
-    help: 'How many clients',
+    help: 'Number of clients',
   },
   perSecond: {
     flag: 'rate',
     kind: count('messages per second'),
     default: 100,
-    help: 'Messages per second, of all clients together',
+    help: 'Total messages per second across all clients',
   },
   families: {
     flag: 'faults',
     kind: families,
     default: faultFamilies,
-    help: 'Which kinds of faults strike, with commas between them',
+    help: 'Comma-separated fault types to inject',
   },
   extras: {
     flag: 'with',
     kind: chosenExtras,
-    otherwise: 'drawn from the seed',
+    otherwise: 'chosen by the seed',
     help:
-      'What else is there: several clocks over etcd, topics, devices that come and go, clients with a WebSocket, far ' +
-      'lines between servers, named users, expiring tokens in place of passwords',
+      'Optional features: replicated clocks (etcd), topics, reconnecting devices, WebSocket clients, ' +
+      'high-latency links, named users, expiring tokens instead of passwords',
   },
   data: {
     flag: 'data',
     kind: toggle,
-    help: 'Give every server a disk; then all servers and the clock are killed at once, too',
+    help: 'Give each server a data directory, and also kill all servers and the clock at once',
   },
   balance: {
     flag: 'balance',
     kind: toggle,
-    help: 'Let servers move clients to those that have fewer; silence is that of moving clients, too, then',
+    help: 'Enable client rebalancing; delivery gaps then include clients being moved',
   },
-  json: { flag: 'json', kind: toggle, help: 'Print one JSON object at the end, and nothing else' },
+  json: { flag: 'json', kind: toggle, help: 'Print only the final result, as JSON' },
 })
 
 /** Some of these words, with commas between them. */
 function readWords<Word extends string>(text: string, known: readonly Word[]): Word[] {
   const words = text.split(',').map((word) => word.trim())
   const unknown = words.find((word) => !(known as readonly string[]).includes(word))
-  if (unknown !== undefined) throw new Error(`${JSON.stringify(unknown)} is none of ${known.join(', ')}`)
+  if (unknown !== undefined)
+    throw new Error(`unknown value ${JSON.stringify(unknown)}: expected ${known.join(', ')}`)
   return words as Word[]
 }

@@ -9,22 +9,22 @@ export const clientOptions = defineOptions({
     flag: 'topic',
     kind: topic,
     otherwise: 'everybody',
-    help: 'Speak to those who take this topic; in a pipe, print it and nothing else',
+    help: 'Publish and subscribe to this topic; in a pipe, print only its messages',
   },
   presence: {
     flag: 'presence',
     kind: toggle,
-    help: 'Show who comes and goes; in a pipe as lines {"presence": {"username", "online", "time"}}',
+    help: 'Show users going online and offline; in a pipe as lines {"presence": {"username", "online", "time"}}',
   },
   listen: {
     flag: 'listen',
     kind: toggle,
-    help: 'In a pipe: stay after the end of the input, until a signal comes',
+    help: 'In a pipe: keep running after the input ends, until interrupted',
   },
   count: {
     flag: 'count',
     kind: count('broadcasts'),
-    otherwise: 'no end',
-    help: 'In a pipe: end after this many broadcasts',
+    otherwise: 'unlimited',
+    help: 'In a pipe: exit after this many messages',
   },
 })

@@ -8,16 +8,16 @@ export const clockCommandOptions = defineOptions({
   data: {
     flag: 'data',
     kind: text('<folder>'),
-    otherwise: "one in the user's state folder",
-    help: 'Keep the ceiling in this folder, as clock.json',
+    otherwise: "in the user's state directory",
+    help: 'Store the ceiling as clock.json in this directory',
   },
   peers: {
     flag: 'peers',
     kind: baseUrls,
-    otherwise: 'the only clock of its network',
+    otherwise: 'a single clock',
     group: severalClocksGroup,
     excludes: ['data', 'file'],
-    help: 'Be one of several clocks, which share the etcd at these addresses (its members, with commas)',
+    help: 'Run as a replicated clock, using these comma-separated etcd endpoints',
   },
   advertise: {
     flag: 'advertise',
@@ -25,7 +25,7 @@ export const clockCommandOptions = defineOptions({
     otherwise: '-lh (or localhost) and -lp',
     group: severalClocksGroup,
     needs: ['peers'],
-    help: 'Where servers reach this clock',
+    help: 'Address at which servers reach this clock',
   },
   ...logOptions,
 })

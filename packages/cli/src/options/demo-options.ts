@@ -5,12 +5,12 @@ export const demoOptions = defineOptions({
     flag: 'rate',
     kind: count('messages per second'),
     default: 500,
-    help: 'Messages per second, of all clients together',
+    help: 'Total messages per second across all clients',
   },
   open: {
     flag: 'open',
     kind: toggle,
-    help: 'Show the tree in the browser; the servers stay after the demo, to be killed there, until Ctrl-C',
+    help: 'Show the tree in a browser, and keep the servers running after the demo until Ctrl-C',
   },
-  json: { flag: 'json', kind: toggle, help: 'Print one JSON object at the end, and nothing else' },
+  json: { flag: 'json', kind: toggle, help: 'Print only the final result, as JSON' },
 })

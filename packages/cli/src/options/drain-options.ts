@@ -2,14 +2,14 @@ import { defineOptions, duration, toggle } from '@jwp/protocol/options'
 import { accessOptions } from './access-options.js'
 
 export const drainOptions = defineOptions({
-  exit: { flag: 'exit', kind: toggle, help: 'Stop the server as soon as it is drained' },
-  undo: { flag: 'undo', kind: toggle, help: 'Let it take clients and children again' },
+  exit: { flag: 'exit', kind: toggle, help: 'Stop the server once it is drained' },
+  undo: { flag: 'undo', kind: toggle, help: 'Cancel the drain and accept clients and children again' },
   withinMs: {
     flag: 'within',
     kind: duration,
     default: 60_000,
     min: 1,
-    help: 'Wait so long until it is drained; after that it goes on without being watched',
+    help: 'Drain timeout; draining continues in the background afterwards',
   },
   port: {
     ...accessOptions.port,

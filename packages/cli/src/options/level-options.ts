@@ -5,9 +5,9 @@ import { operatorOptions } from './operator-options.js'
 const { port, host, operatorToken } = accessOptions
 
 export const levelOptions = defineOptions({
-  port: { ...port, help: 'Port of the server that is asked; it answers for the whole network' },
+  port: { ...port, help: 'Port of any server in the cluster' },
   host,
   operatorToken,
   as: operatorOptions.as,
-  json: { flag: 'json', kind: toggle, help: 'Print the answer as a JSON object' },
+  json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
 })

@@ -4,14 +4,14 @@ import { accessOptions } from './access-options.js'
 const { port, host, operatorToken } = accessOptions
 
 export const logOptions = defineOptions({
-  port: { ...port, help: 'Port of the server whose log is read' },
+  port: { ...port, help: 'Port of the server whose log to read' },
   host,
-  admin: { flag: 'admin', kind: toggle, help: 'Only what operators have changed, with who it was' },
+  admin: { flag: 'admin', kind: toggle, help: 'Show the audit log: operator changes and who made them' },
   from: {
     flag: 'from',
     kind: count('entries', '<place>'),
     otherwise: 'the last 100 entries',
-    help: 'Begin at this place of the log',
+    help: 'Start at this log index',
     excludes: ['admin'],
   },
   follow: {
@@ -19,8 +19,8 @@ export const logOptions = defineOptions({
     char: 'f',
     kind: toggle,
     excludes: ['admin'],
-    help: 'Go on with what comes, until Ctrl-C',
+    help: 'Follow new entries until Ctrl-C',
   },
   operatorToken,
-  json: { flag: 'json', kind: toggle, help: 'Print each entry as a JSON object in a line of its own' },
+  json: { flag: 'json', kind: toggle, help: 'Print each entry as a line of JSON' },
 })

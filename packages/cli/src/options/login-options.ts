@@ -25,18 +25,18 @@ export const loginOptions = defineOptions({
     singleDash: true,
     kind: text('<name>'),
     otherwise: 'anonymous',
-    help: 'User name to log in with, or to register',
+    help: 'User name to log in with or register',
   },
   secret: {
     flag: 's',
     singleDash: true,
     kind: secretText('<secret>'),
-    otherwise: 'the name is registered, with a secret made for it',
+    otherwise: 'register the name with a generated password',
     // Not JWP_SECRET: in a shell that starts servers that is a server's, and must not be sent to another as a user's.
     env: 'JWP_CLIENT_SECRET',
     file: 'secret-file',
     needs: ['u'],
-    help: 'Secret of the user',
+    help: 'Password of the user',
   },
   token: {
     flag: 'token',
@@ -45,25 +45,25 @@ export const loginOptions = defineOptions({
     env: 'JWP_CLIENT_TOKEN',
     file: 'token-file',
     excludes: ['s', 'secret-file'],
-    help: 'Log in with a token in place of a secret, where accounts are kept outside of the network; it tells the name, too. A file is read again at each login',
+    help: 'Log in with a token instead of a name and password (external authentication); a token file is reread at each login',
   },
   device: {
     flag: 'device',
     kind: text('<name>'),
-    otherwise: 'all without one share what the user has missed',
+    otherwise: "one backlog shared by the user's clients without a device",
     needs: ['u'],
-    help: 'Name of this device of the user, such as phone: each device gets what it has missed itself, also of its topics',
+    help: 'Device name, such as phone; each device has its own backlog and durable subscriptions',
   },
   tls: {
     flag: 'tls',
     kind: toggle,
-    help: 'Speak TLS, and trust servers that this system trusts; needed if the servers speak TLS',
+    help: "Connect with TLS, trusting the system's CAs",
   },
   tlsCaFile: {
     flag: 'tls-ca',
     kind: text('<file>'),
-    otherwise: 'as --tls says',
-    help: 'Speak TLS, and trust servers with a certificate for their host that this CA (PEM) has signed',
+    otherwise: "the system's CAs, with --tls",
+    help: 'Connect with TLS, trusting this CA certificate (PEM)',
   },
 })
 

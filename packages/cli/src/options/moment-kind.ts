@@ -9,7 +9,7 @@ export const moment: OptionKind<number> = {
   read: (text) => {
     const unixMs = datePattern.test(text) ? Date.parse(text) : Date.now() - ageOf(text)
     if (Number.isNaN(unixMs)) throw expected(text)
-    if (unixMs > Date.now()) throw new Error(`${text} is still to come: what is new comes anyway`)
+    if (unixMs > Date.now()) throw new Error(`${text} is in the future`)
     return unixMs
   },
   complaint: (value) => (Number.isFinite(value) ? undefined : 'a time in Unix milliseconds'),
@@ -25,6 +25,4 @@ function ageOf(text: string): number {
 }
 
 const expected = (text: string): Error =>
-  new Error(
-    `a date such as 2026-12-24T18:00, or an age such as 10min, was expected, not ${JSON.stringify(text)}`,
-  )
+  new Error(`expected a date such as 2026-12-24T18:00 or an age such as 10min, not ${JSON.stringify(text)}`)

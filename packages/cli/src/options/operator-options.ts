@@ -6,7 +6,7 @@ export const operatorOptions = defineOptions({
     flag: 'as',
     kind: text('<name>'),
     env: 'JWP_AS',
-    otherwise: 'your name on this machine',
-    help: 'Who you are, for "jwp log --admin": servers take your word for it',
+    otherwise: 'your OS user name',
+    help: 'Name to record in the audit log ("jwp log --admin"); not verified',
   },
 })

@@ -17,7 +17,7 @@ function parseBaseUrl(text: string): string {
   const url = new URL(text)
   const { protocol, username, password, pathname, search, hash } = url
   if (username !== '' || password !== '')
-    throw new Error('an address with a user or a password in it is not supported: every user would see them')
+    throw new Error('credentials in a URL are not supported: they would be visible to other users')
   if (!['http:', 'https:'].includes(protocol) || pathname !== '/' || search !== '' || hash !== '')
     throw fault()
   return url.origin

@@ -7,11 +7,11 @@ export const pubOptions = defineOptions({
   retain: {
     flag: 'retain',
     kind: toggle,
-    help: 'Keep it as the last one of its topic, for who listens later; {} clears it',
+    help: "Retain as the topic's last value for future subscribers; {} clears it",
   },
   json: {
     flag: 'json',
     kind: toggle,
-    help: 'Print where each activity stands in the order: a line of JSON with epoch, index, timestamp',
+    help: "Print each message's log position as a line of JSON with epoch, index and timestamp",
   },
 })

@@ -9,13 +9,13 @@ export const placeOptions = defineOptions({
     kind: endpoint,
     otherwise: '-lh and -lp',
     ownOnly: true,
-    help: 'Where others reach this server, if its port is forwarded (a container, a relay)',
+    help: 'Address at which others reach this server, if its port is forwarded (container, relay)',
   },
   clocks: {
     flag: 'clock',
     kind: endpoints,
     default: [{ hostname: defaultHost, port: defaultClockPort }],
-    help: 'The clock, or several with commas; a server that joins learns them from its parent',
+    help: 'Comma-separated clock addresses; a joining server learns them from its parent',
   },
 })
 
@@ -25,7 +25,7 @@ export const growthOptions = defineOptions({
     kind: toggle,
     group: serverOptionGroups.growth,
     needs: ['max-clients'],
-    help: 'When all servers are full, start another one and send clients there',
+    help: 'Start another server when all are full, and redirect clients to it',
   },
 })
 
@@ -37,7 +37,7 @@ export const logOptions = defineOptions({
     kind: text('<file>'),
     otherwise: 'standard error',
     ownOnly: true,
-    help: 'Write the log to the end of this file; SIGHUP opens it anew, for logrotate',
+    help: 'Append the log to this file; SIGHUP reopens it, for logrotate',
   },
 })
 
@@ -47,6 +47,6 @@ export const limitsFileOption = defineOptions({
     kind: text('<file>'),
     otherwise: 'none',
     group: serverOptionGroups.clients,
-    help: 'Limits that count for more than flags, one a line, such as max-rate=100; SIGHUP reads them again',
+    help: 'File of limits that override flags, one per line, such as max-rate=100; reloaded on SIGHUP',
   },
 })

@@ -8,10 +8,10 @@ export const tlsOptions = defineOptions({
   cert: {
     flag: 'tls-cert',
     kind: file,
-    otherwise: 'plain connections',
+    otherwise: 'no TLS',
     group,
     needs: ['tls-key', 'tls-ca'],
-    help: 'Speak TLS and nothing else, with this certificate (PEM); all of a network or none',
+    help: 'Require TLS, using this certificate (PEM); set on all servers or none',
   },
   key: {
     flag: 'tls-key',
@@ -19,7 +19,7 @@ export const tlsOptions = defineOptions({
     otherwise: 'none',
     group,
     needs: ['tls-cert', 'tls-ca'],
-    help: "The certificate's key (PEM), in a file that other users may not read",
+    help: 'Private key of the certificate (PEM); must not be readable by other users',
   },
   ca: {
     flag: 'tls-ca',
@@ -27,6 +27,6 @@ export const tlsOptions = defineOptions({
     otherwise: 'none',
     group,
     needs: ['tls-cert', 'tls-key'],
-    help: 'Certificate of the CA that signs the certificates of this network (PEM); servers and tools show theirs to each other',
+    help: "The cluster's CA certificate (PEM), used for mutual TLS between servers and tools",
   },
 })

@@ -4,7 +4,7 @@ import { accessOptions } from './access-options.js'
 const { port, host, operatorToken } = accessOptions
 
 export const topOptions = defineOptions({
-  port: { ...port, help: 'Port of the server asked first; it leads to all others' },
+  port: { ...port, help: 'Port of the server used to discover the others' },
   host,
   operatorToken,
   every: {
@@ -13,14 +13,14 @@ export const topOptions = defineOptions({
     kind: duration,
     default: 1_000,
     min: 100,
-    help: 'How often to look',
+    help: 'Refresh interval',
   },
   count: {
     flag: 'count',
     char: 'n',
     kind: count('pictures'),
     otherwise: 'until q or Ctrl-C',
-    help: 'End after so many pictures',
+    help: 'Exit after this many samples',
   },
-  json: { flag: 'json', kind: toggle, help: 'Print each picture as a line of JSON' },
+  json: { flag: 'json', kind: toggle, help: 'Print each sample as a line of JSON' },
 })

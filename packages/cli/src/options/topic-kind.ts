@@ -7,7 +7,7 @@ export const topic: OptionKind<string> = {
   unit: undefined,
   read: (text) => {
     const whyNot = whyNoTopic(text)
-    if (whyNot !== undefined) throw new Error(`${JSON.stringify(text)} is no topic: ${whyNot}`)
+    if (whyNot !== undefined) throw new Error(`invalid topic ${JSON.stringify(text)}: ${whyNot}`)
     return text
   },
   complaint: whyNoTopic,

@@ -6,8 +6,8 @@ export const treeOptions = defineOptions({
     flag: remoteOptions.port.flag,
     singleDash: true,
     kind: remoteOptions.port.kind,
-    otherwise: 'the servers of this machine, from the local keyring',
-    help: 'Port of the server asked first',
+    otherwise: 'the local servers in the keyring',
+    help: 'Port of the server used to discover the others',
   },
   host: { ...remoteOptions.host, help: 'Host of that server' },
   secret: {
@@ -16,14 +16,14 @@ export const treeOptions = defineOptions({
     kind: remoteOptions.secret.kind,
     env: remoteOptions.secret.env,
     file: 'secret-file',
-    otherwise: 'found in the keyring on one machine',
-    help: 'Secret (-ms) of the server asked first',
+    otherwise: 'from the local keyring',
+    help: 'Secret (-ms) of that server',
   },
-  watch: { flag: 'watch', char: 'w', kind: toggle, help: 'Draw again and again, until Ctrl-C' },
+  watch: { flag: 'watch', char: 'w', kind: toggle, help: 'Redraw continuously until Ctrl-C' },
   json: {
     flag: 'json',
     kind: toggle,
-    help: 'Print what the servers say as one JSON object (with --watch: one per change)',
+    help: 'Print server status as one JSON object (with --watch: one per change)',
   },
 })
 
@@ -31,5 +31,5 @@ export const doctorOptions = defineOptions({
   port: treeOptions.port,
   host: treeOptions.host,
   secret: treeOptions.secret,
-  json: { ...treeOptions.json, help: 'Print what was found as one JSON object' },
+  json: { ...treeOptions.json, help: 'Print the findings as one JSON object' },
 })

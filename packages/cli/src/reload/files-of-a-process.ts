@@ -11,8 +11,8 @@ export function openLogFile(path: string | undefined): LogFile | undefined {
   try {
     return path === undefined ? undefined : new LogFile(path)
   } catch (error) {
-    throw new CliFailure(`the log file cannot be opened: ${(error as Error).message}`, {
-      advice: '--log-file names a file that this user may write; its folder must be there',
+    throw new CliFailure(`cannot open the log file: ${(error as Error).message}`, {
+      advice: 'pass a writable file in an existing directory as --log-file',
       exitCode: exitCodes.usage,
     })
   }
@@ -41,7 +41,7 @@ export function tlsRenewal(
   if (first === undefined || [files.cert!, files.key!, files.ca!].some(isPipe)) return []
   const check = (tls: TlsIdentity): void => {
     const flaw = whyUntrusted(tls, Date.now())
-    if (flaw !== undefined) throw new Error(`no server would trust the one in ${files.cert}: ${flaw}`)
+    if (flaw !== undefined) throw new Error(`servers would reject the certificate in ${files.cert}: ${flaw}`)
     put(tls)
   }
   return [renewalOf('the certificate', first, () => tlsIdentityFrom(files)!, check)]

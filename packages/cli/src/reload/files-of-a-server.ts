@@ -41,11 +41,11 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
     ...secretFrom('the operator token', operatorToken, options.operatorToken, (token) =>
       server.renew({ operatorToken: token }),
     ),
-    ...secretFrom('the token for HTTP', httpToken, options.httpToken, (token) =>
+    ...secretFrom('the HTTP token', httpToken, options.httpToken, (token) =>
       server.renew({ httpToken: token }),
     ),
-    ...secretFrom('the secret of this server', secret, options.secret, () => {
-      throw new Error('other servers know it, so it can change only when this one is started again')
+    ...secretFrom('the server secret', secret, options.secret, () => {
+      throw new Error('other servers use it, so changing it requires a restart')
     }),
     ...keysRenewal(options.authJwtKey, server),
     ...(limitsFile === undefined || isPipe(limitsFile)
@@ -66,7 +66,7 @@ function keysRenewal(file: string | undefined, server: RunningServer): FromFiles
   if (file === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return []
   const read = (): string => readFileSync(file, 'utf8')
   // Not compared with a first reading: the file may have changed since the server has read it.
-  return [renewalOf('the keys for tokens', undefined, read, (authJwtKeys) => server.renew({ authJwtKeys }))]
+  return [renewalOf('the JWT keys', undefined, read, (authJwtKeys) => server.renew({ authJwtKeys }))]
 }
 
 /** What was typed counts for more than a file, and nobody can type it again. */

@@ -16,7 +16,7 @@ export function readLimits(path: string): Limits {
     const [, flag = said, value] = /^-{0,2}([\w-]+)\s*[= ]\s*(.*)$/.exec(said) ?? []
     const [name, option] = Object.entries<Option>(liveOptions).find(([, each]) => each.flag === flag) ?? []
     if (name === undefined || option === undefined) throw flawed(path, at, whyNot(flag))
-    if (value === undefined) throw flawed(path, at, `${flag} needs a value: ${flag}=100`)
+    if (value === undefined) throw flawed(path, at, `${flag} requires a value: ${flag}=100`)
     try {
       limits[name] = readOption(option, value)
     } catch (error) {
@@ -30,16 +30,16 @@ function whyNot(flag: string): string {
   const known = Object.values<Option>(serverOptions).find((option) => option.flag === flag)
   const those = Object.values<Option>(liveOptions).map((option) => option.flag)
   return known === undefined
-    ? `there is no limit ${JSON.stringify(flag)}, there are ${those.join(', ')}`
-    : `${flagName(known)} cannot change while the server runs, only ${those.join(', ')} can: give it as a flag`
+    ? `unknown limit ${JSON.stringify(flag)}: expected ${those.join(', ')}`
+    : `${flagName(known)} cannot be reloaded (only ${those.join(', ')} can): pass it as a flag`
 }
 
 function textIn(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw new CliFailure(`the limits in ${path} cannot be read: ${(error as Error).message}`, {
-      advice: 'a file with lines such as max-rate=100',
+    throw new CliFailure(`cannot read the limits file ${path}: ${(error as Error).message}`, {
+      advice: 'write one limit per line, such as max-rate=100',
       exitCode: exitCodes.usage,
     })
   }
@@ -47,6 +47,6 @@ function textIn(path: string): string {
 
 const flawed = (path: string, at: number, info: string): CliFailure =>
   new CliFailure(`${path}, line ${at + 1}: ${info}`, {
-    advice: 'lines such as max-rate=100',
+    advice: 'write one limit per line, such as max-rate=100',
     exitCode: exitCodes.usage,
   })

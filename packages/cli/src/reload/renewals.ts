@@ -21,7 +21,7 @@ interface Teller {
 }
 
 /** The terminal, or the login, in which this process was started may have gone: it stays. */
-const nothingToRead = 'SIGHUP changes nothing: SIGTERM ends this process'
+const nothingToRead = 'SIGHUP ignored: use SIGTERM to stop this process'
 
 export function renewAll(fromFiles: readonly FromFiles[], teller: Teller): void {
   if (fromFiles.length === 0) return teller.note(nothingToRead)
@@ -30,10 +30,10 @@ export function renewAll(fromFiles: readonly FromFiles[], teller: Teller): void 
     try {
       if (renew()) renewed.push(what)
     } catch (error) {
-      teller.warn(`SIGHUP: ${what}: kept as before, because ${(error as Error).message}`)
+      teller.warn(`SIGHUP: ${what} not reloaded: ${(error as Error).message}`)
     }
   }
-  teller.note(`SIGHUP: ${renewed.length === 0 ? 'nothing is new' : `new from now on: ${renewed.join(', ')}`}`)
+  teller.note(`SIGHUP: ${renewed.length === 0 ? 'nothing changed' : `reloaded ${renewed.join(', ')}`}`)
 }
 
 /** @param first what was read when the process began: a pipe can be read only once */

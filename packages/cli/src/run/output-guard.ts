@@ -19,7 +19,7 @@ export function guardOutput(): void {
 function onError(error: NodeJS.ErrnoException): void {
   if (error.code === 'EPIPE' || hasFailed) return
   hasFailed = true
-  const failure = new CliFailure(`standard output cannot be written: ${wordsFor(error)}`, {
+  const failure = new CliFailure(`cannot write to standard output: ${wordsFor(error)}`, {
     exitCode: exitCodes.failed,
   })
   printFailure(failure)
@@ -30,4 +30,4 @@ function onError(error: NodeJS.ErrnoException): void {
 }
 
 const wordsFor = ({ code, message }: NodeJS.ErrnoException): string =>
-  code === 'ENOSPC' ? 'the disk is full' : code === 'EDQUOT' ? 'the disk quota is used up' : message
+  code === 'ENOSPC' ? 'the disk is full' : code === 'EDQUOT' ? 'disk quota exceeded' : message

@@ -15,7 +15,7 @@ export function readSecretFile(path: string): string {
   const text = textOf(bytes)
   const end = text.search(/[\r\n]/)
   const secret = end === -1 ? text : text.slice(0, end)
-  if (secret === '') throw flawed(`${path} has no secret in its first line`)
+  if (secret === '') throw flawed(`the first line of ${path} is empty: expected a secret`)
   if (end === -1 && bytes.length === mostBytes)
     throw flawed(`the first line of ${path} is too long for a secret`)
   return secret
@@ -32,7 +32,7 @@ function readHead(path: string): Buffer {
     return readUpTo(file, mostBytes)
   } catch (error) {
     if (error instanceof CliFailure) throw error
-    throw flawed(`the secret in ${path} cannot be read: ${(error as Error).message}`)
+    throw flawed(`cannot read the secret file ${path}: ${(error as Error).message}`)
   } finally {
     if (file !== undefined) closeSync(file)
   }
@@ -56,12 +56,12 @@ function readUpTo(file: number, limit: number): Buffer {
 
 const readableByOthers = (path: string, mode: number) =>
   new CliFailure(
-    `others on this machine may read or change ${path} (its mode is ${(mode & 0o777).toString(8)}), so it keeps no secret`,
+    `the secret file ${path} is accessible to other users (mode ${(mode & 0o777).toString(8)})`,
     { advice: `chmod 600 ${path}`, exitCode: exitCodes.usage },
   )
 
 const flawed = (message: string) =>
   new CliFailure(message, {
-    advice: 'a file that only you may read, with the secret as its first line',
+    advice: 'put the secret on the first line of a file that only you can read',
     exitCode: exitCodes.usage,
   })

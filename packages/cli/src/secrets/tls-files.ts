@@ -10,7 +10,7 @@ export interface TlsFiles {
   readonly ca: string | undefined
 }
 
-export const tlsAdvice = 'docs/operate/security.md shows how the three files are made'
+export const tlsAdvice = 'see docs/operate/security.md for how to create the three files'
 
 /** A group may read it: that is how systems hand keys to services. */
 const everybodyMayReadOrWrite = 0o007
@@ -25,7 +25,7 @@ export function tlsIdentityFrom({ cert, key, ca }: TlsFiles): TlsIdentity | unde
   try {
     contextOf(identity)
   } catch (error) {
-    throw new CliFailure(`TLS cannot be spoken with ${cert}, ${key} and ${ca}: ${(error as Error).message}`, {
+    throw new CliFailure(`invalid TLS files ${cert}, ${key} and ${ca}: ${(error as Error).message}`, {
       advice: tlsAdvice,
       exitCode: exitCodes.usage,
     })
@@ -41,16 +41,15 @@ export function readPem(path: string, { isKey = false } = {}): Buffer {
     const { mode } = fstatSync(file)
     if (isKey && (mode & everybodyMayReadOrWrite) !== 0 && process.platform !== 'win32') {
       throw new CliFailure(
-        `every user of this machine may read or change the key ${path} (its mode is ${(mode & 0o777).toString(8)})`,
+        `the key file ${path} is accessible to all users (mode ${(mode & 0o777).toString(8)})`,
         { advice: `chmod 600 ${path}`, exitCode: exitCodes.usage },
       )
     }
     return readFileSync(file)
   } catch (error) {
     if (error instanceof CliFailure) throw error
-    throw new CliFailure(`${path} cannot be read: ${(error as Error).message}`, {
-      advice:
-        'files in PEM, as --tls-cert, --tls-key and --tls-ca; docs/operate/security.md shows how they are made',
+    throw new CliFailure(`cannot read ${path}: ${(error as Error).message}`, {
+      advice: 'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md',
       exitCode: exitCodes.usage,
     })
   } finally {

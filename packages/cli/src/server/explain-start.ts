@@ -14,22 +14,25 @@ export function explainStart(error: unknown, { listenPort: port, bindHost, remot
   switch (error.code) {
     case 'port-in-use':
       return new CliFailure(`port ${port} is in use`, {
-        advice: `another port (-lp ${port < 65_535 ? port + 1 : port - 1}), or "jwp tree" to see whether this server runs already`,
+        advice: `use another port (-lp ${port < 65_535 ? port + 1 : port - 1}), or check with "jwp tree" whether this server is already running`,
         exitCode: exitCodes.cannotListen,
       })
     case 'cannot-listen':
       return new CliFailure(error.message, {
-        advice: bindHost === undefined ? 'a port above 1023 (-lp)' : 'another address or port (--bind, -lp)',
+        advice:
+          bindHost === undefined
+            ? 'use a port above 1023 (-lp)'
+            : 'use another address or port (--bind, -lp)',
         exitCode: exitCodes.cannotListen,
       })
     case 'secret-missing':
       return nearby
-        ? new CliFailure(`no server of yours listens on port ${remote.port} of this machine`, {
-            advice: `jwp server -lp ${remote.port} first; or -s <secret>, if another user started it`,
+        ? new CliFailure(`no local server of this user is listening on port ${remote.port}`, {
+            advice: `start jwp server -lp ${remote.port} first, or pass -s <secret> if another user started it`,
             exitCode: exitCodes.unreachable,
           })
-        : new CliFailure(`joining a server on another machine needs its secret`, {
-            advice: `-s <secret> or JWP_PARENT_SECRET=<secret>: the -ms that ${remote?.host}:${remote?.port} was started with`,
+        : new CliFailure('joining a remote server requires its secret', {
+            advice: `-s <secret> or JWP_PARENT_SECRET=<secret>, using the -ms of ${remote?.host}:${remote?.port}`,
             exitCode: exitCodes.usage,
           })
     case 'data':
@@ -46,19 +49,19 @@ export function explainStart(error: unknown, { listenPort: port, bindHost, remot
 
 /** A server that ended by itself, e.g. since the network refused it. */
 export function explainStop(exitCode: number, info: string, { remote }: JoinSettings): CliFailure {
-  const place = remote ? `${remote.host}:${remote.port}` : 'the network'
+  const place = remote ? `${remote.host}:${remote.port}` : 'the cluster'
   // The first match counts: a refusal for a version or level quotes host names, which may contain any of the later words.
   const hints: readonly (readonly [RegExp, string])[] = [
     [
       /no protocol version in common|a log at level \d+ cannot go to/,
-      `the same version of JWP here and at ${place}`,
+      `run the same JWP version here and at ${place}`,
     ],
     [
       /TLS|certificate/,
-      `--tls-cert, --tls-key and --tls-ca: a certificate signed by the CA that ${place} trusts`,
+      `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${place} trusts`,
     ],
-    [/secret/, `-s <secret>: the -ms that ${place} was started with`],
-    [/name/, 'another --name (or -lp), or wait until the network has noticed that the old server is gone'],
+    [/secret/, `-s <secret>, using the -ms of ${place}`],
+    [/name/, 'use another --name (or -lp), or wait until the old server has timed out'],
   ]
   const advice = hints.find(([pattern]) => pattern.test(info))?.[1]
   return new CliFailure(info, { ...(advice && { advice }), exitCode: exitCode as ExitCode })

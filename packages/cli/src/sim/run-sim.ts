@@ -33,8 +33,8 @@ export async function runSim(settings: SimSettings): Promise<void> {
     onProgress({ done, of, failed }) {
       if (!isShown || performance.now() - shownMs < progressEveryMs) return
       shownMs = performance.now()
-      const broken = failed > 0 ? palette('red', ` · ${grouped(failed)} with broken promises`) : ''
-      progress.show([`${palette('dim', `world ${grouped(done)} of ${grouped(of)}`)}${broken}`])
+      const broken = failed > 0 ? palette('red', ` · ${grouped(failed)} with violations`) : ''
+      progress.show([`${palette('dim', `run ${grouped(done)} of ${grouped(of)}`)}${broken}`])
     },
   })
   progress.end('clear')
@@ -48,5 +48,5 @@ const progressEveryMs = 200
 function keepTranscript(seed: number, lines: readonly string[]): void {
   const file = `jwp-sim-${seed}.txt`
   writeFileSync(file, `${lines.join('\n')}\n`)
-  process.stderr.write(`what happened in it: ${file}\n`)
+  process.stderr.write(`trace written to ${file}\n`)
 }

@@ -10,7 +10,7 @@ export async function showSeed(seed: number, faults: FaultMix): Promise<void> {
   const page = await openPlayground(builtSite())
   const address = `${page.address}play#seed=${seed}&faults=${faults}`
   process.stdout.write(`${address}\n`)
-  if (!(await openBrowser(address))) process.stderr.write('open it in a browser; Ctrl-C ends this\n')
+  if (!(await openBrowser(address))) process.stderr.write('open it in a browser; Ctrl-C to stop\n')
   await requests.first
   page.close()
   requests.ignore()

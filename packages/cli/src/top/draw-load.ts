@@ -79,7 +79,7 @@ function totals({ servers, silent }: NetworkLoad): string {
     servers.reduce((all, server) => all + read(server), 0)
   return [
     counted(servers.length, 'server'),
-    ...(silent.length > 0 ? [`${silent.length} silent`] : []),
+    ...(silent.length > 0 ? [`${silent.length} unreachable`] : []),
     counted(
       sum(({ clients }) => clients),
       'client',
@@ -89,18 +89,18 @@ function totals({ servers, silent }: NetworkLoad): string {
 }
 
 function logInWords(log: LogNow | undefined): string {
-  if (log === undefined) return 'no server answers'
-  return `log: ${counted(log.entries, 'entry', 'entries')}, ${short(log.bytes)}B, kept ${holderInWords(log.heldBy)}`
+  if (log === undefined) return 'no server reachable'
+  return `log: ${counted(log.entries, 'entry', 'entries')}, ${short(log.bytes)}B, retained ${holderInWords(log.heldBy)}`
 }
 
 function holderInWords(holder: Holder): string {
   switch (holder.kind) {
     case 'retention':
-      return 'for as long as the retention says'
+      return 'by the retention policy'
     case 'server':
-      return `because ${visibleText(holder.name)} has not got it: ${grouped(holder.behind)} behind`
+      return `for ${visibleText(holder.name)}, which is ${grouped(holder.behind)} behind`
     case 'reader':
-      return `for ${readerName(holder)}, who is away`
+      return `for ${readerName(holder)}, who is offline`
   }
 }
 
@@ -117,7 +117,7 @@ function serversOf({ servers, silent }: NetworkLoad, sortedBy: SortKey): Section
     sorted.map((server) => columns.map(({ show }) => show(server))),
   )
   const missing = silent.map(
-    ({ endpoint, reason }) => `${endpoint.hostname}:${endpoint.port} is silent: ${reason}`,
+    ({ endpoint, reason }) => `${endpoint.hostname}:${endpoint.port} is unreachable: ${reason}`,
   )
   return { head: table.head, rows: [...table.rows, ...missing.map(visibleText)] }
 }
@@ -129,7 +129,7 @@ function topicsOf(topics: readonly TopicLoad[], sortedBy: SortKey): Section {
   return tableOf(
     ['TOPIC', 'IN/s', 'OUT/s'],
     sorted.map((each) => [
-      each.topic === undefined ? '(none: for everybody)' : visibleText(each.topic),
+      each.topic === undefined ? '(broadcast)' : visibleText(each.topic),
       short(each.in),
       each.out === undefined ? '–' : short(each.out),
     ]),

@@ -36,7 +36,7 @@ export function drawMessage(message: TracedMessage, columns: number, palette: Pa
       ? []
       : [`${indent}${cutText(visibleText(activity), columns - indent.length)}`]),
     ...textColumns(rows, palette).map((line) => indent + line),
-    ...missing.map((name) => `${indent}${palette('yellow', `${visibleText(name)} has said nothing of it`)}`),
+    ...missing.map((name) => `${indent}${palette('yellow', `no report from ${visibleText(name)}`)}`),
   ]
 }
 
@@ -45,8 +45,8 @@ function headline(message: TracedMessage, palette: Palette): string {
   const time = new Date(unixMs)
   const clock = `${time.toTimeString().slice(0, 8)}.${String(time.getMilliseconds()).padStart(3, '0')}`
   const more = passedOver > 0 ? `, ${grouped(passedOver)} skipped` : ''
-  const about = topic === undefined ? 'for everybody' : visibleText(topic)
-  return `${palette('dim', clock)} ${palette('bold', about)} from ${palette('cyan', visibleText(user))}, ${counted(bytes, 'byte')}, place ${grouped(index)}${more}`
+  const about = topic === undefined ? '(broadcast)' : visibleText(topic)
+  return `${palette('dim', clock)} ${palette('bold', about)} from ${palette('cyan', visibleText(user))}, ${counted(bytes, 'byte')}, index ${grouped(index)}${more}`
 }
 
 function cellsOf({

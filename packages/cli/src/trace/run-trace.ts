@@ -89,7 +89,7 @@ class Tracer {
     await Promise.all([...look.loads.values()].map((load) => this.#follow(load)))
     this.#tellWatches(look)
     if (process.stdout.isTTY && !this.#settings.json)
-      complain(`following messages at ${this.#followed.size} servers; Ctrl-C ends`)
+      complain(`tracing on ${this.#followed.size} servers; Ctrl-C to stop`)
     this.#printing = setInterval(() => this.#print(), printEveryMs)
     this.#looking = keepDrawing(
       lookEveryMs,
@@ -119,9 +119,9 @@ class Tracer {
     for (const { status } of loads.values()) {
       const { aheadMs, uncertainMs } = this.#watches.of(status.id)
       if (Math.abs(aheadMs) < worthTellingMs) continue
-      const way = aheadMs > 0 ? 'ahead' : 'behind'
+      const way = aheadMs > 0 ? 'ahead of' : 'behind'
       complain(
-        `the watch of ${visibleText(status.name)} is ${Math.abs(aheadMs).toFixed(1)} ms ${way} of ours: its times are corrected, give or take ${uncertainMs.toFixed(1)} ms`,
+        `the clock of ${visibleText(status.name)} is ${Math.abs(aheadMs).toFixed(1)} ms ${way} ours: times are corrected to within ${uncertainMs.toFixed(1)} ms`,
       )
     }
   }
@@ -147,7 +147,7 @@ class Tracer {
     if (word.says === 'begins') return this.#timelines.follows({ id, name, from: word.from })
     const late = this.#timelines.heard(id, byOurWatch(word, this.#watches.of(id).aheadMs), steadyUnixMs())
     if (late !== undefined && !this.#settings.json)
-      complain(`place ${late.passage.index}: only now ${visibleText(name)} tells of it`)
+      complain(`index ${late.passage.index}: late report from ${visibleText(name)}`)
   }
 
   #print(): void {

@@ -81,7 +81,7 @@ function summary(view: NetworkView): string {
   const roots = view.servers.filter((status) => status.role === 'root')
   const clients = view.servers.reduce((sum, status) => sum + status.clients, 0)
   const parts = [counted(view.servers.length, 'server'), counted(clients, 'client')]
-  if (view.silent.length > 0) parts.push(`${view.silent.length} silent`)
+  if (view.silent.length > 0) parts.push(`${view.silent.length} unreachable`)
   if (roots.length === 0) parts.push('no root')
   if (roots.length > 1) parts.push(`${roots.length} separate trees`)
   if (roots.length === 1) {

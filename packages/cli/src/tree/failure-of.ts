@@ -4,13 +4,12 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 
 const advice: Readonly<Record<NoStatus['why'], string>> = {
-  secret: 'its secret (the -ms it was started with) as -s or JWP_PARENT_SECRET',
-  tls: '--tls-cert, --tls-key and --tls-ca, as for a server of that network',
-  version: 'jwp tree of the same version as that server',
-  'no-tls': 'without --tls-cert, --tls-key and --tls-ca, if that network speaks no TLS',
-  untrusted:
-    '--tls-ca <file> with the CA of that network, and a certificate that it signed as --tls-cert and --tls-key',
-  unreachable: 'jwp tree with the address of a server that runs',
+  secret: "pass that server's secret (its -ms) with -s or JWP_PARENT_SECRET",
+  tls: "pass the cluster's --tls-cert, --tls-key and --tls-ca",
+  version: 'use the same JWP version as that server',
+  'no-tls': 'omit --tls-cert, --tls-key and --tls-ca if the cluster does not use TLS',
+  untrusted: "pass the cluster's CA as --tls-ca, and a certificate signed by it as --tls-cert and --tls-key",
+  unreachable: 'jwp tree <host:port> with the address of a running server',
 }
 
 const isRefusal: readonly NoStatus['why'][] = ['secret', 'tls', 'version']

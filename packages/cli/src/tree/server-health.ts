@@ -15,7 +15,7 @@ export function healthOf(status: ServerStatus): Health {
   if (status.draining) return { text: drainWords(status), style: 'yellow' }
   if (status.role === 'orphan') return { text: `looking for a parent${waiting(status)}`, style: 'yellow' }
   if (status.clock.mode === 'hybrid') {
-    return { text: `no answer from the clock ${status.clock.host}:${status.clock.port}`, style: 'yellow' }
+    return { text: `clock ${status.clock.host}:${status.clock.port} unreachable`, style: 'yellow' }
   }
   if (status.pending >= pendingWorthShowing) return { text: `busy${waiting(status)}`, style: 'yellow' }
   return { text: 'ok', style: 'green' }
@@ -26,4 +26,4 @@ const drainWords = ({ role, clients, children }: ServerStatus): string =>
   role === 'child' && clients === 0 && children.length === 0 ? 'drained' : 'draining'
 
 const waiting = (status: ServerStatus) =>
-  status.pending > 0 ? `, ${status.pending.toLocaleString('en-US')} waiting` : ''
+  status.pending > 0 ? `, ${status.pending.toLocaleString('en-US')} pending` : ''

@@ -29,9 +29,9 @@ function namedServer(address: string, secret: string | undefined): StatusTarget 
     throw new CliFailure(
       isLoopbackHost(hostname)
         ? `the local keyring has no secret for ${hostname}:${port}`
-        : `a server on another machine asks for its secret`,
+        : 'a remote server requires its secret',
       {
-        advice: `jwp tree ${address} -s <secret>, the one that server was started with (-ms)`,
+        advice: `jwp tree ${address} -s <secret>, using that server's -ms`,
         exitCode: isLoopbackHost(hostname) ? exitCodes.unreachable : exitCodes.refused,
       },
     )
@@ -55,8 +55,8 @@ function everyLocalServer(): StatusTarget[] {
     secret,
   }))
   if (servers.length > 0) return servers
-  throw new CliFailure('no server of yours runs on this machine', {
-    advice: 'jwp up, or jwp tree <host:port> -s <secret> for a network elsewhere',
+  throw new CliFailure('no local server found for this user', {
+    advice: 'jwp up, or jwp tree <host:port> -s <secret> for a remote cluster',
     exitCode: exitCodes.unreachable,
   })
 }
@@ -66,7 +66,7 @@ function localServers(): LocalServer[] {
     return listLocalServers()
   } catch (error) {
     throw new CliFailure(`the local keyring cannot be read: ${describeTrouble(error)}`, {
-      advice: 'jwp tree <host:port> -s <secret>, or JWP_RUNTIME_DIR set to a folder of your own',
+      advice: 'jwp tree <host:port> -s <secret>, or set JWP_RUNTIME_DIR to a directory you own',
       exitCode: exitCodes.unreachable,
     })
   }

@@ -46,7 +46,7 @@ const redrawEveryMs = 250
 export async function runUp(settings: UpSettings): Promise<void> {
   const lastPort = settings.firstPort + settings.count - 1
   if (lastPort > 65_535 || (settings.clockPort >= settings.firstPort && settings.clockPort <= lastPort)) {
-    throw new CliFailure('the clock and every server need a port of their own, 65535 at most', {
+    throw new CliFailure('the clock and each server need distinct ports, at most 65535', {
       advice: `--port-base ${defaultServerPort} --clock-port ${defaultClockPort}`,
       exitCode: exitCodes.usage,
     })
@@ -68,12 +68,12 @@ export async function runUp(settings: UpSettings): Promise<void> {
     onLine: (label, line) => region.say(settings.json ? visibleJson(line) : `${prefix(label)} ${told(line)}`),
     onUnexpectedEnd: (label) => {
       died += 1
-      region.say(`${prefix(label)} ${palette('red', 'has ended')}`)
+      region.say(`${prefix(label)} ${palette('red', 'exited')}`)
     },
   })
   const requests = endRequests((request) => {
-    const hint = request === 'SIGINT' ? ' (Ctrl-C again ends everything at once)' : ''
-    if (!settings.json) region.say(`ending in order${hint}`)
+    const hint = request === 'SIGINT' ? ' (Ctrl-C again to force)' : ''
+    if (!settings.json) region.say(`shutting down gracefully${hint}`)
   })
   // A second Ctrl-C ends this process without further words; no child may be left behind then.
   process.once('exit', () => network.endAtOnce())
@@ -85,8 +85,8 @@ export async function runUp(settings: UpSettings): Promise<void> {
     const started = network.listening().then(() => 'listening' as const)
     if ((await Promise.race([started, requests.first])) === 'listening') {
       if (!settings.json) {
-        region.say(`${counted(plan.servers.length, 'server')} up. Ctrl-C ends them.`)
-        region.say(`Talk there, in another terminal: ${clientCommand(settings)}`)
+        region.say(`${counted(plan.servers.length, 'server')} up. Ctrl-C to stop.`)
+        region.say(`Connect from another terminal: ${clientCommand(settings)}`)
       }
       if (settings.open) {
         const say = (line: string): void => region.say(settings.json ? JSON.stringify({ info: line }) : line)
@@ -115,7 +115,7 @@ export async function runUp(settings: UpSettings): Promise<void> {
     requests.ignore()
   }
   if (died > 0) {
-    throw new CliFailure(`${counted(died, 'process', 'processes')} ended unasked`, {
+    throw new CliFailure(`${counted(died, 'process', 'processes')} exited unexpectedly`, {
       exitCode: exitCodes.failed,
     })
   }
@@ -128,7 +128,7 @@ const told = (line: string): string => visibleText(stripVTControlCharacters(line
 function inOurFlags(error: unknown, settings: UpSettings): unknown {
   if (!(error instanceof CliFailure) || error.exitCode !== exitCodes.cannotListen) return error
   return new CliFailure(error.message, {
-    advice: `other ports, such as --port-base ${otherPort(settings.firstPort)} --clock-port ${otherPort(settings.clockPort)}; or "jwp tree" to see what runs already`,
+    advice: `use other ports, such as --port-base ${otherPort(settings.firstPort)} --clock-port ${otherPort(settings.clockPort)}, or check with "jwp tree" what is already running`,
     exitCode: error.exitCode,
     cause: error,
   })

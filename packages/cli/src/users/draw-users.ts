@@ -32,7 +32,7 @@ export function sessionLines(sessions: readonly NetworkSession[]): string[] {
     sessions.map(({ username, device = '', server, address = '', sinceMs, behind }) =>
       cells(
         ...[username, device, `at ${server}`, `since ${timeIn(sinceMs)}`, `from ${address}`],
-        behind === 0 ? '' : `${counted(behind, 'activity', 'activities')} behind`,
+        behind === 0 ? '' : `${counted(behind, 'message')} behind`,
       ),
     ),
   )
@@ -47,7 +47,7 @@ export function knownUserLines({ username, banned, recipients }: KnownUser): str
       servers.length > 0
         ? `at ${servers.join(', ')}`
         : `away${awaySince === undefined ? '' : ` since ${timeIn(unixMsOfTimestamp(awaySince))}`}`,
-      owed === 0 ? '' : `up to ${counted(owed, 'activity', 'activities')} owed`,
+      owed === 0 ? '' : `up to ${counted(owed, 'message')} pending`,
     ),
   )
   return drawn([cells(username, state.join(', ')), ...rows])

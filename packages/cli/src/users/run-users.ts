@@ -27,11 +27,11 @@ type Change = (typeof changes)[number]
 export async function runUsers(asked: UsersRequest): Promise<void> {
   const { action, name } = asked
   if (action === 'list' && name === undefined) return asked.all ? listAll(asked) : listOnline(asked)
-  if (action === 'list') throw wrong('list takes no name: show tells of one user')
+  if (action === 'list') throw wrong('list takes no user name; use show for one user')
   const change = changes.find((known) => known === action)
   if (change === undefined && action !== 'show')
-    throw wrong(`${JSON.stringify(action)} is none of list, show, ${changes.join(', ')}`)
-  if (name === undefined) throw wrong(`${action} needs the name of a user`)
+    throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, ${changes.join(', ')}`)
+  if (name === undefined) throw wrong(`${action} requires a user name`)
   if (change === undefined) await show(name, asked)
   else await make(change, name, asked)
 }
@@ -42,9 +42,9 @@ const wrong = (info: string): CliFailure =>
 async function listOnline(asked: UsersRequest): Promise<void> {
   const { sessions, silent } = await networkSessions(asked)
   if (asked.json) print(visibleJson(JSON.stringify({ sessions, silent })))
-  else print(sessions.length === 0 ? 'no user is online' : sessionLines(sessions).join('\n'))
+  else print(sessions.length === 0 ? 'no users online' : sessionLines(sessions).join('\n'))
   for (const { endpoint, reason } of silent)
-    process.stderr.write(visibleLines(`not asked: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
+    process.stderr.write(visibleLines(`unreachable: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
 }
 
 async function listAll(asked: UsersRequest): Promise<void> {
@@ -54,8 +54,8 @@ async function listAll(asked: UsersRequest): Promise<void> {
   }
   if (asked.json) return print(visibleJson(JSON.stringify({ users, more })))
   for (const user of users) print(knownUserLines(user).join('\n'))
-  if (users.length === 0) print('no user is registered')
-  if (more > 0) process.stderr.write(`and ${more} more, which "jwp users show NAME" tells of\n`)
+  if (users.length === 0) print('no registered users')
+  if (more > 0) process.stderr.write(`and ${more} more; use "jwp users show NAME" to look one up\n`)
 }
 
 async function show(name: string, asked: UsersRequest): Promise<void> {
@@ -72,10 +72,10 @@ async function make(does: Change, username: string, asked: UsersRequest): Promis
   const secret = does === 'passwd' ? (asked.newSecret ?? randomBytes(12).toString('base64url')) : undefined
   const change = { username, does, secret, why: asked.reason, by: operatorName(asked.as) }
   const { index } = await ask(asked, '/users', change)
-  print(`done: it holds behind place ${String(index)} of the log`)
+  print(`done: applies after log index ${String(index)}`)
   // On stderr, so that it never ends in a file of answers.
   if (secret !== undefined && asked.newSecret === undefined)
-    process.stderr.write(`${visibleText(username)} has the secret ${secret}\n`)
+    process.stderr.write(`new password for ${visibleText(username)}: ${secret}\n`)
 }
 
 async function ask(asked: UsersRequest, path: string, change?: object): Promise<Record<string, unknown>> {

@@ -81,7 +81,7 @@ export function homeServers(needsTls: boolean): readonly string[] {
 
 /** @throws Error for a CA: a page cannot choose whom its browser trusts. */
 export function dialTlsOf(tls: { readonly ca?: unknown } | undefined): true | undefined {
-  if (tls?.ca !== undefined) throw new Error('a browser trusts the CAs of its system only')
+  if (tls?.ca !== undefined) throw new Error('browsers trust only the system CAs')
   // From a page that came over TLS nothing else is allowed.
   return tls !== undefined || (typeof location !== 'undefined' && location.protocol === 'https:')
     ? true
@@ -100,7 +100,7 @@ export function dialServer(
   }
   // Browsers do not tell pages why.
   socket.onclose = () => {
-    outcome.onFailure(`${hostname}:${port} cannot be reached, or does not let this page in`)
+    outcome.onFailure(`${hostname}:${port} is unreachable, or does not allow this page's origin`)
   }
   return {
     cancel: () => {

@@ -87,7 +87,7 @@ export class WebSocketLine implements ServerLine {
     try {
       value = JSON.parse(line)
     } catch {
-      return this.onUnreadable?.('it is no JSON', line.slice(-maxPlaceBytes))
+      return this.onUnreadable?.('invalid JSON', line.slice(-maxPlaceBytes))
     }
     this.onValue?.(value, line.length)
   }

@@ -27,16 +27,18 @@ export function copyActivity(original: unknown, hasTopic: boolean): ActivityCopy
   try {
     text = JSON.stringify(original)
   } catch (error) {
-    return refused(`this activity is no JSON: ${error instanceof Error ? error.message : String(error)}`)
+    return refused(
+      `the activity cannot be serialised as JSON: ${error instanceof Error ? error.message : String(error)}`,
+    )
   }
-  if (text?.startsWith('{') !== true) return refused('an activity is a JSON object')
-  if (isLongerThan(text, limitBytes)) return refused(`an activity takes at most ${limitBytes} bytes`)
+  if (text?.startsWith('{') !== true) return refused('an activity must be a JSON object')
+  if (isLongerThan(text, limitBytes)) return refused(`the activity exceeds ${limitBytes} bytes`)
   const whyNot = whyTooLong(finishedBytes(text), envelopeBytes + 6 * maxUsernameBytes)
   if (whyNot !== undefined) return refused(whyNot)
   const activity = JSON.parse(text) as Activity
   // The line around it is one level more.
   if (text.length > 2 * maxJsonDepth && depthOf(activity) >= maxJsonDepth)
-    return refused(`an activity is nested at most ${maxJsonDepth - 1} deep`)
+    return refused(`the activity is nested deeper than ${maxJsonDepth - 1} levels`)
   return { ok: true, activity, bytes: text.length }
 }
 

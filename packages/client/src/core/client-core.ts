@@ -298,7 +298,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   #reading(paused: boolean): void {
     this.#readFlow.isFull = paused
     if (!paused && this.#readFlow.hasSkipped)
-      this.#search.comeBack('reconnecting to fetch activities that did not fit into the queue')
+      this.#search.comeBack('reconnecting to fetch messages that overflowed the queue')
   }
 
   #adjustReading(): void {

@@ -70,13 +70,14 @@ export class Liveness {
   verdict(nowMs: number): Verdict | undefined {
     const { ackWaitMs, silenceLimitMs } = this.#limits
     if (nowMs >= this.#ackDeadlineMs())
-      return { is: 'leave', why: `the server has logged no message of this client for ${ackWaitMs} ms` }
+      return { is: 'leave', why: `no message was committed within ${ackWaitMs} ms` }
     if (this.#isPaused && nowMs >= this.#saidMs + sayEveryMs) {
       this.#saidMs = nowMs
       return { is: 'ping' }
     }
     if (nowMs < this.#silenceDeadlineMs()) return undefined
-    if (this.#pingedMs !== undefined) return { is: 'leave', why: `silent for ${silenceLimitMs} ms` }
+    if (this.#pingedMs !== undefined)
+      return { is: 'leave', why: `heartbeat timeout after ${silenceLimitMs} ms` }
     this.#pingedMs = nowMs
     return { is: 'ping' }
   }

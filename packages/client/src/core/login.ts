@@ -92,7 +92,7 @@ export class Login {
   succeeded(fields: Fields): void {
     const { search, own, progress, stop } = this.#needs
     const welcome = welcomeOf(fields)
-    if (welcome === undefined) return search.leave('it does not offer the features ack and resume')
+    if (welcome === undefined) return search.leave('it does not support the features ack and resume')
     const { phase } = search
     if (phase.is !== 'logging-in') return
     const { version } = welcome
@@ -105,7 +105,7 @@ export class Login {
     this.#needs.renewal.granted(fields)
     this.#serverHasTopics = welcome.hasTopics
     const lacking = this.#lacking(welcome)
-    if (lacking !== undefined) return search.leave(`it does not know ${lacking}`)
+    if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)
     const resumed = this.#session !== undefined
     // What we publish has a name of its own, also in a session that another program has begun.
     this.#session = { token: welcome.session, publisher: welcome.publisher }
@@ -165,7 +165,7 @@ export class Login {
     publishing.fail({ ...own.renumber(), unsent: [] }, 'every server lags behind what was kept for it')
     outbox.report({
       event: 'warning',
-      info: 'the network has lost what this session sent: a new session begins',
+      info: "the cluster has lost this session's messages: a new session begins",
     })
     search.comeBack('a new session is needed')
   }

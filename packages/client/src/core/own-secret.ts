@@ -46,8 +46,8 @@ export class OwnSecret {
   }
 
   change(old: string, secret: string): void {
-    if (this.#needs.options.username === anonymous) return this.#fail('anonymous has no secret', false)
-    if (this.#asked !== undefined) return this.#fail('another change is under way', false)
+    if (this.#needs.options.username === anonymous) return this.#fail('anonymous has no password', false)
+    if (this.#asked !== undefined) return this.#fail('another password change is in progress', false)
     this.#asked = { old, new: secret }
     if (this.#needs.isOnline()) this.#ask()
   }
@@ -77,7 +77,7 @@ export class OwnSecret {
   /** The server has not understood us. */
   wasInvalid(info: string): void {
     if (info.includes(unknownCommand))
-      this.refused(`the secret was not changed: this server cannot do that yet (${info})`)
+      this.refused(`the secret was not changed: this server does not support PASSWD (${info})`)
   }
 
   /** We may not log in, or no longer. True: with another secret we may. */

@@ -34,7 +34,7 @@ export class Presence {
     const { options, outbox, search, progress } = this.#needs
     if (!options.presence) return
     const line = presenceOf(fields)
-    if (line === undefined) return search.leave('a presence without its place')
+    if (line === undefined) return search.leave('a presence event without a log index')
     progress.arrivedAt(line)
     progress.confirmIfDue()
     const { username, online, timestamp } = line

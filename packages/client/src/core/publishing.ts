@@ -41,7 +41,7 @@ export class Publishing {
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
     else if (!own.add({ ticket, activity: copy.activity, topic, retain, bytes: copy.bytes }))
-      outbox.failed(ticket, false, 'too many messages wait already')
+      outbox.failed(ticket, false, 'too many pending messages')
     else this.fillWindow()
   }
 
@@ -127,7 +127,7 @@ export class Publishing {
 
   #whyNotTo(topic: string): string | undefined {
     if (this.#needs.search.isOnline && !this.#needs.serverHasTopics())
-      return 'this server does not know topics'
+      return 'this server does not support topics'
     return whyNoTopic(topic)
   }
 }

@@ -43,7 +43,7 @@ export class Receiving {
     if (broadcast === undefined) {
       const place = linePositionOf(fields)
       return place === undefined
-        ? search.leave('a broadcast without its place')
+        ? search.leave('a broadcast without a log index')
         : this.#passOver(place, 'it has no activity object')
     }
     if (broadcast.past !== undefined) return this.#past(broadcast, bytes)
@@ -80,7 +80,7 @@ export class Receiving {
 
   epoch(fields: Fields): void {
     const place = epochOf(fields)
-    if (place === undefined) return this.#needs.search.leave('an epoch without its place')
+    if (place === undefined) return this.#needs.search.leave('an epoch without a log index')
     this.#needs.progress.arrivedAt(place)
     this.#needs.progress.confirmIfDue()
   }
@@ -89,7 +89,7 @@ export class Receiving {
     const { search, readFlow, progress, outbox } = this.#needs
     const standing = lineageOf(lineage)
     if (!isCount(from) || !isCount(to) || !isCount(missed) || standing === undefined)
-      return search.leave('a gap without its place')
+      return search.leave('a gap without a log index')
     if (readFlow.hasSkipped) return
     progress.jumpTo(standing, from)
     if (missed > 0) this.#needs.subscribing.missed(from, to, false)

@@ -127,7 +127,7 @@ export class ServerSearch {
 
   redirected(to: Endpoint | undefined): void {
     const { outbox, retryBudget, time } = this.#needs
-    if (to === undefined) return this.leave('a redirect to nowhere')
+    if (to === undefined) return this.leave('a redirect without a valid address')
     outbox.report({ event: 'redirected', to })
     if (!retryBudget.spendOnRedirect(isStable(this.#phase, time.nowMs))) return this.leave('it redirected us')
     if ('endpoint' in this.#phase) this.#route.closed(this.#phase.endpoint)

@@ -71,7 +71,7 @@ export class Subscribing {
       else cursors.close(input.subscription, (filter) => this.#durable.staysKept(filter))
     }
     if (!search.isOnline) return
-    if (!serverHasTopics()) return search.leave('it does not know topics')
+    if (!serverHasTopics()) return search.leave('it does not support topics')
     this.#hold(this.#filters.confirmedOf(type === 'subscribe' ? filters : []))
     this.#tellChanges()
   }
@@ -200,7 +200,7 @@ export class Subscribing {
       const from = (wish.from?.index ?? 0) + 1
       return this.#needs.outbox.report({ event: 'gap', from, to: this.#needs.progress.end, missed })
     }
-    const info = `of what was said before the subscription, up to ${missed} activities are kept no longer`
+    const info = `up to ${missed} messages from before the subscription are past retention`
     this.#needs.outbox.report({ event: 'warning', info })
   }
 
@@ -219,7 +219,7 @@ export class Subscribing {
     const kept = filters.filter((filter) => this.#durable.isKept(filter))
     if (kept.length > 0) {
       const mayNot = `${user} may not read ${kept.join(', ')} now`
-      outbox.report({ event: 'warning', info: `${mayNot}: nothing of it comes until that is allowed again` })
+      outbox.report({ event: 'warning', info: `${mayNot}: delivery is suspended until access is restored` })
     }
     const wanted = this.#filters.refuse(filters.filter((filter) => !kept.includes(filter)))
     if (wanted.length === 0) return kept

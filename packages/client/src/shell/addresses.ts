@@ -17,7 +17,7 @@ export function endpointsFrom({
   const given: unknown = servers ?? homeServers(tls !== undefined)
   const list: readonly unknown[] = Array.isArray(given) ? given : [given]
   if (list.length === 0)
-    throw new BadOption("servers: at least one is needed, such as servers: ['localhost:3781']")
+    throw new BadOption("servers: at least one is required, such as servers: ['localhost:3781']")
   const endpoints = list.map(endpointFrom)
   const plain = endpoints.find(({ url }) => url?.startsWith('ws:'))
   if (plain !== undefined && tls !== undefined)
@@ -30,7 +30,7 @@ function endpointFrom(server: unknown): Endpoint {
   const { host, port } = typeof server === 'string' ? partsOf(server) : hostAndPortIn(server)
   if (typeof host === 'string' && host !== '' && isPort(port)) return { hostname: host, port }
   throw new BadOption(
-    `servers: ${shown(server)} is no address: write 'host:port' or { host, port }, with a port from 1 to 65535, or a ws:// or wss:// URL`,
+    `servers: invalid address ${shown(server)}: use 'host:port' or { host, port }, with a port from 1 to 65535, or a ws:// or wss:// URL`,
   )
 }
 

@@ -25,7 +25,7 @@ export const checkRegisterOptions = (options: unknown): void => {
   checkAll('register', example, registerChecks, options)
   for (const option of ['username', 'secret'] as const)
     if ((options as Partial<RegisterOptions>)[option] === undefined)
-      throw new BadOption(`register needs a ${option}: register(${shown(example)})`)
+      throw new BadOption(`register requires a ${option}: register(${shown(example)})`)
 }
 
 /** @throws BadOption */
@@ -33,9 +33,7 @@ export const checkSendOptions = (options: unknown): void => {
   checkAll('send', { withinMs: 5_000 }, { topic: topicName, retain: flag, withinMs: milliseconds }, options)
   const { topic, retain } = options as { topic?: string; retain?: boolean }
   if (retain === true && topic === undefined)
-    throw new BadOption(
-      `only what has a topic can be retained: send(activity, ${shown({ topic: 'lamp', retain: true })})`,
-    )
+    throw new BadOption(`retain requires a topic: send(activity, ${shown({ topic: 'lamp', retain: true })})`)
 }
 
 /** @throws BadOption */
@@ -62,7 +60,7 @@ export function checkSubscribeOptions(
   if (options.durable !== true) return false
   if (username === anonymous || device === undefined)
     throw new BadOption(
-      `a durable subscription belongs to a device of a user: connect(${shown({ username: 'aaron', secret: '...', device: 'phone' })})`,
+      `a durable subscription requires a user and a device: connect(${shown({ username: 'aaron', secret: '...', device: 'phone' })})`,
     )
   return true
 }
@@ -73,7 +71,7 @@ export function checkFilters(filters: unknown, others: ReadonlyMap<string, unkno
   if (list.length === 0) throw new BadOption("subscribe needs a filter, such as subscribe('team/#')")
   for (const filter of list) {
     const whyNot = whyNoFilter(filter)
-    if (whyNot !== undefined) throw new BadOption(`subscribe: ${shown(filter)} is no filter: ${whyNot}`)
+    if (whyNot !== undefined) throw new BadOption(`subscribe: invalid filter ${shown(filter)}: ${whyNot}`)
   }
   const chosen = [...new Set(list as readonly string[])]
   if (others.size + chosen.filter((filter) => !others.has(filter)).length > maxFilters)
@@ -88,9 +86,7 @@ function checkAll<Options>(
   options: unknown,
 ): asserts options is Options {
   if (!isObject(options))
-    throw new BadOption(
-      `${call} takes an object of options, such as ${shown(example)}, not ${shown(options)}`,
-    )
+    throw new BadOption(`${call} takes an options object, such as ${shown(example)}, not ${shown(options)}`)
   for (const [option, value] of Object.entries(options)) {
     const check = Object.hasOwn(checks, option) ? checks[option as keyof Options] : undefined
     if (check === undefined)
@@ -100,7 +96,7 @@ function checkAll<Options>(
 }
 
 const text: Check = (value, option) => {
-  if (typeof value !== 'string') throw new BadOption(`${option} is a text, not ${shown(value)}`)
+  if (typeof value !== 'string') throw new BadOption(`${option} must be a string, not ${shown(value)}`)
 }
 
 const filledText: Check = (value, option) => {
@@ -113,17 +109,17 @@ const textOrFunction: Check = (value, option) => {
 }
 
 const flag: Check = (value, option) => {
-  if (typeof value !== 'boolean') throw new BadOption(`${option} is true or false, not ${shown(value)}`)
+  if (typeof value !== 'boolean') throw new BadOption(`${option} must be true or false, not ${shown(value)}`)
 }
 
 const milliseconds: Check = (value, option) => {
   if (typeof value !== 'number' || !(value >= 0))
-    throw new BadOption(`${option} is a number of milliseconds, 0 or more, not ${shown(value)}`)
+    throw new BadOption(`${option} must be a number of milliseconds, 0 or more, not ${shown(value)}`)
 }
 
 const topicName: Check = (value, option) => {
   const whyNot = whyNoTopic(value)
-  if (whyNot !== undefined) throw new BadOption(`${option}: ${shown(value)} is no topic: ${whyNot}`)
+  if (whyNot !== undefined) throw new BadOption(`${option}: invalid topic ${shown(value)}: ${whyNot}`)
 }
 
 const deviceName: Check = (value, option) => {
@@ -143,47 +139,47 @@ const replayStart: Check = (value, option) => {
         ? typeof epoch === 'string' && Number.isSafeInteger(index) && (index as number) >= 0
         : typeof unixMs === 'number' && Math.abs(unixMs) <= maxUnixMs
   if (!isStart)
-    throw new BadOption(`${option} is { last: 10 }, { time } or { epoch, index }, not ${shown(value)}`)
+    throw new BadOption(`${option} must be { last: 10 }, { time } or { epoch, index }, not ${shown(value)}`)
 }
 
 const atLeastOne: Check = (value, option) => {
   if (typeof value !== 'number' || !(value >= 1))
-    throw new BadOption(`${option} is a number, 1 or more, not ${shown(value)}`)
+    throw new BadOption(`${option} must be a number, 1 or more, not ${shown(value)}`)
 }
 
 const wholeNumber: Check = (value, option) => {
   if (!Number.isSafeInteger(value) || (value as number) < 1)
-    throw new BadOption(`${option} is a whole number, 1 or more, not ${shown(value)}`)
+    throw new BadOption(`${option} must be an integer, 1 or more, not ${shown(value)}`)
 }
 
 const ackLevel: Check = (value, option) => {
   if (!ackLevels.some((level) => level === value))
-    throw new BadOption(`${option} is one of ${ackLevels.join(', ')}, not ${shown(value)}`)
+    throw new BadOption(`${option} must be one of ${ackLevels.join(', ')}, not ${shown(value)}`)
 }
 
 const signal: Check = (value, option) => {
   if (!isObject(value) || typeof value['aborted'] !== 'boolean')
-    throw new BadOption(`${option} is an AbortSignal, not ${shown(value)}`)
+    throw new BadOption(`${option} must be an AbortSignal, not ${shown(value)}`)
 }
 
 const tls: Check = (value, option) => {
-  if (!isObject(value)) throw new BadOption(`${option} is an object: { ca } or {}, not ${shown(value)}`)
+  if (!isObject(value)) throw new BadOption(`${option} must be an object: { ca } or {}, not ${shown(value)}`)
   for (const [name, pem] of Object.entries(value)) {
     if (name !== 'ca') throw new BadOption(`${option} has no option ${name}; it has ca`)
     if (pem !== undefined && typeof pem !== 'string' && !(pem instanceof Uint8Array))
-      throw new BadOption(`${option}.ca is a certificate in PEM, not ${shown(pem)}`)
+      throw new BadOption(`${option}.ca must be a PEM certificate, not ${shown(pem)}`)
   }
 }
 
 const limits: Check = (value, option) => {
-  if (!isObject(value)) throw new BadOption(`${option} is an object of numbers, not ${shown(value)}`)
+  if (!isObject(value)) throw new BadOption(`${option} must be an object of numbers, not ${shown(value)}`)
   for (const [name, amount] of Object.entries(value)) {
     if (!Object.hasOwn(defaultClientLimits, name))
       throw new BadOption(
         `${option} has no option ${name}; it has ${Object.keys(defaultClientLimits).join(', ')}`,
       )
     if (typeof amount !== 'number' || !(amount >= 0))
-      throw new BadOption(`${option}.${name} is a number, 0 or more, not ${shown(amount)}`)
+      throw new BadOption(`${option}.${name} must be a number, 0 or more, not ${shown(amount)}`)
   }
 }
 

@@ -72,19 +72,18 @@ export function savedSessionFrom({ resume }: ConnectOptions, username: string): 
   if (resume === undefined) return undefined
   if (username !== anonymous) throw new BadOption(`resume: ${whyNotSaved}`)
   const session = sessionFromText(resume)
-  if (session === undefined) throw new BadOption('resume: this is nothing that connection.save() has given')
+  if (session === undefined) throw new BadOption('resume: expected a value returned by connection.save()')
   return session
 }
 
-export const whyNotSaved =
-  'sessions of anonymous clients are saved; a user has a device, which misses nothing'
+export const whyNotSaved = 'only anonymous sessions can be saved; named users resume with a device'
 
 /** @throws BadOption when `ca` is no certificate. */
 export function dialTlsFrom(tls: ClientTls | undefined): DialTls | undefined {
   try {
     return dialTlsOf(tls)
   } catch (error) {
-    throw new BadOption(`tls.ca is no certificate: ${(error as Error).message}`)
+    throw new BadOption(`tls.ca is not a certificate: ${(error as Error).message}`)
   }
 }
 
@@ -96,16 +95,15 @@ export function credentialsFrom({ username, secret, token, device }: ConnectOpti
   token: ConnectOptions['token']
 } {
   if (token !== undefined) {
-    if (secret !== undefined)
-      throw new BadOption('token: it stands in place of a secret, so give one of them')
-    if (username === anonymous) throw new BadOption(`token: ${anonymous} has none, leave the username out`)
+    if (secret !== undefined) throw new BadOption('token: pass either a token or a secret, not both')
+    if (username === anonymous) throw new BadOption(`token: not allowed for ${anonymous}; omit the username`)
     return { username: username ?? '', secret, token }
   }
   if (username === undefined || username === anonymous) {
-    if (device !== undefined) throw new BadOption(`device: ${anonymous} has none, give a username as well`)
+    if (device !== undefined) throw new BadOption(`device: not allowed for ${anonymous}; pass a username`)
     return { username: anonymous, secret: undefined, token }
   }
   if (secret === undefined || secret === '')
-    throw new BadOption(`secret: ${username} needs one: register it first, or give the one it has`)
+    throw new BadOption(`secret: required for ${username}; pass the password, or register the user first`)
   return { username, secret, token }
 }

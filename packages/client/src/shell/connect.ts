@@ -25,10 +25,10 @@ export function connect(options: ConnectOptions): Promise<Connection> {
       return
     }
     const connection = new Connection(options)
-    let why = 'aborted before it was online'
+    let why = 'aborted while connecting'
     let last = 'none has answered yet'
     const met = inTime(withinMs, () => {
-      why = `no server has let us in within ${withinMs} ms (${last})`
+      why = `no server accepted the login within ${withinMs} ms (${last})`
       void connection.close({ now: true })
     })
     const lost: Parameters<typeof connection.on<'disconnected'>>[1] = (server, info) => {

@@ -394,7 +394,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     options: { withinMs?: number } = {},
   ): Promise<Receipt> {
     const topic = answerTopicOf(request.publisher, request.n)
-    if (topic === undefined) throw new BadOption('respond: whoever has published this takes no answers')
+    if (topic === undefined) throw new BadOption('respond: this message is not a request')
     return this.send(activity, { ...options, topic })
   }
 
@@ -408,7 +408,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   save(): string {
     if (this.username !== anonymous) throw new BadOption(`save: ${whyNotSaved}`)
     if (this.#driver.session === undefined)
-      throw new BadOption('save: a new session is about to begin: save when `connected` has been emitted')
+      throw new BadOption('save: a new session is starting; save after the `connected` event')
     // What nobody reads needs no reader later.
     if (this.#unread.isAwaited) this.#letGo()
     this.#handled.flush()
@@ -426,7 +426,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    */
   async changeSecret(oldSecret: string, newSecret: string): Promise<void> {
     checkSecrets(oldSecret, newSecret)
-    if (this.#secretAnswered !== undefined) throw new SecretNotChanged('another change is under way', false)
+    if (this.#secretAnswered !== undefined)
+      throw new SecretNotChanged('another password change is in progress', false)
     const failure = await new Promise<SecretNotChanged | undefined>((resolve) => {
       this.#secretAnswered = resolve
       this.#driver.handle({ type: 'change-secret', secret: oldSecret, newSecret })

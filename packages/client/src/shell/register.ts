@@ -77,7 +77,7 @@ function ask(
       else finish(new RegisterFailed(typeof info === 'string' ? info : 'the server refused'))
     }
     connection.onUnreadable = (info) => {
-      finish(new RegisterFailed(`what answers is no server: ${info}`))
+      finish(new RegisterFailed(`not a JWP server: ${info}`))
     }
     connection.onClosed = () => {
       finish(new RegisterFailed(`the connection was lost: ${unknown}`))

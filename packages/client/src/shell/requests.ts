@@ -71,7 +71,7 @@ export class Requests {
       const met = inTime(leftMs, () => {
         if (id === undefined) return this.#needs.giveUp(ticket, `not acknowledged within ${withinMs} ms`)
         inbox.published.delete(id)
-        question.reject(new NotAnswered(`${topic} has not answered within ${withinMs} ms`))
+        question.reject(new NotAnswered(`request to ${topic} timed out after ${withinMs} ms`))
       })
       const settle = (): void => {
         met()
@@ -176,4 +176,4 @@ export class Requests {
   }
 }
 
-const noMoreAnswers = (why: string): Error => new NotAnswered(`no answer can come any more: ${why}`)
+const noMoreAnswers = (why: string): Error => new NotAnswered(`the request can no longer be answered: ${why}`)

@@ -7,25 +7,25 @@ export const clockOptions = defineOptions({
     singleDash: true,
     kind: port,
     default: defaultClockPort,
-    help: 'Listen on this port for servers, GET_TIME and HTTP alike',
+    help: 'Port for servers, GET_TIME and HTTP',
   },
   bindHost: {
     flag: 'lh',
     singleDash: true,
     kind: host('<host>'),
-    otherwise: 'all addresses of this machine',
+    otherwise: 'all interfaces',
     help: 'Listen on this address only',
   },
   file: {
     flag: 'file',
     kind: text('<file>'),
-    otherwise: "in the user's state folder, by port",
+    otherwise: "in the user's state directory, per port",
     excludes: ['data'],
-    help: 'Keep the ceiling in this file, which must outlive everything',
+    help: 'File that stores the ceiling; must be on persistent storage',
   },
 })
 
-const group = 'several clocks'
+const group = 'replication'
 
 /** As `peers`: they make sense for one of several clocks only. */
 export const clockPeersOptions = defineOptions({
@@ -35,7 +35,7 @@ export const clockPeersOptions = defineOptions({
     default: 'jwp/clock',
     group,
     needs: ['peers'],
-    help: 'Key in etcd, the same for all clocks of one network',
+    help: 'Key in etcd, shared by all clocks of a cluster',
   },
   leaseMs: {
     flag: 'lease',
@@ -45,9 +45,9 @@ export const clockPeersOptions = defineOptions({
     max: 60_000,
     group,
     needs: ['peers'],
-    help: 'A clock that was not heard for this long is replaced',
-    raise: 'short troubles of etcd are outlasted',
-    lower: 'the network is without a clock for a shorter time',
+    help: 'Leader lease; a standby takes over when it expires',
+    raise: 'tolerates brief etcd outages',
+    lower: 'faster clock failover',
   },
 })
 

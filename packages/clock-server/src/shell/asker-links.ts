@@ -42,7 +42,7 @@ export class AskerLinks {
     this.#askers.set(asker, link)
     link.onMessages = (messages) => {
       if (messages.length > maxQuestionsPerFrame)
-        return this.#refuse(asker, link, `more than ${maxQuestionsPerFrame} questions in one frame`)
+        return this.#refuse(asker, link, `more than ${maxQuestionsPerFrame} requests in one frame`)
       for (const raw of messages) if (!this.#received(asker, link, raw)) return
     }
     link.onClosed = () => {
@@ -81,7 +81,8 @@ export class AskerLinks {
   #received(asker: AskerId, link: Link, raw: unknown): boolean {
     try {
       const message = clockMessageFromWire(raw)
-      if (message.type !== 'TIME') throw new MalformedMessage(`a clock is not sent ${message.type}`)
+      if (message.type !== 'TIME')
+        throw new MalformedMessage(`unexpected message for a clock: ${message.type}`)
       if (speaksPackedClock(raw)) this.#packed.add(link)
       else {
         this.#packed.delete(link)

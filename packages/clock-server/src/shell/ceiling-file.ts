@@ -32,7 +32,7 @@ export class CeilingFile {
     try {
       this.path = realpathSync(path)
     } catch {
-      throw this.#unreadable('it is a link that leads nowhere')
+      throw this.#unreadable('it is a dangling symlink')
     }
   }
 
@@ -51,7 +51,7 @@ export class CeilingFile {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0
       throw this.#unreadable((error as Error).message)
     }
-    throw this.#unreadable('it holds no ceiling')
+    throw this.#unreadable('it contains no ceiling')
   }
 
   async write(ceiling: Timestamp): Promise<void> {
@@ -74,9 +74,6 @@ export class CeilingFile {
 
   #unreadable(why: string): CeilingFileError {
     const advice = 'Restore it, or remove it if no server has ever used this clock'
-    return new CeilingFileError(
-      'unreadable',
-      `the clock's file ${this.path} cannot be used: ${why}. ${advice}`,
-    )
+    return new CeilingFileError('unreadable', `cannot use the clock file ${this.path}: ${why}. ${advice}`)
   }
 }

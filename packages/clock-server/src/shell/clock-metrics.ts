@@ -8,38 +8,42 @@ export function clockMetrics(engine: ClockEngine, servers: () => number): Metric
   const metrics = new MetricsRegistry()
   const state = (): ClockEngine['state'] => engine.state
   metrics.gauge('jwp_clock_servers', 'Connected servers', servers)
-  metrics.counter('jwp_clock_timestamps_total', 'Timestamps given out', () => state().served)
-  metrics.counter('jwp_clock_refusals_total', 'Requests refused', () => state().refused)
-  metrics.gauge('jwp_clock_waiting_requests', 'Requests that wait for the ceiling', () => state().waiting)
-  metrics.gauge('jwp_clock_last_timestamp', 'The last timestamp that was given out', () => state().last)
+  metrics.counter('jwp_clock_timestamps_total', 'Timestamps issued', () => state().served)
+  metrics.counter('jwp_clock_refusals_total', 'Requests rejected', () => state().refused)
+  metrics.gauge(
+    'jwp_clock_waiting_requests',
+    'Requests waiting for the ceiling to be persisted',
+    () => state().waiting,
+  )
+  metrics.gauge('jwp_clock_last_timestamp', 'Last timestamp issued', () => state().last)
   metrics.gauge(
     'jwp_clock_reserve_ms',
-    'Time that may be given out before the ceiling must be raised again',
+    'Time left before the ceiling must be raised',
     () => (state().ceiling - state().last) / ticksPerMs,
   )
-  metrics.gauge(
-    'jwp_clock_ceiling',
-    'The ceiling: nothing at or above it was given out',
-    () => state().ceiling,
-  )
+  metrics.gauge('jwp_clock_ceiling', 'Persisted upper bound on issued timestamps', () => state().ceiling)
   if (engine.leadership !== undefined) {
     const leadership = (): LeadershipState => engine.leadership!
-    metrics.gauge('jwp_clock_is_leader', '1 while this one of several clocks leads', () =>
+    metrics.gauge('jwp_clock_is_leader', '1 while this clock is the leader', () =>
       leadership().isLeader ? 1 : 0,
     )
-    metrics.gauge('jwp_clock_knows_leader', '1 while it leads or knows who does', () =>
+    metrics.gauge('jwp_clock_knows_leader', '1 while a leader is known', () =>
       leadership().isLeader || leadership().leader !== undefined ? 1 : 0,
     )
     metrics.gauge(
       'jwp_clock_lease_left_ms',
-      'Time until this leader must have renewed its lease; 0: it does not lead',
+      'Time left on the leader lease; 0 on a standby',
       () => leadership().leaseLeftMs,
     )
-    metrics.counter('jwp_clock_reigns_total', 'How often it began to lead', () => leadership().terms)
-    metrics.counter('jwp_clock_sent_on_total', 'Requests that were sent on', () => leadership().sentOn)
+    metrics.counter(
+      'jwp_clock_reigns_total',
+      'Terms in which this clock became leader',
+      () => leadership().terms,
+    )
+    metrics.counter('jwp_clock_sent_on_total', 'Requests redirected to the leader', () => leadership().sentOn)
     metrics.counter(
       'jwp_clock_store_failures_total',
-      'Calls to etcd that failed',
+      'Failed etcd requests',
       () => leadership().storeFailures,
     )
   }

@@ -91,7 +91,7 @@ export class FileClock implements ClockEngine {
         },
         (error: unknown) => {
           this.#options.onFailure(
-            `the clock's file ${this.#file.path} cannot be written: ${(error as Error).message}`,
+            `cannot write the clock file ${this.#file.path}: ${(error as Error).message}`,
           )
         },
       )
@@ -100,4 +100,4 @@ export class FileClock implements ClockEngine {
 
 /** Not refused: the network protects itself, and without its clock it has no timestamps but those of one machine. */
 const lossWords = (path: string): string =>
-  `${path} is missing, though a clock was started on it before: this one begins anew at this machine's time. Servers ask for timestamps above their last one, so none repeats in their log. Other programs that asked for the time may get one again. If there is a copy of the file, stop the clock and restore it`
+  `${path} is missing but was used before: restarting from this host's wall clock. Servers request timestamps above their last one, so their log gets no duplicates; other programs may see a timestamp twice. If you have a copy of the file, stop the clock and restore it`

@@ -15,7 +15,7 @@ export function lockFile(path: string): () => void {
     if (!(error instanceof LockedByProcess)) throw error
     throw new CeilingFileError(
       'locked',
-      `${error.holder} runs a clock on ${path}: give this one another --file, or stop that one`,
+      `${error.holder} already runs a clock on ${path}: stop it, or use another --file`,
     )
   }
 }

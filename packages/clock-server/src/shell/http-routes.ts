@@ -21,7 +21,7 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
       // What failed once is tried again with the next question.
       answer: () => (made ??= options.metrics()).answer(),
       // No descriptor is free, or the program's files are gone.
-      onFailure: 'the library of the metrics cannot be loaded now',
+      onFailure: 'cannot load the metrics library',
     },
   ])
 }
@@ -31,5 +31,5 @@ function healthOf(leadership: LeadershipState | undefined): HttpAnswer {
   if (leadership === undefined || leadership.isLeader || leadership.leader !== undefined)
     return { text: 'ok\n' }
   const trouble = leadership.trouble === undefined ? '' : `: ${visibleText(leadership.trouble)}`
-  return { code: 503, text: `no clock leads as far as this one knows${trouble}\n` }
+  return { code: 503, text: `no known clock leader${trouble}\n` }
 }

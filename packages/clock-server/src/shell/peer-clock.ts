@@ -58,7 +58,7 @@ export class PeerClock implements ClockEngine {
 
   start(): void {
     const { endpoints, log } = this.#options
-    log.info(`one of several clocks, which share etcd at ${endpoints.join(', ')}`)
+    log.info(`replicated clock, using etcd at ${endpoints.join(', ')}`)
     this.#driver.handle({ type: 'start' })
     this.#probes = setInterval(() => this.#probeLeader(), this.#options.leaseMs)
   }
@@ -150,24 +150,21 @@ export class PeerClock implements ClockEngine {
     const fields = { event: event.event }
     switch (event.event) {
       case 'leads':
-        log.info('this clock leads now: servers get their timestamps here', fields)
+        log.info('became clock leader: issuing timestamps', fields)
         return
       case 'follows': {
         const { host, port } = event.leader
-        log.info(
-          `this clock is on standby: the one at ${host}:${port} leads and gives the timestamps`,
-          fields,
-        )
+        log.info(`on standby: the clock leader is ${host}:${port}`, fields)
         return
       }
       case 'lease-lost':
-        log.warn(`this clock no longer leads: ${event.why}`, fields)
+        log.warn(`lost clock leadership: ${event.why}`, fields)
         return
       case 'store-lost':
-        log.warn(`waits for etcd: ${event.info}`, fields)
+        log.warn(`waiting for etcd: ${event.info}`, fields)
         return
       case 'store-back':
-        log.info('etcd answers again', fields)
+        log.info('etcd connection restored', fields)
     }
   }
 }

@@ -179,7 +179,7 @@ class ClockShell implements RunningClock {
         'file',
         known
           ? error.message
-          : `the clock cannot keep its file: ${(error as Error).message} (--file or --data say where else)`,
+          : `cannot store the clock file: ${(error as Error).message} (choose another location with --file or --data)`,
       )
     }
   }
@@ -248,7 +248,7 @@ function checkTls(tls: TlsIdentity | undefined): void {
   try {
     if (tls !== undefined) contextOf(tls)
   } catch (error) {
-    throw new CannotStartClock('tls', `TLS cannot be spoken with these files: ${(error as Error).message}`)
+    throw new CannotStartClock('tls', `invalid TLS files: ${(error as Error).message}`)
   }
 }
 
@@ -260,8 +260,9 @@ function hostOf(bindHost: string | undefined): string {
 /** @throws CannotStartClock */
 function checkPeers(peers: ClockPeersOptions): void {
   const { etcd, key } = peers
-  const fault = etcd.length === 0 ? 'no address of an etcd' : key === '' ? 'an empty key in etcd' : undefined
-  if (fault !== undefined) throw new CannotStartClock('bad-option', `several clocks need more than ${fault}`)
+  const fault = etcd.length === 0 ? 'no etcd address given' : key === '' ? 'the etcd key is empty' : undefined
+  if (fault !== undefined)
+    throw new CannotStartClock('bad-option', `replicated clocks need more than ${fault}`)
   checkValues(clockPeersOptions, peers, ['etcd', 'advertised'], 'peers.')
 }
 

@@ -33,7 +33,7 @@ export function App() {
   }
   useEffect(follow, [])
   if (refusal !== undefined) return <TokenForm refusal={refusal} again={follow} />
-  if (past === undefined) return <p class="loading">Asking the servers…</p>
+  if (past === undefined) return <p class="loading">Connecting to the cluster…</p>
 
   const [standing, fallen] = standingAndFallen(past)
   const { messagesPerSecond } = past
@@ -47,13 +47,13 @@ export function App() {
       <header>
         <h1>JWP</h1>
         <p class={`state ${trouble === undefined ? 'good' : 'open'}`} role="status">
-          {trouble ?? 'One tree, and everybody is in it'}
+          {trouble ?? 'Healthy: all servers are in one tree'}
         </p>
         <ul class="totals">
           <li>{counted(tree.servers.length, 'server')}</li>
           <li>{counted(clients, 'client')}</li>
           <li>{counted(tree.online, 'user')} online</li>
-          <li>{counted(Math.round(messagesPerSecond), 'message')} a second</li>
+          <li>{counted(Math.round(messagesPerSecond), 'message')} per second</li>
           <li>{tree.clock === undefined ? 'no clock' : `clock ${tree.clock}`}</li>
         </ul>
         <p class={`age ${ageMs > oldMs ? 'old' : ''}`}>seen {Math.round(ageMs / 1_000)} s ago</p>
@@ -62,9 +62,9 @@ export function App() {
       <main>
         <div>
           <Drawing past={past} chosen={server?.name} choose={setChosen} />
-          <ul class="legend" aria-label="What the drawing means">
+          <ul class="legend" aria-label="Legend">
             <li class="down">messages</li>
-            <li class="figure">clients it has</li>
+            <li class="figure">connected clients</li>
           </ul>
         </div>
         <aside>
@@ -77,7 +77,7 @@ export function App() {
       </main>
       <ServerTable tree={tree} choose={setChosen} />
       <footer>
-        <a href="play">Playground: break an invented network</a>
+        <a href="play">Playground: break a simulated cluster</a>
       </footer>
     </>
   )
@@ -88,7 +88,7 @@ function Elsewhere({ servers }: { readonly servers: Past['tree']['servers'] }) {
   const others = servers.filter(({ place, role }) => role !== 'silent' && place !== location.host)
   return (
     <p class="card elsewhere" role="alert">
-      The server that this page comes from does not answer. Others may:{' '}
+      The server that served this page is unreachable. Try another:{' '}
       {others.slice(0, 5).map(({ id, name, place }) => (
         <a key={id} href={`${location.protocol}//${place}/tree`}>
           {shortName(name)}

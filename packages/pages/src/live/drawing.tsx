@@ -38,7 +38,7 @@ export function Drawing({ past, chosen, choose }: DrawingProps) {
       class="stage"
       ref={stage}
       role="group"
-      aria-label="The tree. Arrow keys lead from one server to the next."
+      aria-label="Server tree. Use the arrow keys to move between servers."
       onKeyDown={(event) => walk(event, stage, places)}
     >
       <svg width={width} height={height} aria-hidden="true">
@@ -88,12 +88,12 @@ function wordsOf(
   byId: ReadonlyMap<string, SampledServer>,
 ): string {
   if (role === 'gone') return `Server ${name}, gone`
-  if (role === 'silent') return `Server ${name}, does not answer`
+  if (role === 'silent') return `Server ${name}, unreachable`
   const place =
     role === 'root'
       ? 'the root'
       : role === 'orphan'
-        ? 'looks for a parent'
+        ? 'looking for a parent'
         : `below ${byId.get(parent!)?.name ?? '?'}`
   return `Server ${name}, ${place}, ${clients} clients`
 }

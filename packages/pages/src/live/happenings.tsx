@@ -9,11 +9,11 @@ interface HappeningsProps {
 export function Happenings({ happenings, mayAct }: HappeningsProps) {
   return (
     <section class="card" aria-labelledby="happened">
-      <h2 id="happened">What happened</h2>
+      <h2 id="happened">Events</h2>
       {happenings.length === 0 ? (
         <>
-          <p class="soft">Nothing, since this page was opened.</p>
-          <p>Click on a server {mayAct ? 'to kill it.' : 'to learn more about it.'}</p>
+          <p class="soft">No events since this page was opened.</p>
+          <p>Click on a server {mayAct ? 'to kill it.' : 'for details.'}</p>
         </>
       ) : (
         <ol class="happenings" tabIndex={0} aria-labelledby="happened">

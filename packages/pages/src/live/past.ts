@@ -42,7 +42,7 @@ export function pastWith(past: Past | undefined, change: TreeChange): Past {
   const happenings = [
     ...vanished
       .filter(({ role }) => role !== 'silent')
-      .map(({ name }) => ({ atMs, text: `${shortName(name)} has gone` })),
+      .map(({ name }) => ({ atMs, text: `${shortName(name)} left` })),
     ...change.servers.flatMap((server) => {
       const earlier = before.get(server.id) ?? left.find(({ name }) => name === server.name)
       return happeningOf(earlier, server, names, atMs) ?? []
@@ -75,14 +75,14 @@ function happeningOf(
   const { role, healed } = now
   const name = shortName(now.name)
   const place =
-    role === 'root' ? 'is the root' : `hangs below ${names.get(now.parent ?? '') ?? 'another one'}`
-  if (role === 'gone') return before?.role === 'gone' ? undefined : { atMs, text: `${name} has gone` }
+    role === 'root' ? 'is the root' : `is attached to ${names.get(now.parent ?? '') ?? 'another server'}`
+  if (role === 'gone') return before?.role === 'gone' ? undefined : { atMs, text: `${name} left` }
   if (role === 'silent')
     return before?.role === 'silent'
       ? undefined
-      : { atMs, text: `${name} does not answer: ${now.trouble ?? 'nobody knows why'}` }
+      : { atMs, text: `${name} is unreachable: ${now.trouble ?? 'unknown cause'}` }
   if (role === 'orphan')
-    return before?.role === 'orphan' ? undefined : { atMs, text: `${name} looks for a parent` }
+    return before?.role === 'orphan' ? undefined : { atMs, text: `${name} is looking for a parent` }
   // When it was is known to a tenth of a second, more or less.
   const hasHealed = healed?.lost !== before?.healed?.lost || healed?.tookMs !== before?.healed?.tookMs
   if (healed !== undefined && hasHealed && atMs - healed.atMs < newsForMs)
@@ -91,10 +91,9 @@ function happeningOf(
       text: `${name} lost ${shortName(healed.lost)}, and ${place}`,
       tookMs: healed.tookMs,
     }
-  if (before === undefined) return { atMs, text: `${name} is new, and ${place}` }
-  if (before.id !== now.id || before.role === 'gone')
-    return { atMs, text: `${name} was started again, and ${place}` }
-  if (before.role === 'silent') return { atMs, text: `${name} answers again, and ${place}` }
+  if (before === undefined) return { atMs, text: `${name} joined and ${place}` }
+  if (before.id !== now.id || before.role === 'gone') return { atMs, text: `${name} restarted and ${place}` }
+  if (before.role === 'silent') return { atMs, text: `${name} is reachable again and ${place}` }
   if (before.role !== role || before.parent !== now.parent) return { atMs, text: `${name} ${place} now` }
   return undefined
 }
@@ -111,8 +110,9 @@ export function troubleIn({ servers }: TreeSample): string | undefined {
   const roots = servers.filter(({ role }) => role === 'root')
   const silent = servers.filter(({ role }) => role === 'silent')
   const orphans = servers.filter(({ role }) => role === 'orphan')
-  if (orphans.length > 0) return `${listed(orphans)} ${orphans.length === 1 ? 'looks' : 'look'} for a parent`
-  if (silent.length > 0) return `${listed(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer`
+  if (orphans.length > 0)
+    return `${listed(orphans)} ${orphans.length === 1 ? 'is' : 'are'} looking for a parent`
+  if (silent.length > 0) return `${listed(silent)} ${silent.length === 1 ? 'is' : 'are'} unreachable`
   if (roots.length !== 1) return roots.length === 0 ? 'no root' : `${roots.length} roots: ${listed(roots)}`
   return undefined
 }

@@ -13,16 +13,16 @@ interface ServerCardProps {
 
 const running = [
   ['Kill', 'kill'],
-  ['Stop it for a while', 'pause'],
+  ['Pause', 'pause'],
 ] as const
 
 const deeds = {
   ...{ root: running, child: running, orphan: running },
   silent: [
-    ['Let it go on', 'resume'],
+    ['Resume', 'resume'],
     ['Kill', 'kill'],
   ],
-  gone: [['Start it again', 'start']],
+  gone: [['Restart', 'start']],
 } as const
 
 export function ServerCard({ server, tree, mayAct, close }: ServerCardProps) {
@@ -38,18 +38,20 @@ export function ServerCard({ server, tree, mayAct, close }: ServerCardProps) {
       {parent !== undefined && (
         <p>
           {waiting === 0
-            ? 'No message waits here for a number from the root.'
-            : `${waiting} messages wait for a number from the root.`}{' '}
-          {shortName(parent.name)} keeps a copy of what waits: if {name} dies, it is not lost.
+            ? 'No messages are pending here.'
+            : `${waiting} messages are waiting for a log index.`}{' '}
+          {shortName(parent.name)} holds a copy of the pending messages: if {name} fails, they are not lost.
         </p>
       )}
       {below.length > 0 && (
-        <p>It keeps what waits at {below.map((child) => shortName(child.name)).join(', ')}.</p>
+        <p>
+          It holds copies of the messages pending at {below.map((child) => shortName(child.name)).join(', ')}.
+        </p>
       )}
       {healed !== undefined && (
         <p>
-          It lost {shortName(healed.lost)} at {new Date(healed.atMs).toLocaleTimeString('en-GB')}, and had a
-          place again after {healed.tookMs} ms.
+          It lost {shortName(healed.lost)} at {new Date(healed.atMs).toLocaleTimeString('en-GB')}, and
+          reattached after {healed.tookMs} ms.
         </p>
       )}
       <div class="buttons">

@@ -19,11 +19,11 @@ export function ServerTable({ tree, choose }: ServerTableProps) {
         <thead>
           <tr>
             <th scope="col">Server</th>
-            <th scope="col">Place</th>
+            <th scope="col">Position</th>
             <th scope="col">Clients</th>
-            <th scope="col">Messages: has, knows safe, delivered everywhere</th>
-            <th scope="col">Waiting</th>
-            <th scope="col">To its parent</th>
+            <th scope="col">Log index: appended, committed, stable</th>
+            <th scope="col">Pending</th>
+            <th scope="col">Latency to parent</th>
           </tr>
         </thead>
         <tbody>
@@ -58,7 +58,7 @@ export function ServerTable({ tree, choose }: ServerTableProps) {
 function placeIn({ role, parent, trouble }: SampledServer, names: ReadonlyMap<string, string>): string {
   const place = {
     root: 'root',
-    orphan: 'looks for a parent',
+    orphan: 'looking for a parent',
     silent: 'silent',
     gone: 'gone',
     child: `below ${names.get(parent ?? '') ?? '?'}`,

@@ -16,11 +16,11 @@ export function TokenForm({ refusal, again }: TokenFormProps) {
   }
   return (
     <form class="card token" onSubmit={show}>
-      <h1>This server shows its tree to those who may see it</h1>
-      <p role="alert">It says: {refusal}.</p>
+      <h1>This dashboard requires authentication</h1>
+      <p role="alert">Server response: {refusal}.</p>
       <p>
-        On its own machine, <code>jwp dashboard</code> prints an address that opens this page. From elsewhere,
-        give the token that it was started with (<code>--http-token</code>):
+        On the server's host, <code>jwp dashboard</code> prints a login URL for this page. For remote access,
+        enter the server's token (<code>--http-token</code>):
       </p>
       <label>
         Token <input name="token" type="password" autocomplete="off" required />

@@ -33,7 +33,7 @@ export async function act(does: string, name: string): Promise<string | undefine
     const response = await post('tree/act', { does, name })
     return response.ok ? undefined : await errorOf(response)
   } catch {
-    return 'nobody answers'
+    return 'no response'
   }
 }
 
@@ -60,7 +60,7 @@ function headers(): Record<string, string> {
 
 async function errorOf(response: Response): Promise<string> {
   const { error } = (await response.json().catch(() => ({}))) as { error?: string }
-  return error ?? `the server says ${response.status}`
+  return error ?? `HTTP status ${response.status}`
 }
 
 async function read(body: ReadableStream<Uint8Array>, listener: Listener): Promise<void> {

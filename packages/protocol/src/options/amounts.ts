@@ -44,7 +44,7 @@ export function readAmount(text: string, { examples, factors, others = [] }: Amo
   const known = [...factors, ...others].find(([unit]) => unit.toLowerCase() === typed)
   const amount = Math.round(Number(match?.[1]) * (typed === '' ? 1 : (known?.[1] ?? Number.NaN)))
   if (Number.isSafeInteger(amount)) return amount
-  throw new Error(`an amount such as ${examples} was expected, not ${JSON.stringify(text)}`)
+  throw new Error(`expected an amount such as ${examples}, not ${JSON.stringify(text)}`)
 }
 
 /** In the largest unit that shows it whole, as `readAmount` reads it. */

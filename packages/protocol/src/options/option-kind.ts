@@ -55,8 +55,8 @@ export function count(unit: string, placeholder = '<n>'): OptionKind<number> {
     placeholder,
     unit,
     read: (text) => {
-      const read = readWholeNumber(text, 'how many')
-      if (read === 0) throw new Error('at least 1 is needed')
+      const read = readWholeNumber(text, 'a count')
+      if (read === 0) throw new Error('must be at least 1')
       return read
     },
     complaint: (value) =>
@@ -68,7 +68,7 @@ export function count(unit: string, placeholder = '<n>'): OptionKind<number> {
 function readWholeNumber(text: string, what: string): number {
   const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN
   if (!Number.isNaN(value)) return value
-  throw new Error(`a whole number (${what}) was expected, not ${JSON.stringify(text)}`)
+  throw new Error(`expected a whole number (${what}), not ${JSON.stringify(text)}`)
 }
 
 const lastPort = 65_535
@@ -95,8 +95,8 @@ export function readPort(text: string): number {
 /** Any text that is one: a name, a folder. `maxLength`: what every peer takes. */
 export function text(placeholder: string, maxLength = Infinity): OptionKind<string> {
   return checkedText(placeholder, (value) => {
-    if (value === '') return 'a text that is not empty'
-    return value.length > maxLength ? `a text of at most ${maxLength} characters` : undefined
+    if (value === '') return 'a non-empty string'
+    return value.length > maxLength ? `a string of at most ${maxLength} characters` : undefined
   })
 }
 
@@ -104,7 +104,7 @@ export function text(placeholder: string, maxLength = Infinity): OptionKind<stri
 export function printableText(placeholder: string, maxLength: number): OptionKind<string> {
   return checkedText(placeholder, (value) =>
     /[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)
-      ? 'a text without line breaks or control characters'
+      ? 'a string without line breaks or control characters'
       : text(placeholder, maxLength).complaint(value),
   )
 }
@@ -112,12 +112,12 @@ export function printableText(placeholder: string, maxLength: number): OptionKin
 /** An empty one counts as none. */
 export function secretText(placeholder: string, maxLength = maxSecretBytes): OptionKind<string> {
   const fault = (value: string): string | undefined =>
-    value.length > maxLength ? `a text of at most ${maxLength} characters` : undefined
+    value.length > maxLength ? `a string of at most ${maxLength} characters` : undefined
   return {
     ...checkedText(placeholder, fault),
     read: (typed) => {
       const wrong = fault(typed)
-      if (wrong !== undefined) throw new Error(`${wrong} was expected`)
+      if (wrong !== undefined) throw new Error(`expected ${wrong}`)
       return typed
     },
     isSecret: true,
@@ -144,9 +144,9 @@ function checkedText(placeholder: string, fault: (value: string) => string | und
     read: (typed) => {
       const wrong = fault(typed)
       if (wrong === undefined) return typed
-      throw new Error(`${wrong} was expected, not ${shownBriefly(typed)}`)
+      throw new Error(`expected ${wrong}, not ${shownBriefly(typed)}`)
     },
-    complaint: (value) => (typeof value === 'string' ? fault(value) : 'a text'),
+    complaint: (value) => (typeof value === 'string' ? fault(value) : 'a string'),
     show: (value) => value,
   }
 }
@@ -185,7 +185,7 @@ export const secretUrl: OptionKind<string> = checkedText('<url>', (value) =>
     value,
   )
     ? undefined
-    : 'an address with https://, or with http:// on this machine',
+    : 'an https:// URL, or an http:// URL on this host',
 )
 
 /** A line for the shell. An empty one would do nothing, and the shell would call it a success. */
@@ -193,11 +193,10 @@ export const shellCommand: OptionKind<string> = {
   placeholder: '<command>',
   unit: undefined,
   read: (typed) => {
-    if (typed.trim() === '') throw new Error('a command is needed')
+    if (typed.trim() === '') throw new Error('a command is required')
     return typed
   },
-  complaint: (value) =>
-    typeof value === 'string' && value.trim() !== '' ? undefined : 'a command for the shell',
+  complaint: (value) => (typeof value === 'string' && value.trim() !== '' ? undefined : 'a shell command'),
   show: (value) => value,
 }
 
@@ -208,7 +207,7 @@ export function choice<const Word extends string>(...choices: readonly Word[]): 
     choices,
     read: (typed) => {
       if (!isOneOf(choices, typed))
-        throw new Error(`one of ${choices.join(', ')} was expected, not ${JSON.stringify(typed)}`)
+        throw new Error(`expected one of ${choices.join(', ')}, not ${JSON.stringify(typed)}`)
       return typed
     },
     complaint: (value) => (isOneOf(choices, value) ? undefined : `one of ${choices.join(', ')}`),

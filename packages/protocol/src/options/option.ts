@@ -111,7 +111,7 @@ export function readOption<Value>(option: Option<Value>, text: string): Value {
 
 /** What is wrong with a value that a program gives, with the option's names. Undefined: nothing. */
 export function faultOf<Value>(name: string, option: Option<Value>, value: unknown): string | undefined {
-  if (value === undefined) return option.required ? `${name} (${flagName(option)}) is needed` : undefined
+  if (value === undefined) return option.required ? `${name} (${flagName(option)}) is required` : undefined
   const fault = option.kind.complaint(value) ?? outOfRange(option, value)
   const shown = option.kind.isSecret ? `a ${typeof value}` : shownBriefly(value)
   return fault && `${name} (${flagName(option)}): ${fault}, not ${shown}`
@@ -129,7 +129,7 @@ export function faultAmong(
 ): string | undefined {
   const known = [...Object.keys(options), ...others]
   const unknown = Object.keys(given).find((name) => !known.includes(name))
-  if (unknown !== undefined) return `there is no option ${prefix}${unknown}, there are ${known.join(', ')}`
+  if (unknown !== undefined) return `unknown option ${prefix}${unknown}: expected ${known.join(', ')}`
   for (const [name, option] of Object.entries(options)) {
     const fault = faultOf(`${prefix}${name}`, option, (given as Readonly<Record<string, unknown>>)[name])
     if (fault !== undefined) return fault

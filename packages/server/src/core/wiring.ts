@@ -303,7 +303,7 @@ export function wire(given: ServerOptions, platform: Platform) {
     ...{ amendments, auditTrail, permissions, retained, networkLevel, projections, cursors, outbox },
     spokenLevels,
     followers: logFollowers,
-    onFailed: (info) => leaving.begin({ exitCode: 1, info: `left the network in order, since ${info}` }),
+    onFailed: (info) => leaving.begin({ exitCode: 1, info: `left the network gracefully: ${info}` }),
   })
   const expiry = new SessionExpiry({
     ...{ self, time, options, role, log, queue, sessions, ownEntries, cursors, platform },

@@ -55,7 +55,7 @@ function checkValues(prefix: string, options: Options, given: object, others: re
 /** @throws CannotStart when there is no such file: browsers would be told too late. */
 function checkPage({ page }: ServerProcessOptions): void {
   if (page !== undefined && !existsSync(page))
-    throw new CannotStart('bad-option', `there is no file ${page} to show to browsers (--page)`)
+    throw new CannotStart('bad-option', `file not found: ${page} (--page)`)
 }
 
 function checkRemote({
@@ -80,7 +80,7 @@ function checkSilence(options: ServerProcessOptions): void {
   if (silenceLimitMs >= 2 * heartbeatEveryMs) return
   throw new CannotStart(
     'bad-option',
-    `a silence limit of ${silenceLimitMs} ms is too short for heartbeats every ${heartbeatEveryMs} ms: at least twice that`,
+    `--silence-limit (${silenceLimitMs} ms) must be at least twice the heartbeat interval (${heartbeatEveryMs} ms)`,
   )
 }
 
@@ -94,16 +94,13 @@ function checkClocks({ clock }: ServerProcessOptions): void {
 function checkGrowth({ autoscale, maxClients, advertisedPort }: ServerProcessOptions): void {
   if (autoscale === undefined) return
   if (maxClients === undefined) {
-    throw new CannotStart(
-      'bad-option',
-      'a server that any number of clients may use is never full: --autoscale needs --max-clients',
-    )
+    throw new CannotStart('bad-option', '--autoscale requires --max-clients')
   }
   // No forwarded port leads to a process that did not exist when the ports were forwarded.
   if (advertisedPort !== undefined && autoscale.command === undefined) {
     throw new CannotStart(
       'bad-option',
-      'a server behind a forwarded port (--advertise) cannot start others that are reachable: use --autoscale-command',
+      'autoscaling behind a forwarded port (--advertise) requires --autoscale-command',
     )
   }
 }

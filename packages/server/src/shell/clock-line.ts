@@ -118,9 +118,7 @@ export class ClockLine {
       link.close()
       this.#link = undefined
       const isForeign = error instanceof ForeignVersion
-      this.#refuse(
-        isForeign ? `${host}:${port}: ${error.message}` : `what answers at ${host}:${port} is no clock`,
-      )
+      this.#refuse(isForeign ? `${host}:${port}: ${error.message}` : `${host}:${port} is not a clock`)
     }
   }
 

@@ -10,7 +10,7 @@ export function dialIdentityOf(options: ServerProcessOptions): DialIdentity {
   try {
     return { from, tls: asServer(options.tls) }
   } catch (error) {
-    throw new CannotStart('tls', `TLS cannot be spoken with these files: ${(error as Error).message}`)
+    throw new CannotStart('tls', `invalid TLS files: ${(error as Error).message}`)
   }
 }
 

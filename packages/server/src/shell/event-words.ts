@@ -10,81 +10,81 @@ import type { ServerEvent } from '@jwp/server/core'
 export function wordsFor(event: ServerEvent): string {
   switch (event.event) {
     case 'became-root':
-      return `root of the tree, term ${event.epochNumber}: this server orders all messages`
+      return `became root, term ${event.epochNumber}: this server orders all messages`
     case 'became-child':
       return `attached to ${nameIn(event.parent)}`
     case 'orphaned':
-      return `lost its parent${event.parent === undefined ? '' : ` ${nameIn(event.parent)}`} (${event.why}): looking for another one`
+      return `lost its parent${event.parent === undefined ? '' : ` ${nameIn(event.parent)}`} (${event.why}): looking for a new parent`
     case 'users-gone':
-      return `no server of the tree is ${nameIn(event.server)} any more: its users count as offline`
+      return `server ${nameIn(event.server)} left the cluster: marking its users offline`
     case 'child-joined':
       return `child ${nameIn(event.child)} joined${event.size > 1 ? `, with ${servers(event.size - 1)} below it` : ''}`
     case 'child-lost':
       return `lost child ${nameIn(event.child)} (${event.why})`
     case 'merging':
-      return `another tree found, whose log is longer or which is larger: joining its root ${nameIn(event.withRoot)}`
+      return `found a tree with a longer log or more servers: merging into its root ${nameIn(event.withRoot)}`
     case 'clients-moved':
-      return `moved ${many(event.count, 'client')} to ${event.to}, which has fewer`
+      return `rebalanced ${many(event.count, 'client')} to ${event.to}`
     case 'entries-cut':
-      return `its log differed from the root's from position ${event.from} on: took back ${many(event.count, 'entry', 'entries')}; messages among them are sent again and get a new position`
+      return `log diverged from the root's at index ${event.from}: truncated ${many(event.count, 'entry', 'entries')}; affected messages are resent and get a new index`
     case 'history-lost':
-      return `was cut off from the network for longer than the log is kept: ${many(event.count, 'message')} of ${many(event.publishers, 'sender')} cannot reach the other servers any more (raise --retention-age or --retention-bytes)`
+      return `partition outlasted log retention: ${many(event.count, 'message')} from ${many(event.publishers, 'publisher')} cannot be replicated to the other servers (raise --retention-age or --retention-bytes)`
     case 'messages-replaced':
-      return `lost ${many(event.count, 'message')} of a client: while the network was cut in two, another program used the same session on the other side, under the same numbers (clients that name a holder are numbered separately)`
+      return `lost ${many(event.count, 'message')}: during a partition, two clients used the same session and sequence numbers (clients that send a holder ID are numbered separately)`
     case 'clock-lost':
-      return `no clock (${event.info}): ordering by hybrid time, this machine's own, until it is back`
+      return `clock unreachable (${event.info}): falling back to hybrid time`
     case 'clock-back':
-      return 'the clock is back'
+      return 'clock connection restored'
     case 'calendar-jumped':
       return event.byMs > 0
-        ? `this machine slept for ${inWords(event.byMs)}, or its calendar was set forward by that: hybrid time follows it`
-        : `this machine's calendar was set back by ${inWords(-event.byMs)}: hybrid time goes on as before`
+        ? `wall clock jumped forward by ${inWords(event.byMs)} (suspend or time change): hybrid time follows it`
+        : `wall clock jumped back by ${inWords(-event.byMs)}: hybrid time is unaffected`
     case 'time-differs':
-      return `this machine's calendar is ${inWords(Math.abs(event.aheadMs))} ${event.aheadMs > 0 ? 'ahead of' : 'behind'} the time in the log: set one of them right`
+      return `clock skew: the wall clock is ${inWords(Math.abs(event.aheadMs))} ${event.aheadMs > 0 ? 'ahead of' : 'behind'} log time; check time synchronisation`
     case 'parent-unreachable':
-      return `cannot join ${event.host}:${event.port} yet (${event.info}): trying again`
+      return `cannot join ${event.host}:${event.port} (${event.info}): retrying`
     case 'asking-remembered':
       return event.named === undefined
-        ? `looking for the network of the run before: asking ${servers(event.count)} that it knew`
-        : `${event.named} does not answer: asking ${servers(event.count)} that the run before knew as well`
+        ? `rejoining the cluster: contacting ${servers(event.count)} from the previous run`
+        : `${event.named} is unreachable: also contacting ${servers(event.count)} from the previous run`
     case 'remembered-left-alone':
-      return `not asking ${servers(event.count)} that the run before knew: without -rp and --data this server founds a network`
+      return `ignoring ${servers(event.count)} from the previous run: without -rp or --data, this server starts a new cluster`
     case 'parent-says-nothing':
-      return `what listens at ${event.host}:${event.port} has said nothing as a JWP server for ${inWords(event.forMs)}: going on as if no server were there`
+      return `no JWP handshake from ${event.host}:${event.port} after ${inWords(event.forMs)}: treating it as down`
     case 'refused':
-      return `${event.by} does not take this server as a child: ${refusalWords[event.why] ?? event.why}`
+      return `${event.by} rejected the join request: ${refusalWords[event.why] ?? event.why}`
     case 'late-timers':
-      return `this process stood still for ${event.lateMs} ms (a busy machine, sleep, or a stopped process): other servers may take it for dead`
+      return `process stalled for ${event.lateMs} ms (CPU overload, suspend or SIGSTOP): peers may time it out`
     case 'login':
       return `${event.username} logged in${event.device === undefined ? '' : `, device ${event.device}`}`
     case 'client-silent':
-      return `a client of ${event.username} has said nothing for ${inWords(event.forMs)}: given up`
+      return `client of ${event.username} timed out after ${inWords(event.forMs)}`
     case 'disk-failed':
-      return `cannot write to the disk: ${event.info}`
+      return `disk write failed: ${event.info}`
     case 'starting-server':
-      return `starting another server: ${event.servers === 1 ? 'this one is' : `all ${event.servers} are`} full`
+      return `autoscaling: starting a server because ${event.servers === 1 ? 'this one is' : `all ${event.servers} are`} full`
     case 'server-came':
-      return `${event.newcomer} joined, ${Math.round(event.afterMs)} ms after it was started`
+      return `autoscaling: ${event.newcomer} joined after ${Math.round(event.afterMs)} ms`
     case 'start-failed':
-      return `starting another server failed: ${event.info}`
+      return `autoscaling failed to start a server: ${event.info}`
     case 'at-most-servers':
-      return `${event.servers === 1 ? 'the only server is' : `all ${event.servers} servers are`} full, and there may be no more (--autoscale-max)`
+      return `autoscaling limit reached (--autoscale-max): ${event.servers === 1 ? 'the only server is' : `all ${event.servers} servers are`} full`
     case 'idle':
       return event.clients === 0
-        ? `no clients for ${inWords(event.forMs)}: ending`
-        : `not needed for ${inWords(event.forMs)}: ending, there is room elsewhere for ${many(event.clients, 'client')}`
+        ? `no clients for ${inWords(event.forMs)}: shutting down`
+        : `underused for ${inWords(event.forMs)}: shutting down and moving ${many(event.clients, 'client')} to other servers`
     case 'kept-as-last':
-      return `not needed for ${inWords(event.forMs)}, but this is the last server of its network: it stays, with what no other server has, until it is ended by hand`
+      return `idle for ${inWords(event.forMs)}, but staying up: the last server holds the only copy of the cluster's data`
     case 'draining':
-      return `being drained: clients go to other servers${event.children === 0 ? '' : `, and ${many(event.children, 'child', 'children')} to another parent`}`
+      return `draining: moving clients to other servers${event.children === 0 ? '' : `, and ${many(event.children, 'child', 'children')} to another parent`}`
     case 'stepping-down':
-      return 'hands the tree on: another server becomes the root'
+      return 'stepping down as root'
     case 'drained':
-      return 'drained: it has neither clients nor children, and may be stopped'
+      return 'drained: no clients or children left, safe to stop'
     case 'drain-ended':
-      return 'drained no longer: it takes clients and children as before'
+      return 'drain cancelled: accepting clients and children again'
     case 'leaving':
-      return 'leaving the network'
+      return 'leaving the cluster'
     case 'warning':
       return event.info
   }
@@ -92,12 +92,12 @@ export function wordsFor(event: ServerEvent): string {
 
 /** The words of REFUSE, explained. */
 const refusalWords: Readonly<Record<string, string>> = {
-  cycle: 'it is below this server itself',
-  orphan: 'it has lost its own parent and looks for another one',
-  busy: 'it is just joining another tree',
-  full: 'it has as many children as it may (--max-children)',
-  taken: "this server's name is in use in that network",
-  senior: 'this server has messages that are kept nowhere else, so that network joins it instead',
+  cycle: 'it is a descendant of this server',
+  orphan: 'it has no parent itself',
+  busy: 'it is merging into another tree',
+  full: 'it has reached its child limit (--max-children)',
+  taken: "this server's name is already in use in that cluster",
+  senior: 'this server holds the only copy of some messages, so that cluster joins it instead',
 }
 
 /** `name#incarnation` → name. */

@@ -28,7 +28,7 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
       whyNot,
       answer: () => options.metrics().answer(),
       // No descriptor is free, or the program's files are gone.
-      onFailure: 'the library of the metrics cannot be loaded now',
+      onFailure: 'cannot load the metrics library',
     },
     ...options.others,
   ])

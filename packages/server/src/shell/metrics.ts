@@ -58,38 +58,32 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
 }
 
 function describeTree({ gauge }: Figures): void {
-  gauge('jwp_children', 'Servers attached below', ({ status }) => status.children.length)
-  gauge(
-    'jwp_depth',
-    'Servers between this one and the root, the root included',
-    ({ status }) => status.ancestry.length,
-  )
+  gauge('jwp_children', 'Direct children of this server', ({ status }) => status.children.length)
+  gauge('jwp_depth', 'Depth in the tree; 0 at the root', ({ status }) => status.ancestry.length)
   gauge('jwp_is_root', '1 while this server is a root', ({ status }) => isTrue(status.role === 'root'))
   gauge('jwp_is_orphan', '1 while this server looks for a parent', ({ status }) =>
     isTrue(status.role === 'orphan'),
   )
-  gauge('jwp_clock_is_lost', '1 while this root orders by hybrid time', ({ status }) =>
-    isTrue(status.clock.mode === 'hybrid'),
+  gauge(
+    'jwp_clock_is_lost',
+    '1 while this root uses hybrid time because the clock is unreachable',
+    ({ status }) => isTrue(status.clock.mode === 'hybrid'),
   )
   gauge(
     'jwp_machine_time_seconds',
-    "Unix time by this machine's calendar",
+    'Wall clock of this host, as Unix time',
     ({ status }) => (status.times?.machineMs ?? 0) / 1000,
   )
   gauge(
     'jwp_log_time_seconds',
-    'Unix time of the log, continued by a monotonic clock; 0: the log has shown no time yet',
+    'Log time as Unix time, extrapolated with a monotonic clock; 0 before the first timestamp',
     ({ status }) => (status.times?.logMs ?? 0) / 1000,
   )
-  gauge(
-    'jwp_blocked_links',
-    'Links to servers that take in less than they are sent',
-    ({ figures }) => figures.blockedLinks,
-  )
+  gauge('jwp_blocked_links', 'Server links under backpressure', ({ figures }) => figures.blockedLinks)
 }
 
 function describeLog({ gauge, counter }: Figures): void {
-  gauge('jwp_log_first_index', 'Index of the first log entry kept', ({ status }) => status.log.first)
+  gauge('jwp_log_first_index', 'Index of the oldest retained log entry', ({ status }) => status.log.first)
   gauge('jwp_log_last_index', 'Index of the last log entry', ({ status }) => status.log.last)
   gauge(
     'jwp_log_applied_index',
@@ -101,90 +95,98 @@ function describeLog({ gauge, counter }: Figures): void {
     'Stable index: every server has applied the log up to here',
     ({ status }) => status.log.everywhere,
   )
-  gauge('jwp_log_bytes', 'Memory of the log, 256 bytes per entry added', ({ status }) => status.log.bytes)
+  gauge(
+    'jwp_log_bytes',
+    'Log size in memory, including 256 bytes of overhead per entry',
+    ({ status }) => status.log.bytes,
+  )
   counter(
     'jwp_log_dropped_entries_total',
-    'Entries that the retention has dropped',
+    'Log entries removed by retention',
     ({ status }) => status.log.first - 1,
   )
   gauge(
     'jwp_pending_entries',
-    'Entries without a log position yet, of this server and all below',
+    'Entries from this subtree waiting for a log index',
     ({ figures }) => figures.queueEntries,
   )
-  gauge('jwp_pending_bytes', 'Bytes of these entries', ({ figures }) => figures.queueBytes)
+  gauge(
+    'jwp_pending_bytes',
+    'Size of the entries waiting for a log index',
+    ({ figures }) => figures.queueBytes,
+  )
   gauge(
     'jwp_unstored_bytes',
-    'Given to the disk and not yet written (--data)',
+    'Bytes queued for writing to disk (--data)',
     ({ figures }) => figures.unstoredBytes,
   )
   gauge('jwp_users', 'Registered users', ({ status }) => status.users)
-  gauge('jwp_users_online', 'Users that are connected to any server', ({ status }) => status.online)
-  gauge('jwp_publishers', 'Sessions that the log remembers', ({ status }) => status.publishers)
+  gauge('jwp_users_online', 'Users online in the cluster', ({ status }) => status.online)
+  gauge('jwp_publishers', 'Publisher sessions tracked for deduplication', ({ status }) => status.publishers)
   gauge(
     'jwp_presence_rows',
-    'Users and devices of which it is remembered how far they have received the log',
+    'Users and devices with a stored log position',
     ({ figures }) => figures.presenceRows,
   )
-  gauge('jwp_retained_topics', 'Topics with a retained activity', ({ figures }) => figures.retainedTopics)
-  gauge('jwp_retained_bytes', 'Memory of these activities', ({ figures }) => figures.retainedBytes)
+  gauge('jwp_retained_topics', 'Topics with a retained message', ({ figures }) => figures.retainedTopics)
+  gauge('jwp_retained_bytes', 'Size of retained messages in memory', ({ figures }) => figures.retainedBytes)
 }
 
 function describeClients({ gauge, counter }: Figures): void {
   gauge('jwp_clients', 'Connected clients', ({ status }) => status.clients)
   gauge(
     'jwp_clients_limit',
-    'Clients that may be logged in at once (--max-clients); 0: any number',
+    'Limit on logged-in clients (--max-clients); 0 means unlimited',
     ({ status }) => status.maxClients ?? 0,
   )
   gauge(
     'jwp_clients_waiting_for_a_place',
-    'Clients that may log in, and wait until some server has room for them',
+    'Authenticated clients waiting for a connection slot',
     ({ figures }) => figures.waitingClients,
   )
   gauge(
     'jwp_servers_starting',
-    '1 while this server starts another one (--autoscale)',
+    '1 while this server is starting another one (--autoscale)',
     ({ figures }) => figures.startingServers,
   )
   gauge(
     'jwp_blocked_clients',
-    'Clients that do not read fast enough',
+    'Slow subscribers with a full send buffer',
     ({ figures }) => figures.blockedClients,
   )
   gauge(
     'jwp_slowed_publishers',
-    'Clients that are paused because the network is slower than they publish',
+    'Publishers paused by backpressure',
     ({ figures }) => figures.slowedPublishers,
   )
   counter(
     'jwp_gaps_told_total',
-    'Clients that were away for longer than the log is kept',
+    'Gap notices sent to clients that resumed beyond log retention',
     ({ figures }) => figures.gapsSent,
   )
   counter(
     'jwp_activities_missed_total',
-    'Activities that they missed, in total',
+    'Messages reported as missed in gap notices',
     ({ figures }) => figures.activitiesMissed,
   )
   counter(
     'jwp_redirected_clients_total',
-    'Clients redirected at their login to a server that has fewer',
+    'Clients redirected at login to a less loaded server',
     ({ figures }) => figures.redirectedClients,
   )
   counter(
     'jwp_moved_clients_total',
-    'Clients moved later, when servers came or went',
+    'Connected clients moved by rebalancing',
     ({ figures }) => figures.movedClients,
   )
   counter(
     'jwp_messages_in_total',
-    'Messages that clients of this server have published',
+    'Messages published by clients of this server',
     ({ figures }) => figures.activitiesIn,
   )
   counter(
     'jwp_messages_out_total',
-    'Messages written to clients, one for each client that gets it',
+    'Messages delivered, counted once per recipient',
     ({ figures }) => figures.activitiesOut,
   )
   counter('jwp_client_lines_in_total', 'Lines read from clients', ({ counters }) => counters.linesIn)
@@ -196,12 +198,12 @@ function describeClients({ gauge, counter }: Figures): void {
   counter('jwp_client_writes_total', 'Buffers written to clients', ({ counters }) => counters.writes)
   gauge(
     'jwp_client_unsent_bytes',
-    'Bytes written to clients and still buffered in this process',
+    'Bytes buffered in this process for sending to clients',
     ({ counters }) => counters.unsentBytes,
   )
   gauge(
     'jwp_waiting_hashes',
-    'Logins and registrations that wait for a hash',
+    'Logins and registrations waiting for password hashing',
     ({ counters }) => counters.waitingHashes,
   )
   counter('jwp_password_hashes_total', 'Password hashes computed', ({ counters }) => counters.hashes)

@@ -15,7 +15,7 @@ export function pageRoutes(
   const route = (path: string, file: string | undefined, contentType: string): HttpRoute[] => {
     if (file === undefined) return []
     const answer = async () => ({ text: await readFile(file, 'utf8'), contentType })
-    return [{ path, whyNot, answer, isForPages: true, onFailure: 'the file cannot be read now' }]
+    return [{ path, whyNot, answer, isForPages: true, onFailure: 'cannot read the file' }]
   }
   return [
     ...route('/', page, 'text/html; charset=utf-8'),

@@ -20,8 +20,8 @@ export function addressOfRemote(
       : undefined)
   if (known === undefined) {
     const hint = isLoopbackHost(host)
-      ? `no server of yours is running on port ${port} of this machine (or it is still starting)`
-      : `the secret of a server on another machine cannot be found here`
+      ? `no local server of this user is running on port ${port} (or it is still starting)`
+      : 'the secret of a remote server is not in the local keyring'
     throw new CannotStart(
       'secret-missing',
       `cannot join ${host}:${port}: ${hint}; start it first, or give its secret (-s)`,

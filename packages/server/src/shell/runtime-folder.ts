@@ -16,9 +16,10 @@ export function runtimeFolder(): string {
   makeFolder(folder, 0o700)
   // A link that another user put into a shared folder is not followed; a link that is configured is.
   const info = JWP_RUNTIME_DIR === undefined ? lstatSync(folder) : statSync(folder)
-  if (!info.isDirectory()) throw new Error(`${folder} is no folder: set JWP_RUNTIME_DIR to one of your own`)
+  if (!info.isDirectory())
+    throw new Error(`${folder} is not a directory: set JWP_RUNTIME_DIR to a directory you own`)
   if (process.getuid !== undefined && info.uid !== uid) {
-    throw new Error(`${folder} belongs to another user: set JWP_RUNTIME_DIR to a folder of your own`)
+    throw new Error(`${folder} belongs to another user: set JWP_RUNTIME_DIR to a directory you own`)
   }
   if ((info.mode & 0o077) !== 0) chmodSync(folder, 0o700)
   return folder

@@ -39,7 +39,7 @@ export function siteRoutes(
       headers: { 'content-security-policy': policy },
     }),
     isUnnamed: !['/tree', '/play'].includes(path),
-    onFailure: 'the file cannot be read now',
+    onFailure: 'cannot read the file',
   })
   const parts = ['play', 'tree'].flatMap((part) =>
     readdirSync(join(folder, part), { recursive: true, encoding: 'utf8' })

@@ -98,9 +98,7 @@ export async function startServer(options: ServerProcessOptions): Promise<Runnin
     if (!(error instanceof DamagedFolder) || data?.setAside !== true) throw error
     const aside = setAside(data.path, Date.now())
     const shell = await startOnce(options)
-    shell.warn(
-      `${error.why}: what was in ${data.path} is in ${aside} now, and this server begins as a new one`,
-    )
+    shell.warn(`${error.why}: moved the contents of ${data.path} to ${aside}; starting as a new server`)
     return shell
   }
 }
@@ -116,7 +114,7 @@ async function startOnce(options: ServerProcessOptions): Promise<ServerShell> {
 function clockWords(clock: ClockAddresses, joins: boolean): string {
   const { standbys = [], ...first } = clock
   const places = [first, ...standbys].map(({ host, port }) => `${host}:${port}`).join(', ')
-  return `clock: ${places}${joins ? ', until the server that it joins names its own' : ''}`
+  return `clock: ${places}${joins ? ', until the parent names another' : ''}`
 }
 
 /** How long a server that ends waits for its peers to take its last words. */
@@ -412,7 +410,7 @@ class ServerShell implements RunningServer {
           this.#missRuntimeFolder(error)
         },
         onReturn: () => {
-          this.#log.info('the entry of this server in the runtime folder was missing: it is written again')
+          this.#log.info("recreated this server's missing entry in the runtime directory")
           this.#contacts.rememberAgain?.()
         },
       },
@@ -436,7 +434,7 @@ class ServerShell implements RunningServer {
     if (this.#missesRuntimeFolder) return
     this.#missesRuntimeFolder = true
     this.#log.warn(
-      `the runtime folder cannot be used (${describeTrouble(error)}): "jwp tree" and servers that join without -s do not find this server by itself, and nothing is remembered there for the next start`,
+      `cannot use the runtime directory (${describeTrouble(error)}): "jwp tree" and joins without -s will not find this server, and known peers will not be saved for the next start`,
     )
   }
 
@@ -479,11 +477,11 @@ class ServerShell implements RunningServer {
         },
         failed: (error, input) => {
           this.#log.error(
-            `a defect, while handling ${input.type}: ${(error as Error).stack ?? String(error)}`,
+            `internal error while handling ${input.type}: ${(error as Error).stack ?? String(error)}`,
           )
           void this.#end({
             exitCode: 1,
-            info: `stopped by a defect in JWP (${(error as Error).message}): the log has the details`,
+            info: `stopped by an internal error (${(error as Error).message}): see the log for details`,
           })
         },
       })

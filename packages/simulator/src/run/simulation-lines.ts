@@ -11,7 +11,7 @@ export function replayCommand(seed: number, faults: FaultMix): string {
 
 export function linesOfFailure(seed: number, faults: FaultMix, { plan, violations }: RunResult): string[] {
   const lines = [
-    `seed ${seed} broke a promise (${plan.servers.length} servers, ${plan.clients.length} clients); replay: ${replayCommand(seed, faults)}`,
+    `seed ${seed} violated a guarantee (${plan.servers.length} servers, ${plan.clients.length} clients); replay: ${replayCommand(seed, faults)}`,
   ]
   for (const fault of plan.faults) lines.push(`    ${milliseconds(fault.atMs)}  ${describeFault(fault)}`)
   for (const { atMs, promise, what } of violations.slice(0, shownViolations)) {
@@ -25,15 +25,17 @@ export function linesOfFailure(seed: number, faults: FaultMix, { plan, violation
 export function linesOfSummary(summary: SimulationSummary): string[] {
   const { seeds, failures, faults, deliveries, acknowledgedChecked, order, healedInMs } = summary
   return [
-    `${seeds} worlds (faults: ${faults}), ${summary.seedsPerSecond.toFixed(1)} a second`,
+    `${seeds} runs (faults: ${faults}), ${summary.seedsPerSecond.toFixed(1)} per second`,
     `${deliveries} deliveries, ${acknowledgedChecked} acknowledged messages checked`,
-    `one order promised and checked in ${order.holds}; not promised in ${seeds - order.holds} (in-sync children died ${order['in-sync children died']}, ` +
-      `crash inside an election ${order['crash inside an election']}, partitioned too long ${order['partitioned too long']}, two trees founded ${order['two trees founded']}; ` +
-      `broken in ${summary.orderBrokenUnpromised} of these)`,
-    `whole again after ${Math.round(healedInMs.median)} ms (median), ${Math.round(healedInMs.most)} ms (most)`,
+    `total order guaranteed and checked in ${order.holds}; not guaranteed in ${seeds - order.holds} ` +
+      `(in-sync children died ${order['in-sync children died']}, crash inside an election ` +
+      `${order['crash inside an election']}, partitioned too long ${order['partitioned too long']}, two ` +
+      `trees founded ${order['two trees founded']}; orders differed in ${summary.orderBrokenUnpromised} of ` +
+      'these)',
+    `healed after ${Math.round(healedInMs.median)} ms (median), ${Math.round(healedInMs.most)} ms (max)`,
     failures.length === 0
-      ? 'every promise held'
-      : `${failures.length} ${failures.length === 1 ? 'seed' : 'seeds'} broke a promise: ${failures.map(({ seed }) => seed).join(' ')}`,
+      ? 'all guarantees held'
+      : `${failures.length} ${failures.length === 1 ? 'seed' : 'seeds'} violated a guarantee: ${failures.map(({ seed }) => seed).join(' ')}`,
   ]
 }
 

@@ -16,7 +16,7 @@ for (const [seed, faults] of [
         if (isHarmed) delivered++
       },
       faultStruck: (text) => {
-        if (text === 'the harm is over') isHarmed = false
+        if (text === 'faults have ended') isHarmed = false
       },
     }))
     t.deepEqual(violations, [])
@@ -33,5 +33,5 @@ for (const [seed, faults] of [
       Object.values(lamps).every(({ state }) => state === 'kept'),
       JSON.stringify(lamps),
     )
-    t.true(news.some(({ text }) => text === 'the harm is over'))
+    t.true(news.some(({ text }) => text === 'faults have ended'))
   })

@@ -26,9 +26,9 @@ test.serial(
     const first = lines[0]!
     t.regex(
       first,
-      /^seed \d+ broke a promise \(\d+ servers, \d+ clients\); replay: jwp sim --seed \d+ --trace$/,
+      /^seed \d+ violated a guarantee \(\d+ servers, \d+ clients\); replay: jwp sim --seed \d+ --trace$/,
     )
-    t.regex(lines.at(-1)!, /^[12] seeds? broke a promise: [\d ]+$/)
+    t.regex(lines.at(-1)!, /^[12] seeds? violated a guarantee: [\d ]+$/)
   },
 )
 

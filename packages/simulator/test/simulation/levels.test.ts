@@ -57,7 +57,7 @@ test('who is cut off while the level rises stays apart, says why, and comes back
   t.deepEqual(levelsIn(world), [newestLevel, newestLevel, 1, 1])
   t.is(world.alive().filter(({ core }) => core.inspect().role === 'root').length, 2, 'they stay apart')
   const words = new RegExp(
-    `is in another network: a log at level ${newestLevel} cannot go to s3, which speaks level 1 only`,
+    `belongs to another cluster: a log at level ${newestLevel} cannot go to s3, which speaks level 1 only`,
   )
   t.true(
     warnings.said.some((said) => said.startsWith('s0') && words.test(said)),

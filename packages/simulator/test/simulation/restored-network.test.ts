@@ -87,7 +87,7 @@ test('a server of the old network that is told to join the new one ends, and say
   world.crash(world.server('s2')!)
   const member = world.startServer('s2', { remote: 'r0' })
   world.advance(2_000)
-  t.regex(member.endInfo, /^stopped \(4\): cannot join r0:\d+: one of the two networks was restored/)
+  t.regex(member.endInfo, /^stopped \(4\): cannot join r0:\d+: one cluster was restored/)
 })
 
 test('a server that was away since before the backup has nothing that the new network lacks, and is taken in', async (t) => {

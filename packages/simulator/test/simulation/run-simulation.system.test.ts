@@ -17,8 +17,8 @@ test.serial('promises that hold make an account and exit code 0', async (t) => {
   })
   t.is(exitCode, 0)
   t.deepEqual(seeds, [5, 6, 7])
-  t.regex(lines[0]!, /^3 worlds \(faults: processes\), [\d.]+ a second$/)
-  t.is(lines.at(-1), 'every promise held')
+  t.regex(lines[0]!, /^3 runs \(faults: processes\), [\d.]+ per second$/)
+  t.is(lines.at(-1), 'all guarantees held')
 })
 
 test.serial('a trace tells milliseconds, who and what, without heartbeats', async (t) => {

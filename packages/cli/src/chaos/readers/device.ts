@@ -173,7 +173,7 @@ export class Device {
       } catch (error) {
         if (signal.aborted) return undefined
         this.#refusals += 1
-        this.#tell(`was not let in: ${error instanceof Error ? error.message : String(error)}`)
+        this.#tell(`login failed: ${error instanceof Error ? error.message : String(error)}`)
         await new Promise((resolve) => setTimeout(resolve, loginAgainMs))
       }
     }

@@ -17,6 +17,6 @@ export async function readInto(
       notes.push({ publisher: String(from), number: Number(number), topic, atMs: performance.now() })
     }
   } catch (error) {
-    onFailure(`reads no more: ${error instanceof Error ? error.message : String(error)}`)
+    onFailure(`stopped reading: ${error instanceof Error ? error.message : String(error)}`)
   }
 }

@@ -74,7 +74,7 @@ export function judgeReading(
     for (const message of said) {
       if (!areMeant(reader.filters, rules.topicOf(message.number))) continue
       counts.due += 1
-      if (!had.has(keyOf(message))) note('lost', `${reader.name} did not get ${keyOf(message)}`)
+      if (!had.has(keyOf(message))) note('lost', `${reader.name} did not receive ${keyOf(message)}`)
     }
   }
   const visits = readers.reduce((sum, reader) => sum + reader.visits.length, 0)
@@ -96,12 +96,12 @@ function judgeVisits(
       const key = keyOf(receipt)
       const { publisher, number, topic, atMs } = receipt
       if (topic !== topicOf(number) || !areMeant(filters, topic))
-        note('unasked', `${name} got ${key} of ${topic ?? 'no topic'}, which it had not asked for`)
+        note('unasked', `${name} received ${key} of ${topic ?? 'no topic'} without a matching filter`)
       const before = had.get(key)
       had.set(key, { visit, atMs })
       if (before !== undefined) {
         if (before.visit !== visit && before.atMs >= before.visit.mayRepeatFromMs) onRepeated()
-        else note('twice', `${name} got ${key} twice`)
+        else note('twice', `${name} received ${key} twice`)
         continue
       }
       const place = hasOneOrder(receipt) ? places.get(key) : undefined
@@ -109,7 +109,7 @@ function judgeVisits(
       if (breaksSenderOrder || (place !== undefined && place < latestPlace))
         note(
           'outOfOrder',
-          `${name} got ${key} out of ${breaksSenderOrder ? "its sender's" : 'the one'} order`,
+          `${name} received ${key} out of ${breaksSenderOrder ? "its sender's" : 'the one'} order`,
         )
       if (place !== undefined) latestPlace = Math.max(latestPlace, place)
       latestNumber.set(publisher, Math.max(number, latestNumber.get(publisher) ?? 0))

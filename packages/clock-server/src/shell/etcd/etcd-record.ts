@@ -74,7 +74,7 @@ export class EtcdRecord {
     })) as TxnAnswer
     if (answer.succeeded !== true) return { instead: this.#viewOf(answer.responses?.[0]?.response_range) }
     const revision = Number(answer.header?.revision)
-    if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('its answer has no revision')
+    if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('the response has no revision')
     return { revision }
   }
 
@@ -82,7 +82,7 @@ export class EtcdRecord {
     const [found] = range?.kvs ?? []
     if (found === undefined) return { revision: 0, record: undefined }
     const revision = Number(found.mod_revision)
-    if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('its answer has no revision')
+    if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('the response has no revision')
     try {
       const text = Buffer.from(found.value ?? '', 'base64').toString()
       return { revision, record: leaseRecordFromWire(JSON.parse(text)) }
@@ -90,7 +90,7 @@ export class EtcdRecord {
       if (!(error instanceof MalformedMessage) && !(error instanceof SyntaxError)) throw error
       // Never as if there were none: a clock that began at zero again could repeat what was served.
       throw new EtcdTrouble(
-        `what etcd keeps under ${this.#options.key} was written by no clock (${error.message}): take another --key, or remove it if no server has ever used these clocks`,
+        `etcd key ${this.#options.key} does not hold a clock record (${error.message}): use another --key, or delete it if no server has ever used these clocks`,
       )
     }
   }
@@ -114,21 +114,21 @@ export class EtcdRecord {
       // The next call goes to the next member.
       this.#at = (this.#at + 1) % endpoints.length
       if (error instanceof EtcdTrouble) throw error
-      if (error instanceof SyntaxError) throw this.#isNoEtcd('no JSON', endpoint)
-      throw new EtcdTrouble(`etcd at ${endpoint} does not answer: ${causeOf(error, timeoutMs)}`)
+      if (error instanceof SyntaxError) throw this.#isNoEtcd('invalid JSON', endpoint)
+      throw new EtcdTrouble(`etcd at ${endpoint} is unreachable: ${causeOf(error, timeoutMs)}`)
     }
   }
 
   /** Members of different etcds, or one that was set up anew, do not know what the other has promised. */
   #checkCluster(cluster: string | undefined): void {
-    if (cluster === undefined) throw this.#isNoEtcd('it does not say which etcd it is')
+    if (cluster === undefined) throw this.#isNoEtcd('the response has no cluster ID')
     this.#cluster ??= cluster
     if (cluster !== this.#cluster)
-      throw this.#isNoEtcd(`it is not the etcd of before; if that is intended, restart all clocks`)
+      throw this.#isNoEtcd('the etcd cluster ID changed; if that is intended, restart all clocks')
   }
 
   #isNoEtcd(why: string, endpoint = this.#options.endpoints[this.#at]): EtcdTrouble {
-    return new EtcdTrouble(`what answers at ${endpoint} does not serve as an etcd: ${why}`)
+    return new EtcdTrouble(`${endpoint} is not a usable etcd endpoint: ${why}`)
   }
 }
 
@@ -146,7 +146,7 @@ function wordsOf(text: string): string | undefined {
 
 function causeOf(error: unknown, timeoutMs: number): string {
   const { name, message, cause } = error as Error & { cause?: { code?: string; message?: string } }
-  if (name === 'TimeoutError') return `no answer in ${timeoutMs} ms`
+  if (name === 'TimeoutError') return `timed out after ${timeoutMs} ms`
   // The reason of several addresses tried in vain has a code only.
   return [cause?.message, cause?.code, message].find((words) => words !== undefined && words !== '') ?? name
 }

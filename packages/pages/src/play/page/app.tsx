@@ -43,7 +43,7 @@ export function App({ session }: { readonly session: Session }) {
     }
   }, [session])
   useAddress(now)
-  if (now === undefined) return <p class="loading">The servers start…</p>
+  if (now === undefined) return <p class="loading">Starting servers…</p>
 
   const { step } = now.place
   const act = (does: Deed, ...to: readonly string[]): void => {
@@ -89,7 +89,7 @@ export function App({ session }: { readonly session: Session }) {
         <aside>
           {trouble.map((text) => (
             <p key={text} class="card trouble" role="alert">
-              In this address {text}.
+              Problem in this URL: {text}.
             </p>
           ))}
           {step !== undefined && (
@@ -135,13 +135,13 @@ function useAddress(now: Now | undefined): void {
 
 function Legend() {
   return (
-    <ul class="legend" aria-label="What the drawing means">
-      <li class="up">on its way to the root</li>
-      <li class="clock-ink">asks the time</li>
-      <li class="down">to everybody</li>
-      <li class="copy">“I have a copy”</li>
-      <li class="talk">looks for a place</li>
-      <li class="figure">messages it has</li>
+    <ul class="legend" aria-label="Legend">
+      <li class="up">publish, towards the root</li>
+      <li class="clock-ink">timestamp request</li>
+      <li class="down">delivery</li>
+      <li class="copy">acknowledgement</li>
+      <li class="talk">join request</li>
+      <li class="figure">messages delivered</li>
     </ul>
   )
 }

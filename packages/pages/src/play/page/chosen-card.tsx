@@ -32,7 +32,7 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
       : person !== undefined
         ? clientWords(person)
         : chosen.kind === 'line'
-          ? `The line between ${chosen.from} and ${chosen.to}`
+          ? `Link between ${chosen.from} and ${chosen.to}`
           : ''
   // What goes wrong in a drawn world is drawn.
   const offers = now.place.faults === undefined ? offersFor(chosen, server, person, picture) : []
@@ -68,7 +68,7 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
       {server !== undefined && now.closer?.name === server.name && <Closer now={now} />}
       {person !== undefined && (
         <p class="closer">
-          Has said {person.published}, and waits for word that {person.unacknowledged} of them are safe.
+          Published {person.published}, with {person.unacknowledged} awaiting acknowledgement.
         </p>
       )}
     </div>
@@ -85,22 +85,22 @@ function offersFor(
     const { name, state } = server
     if (state === 'dead')
       return [
-        ['Start it again', 'start', name],
-        ['Start it with an empty disk', 'replace', name],
+        ['Restart', 'start', name],
+        ['Restart with an empty disk', 'replace', name],
       ]
     return [
       ['Kill', 'kill', name],
-      state === 'paused' ? ['Let it go on', 'wake', name] : ['Stop it for a while', 'pause', name],
-      ['Cut off, with all below it', 'part', name],
-      ['Add a server below', 'add', serverNameAt(picture.servers.length), name],
+      state === 'paused' ? ['Resume', 'wake', name] : ['Pause', 'pause', name],
+      ['Partition its subtree', 'part', name],
+      ['Add a child server', 'add', serverNameAt(picture.servers.length), name],
     ]
   }
   if (person !== undefined) {
     const { name, isReading } = person
     return [
-      ['Say something', 'publish', name],
-      isReading ? ['Stop reading', 'ignore', name] : ['Read again', 'read', name],
-      ['Log in elsewhere', 'move', name],
+      ['Publish a message', 'publish', name],
+      isReading ? ['Stop reading', 'ignore', name] : ['Resume reading', 'read', name],
+      ['Move to another server', 'move', name],
     ]
   }
   if (chosen.kind !== 'line') return []
@@ -111,9 +111,9 @@ function offersFor(
   return isUsual
     ? [
         ['Cut', 'cut', from, to],
-        [`Let nothing pass from ${from} to ${to}`, 'mute', from, to],
-        [`Let nothing pass from ${to} to ${from}`, 'mute', to, from],
-        ['Make it ten times slower', 'slow', from, to],
+        [`Drop traffic from ${from} to ${to}`, 'mute', from, to],
+        [`Drop traffic from ${to} to ${from}`, 'mute', to, from],
+        ['Multiply latency by ten', 'slow', from, to],
       ]
     : [['Mend', 'mend', from, to]]
 }
@@ -125,13 +125,13 @@ function Closer({ now: { closer } }: { readonly now: Now }) {
   return (
     <div class="closer">
       <p>
-        It has messages up to {last}, knows that {committed} are safe, and has delivered {applied}.{' '}
-        {pending > 0 && `${pending} wait for a number. `}
-        {above.length > 0 && `Above it: ${above.join(', ')}. `}
-        {heirs.length > 0 && `If the root dies: ${heirs.join(', ')}.`}
+        Log index: appended {last}, committed {committed} and delivered {applied}.{' '}
+        {pending > 0 && `${pending} pending. `}
+        {above.length > 0 && `Ancestors: ${above.join(', ')}. `}
+        {heirs.length > 0 && `Heirs: ${heirs.join(', ')}.`}
       </p>
       {story.length > 0 && (
-        <ol class="story" tabIndex={0} aria-label="What it said and heard, newest first">
+        <ol class="story" tabIndex={0} aria-label="Messages sent and received, newest first">
           {story.toReversed().map(({ atMs, text }, k) => (
             <li key={story.length - k}>
               <time>{seconds(atMs)}</time> {text}

@@ -7,7 +7,7 @@ const names = Object.keys(lampTitles) as (keyof typeof lampTitles)[]
 export function Lamps({ picture: { lamps } }: { readonly picture: Picture }) {
   const reasons = names.filter((name) => lamps[name].why !== '')
   return (
-    <section class="lamps" aria-label="What is promised">
+    <section class="lamps" aria-label="Guarantees">
       <ul>
         {names.map((name) => (
           <li key={name} class={lamps[name].state}>

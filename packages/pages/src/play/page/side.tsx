@@ -20,18 +20,15 @@ const rates = [0, 10, 50, 500]
 export function DrawnNetwork({ now: { place } }: { readonly now: Now }) {
   return (
     <section class="card" aria-labelledby="whole">
-      <h2 id="whole">World {place.scene.seed} of the simulator</h2>
-      <p>
-        Its seed has drawn the servers, the people, and all that goes wrong. After that the harm ends, and it
-        has to heal.
-      </p>
+      <h2 id="whole">Run {place.scene.seed} of the simulator</h2>
+      <p>The seed determines the servers, clients and faults. When the faults end, the cluster must heal.</p>
       <p>
         <code>
           jwp sim --seed {place.scene.seed} --faults {place.faults} --trace
         </code>{' '}
-        tells each step.
+        prints every step.
       </p>
-      <a href="#seed=1">A network that you may break</a>
+      <a href="#seed=1">A simulated cluster for you to break</a>
     </section>
   )
 }
@@ -62,22 +59,22 @@ export function WholeNetwork({ now, act, open }: SideProps) {
     )
   return (
     <section class="card" aria-labelledby="whole">
-      <h2 id="whole">The whole network</h2>
+      <h2 id="whole">Whole cluster</h2>
       <div class="offers">
         <button type="button" onClick={() => act(isDark ? 'power' : 'blackout')}>
           {isDark ? 'Power on' : 'Cut the power'}
         </button>
         {isCut && (
           <button type="button" onClick={() => act('heal')}>
-            Mend all lines
+            Heal all links
           </button>
         )}
         <button type="button" onClick={() => anew({ without: undefined }, usualScene.servers)}>
-          Begin anew
+          Reset
         </button>
       </div>
       <label>
-        Messages a second
+        Messages per second
         <select onChange={(event) => act('traffic', event.currentTarget.value)}>
           {withIt(rates, rate).map((offered) => (
             <option key={offered} value={offered} selected={offered === rate}>
@@ -97,9 +94,9 @@ export function WholeNetwork({ now, act, open }: SideProps) {
         </select>
       </label>
       <label class="wide">
-        A rule that they lack
+        Disable a safety rule
         <select onChange={(event) => anew({ without: event.currentTarget.value || undefined })}>
-          <option value="">none: the code as it is</option>
+          <option value="">none: unmodified code</option>
           {missingRules.map(({ name, rule }) => (
             <option key={name} value={name} selected={name === place.without}>
               {rule}
@@ -125,7 +122,7 @@ function Missing({ rule: { hint, seen }, picture, show }: MissingProps) {
         <p>{seen}</p>
       ) : (
         <p>
-          To see what it was good for, {hint}.{' '}
+          To see why it is needed, {hint}.{' '}
           <button type="button" onClick={show}>
             Show me
           </button>
@@ -153,15 +150,15 @@ export function Past({ session, now, isOpen }: PastProps) {
   const { acts, news, picture } = now
   return (
     <details class="card past" open={isOpen}>
-      <summary>What happened</summary>
+      <summary>Events</summary>
       {acts.length + news.length === 0 && (
         <p>
-          Nothing yet.
-          {now.place.faults === undefined && ' Click on a server, a person or a line, and disturb it.'}
+          No events yet.
+          {now.place.faults === undefined && ' Click a server, client or link to inject a fault.'}
         </p>
       )}
       {acts.length > 0 && (
-        <ul class="acts" aria-label="What you did">
+        <ul class="acts" aria-label="Your actions">
           {acts.map((act, k) => (
             <li key={k}>
               <time>{seconds(act.atMs)}</time> {actWords(act)}{' '}
@@ -183,7 +180,7 @@ export function Past({ session, now, isOpen }: PastProps) {
         </ul>
       )}
       {news.length > 0 && (
-        <ol class="story" tabIndex={0} aria-label="What the servers say, newest first">
+        <ol class="story" tabIndex={0} aria-label="Server logs, newest first">
           {news.map(({ atMs, who, text }, k) => (
             <li key={news.length - k}>
               <time>{seconds(atMs)}</time> <b>{who}</b> {text}

@@ -64,7 +64,7 @@ export function Stage({ session, now, chosen, choose, pointedAt }: StageProps) {
       ref={stage}
       role="group"
       aria-busy={now.isCatchingUp}
-      aria-label="The network. Arrow keys lead from one to the next."
+      aria-label="Cluster diagram. Use the arrow keys to move between elements."
       onKeyDown={(event) => walk(event, stage, places)}
     >
       <canvas ref={canvas} aria-hidden="true" />
@@ -76,7 +76,7 @@ export function Stage({ session, now, chosen, choose, pointedAt }: StageProps) {
           key={lineId(line)}
           type="button"
           class="line"
-          aria-label={`Line between ${line.from} and ${line.to}${line.is === 'open' ? '' : `, ${line.is}`}`}
+          aria-label={`Link between ${line.from} and ${line.to}${line.is === 'open' ? '' : `, ${line.is}`}`}
           {...common(lineId(line), { kind: 'line', name: lineId(line), from: line.from, to: line.to })}
         />
       ))}

@@ -19,7 +19,7 @@ export function TimeBar({ session, now }: { readonly session: Session; readonly 
     <section class="time" aria-label="Time">
       <div class="buttons">
         <button type="button" class="main" onClick={() => session.run(!isRunning)}>
-          {isRunning ? 'Pause' : 'Go on'}
+          {isRunning ? 'Pause' : 'Play'}
         </button>
         <button type="button" onClick={() => session.step()}>
           Step
@@ -27,7 +27,7 @@ export function TimeBar({ session, now }: { readonly session: Session; readonly 
       </div>
       <label class="past">
         <span>
-          {isCatchingUp ? 'Running again… ' : 'Time '}
+          {isCatchingUp ? 'Replaying… ' : 'Time '}
           <output>{seconds(shownMs)}</output>
         </span>
         <span class="track">

@@ -64,11 +64,11 @@ function Summary() {
   return (
     <dl>
       <dt>Why is nothing lost?</dt>
-      <dd>Each server keeps a copy until others have the message, and sends it again.</dd>
+      <dd>Each server keeps a copy until the message is replicated, and resends it after a failure.</dd>
       <dt>Who decides the order?</dt>
-      <dd>The root. It gives each message its number.</dd>
+      <dd>The root. It assigns each message a log index.</dd>
       <dt>What happens when the root dies?</dt>
-      <dd>A server that has the whole list takes over.</dd>
+      <dd>A server with the complete log takes over.</dd>
     </dl>
   )
 }

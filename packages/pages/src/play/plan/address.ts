@@ -51,17 +51,17 @@ export function placeAt(address: string): { readonly place: Place; readonly trou
     if (text === null) return undefined
     const value = Number(text)
     if (/^\d+$/.test(text) && value >= least && value <= most) return value
-    trouble.push(`${name} is a whole number from ${least} to ${most}, not “${text}”`)
+    trouble.push(`${name} must be an integer from ${least} to ${most}, not “${text}”`)
     return undefined
   }
   const words = (parts.get('acts') ?? '').split('_').filter((word) => word !== '')
   const acts: Act[] = []
   for (const word of words.slice(0, mostActs)) {
     const act = actOf(word)
-    if (act === undefined) trouble.push(`“${word}” is nothing that can be done here`)
+    if (act === undefined) trouble.push(`unknown action “${word}”`)
     else acts.push(act)
   }
-  if (words.length > mostActs) trouble.push(`only the first ${mostActs} acts are shown`)
+  if (words.length > mostActs) trouble.push(`only the first ${mostActs} actions are shown`)
   const without = parts.get('without') ?? undefined
   const isKnown = missingRules.some(({ name }) => name === without)
   const scene = {
@@ -71,12 +71,12 @@ export function placeAt(address: string): { readonly place: Place; readonly trou
     acts: acts.sort((a, b) => a.atMs - b.atMs),
   }
   const place = { scene, atMs: number('at', 0, latestMs), step: number('tour', 1, tour.length) }
-  if (without !== undefined && !isKnown) trouble.push(`no rule is called “${without}”`)
+  if (without !== undefined && !isKnown) trouble.push(`unknown rule “${without}”`)
   const named = parts.get('faults')
   const faults = faultMixes.find((mix) => mix === named)
   if (faults !== undefined)
     return { place: { ...place, faults, without: undefined, step: undefined }, trouble }
-  if (named !== null) trouble.push(`faults are one of ${faultMixes.join(', ')}, not “${named}”`)
+  if (named !== null) trouble.push(`faults must be one of ${faultMixes.join(', ')}, not “${named}”`)
   return { place: { ...place, without: isKnown ? without : undefined }, trouble }
 }
 

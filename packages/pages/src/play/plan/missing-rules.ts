@@ -21,29 +21,29 @@ export interface MissingRule {
 export const missingRules: readonly MissingRule[] = [
   {
     name: 'most-wins',
-    rule: 'When the root dies, only the server that has most may take its place.',
+    rule: 'When the root fails, only the server with the most complete log may take over.',
     hint: 'kill the root',
     acts: [{ atMs: 500, does: 'kill', to: ['a'] }],
     pace: 1 / 10,
-    seen: 'A server took over that lacked messages which some people had read. They got other places in the order.',
+    seen: 'The new root lacked messages that some clients had already received, so they were reordered.',
   },
   {
     name: 'send-again',
-    rule: 'When two halves meet, the one that gives way sends its messages again.',
-    hint: 'cut off b for four seconds',
+    rule: 'When a partition heals, the side whose log is truncated resends its messages.',
+    hint: 'partition b for four seconds',
     acts: [
       { atMs: 500, does: 'part', to: ['b'] },
       { atMs: 4_500, does: 'heal', to: [] },
     ],
     pace: 1,
-    seen: 'The half of b took over the list of the other half. What only b’s people had said was in no list any more.',
+    seen: 'The side of b adopted the other side’s log. Messages published only on b’s side were lost.',
   },
   {
     name: 'ask-the-root',
-    rule: 'Only the root may say who hangs where.',
+    rule: 'Only the root may approve a join.',
     hint: 'kill the root, and wait for ten seconds',
     acts: [{ atMs: 500, does: 'kill', to: ['a'] }],
     pace: 1,
-    seen: 'b found a place below c, and c below b. They hang in a ring, and nobody is at the top.',
+    seen: 'b attached to c, and c to b. They form a cycle with no root.',
   },
 ]

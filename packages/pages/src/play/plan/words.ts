@@ -6,71 +6,71 @@ export function actWords({ does, to: [one = '', other = ''] }: Pick<Act, 'does' 
     case 'kill':
       return `kill ${one}`
     case 'start':
-      return `start ${one} again, with its disk`
+      return `restart ${one} with its disk`
     case 'replace':
-      return `start ${one} again, with an empty disk`
+      return `restart ${one} with an empty disk`
     case 'pause':
-      return `stop ${one} for a while`
+      return `pause ${one}`
     case 'wake':
-      return `let ${one} go on`
+      return `resume ${one}`
     case 'add':
       return `add server ${one} below ${other}`
     case 'cut':
-      return `cut the line between ${one} and ${other}`
+      return `cut the link between ${one} and ${other}`
     case 'mute':
-      return `let nothing pass from ${one} to ${other}`
+      return `drop traffic from ${one} to ${other}`
     case 'slow':
-      return `make the line between ${one} and ${other} ten times slower`
+      return `multiply the latency between ${one} and ${other} by ten`
     case 'mend':
-      return `mend the line between ${one} and ${other}`
+      return `heal the link between ${one} and ${other}`
     case 'part':
-      return `cut off ${one} and all below it`
+      return `partition ${one} and its subtree`
     case 'heal':
-      return 'mend all lines'
+      return 'heal all links'
     case 'publish':
-      return `${one} says something`
+      return `${one} publishes a message`
     case 'ignore':
       return `${one} stops reading`
     case 'read':
-      return `${one} reads again`
+      return `${one} resumes reading`
     case 'move':
-      return `${one} goes to another server`
+      return `${one} moves to another server`
     case 'blackout':
       return 'cut the power of all servers and the clock'
     case 'power':
-      return 'the power is back'
+      return 'restore power'
     case 'traffic':
-      return `${one} messages a second`
+      return `${one} messages per second`
   }
 }
 
 export function serverWords({ name, state, parent, applied, pending }: SeenServer): string {
-  const waiting = pending > 0 ? `, ${pending} on their way up` : ''
+  const waiting = pending > 0 ? `, ${pending} pending` : ''
   switch (state) {
     case 'root':
-      return `Server ${name}, the root: it gives the numbers. ${applied} messages`
+      return `Server ${name}, the root. ${applied} messages`
     case 'child':
       return `Server ${name}, below ${parent ?? 'nobody'}. ${applied} messages${waiting}`
     case 'orphan':
-      return `Server ${name}, looks for a parent. ${applied} messages${waiting}`
+      return `Server ${name}, looking for a parent. ${applied} messages${waiting}`
     case 'paused':
-      return `Server ${name}, stopped for a while`
+      return `Server ${name}, paused`
     case 'dead':
       return `Server ${name}, dead`
   }
 }
 
 export function clientWords({ name, server, isLoggedIn, isReading }: SeenClient): string {
-  const where = isLoggedIn ? `at server ${server ?? ''}` : 'looks for a server'
-  return `${name}, ${where}${isReading ? '' : ', does not read'}`
+  const where = isLoggedIn ? `at server ${server ?? ''}` : 'looking for a server'
+  return `${name}, ${where}${isReading ? '' : ', not reading'}`
 }
 
 /** While the promise is kept, and when it is not. */
 export const lampTitles = {
-  lost: ['Nothing lost', 'Something is lost'],
-  twice: ['Nothing twice', 'Something came twice'],
-  order: ['One order', 'Two orders'],
-  root: ['One root', 'Not one root'],
+  lost: ['No loss', 'Message lost'],
+  twice: ['No duplicates', 'Duplicate delivered'],
+  order: ['Total order', 'Orders differ'],
+  root: ['One root', 'No single root'],
 } as const
 
 /** One tree: one root, and every other living server below a living one. */

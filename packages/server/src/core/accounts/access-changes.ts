@@ -71,7 +71,7 @@ export class AccessChanges {
     const key: AccessKey = { who, may, filter }
     const row = permissions.rowOf(key)
     if (row === undefined && permissions.size >= maxAccessRules) {
-      const info = `there are ${maxAccessRules} rules already: one with a wildcard may do for many`
+      const info = `the limit of ${maxAccessRules} ACL rules is reached: combine rules with wildcards`
       outbox.push({ type: 'answer-operator', request, info })
       return
     }
@@ -79,7 +79,7 @@ export class AccessChanges {
     ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(body)), (index) => {
       const holds = verdictOf(permissions.rowOf(key)!)
       // This server did not know of the other change yet, and so the operator may not have, either.
-      const info = `"${holds}" holds: it was said elsewhere at the same time, and is stricter. Say it again to change that`
+      const info = `a concurrent, stricter change ("${holds}") won: repeat the command to override it`
       outbox.push({ type: 'answer-operator', request, ...(holds === verdict ? { index } : { info }) })
     })
   }

@@ -140,11 +140,11 @@ export class AccountChanges {
     const { username } = user
     const row = this.#rowOf(user)
     if (row?.isDeleted === true)
-      return deed.does === 'delete' ? undefined : `${username} was deleted elsewhere at the same time`
+      return deed.does === 'delete' ? undefined : `${username} was deleted concurrently`
     if (deed.does === 'ban' && !deed.ban.isBanned && banOf(row) !== undefined)
-      return `${username} stays banned: that was said elsewhere at the same time. Say it again to change that`
+      return `${username} stays banned because of a concurrent ban: repeat the command to override it`
     if (deed.does === 'secret' && secretWordOf(row)?.verifier !== deed.secret.verifier)
-      return `another operator has changed the secret of ${username} at the same time. Say it again to change that`
+      return `another operator changed the password of ${username} concurrently: repeat the command to override it`
     return undefined
   }
 

@@ -207,7 +207,7 @@ export class Welcome {
     this.#hasWarned = true
     outbox.report({
       event: 'warning',
-      info: `a client from another machine is here, but others are told that this server is at ${self.address.host}: clients from elsewhere are sent to ${reachedAt}, by which this one came; say with -lh (or --advertise) where it is reached`,
+      info: `a remote client connected, but this server advertises ${self.address.host}: redirecting remote clients to ${reachedAt} instead; set -lh (or --advertise) to a reachable address`,
     })
   }
 

@@ -38,7 +38,7 @@ export async function restoredState(
         log.restart((base = intake.complete(message)))
       else if (message.type === 'LOG' && base !== undefined && message.from === log.last + 1)
         for (const run of message.runs) log.append(run)
-      else throw new MalformedMessage(`${message.type} stands where it has no place`)
+      else throw new MalformedMessage(`unexpected ${message.type}`)
     }
   } catch (error) {
     if (error instanceof RangeError || error instanceof LogGap) throw new MalformedMessage(error.message)

@@ -98,7 +98,7 @@ export class ClientRouter {
     silence.heard(state)
     if (decisions.of(state) === undefined) this.handle(state, { value, activity })
     else if (!decisions.keepLine(state, { value, activity }))
-      this.#invalid(state, 'too many messages before the answer to the first')
+      this.#invalid(state, 'too many messages sent before the first was answered')
   }
 
   /** Lines that nothing speaks against are published in one piece. */
@@ -216,7 +216,7 @@ export class ClientRouter {
       index < 0 ||
       index > streams.furthest(client.id)
     ) {
-      throw new InvalidCommand('DELIVERED tells an index that was never sent')
+      throw new InvalidCommand('DELIVERED names an index that was never sent')
     }
     // Said of a log that was cut meanwhile: what has this place now is not what the client has handled.
     if (index > (streams.position(client.id) ?? 0)) return

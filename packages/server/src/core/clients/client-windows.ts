@@ -42,10 +42,9 @@ export class ClientWindows implements SessionListener {
   /** @throws InvalidCommand */
   returned(client: ClientId, count: unknown): void {
     const window = this.#windows.get(client)
-    if (window === undefined)
-      throw new InvalidCommand('RECEIVED is for clients that have asked for a window in LOGIN')
+    if (window === undefined) throw new InvalidCommand('RECEIVED requires a window, requested in LOGIN')
     if (typeof count !== 'number' || !Number.isSafeInteger(count) || count < 1 || count > window.open)
-      throw new InvalidCommand('RECEIVED returns a count of lines that were sent: 1 or more')
+      throw new InvalidCommand('RECEIVED must carry a count of delivered lines, 1 or more')
     window.open -= count
   }
 

@@ -174,10 +174,7 @@ export function retainOf({ retain, topic }: Fields): boolean {
   if (retain !== true)
     throw new RefusedMessage('the activity was not published: retain must be true or false', 'malformed')
   if (topic === undefined || topic === null)
-    throw new RefusedMessage(
-      'the activity was not published: only what has a topic can be retained',
-      'malformed',
-    )
+    throw new RefusedMessage('the activity was not published: retain requires a topic', 'malformed')
   return true
 }
 

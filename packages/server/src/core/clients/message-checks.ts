@@ -42,7 +42,7 @@ export class MessageChecks {
     const bytes = retained.bytesWith(topic, line.length)
     if (bytes <= retainedBytes || bytes <= retained.bytes) return
     throw new RefusedMessage(
-      `the activity was not published: what is retained would take ${bytes} bytes, and servers keep ${retainedBytes} (--retained-bytes); clear other topics with an empty activity`,
+      `the activity was not published: retained messages would take ${bytes} bytes, over the limit of ${retainedBytes} (--retained-bytes); clear other topics by retaining an empty message`,
       'no-room',
     )
   }

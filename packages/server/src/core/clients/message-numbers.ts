@@ -44,7 +44,7 @@ export class MessageNumbers {
     this.#catchUp(session)
     if (id > session.receivedUpTo + maxIdWindow) {
       throw new InvalidCommand(
-        `id ${id} is more than ${maxIdWindow} ahead: number ${session.receivedUpTo + 1} has not come`,
+        `id ${id} is more than ${maxIdWindow} ahead: id ${session.receivedUpTo + 1} is missing`,
       )
     }
     if (id > session.receivedUpTo && !session.early.has(id)) return true
@@ -136,7 +136,9 @@ export class MessageNumbers {
   #keepEarly(session: NumberedSession, id: number, message: FinishedMessage): void {
     const { length } = message.line
     if (session.earlyBytes + length > maxEarlyBytes) {
-      throw new InvalidCommand(`more than ${maxEarlyBytes} bytes wait for number ${session.receivedUpTo + 1}`)
+      throw new InvalidCommand(
+        `more than ${maxEarlyBytes} bytes are buffered waiting for id ${session.receivedUpTo + 1}`,
+      )
     }
     session.early.set(id, message)
     session.earlyBytes += length

@@ -127,7 +127,7 @@ export class Subscribing implements SessionListener {
     const denied = this.#deniedOf(client, filters)
     const allowed = denied.length === 0 ? filters : filters.filter((filter) => !denied.includes(filter))
     if (isDurable(fields) && filters.some((filter) => inboxKindOf(filter) === 'session'))
-      throw new InvalidCommand('the inbox of a session ends with it: it cannot be durable')
+      throw new InvalidCommand('a session inbox cannot be durable')
     const broadcasts = from !== undefined && fields['broadcasts'] === true
     const past = this.#pastFor(client, allowed, broadcasts, from)
     if (isDurable(fields)) return this.#subscribeForGood(client, allowed, denied, id, past)

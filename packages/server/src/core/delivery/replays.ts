@@ -56,7 +56,9 @@ export class Replays implements LogProjection, SessionListener {
     const waiting = this.#waiting.get(client) ?? []
     const sum = waiting.reduce((count, replay) => count + Math.max(1, replay.filters.length), filters)
     if (sum > maxFilters)
-      throw new InvalidCommand(`at most ${maxFilters} filters wait for REPLAYED: read what comes first`)
+      throw new InvalidCommand(
+        `at most ${maxFilters} filters may await REPLAYED: read the pending replays first`,
+      )
   }
 
   /** Nothing new comes to this client from now on, until it has got this. It gets nothing of it before `start`. */

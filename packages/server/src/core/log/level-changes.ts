@@ -90,11 +90,11 @@ export class LevelChanges {
     const { role, networkLevel, spokenLevels } = this.#needs
     const { now } = networkLevel
     if (level <= now)
-      return `the network is at level ${now} already${level < now ? ', and a level never falls' : ''}`
+      return `the cluster is already at feature level ${now}${level < now ? ', and the level cannot be lowered' : ''}`
     if (level > spokenLevels.newest)
-      return `this version of JWP knows no level above ${spokenLevels.newest}: install a newer one at all servers`
+      return `this version of JWP supports feature levels up to ${spokenLevels.newest}: upgrade all servers`
     if (role.isOrphan)
-      return 'this server is looking for its network, and does not know what the others speak: nothing was changed'
+      return "this server is disconnected from its cluster and cannot check the other servers' versions: nothing was changed"
     const whole = spokenLevels.whole()
     return whole.speaks < level ? whyTooOld(level, whole) : undefined
   }

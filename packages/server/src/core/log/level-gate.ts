@@ -50,7 +50,7 @@ export class LevelGate {
     const needed = levelOfKind[kind]
     if (needed <= networkLevel.now) return undefined
     if (!this.#risesOnNeedTo(needed))
-      return `this network is at level ${networkLevel.now}, and this needs level ${needed}: once all servers are upgraded, "jwp level ${needed}" raises it`
+      return `the cluster is at feature level ${networkLevel.now}, and this needs level ${needed}: upgrade all servers, then run "jwp level ${needed}"`
     // The cluster that it is about to join may have older servers.
     return role.isOrphan ? 'this server is not connected to its cluster: try again in a moment' : undefined
   }

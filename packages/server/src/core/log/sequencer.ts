@@ -183,10 +183,7 @@ export class Sequencer implements TreeListener {
   elsewhere(fact: ServerInputOf<'clock-elsewhere'>): void {
     if (fact.nonce !== this.#request?.nonce) return
     const { host, port } = this.#needs.clocks.current
-    this.#askAnother(
-      `the clock at ${host}:${port} is on standby, and no clock that this server reaches leads`,
-      fact.leader,
-    )
+    this.#askAnother(`the clock at ${host}:${port} is on standby, and no leader is reachable`, fact.leader)
   }
 
   tick(): void {
@@ -204,7 +201,7 @@ export class Sequencer implements TreeListener {
       // Another one, if there is: this one hangs, or is far away.
       clocks.pass()
     }
-    if (this.#clockAnswers) this.#lose(`no answer in ${Math.round(limitMs)} ms`)
+    if (this.#clockAnswers) this.#lose(`timed out after ${Math.round(limitMs)} ms`)
     else this.#ask(1)
   }
 
@@ -219,10 +216,10 @@ export class Sequencer implements TreeListener {
   #faultOf({ start, count }: ServerInputOf<'clock-granted'>): string | undefined {
     const { log } = this.#needs
     const { asked } = this.#request!
-    if (!(count >= 1 && count <= asked)) return `the clock gives ${count} timestamps, asked for ${asked}`
+    if (!(count >= 1 && count <= asked)) return `the clock returned ${count} timestamps instead of ${asked}`
     if (!isTimestamp(start) || !isTimestamp(start + count - 1))
-      return `the clock gives no timestamp: ${start}`
-    if (start <= log.lastTimestamp) return 'the clock gives timestamps from the past'
+      return `the clock returned an invalid timestamp: ${start}`
+    if (start <= log.lastTimestamp) return 'the clock returned timestamps from the past'
     return undefined
   }
 

@@ -103,7 +103,7 @@ export class Capacity implements SessionListener, LinkOwner {
     this.#requests.endAll()
     this.#needs.onClosed()
     for (const request of [...this.#waiting.values()])
-      this.#refuse(request, 'this server ends, try another one')
+      this.#refuse(request, 'this server is shutting down, try another one')
   }
 
   opened(link: LinkId): void {

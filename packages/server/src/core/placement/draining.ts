@@ -109,18 +109,18 @@ export class Draining {
 
   #whyNot(): string | undefined {
     const { role, children } = this.#needs
-    if (role.isLeaving) return 'this server is leaving already'
+    if (role.isLeaving) return 'this server is already shutting down'
     if (role.isRoot && children.count === 0)
-      return 'this is the only server of its network: its clients have nowhere to go. Start another one first'
+      return 'cannot drain the only server of a cluster: start another one first'
     return undefined
   }
 
   #whyWaiting(clients: number): string | undefined {
     const { role, children } = this.#needs
-    if (role.isOrphan) return 'it looks for a parent'
-    if (role.isRoot && children.count === 0) return 'no other server is left in the network'
+    if (role.isOrphan) return 'it is looking for a parent'
+    if (role.isRoot && children.count === 0) return 'no other server is left in the cluster'
     if (clients > 0 && this.#whyNobodyWent !== undefined) return this.#whyNobodyWent
-    if (role.isRoot) return 'it is the root, and no other server has all of the log yet'
+    if (role.isRoot) return 'it is the root, and no other server has the complete log yet'
     return undefined
   }
 
@@ -137,8 +137,7 @@ export class Draining {
       refuge.ask(Math.min(ready.length, mostAtOnce))
       this.#isAsking = true
       this.#sendAway()
-    } else if (members.length > 0)
-      this.#whyNobodyWent = 'clients that are left do not read what they are sent'
+    } else if (members.length > 0) this.#whyNobodyWent = 'the remaining clients are not reading'
   }
 
   /** As soon as all have answered who were asked for room. */
@@ -152,8 +151,8 @@ export class Draining {
       places.length > 0
         ? undefined
         : refuge.answeredCount > 0
-          ? 'no other server has room for the clients that are left'
-          : 'no other server answers'
+          ? 'no other server has capacity for the remaining clients'
+          : 'no other server is reachable'
     for (const [at, client] of this.#ready().slice(0, places.length).entries())
       redirect(this.#needs, client, places[at]!)
   }

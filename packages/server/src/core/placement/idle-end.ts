@@ -70,7 +70,7 @@ export class IdleEnd {
     const forMs = time.nowMs - this.#sinceMs
     if (forMs < this.#limitMs) return
     outbox.report({ event: 'idle', forMs, clients: capacity.count })
-    leaving.begin({ exitCode: 0, info: 'left the network in order: it was not needed any more' })
+    leaving.begin({ exitCode: 0, info: 'left the network gracefully: idle' })
   }
 
   nextDeadlineMs(): number | undefined {

@@ -94,7 +94,7 @@ export class Provisioning {
       outbox.report({ event: 'server-came', newcomer, afterMs })
     } else if (afterMs >= startWithinMs) {
       outbox.push({ type: 'abandon-start', attempt: this.#attempts })
-      this.#fail(`it did not come within ${startWithinMs} ms`)
+      this.#fail(`it did not join within ${startWithinMs} ms`)
     }
   }
 
@@ -127,7 +127,7 @@ export class Provisioning {
     }
     if (servers < most) return
     const all = servers === 1 ? 'the only server is full' : `all ${servers} servers are full`
-    const why = `${all}, and there may be no more, try again later`
+    const why = `${all} and the autoscaling limit is reached, try again later`
     this.#stage = { is: 'refusing', why, untilMs: time.nowMs + askEveryMs }
     if (!this.#hasToldMost) outbox.report({ event: 'at-most-servers', servers })
     this.#hasToldMost = true

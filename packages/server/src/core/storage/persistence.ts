@@ -267,7 +267,7 @@ export class Persistence implements LogFollower {
     this.#needs.outbox.push({ type: 'store', change: { number, ...change } })
     if (this.#inFlightBytes > failAtBytes)
       this.failed(
-        `the disk is too slow: ${Math.round(this.#inFlightBytes / 1_048_576)} MiB wait to be written`,
+        `the disk is too slow: ${Math.round(this.#inFlightBytes / 1_048_576)} MiB are queued for writing`,
       )
   }
 

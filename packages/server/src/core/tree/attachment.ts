@@ -92,7 +92,7 @@ export class Attachment {
     const { deadpool, links } = this.#needs
     const address = deadpool.path[0]?.address
     links.close(link)
-    this.lost('it left in order', address)
+    this.lost('it shut down gracefully', address)
   }
 
   /** @param left the parent, if it said that it leaves */

@@ -30,7 +30,7 @@ export class ChildLinks implements LinkOwner {
   }
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
-    if (message.type === 'LEAVE') return 'left in order'
+    if (message.type === 'LEAVE') return 'graceful shutdown'
     return this.#hear(peer, message) ? undefined : `a child does not send ${message.type}`
   }
 

@@ -59,7 +59,7 @@ export class Leaving {
   }
 
   /** Asked to leave, or by a failure that we survive just long enough for this. */
-  begin(because: LeaveReason = { exitCode: 0, info: 'left the network in order' }): void {
+  begin(because: LeaveReason = { exitCode: 0, info: 'left the network gracefully' }): void {
     const { time, options, role, outbox, capacity, refuge, sessions } = this.#needs
     if (role.isLeaving) return
     role.leave()

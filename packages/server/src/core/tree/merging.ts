@@ -165,7 +165,7 @@ export class Merging implements TreeListener, LinkOwner {
   #cannotMergeWith(address: Address, info: string): void {
     const { foreign, outbox, time } = this.#needs
     if (foreign.note(address, info, time.nowMs))
-      outbox.report({ event: 'warning', info: `${endpointKey(address)} is in another network: ${info}` })
+      outbox.report({ event: 'warning', info: `${endpointKey(address)} belongs to another cluster: ${info}` })
   }
 
   #giveUp(link: LinkId): void {

@@ -289,7 +289,7 @@ export class ParentSearch implements LinkOwner {
   }
 
   #nameIsInUse(): string {
-    return `the name ${this.#needs.self.address.name} is in use in that network`
+    return `the name ${this.#needs.self.address.name} is in use in that cluster`
   }
 
   /** The secret that we were given is wrong. */

@@ -35,7 +35,7 @@ export class AccountProgram implements AccountSource {
     })
     this.#running.add(started)
     const answer = await this.#askOne(started, question, untilMs, check)
-    if (answer === undefined) throw new Error(`it ended without an answer (${started.fate})`)
+    if (answer === undefined) throw new Error(`it exited without a response (${started.fate})`)
     return answer
   }
 
@@ -95,7 +95,7 @@ class ProgramProcess {
       if (this.#lines.flaw !== undefined) this.#fail(this.#lines.flaw)
       else if (more.length > 0 || (line !== undefined && this.#settle === undefined))
         // The next answer would be another one's.
-        this.#fail('it said more than one line to one question')
+        this.#fail('it wrote more than one line for a request')
       else if (line !== undefined) this.#settle?.(line.toString())
     })
   }
@@ -105,7 +105,7 @@ class ProgramProcess {
     return new Promise((resolve, reject) => {
       if (this.isGone) return resolve(undefined)
       const timer = setTimeout(() => {
-        this.#fail(`it has not answered within ${Math.round(withinMs)} ms, and was killed`)
+        this.#fail(`it timed out after ${Math.round(withinMs)} ms and was killed`)
       }, withinMs)
       this.#settle = (answer) => {
         clearTimeout(timer)

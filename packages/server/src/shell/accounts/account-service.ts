@@ -20,10 +20,10 @@ export class AccountService implements AccountSource {
       })
       if (response.status === 200) return await textOf(response)
       await response.body?.cancel()
-      throw new Error(`it answered with code ${response.status}`)
+      throw new Error(`HTTP status ${response.status}`)
     } catch (error) {
       if ((error as Error).name === 'TimeoutError')
-        throw new Error(`it has not answered within ${Math.round(withinMs)} ms`, { cause: error })
+        throw new Error(`timed out after ${Math.round(withinMs)} ms`, { cause: error })
       // `fetch failed` alone helps nobody.
       const { cause } = error as { cause?: Error }
       throw cause instanceof Error ? new Error(cause.message, { cause: error }) : error
@@ -40,7 +40,7 @@ async function textOf({ body }: Response): Promise<string> {
   let bytes = 0
   for await (const part of (body ?? []) as AsyncIterable<Uint8Array>) {
     bytes += part.length
-    if (bytes > longestAnswer) throw new Error(`its answer is longer than ${longestAnswer} bytes`)
+    if (bytes > longestAnswer) throw new Error(`its response exceeds ${longestAnswer} bytes`)
     parts.push(part)
   }
   return Buffer.concat(parts).toString()

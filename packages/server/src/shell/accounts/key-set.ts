@@ -4,7 +4,7 @@ import { createPublicKey, type JsonWebKey } from 'node:crypto'
 /** Never empty. */
 export type KeySet = readonly JsonWebKey[]
 
-const onlyPublic = 'it has a private key: servers need the public one, and nothing more'
+const onlyPublic = 'it contains a private key: pass only the public key'
 const pemBlock = /-----BEGIN ((?:RSA )?PUBLIC KEY|CERTIFICATE)-----([^-]*)-----END \1-----/g
 
 /** @throws Error that says why the text cannot be used */
@@ -22,11 +22,11 @@ export function textOfKeyFile(bytes: Buffer): string {
 function keysInJson(text: string): KeySet {
   const json = JSON.parse(text) as { keys?: unknown; kty?: unknown }
   const keys = json.kty === undefined ? json.keys : [json]
-  if (!Array.isArray(keys)) throw new Error('it is JSON, and no set of keys')
+  if (!Array.isArray(keys)) throw new Error('it is JSON but not a JWKS')
   // RFC 7517, section 5: keys of unknown types are ignored.
   const usable = (keys as JsonWebKey[]).filter(isKey)
   if (usable.some((key) => 'd' in key)) throw new Error(onlyPublic)
-  if (usable.length === 0) throw new Error('it is JSON, and no set of keys')
+  if (usable.length === 0) throw new Error('it is JSON but not a JWKS')
   return usable
 }
 

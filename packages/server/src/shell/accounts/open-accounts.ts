@@ -18,13 +18,10 @@ export function openAccounts(
   const settings = settingsFrom(serverOptions, options)
   const { authCommand, authUrl, authTimeoutMs: withinMs, authCacheMs: cacheMs } = settings
   if (authCommand !== undefined && authUrl !== undefined)
-    throw new CannotStart('bad-option', 'either --auth-command or --auth-url is asked, not both')
+    throw new CannotStart('bad-option', '--auth-command and --auth-url cannot be used together')
   const { authJwtKey, authJwtIssuer, authJwtAudience } = settings
   if (authJwtKey === undefined && (authJwtIssuer ?? authJwtAudience) !== undefined)
-    throw new CannotStart(
-      'bad-option',
-      '--auth-jwt-issuer and --auth-jwt-audience need the key that tokens are checked with: --auth-jwt-key',
-    )
+    throw new CannotStart('bad-option', '--auth-jwt-issuer and --auth-jwt-audience require --auth-jwt-key')
   const source =
     authCommand !== undefined
       ? new AccountProgram(authCommand)
@@ -53,9 +50,6 @@ function tokensFrom(
       nameClaim,
     })
   } catch (error) {
-    throw new CannotStart(
-      'bad-option',
-      `${location} is no key for tokens (--auth-jwt-key): ${(error as Error).message}`,
-    )
+    throw new CannotStart('bad-option', `invalid --auth-jwt-key ${location}: ${(error as Error).message}`)
   }
 }

@@ -92,7 +92,7 @@ export class OutsideAccounts {
       const meanwhile = cached()
       if (meanwhile !== undefined) return meanwhile
       // Else a slow source would be asked only for clients that have given up, and nobody would get in.
-      if (performance.now() > untilMs) throw new Error('whoever keeps the accounts does not answer in time')
+      if (performance.now() > untilMs) throw new Error('the authentication backend timed out')
       return this.#askNow(source, question, trace)
     })
   }
@@ -108,21 +108,21 @@ export class OutsideAccounts {
       return answer
     } catch (error) {
       this.#failed((error as Error).message)
-      throw new Error('whoever keeps the accounts does not answer', { cause: error })
+      throw new Error('the authentication backend is unavailable', { cause: error })
     }
   }
 
   #succeeded(): void {
     if (!this.#isFailing) return
     this.#isFailing = false
-    this.#options.warn('whoever keeps the accounts answers again')
+    this.#options.warn('the authentication backend has recovered')
   }
 
   /** Said once, until it answers again. */
   #failed(info: string): void {
     if (this.#isFailing) return
     this.#isFailing = true
-    this.#options.warn(`nobody new can log in: whoever keeps the accounts does not answer (${info})`)
+    this.#options.warn(`new logins are failing: the authentication backend is unavailable (${info})`)
   }
 }
 

@@ -44,9 +44,9 @@ export function readAccount(answer: string, asked: string | undefined): AccountA
 
 /** @throws Error: it is no name that anybody can have */
 export function nameFrom(username: unknown): string {
-  if (typeof username !== 'string' || username === '') throw new Error('the answer names no user')
+  if (typeof username !== 'string' || username === '') throw new Error('the response has no user name')
   if (utf8Length(username) > maxUsernameBytes)
-    throw new Error(`the answer names a user with more than ${maxUsernameBytes} bytes`)
+    throw new Error(`the user name in the response exceeds ${maxUsernameBytes} bytes`)
   return username
 }
 
@@ -64,6 +64,6 @@ function parsed(answer: string): unknown {
   try {
     return JSON.parse(answer)
   } catch {
-    throw new Error('the answer is no JSON')
+    throw new Error('the response is not JSON')
   }
 }

@@ -44,7 +44,7 @@ export class TokenReader {
       if (reloaded !== known) answer = await this.#readWith(reloaded, token, unixMs)
       if (answer === undefined && keys.isFailing) throw new Error('the keys for tokens cannot be loaded')
     }
-    return answer ?? rejection('it is not signed with a key of this network')
+    return answer ?? rejection('it is not signed with a trusted key')
   }
 
   #isSigned(token: string): boolean {
@@ -119,5 +119,5 @@ function whyRejected({ code, claim, reason }: TokenError): string | undefined {
   if (code === 'ERR_JWT_EXPIRED') return expired
   if (code !== 'ERR_JWT_CLAIM_VALIDATION_FAILED') return undefined
   if (claim === 'nbf' && reason === 'check_failed') return 'it is not valid yet: check the clocks'
-  return `its ${claim} is missing, or another one than here`
+  return `its ${claim} claim is missing or does not match`
 }

@@ -85,13 +85,12 @@ export async function openBackup(path: string): Promise<BackupFile> {
     const range = { end: bytes - checksumBytes - 1 }
     const hash = createHash('sha256')
     for await (const chunk of createReadStream(path, range)) hash.update(chunk as Buffer)
-    if (!hash.digest().equals(checksum))
-      throw new NoBackup(`${path} is not whole: its end is missing, or something in it was changed`)
+    if (!hash.digest().equals(checksum)) throw new NoBackup(`${path} is truncated or corrupt`)
     return { about, messages: () => messagesIn(path, { ...range, start: line.length + 1 }) }
   } catch (error) {
     if (error instanceof NoBackup) throw error
     const { code, message } = error as NodeJS.ErrnoException
-    throw new NoBackup(code === 'ENOENT' ? `there is no file ${path}` : `cannot read ${path}: ${message}`)
+    throw new NoBackup(code === 'ENOENT' ? `file not found: ${path}` : `cannot read ${path}: ${message}`)
   }
 }
 
@@ -109,7 +108,7 @@ async function endsOf(path: string): Promise<Ends> {
     await file.read(start, 0, start.length, 0)
     const lineEnd = start.indexOf('\n')
     if (!start.subarray(0, title.length).equals(Buffer.from(title)) || lineEnd === -1)
-      throw new NoBackup(`${path} is no backup of JWP`)
+      throw new NoBackup(`${path} is not a JWP backup`)
     const checksum = Buffer.alloc(checksumBytes)
     if (size > lineEnd + checksumBytes) await file.read(checksum, 0, checksumBytes, size - checksumBytes)
     return { line: start.subarray(0, lineEnd), checksum, bytes: Math.max(size, lineEnd + checksumBytes + 1) }
@@ -124,7 +123,7 @@ function aboutFrom(path: string, line: Buffer): AboutBackup {
   try {
     about = JSON.parse(line.toString('utf8').slice(title.length)) as Partial<AboutBackup>
   } catch {
-    throw new NoBackup(`${path} is no backup of JWP`)
+    throw new NoBackup(`${path} is not a JWP backup`)
   }
   const { protocol = 0, software = '?', made = '?', server = '?' } = about
   const { names = 0, retainedTopics = 0 } = about

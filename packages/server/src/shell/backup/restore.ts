@@ -92,7 +92,7 @@ function refuseUsed(folder: string): void {
   if (name !== undefined)
     throw new CannotStart(
       'data',
-      `${folder} is not empty (there is ${name}): a backup is restored into a folder of its own`,
+      `${folder} is not empty (it contains ${name}): restore into an empty directory`,
     )
 }
 
@@ -110,6 +110,6 @@ async function understood<Result>(path: string, read: () => Promise<Result>): Pr
   try {
     return await read()
   } catch (error) {
-    throw new NoBackup(`${path} makes no sense: ${(error as Error).message}`, { cause: error })
+    throw new NoBackup(`${path} is invalid: ${(error as Error).message}`, { cause: error })
   }
 }

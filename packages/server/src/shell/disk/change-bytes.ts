@@ -76,6 +76,6 @@ export function groupFrom(bytes: Buffer): ChangeGroup {
     return { changes, contacts }
   } catch (error) {
     // Its checksum is right, so it was written like this.
-    throw new DamagedData(`a change in the journal makes no sense: ${(error as Error).message}`)
+    throw new DamagedData(`invalid journal record: ${(error as Error).message}`)
   }
 }

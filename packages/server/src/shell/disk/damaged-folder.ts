@@ -9,7 +9,7 @@ export class DamagedFolder extends CannotStart {
   ) {
     super(
       'data',
-      `the data in ${path} is damaged (${why}): restore it, or start this server with --set-aside, which moves it aside and joins as new; what only this server kept is lost then`,
+      `the data in ${path} is damaged (${why}): restore it, or start with --set-aside to move it aside and join as a new server, losing anything only this server held`,
     )
   }
 }

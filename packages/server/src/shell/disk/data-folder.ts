@@ -48,7 +48,7 @@ export class DataFolder {
       if (error instanceof LockedByProcess)
         throw new CannotStart(
           'data',
-          `${error.holder} uses ${path}: give this server another --data, or stop that one`,
+          `${error.holder} uses ${path}: stop it, or give this server another --data`,
         )
       throw new CannotStart('data', `cannot use ${path}: ${describeTrouble(error)}`)
     }
@@ -83,7 +83,7 @@ export class DataFolder {
     if (foreign !== undefined)
       throw new CannotStart(
         'data',
-        `${this.path} is not empty and holds no data of a server (but ${foreign}): give --data a folder of its own`,
+        `${this.path} is not empty and is not a JWP data directory (it contains ${foreign}): give --data a dedicated directory`,
       )
   }
 

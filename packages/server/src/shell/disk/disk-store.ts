@@ -85,7 +85,7 @@ export class DiskStore {
           'data',
           `${path} was written by another version of JWP (its format is ${version}, this one reads 1 and ${firstFormat} to ${newestFormat}): start that version, or give --data another folder`,
         )
-      if (version === undefined && folder.isInUse) throw new DamagedData('nothing of a server is in data.mdb')
+      if (version === undefined && folder.isInUse) throw new DamagedData('data.mdb contains no server state')
       if (name !== undefined) refuseOtherOwner(path, owner, name)
       if (version === 1) {
         const { migrate } = await import('./format-1/migrate.js')

@@ -1,16 +1,16 @@
 /** What went wrong with a disk, and what to do about it, in words. */
 
 const byCode: Readonly<Record<string, string>> = {
-  ENOSPC: 'the disk is full: make room',
-  EDQUOT: 'the disk quota is used up: make room, or have it raised',
-  EROFS: 'the disk is read-only: mount it for writing',
-  EACCES: 'this user may not write there: change its owner or mode',
-  EPERM: 'this user may not write there: change its owner or mode',
-  EFBIG: 'the file may not grow any further: raise the limit of file sizes (ulimit -f)',
-  EIO: 'the disk reports an error: check it',
-  ENOENT: 'no folder can be made there',
-  ENOTDIR: 'a part of the path is no folder',
-  ELOOP: 'a link in the path leads to itself',
+  ENOSPC: 'the disk is full: free up space',
+  EDQUOT: 'disk quota exceeded: free up space or raise the quota',
+  EROFS: 'the disk is read-only: remount it read-write',
+  EACCES: 'permission denied: change its owner or mode',
+  EPERM: 'permission denied: change its owner or mode',
+  EFBIG: 'file size limit exceeded: raise it (ulimit -f)',
+  EIO: 'I/O error: check the disk',
+  ENOENT: 'cannot create a directory there',
+  ENOTDIR: 'a path component is not a directory',
+  ELOOP: 'the path contains a symlink loop',
 }
 
 /** LMDB speaks in the system's words, without its codes. */

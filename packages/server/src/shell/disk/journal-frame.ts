@@ -53,8 +53,7 @@ export function framesAfter(number: number, files: readonly FramesFile[]): Frame
       }
   const holdsNewer = ({ frames: chain, rest }: Chain): boolean =>
     (chain.at(-1)?.number ?? 0) > last || hasNewer(rest, last)
-  if (chains.some(holdsNewer))
-    throw new DamagedData(`write ${last + 1} in the journal is not what was written there`)
+  if (chains.some(holdsNewer)) throw new DamagedData(`journal record ${last + 1} is corrupt`)
   return frames
 }
 

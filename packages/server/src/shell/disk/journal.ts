@@ -180,9 +180,9 @@ function framesIn(folder: string, file: string): FramesFile {
   }
   if (bytes.length === 0) throw new DamagedData(`${file} is empty`)
   if (bytes.length < framesFrom || !bytes.subarray(0, title.length).equals(title))
-    throw new DamagedData(`${file} is no journal`)
+    throw new DamagedData(`${file} is not a journal`)
   if (bytes.readUInt32LE(seedChecksumAt) !== crc32(bytes.subarray(0, seedChecksumAt)))
-    throw new DamagedData(`the beginning of ${file} is not what was written there`)
+    throw new DamagedData(`the header of ${file} is corrupt`)
   if (bytes.length < fullAtBytes) throw new DamagedData(`the end of ${file} is missing`)
   return { seed: bytes.readUInt32LE(seedAt), bytes: bytes.subarray(framesFrom) }
 }

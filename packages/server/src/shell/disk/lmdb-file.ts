@@ -39,10 +39,10 @@ export async function checkFile(folder: string): Promise<void> {
   const { code, signal, said, isEndless } = await readApart(folder, bytes)
   if (code === 0) return
   if (isCut) throw new DamagedData('the end of data.mdb is missing')
-  if (isEndless) throw new DamagedData('reading it does not end')
+  if (isEndless) throw new DamagedData('reading it timed out')
   if (code === damagedCode) throw new DamagedData(said)
-  if (crashes.has(signal)) throw new DamagedData(`reading it ends a process with ${signal}`)
-  throw new Error(`the process that was to check its data ended with ${signal ?? code}: ${said}`)
+  if (crashes.has(signal)) throw new DamagedData(`reading it crashes with ${signal}`)
+  throw new Error(`the data check exited with ${signal ?? code}: ${said}`)
 }
 
 interface ReaderEnd {
@@ -88,7 +88,7 @@ function isShort(path: string): boolean {
   try {
     const { size } = fstatSync(file)
     const first = factsAt(file, 0)
-    if (first.readUInt32LE(magicAt) !== magic) throw new DamagedData('data.mdb is no file of LMDB')
+    if (first.readUInt32LE(magicAt) !== magic) throw new DamagedData('data.mdb is not an LMDB file')
     const pageSize = first.readUInt32LE(pageSizeAt)
     const second = factsAt(file, pageSize)
     const pages = 1 + Math.max(lastPageOf(first), lastPageOf(second))

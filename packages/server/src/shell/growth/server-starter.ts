@@ -39,7 +39,7 @@ export class ServerStarter {
     this.#process = undefined
     this.#begin(attempt).catch((error: unknown) => {
       this.#settings.warn(`the server could not be started: ${(error as Error).message}`)
-      this.#failed(attempt, 'it could not be started, the log tells why')
+      this.#failed(attempt, 'it could not be started; see the log')
     })
   }
 
@@ -91,7 +91,7 @@ export class ServerStarter {
 
   #reportLastWords(): void {
     const words = this.#process?.lastWords() ?? ''
-    if (words !== '') this.#settings.warn(`the server that was to be started said: ${words}`)
+    if (words !== '') this.#settings.warn(`output of the new server: ${words}`)
   }
 
   #failed(attempt: number, info: string): void {

@@ -53,7 +53,7 @@ export function startProcess({ file, args, shell, environment, port }: StartOrde
     child.once('exit', (code, signal) => {
       isGone = true
       if (code === 0) resolve(undefined)
-      else resolve(signal === null ? `it ended with exit code ${code}` : `it was ended by ${signal}`)
+      else resolve(signal === null ? `it exited with code ${code}` : `it was killed by ${signal}`)
     })
   })
   return {

@@ -5,10 +5,12 @@ import { valuesIn } from '@jwp/server/core'
 /** A text: what is wrong with it. Undefined: it wants nothing but what is retained. */
 export function pastWishOf(address: string): ReplayStart | string | undefined {
   const [last, from] = [valuesIn(address, 'last')?.[0], valuesIn(address, 'from')?.[0]]
-  if (last !== undefined && from !== undefined) return 'last and from say two beginnings: use one of them'
+  if (last !== undefined && from !== undefined) return 'last and from cannot be used together'
   if (last !== undefined)
-    return /^[1-9]\d{0,14}$/.test(last) ? { last: Number(last) } : 'last is a number of activities: 1 or more'
+    return /^[1-9]\d{0,14}$/.test(last)
+      ? { last: Number(last) }
+      : 'last must be a number of messages, 1 or more'
   if (from === undefined) return undefined
   const time = /^\d{1,15}$/.test(from) ? Number(from) : Date.parse(from)
-  return Number.isNaN(time) ? 'from is a date such as 2026-12-24T18:00Z, or Unix milliseconds' : { time }
+  return Number.isNaN(time) ? 'from must be a date such as 2026-12-24T18:00Z, or Unix milliseconds' : { time }
 }

@@ -25,7 +25,7 @@ import { badAddress, refusalOf, type Told } from './refusals.js'
 const answerWithinMs = 30_000
 
 const unknownFate =
-  'it may have been published, or may yet be: the same Idempotency-Key makes it safe to ask again\n'
+  'the message may or may not have been published: retrying with the same Idempotency-Key is safe\n'
 
 const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
 
@@ -70,16 +70,16 @@ export class Publisher {
     if (!parsed.ok)
       return { code: 400, text: `${[parsed.info, findJsonError(body) ?? []].flat().join(': ')}\n` }
     if (typeof parsed.value !== 'object' || parsed.value === null || Array.isArray(parsed.value))
-      return { code: 400, text: 'an activity is a JSON object\n' }
+      return { code: 400, text: 'the body must be a JSON object\n' }
     // As of a variable that is not set: all that comes with it would be taken for repetitions of the first.
     if (request.headers['idempotency-key'] === '')
       return { code: 400, text: 'the activity was not published: its Idempotency-Key is empty\n' }
     const topics = valuesIn(request.url ?? '', 'topic')
     if (topics === undefined) return badAddress
-    if (topics.length > 1) return { code: 400, text: 'an activity has one topic at most\n' }
+    if (topics.length > 1) return { code: 400, text: 'a message can have only one topic\n' }
     const retain = valuesIn(request.url ?? '', 'retain')?.[0]
     if (retain !== undefined && !['', 'true', 'false'].includes(retain))
-      return { code: 400, text: 'retain is true or false\n' }
+      return { code: 400, text: 'retain must be true or false\n' }
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
     // What is asked again under one key is the first message of its session each time.
@@ -134,7 +134,7 @@ export class Publisher {
     }
     const told = await this.#ask(Buffer.from(JSON.stringify(login)))
     if (told === undefined)
-      return { code: 503, text: 'the server is leaving: the message was not published\n' }
+      return { code: 503, text: 'the server is shutting down: the message was not published\n' }
     this.#nextId = told.expect ?? 1
     this.#publisher = told.publisher
     return refusalOf(told)

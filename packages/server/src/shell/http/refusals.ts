@@ -17,7 +17,7 @@ const codes: Readonly<Record<NotPublishedReason, number>> = { forbidden: 403, 'n
 
 export const badAddress: HttpAnswer = {
   code: 400,
-  text: 'the address holds what is no UTF-8: write such characters as %23 (#) and %C3%A9 (é)\n',
+  text: 'the URL is not valid UTF-8: percent-encode special characters, such as %23 (#) and %C3%A9 (é)\n',
 }
 
 /** Undefined: it is no refusal. */
@@ -47,7 +47,7 @@ export function refusalOf({
     case 'AUTHENTICATION_FAIL':
       return { code: 409, text: `${info}\n` }
     case 'REDIRECT':
-      return { code: 503, text: `there is no place here: ask ${hostname}:${port}\n` }
+      return { code: 503, text: `this server is not accepting clients: use ${hostname}:${port}\n` }
     default:
       return undefined
   }

@@ -29,13 +29,13 @@ function shownRule(row: AccessRow): object[] {
 /** @throws Error in words */
 function changeFrom(value: unknown): Change {
   const { who, may, filter, verdict, by } = (value ?? {}) as Record<string, unknown>
-  if (typeof who !== 'string' || typeof filter !== 'string')
-    throw new Error('a change names who and a filter')
+  if (typeof who !== 'string' || typeof filter !== 'string') throw new Error('who and filter are required')
   const kind = accessKinds.find((known) => known === may)
-  if (kind === undefined) throw new Error(`may is one of ${accessKinds.join(', ')}`)
+  if (kind === undefined) throw new Error(`may must be one of ${accessKinds.join(', ')}`)
   const said = verdicts.find((known) => known === verdict)
-  if (said === undefined) throw new Error(`verdict is one of ${verdicts.join(', ')}`)
-  const whyNot = who.length > 1_024 ? 'no name is that long' : (whyNobody(who) ?? whyNoRuleFilter(filter))
+  if (said === undefined) throw new Error(`verdict must be one of ${verdicts.join(', ')}`)
+  const whyNot =
+    who.length > 1_024 ? 'the user name is too long' : (whyNobody(who) ?? whyNoRuleFilter(filter))
   if (whyNot !== undefined) throw new Error(whyNot)
   return { who, may: kind, filter, verdict: said, by: operatorNameIn(by) }
 }

@@ -41,6 +41,6 @@ const wishes = ['drain', 'undo', 'leave'] as const
 function wishFrom(value: unknown): (typeof wishes)[number] {
   const { wish } = (value ?? {}) as Record<string, unknown>
   const known = wishes.find((each) => each === wish)
-  if (known === undefined) throw new Error(`wish is one of ${wishes.join(', ')}`)
+  if (known === undefined) throw new Error(`wish must be one of ${wishes.join(', ')}`)
   return known
 }

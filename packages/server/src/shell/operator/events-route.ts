@@ -18,7 +18,7 @@ export function eventsRoute(
     path: '/server-events',
     stream: (query, response) => {
       const last = Number(query.get('last') ?? Infinity)
-      if (Number.isNaN(last)) return refuse(response, 400, 'last is a number of events')
+      if (Number.isNaN(last)) return refuse(response, 400, 'last must be a number of events')
       const full = query.get('follow') === 'true' ? whyFull(response) : undefined
       if (full !== undefined) return refuse(response, 503, full)
       response.writeHead(200, { 'content-type': 'application/x-ndjson', ...liveStreamHeaders })
@@ -38,7 +38,7 @@ function follow(feed: Pick<EventFeed, 'follow' | 'lineOf'>, response: ServerResp
   })
   response.on('drain', () => {
     if (missed === 0) return
-    const message = `${missed} events are left out here: they came faster than they were read`
+    const message = `${missed} events were dropped because the reader was too slow`
     response.write(feed.lineOf({ event: 'missed', count: missed, message }))
     missed = 0
   })

@@ -30,7 +30,7 @@ export function levelRoute(
     change: (value) => {
       const { level, by } = (value ?? {}) as Record<string, unknown>
       if (!Number.isSafeInteger(level) || (level as number) < 1)
-        throw new Error('a level is a number from 1 on')
+        throw new Error('level must be an integer, 1 or more')
       const change = { level: level as number, by: operatorNameIn(by) }
       return requests.ask((request) => ({ type: 'raise-level', request, ...change }))
     },

@@ -28,7 +28,7 @@ export const loadRoute = ({ status, figures, report }: LoadRouteNeeds): Operator
   path: '/load',
   read: (query) => {
     const after = Number(query.get('after') ?? Infinity)
-    if (Number.isNaN(after)) throw new Error('after is a place of the log')
+    if (Number.isNaN(after)) throw new Error('after must be a log index')
     const { user, system } = process.cpuUsage()
     const answer = {
       nowMs: steadyUnixMs(),

@@ -30,7 +30,7 @@ export function logRoute(
     read: (query) => {
       if (query.has('admin')) return [200, { changes: core().auditTrail().map(shownChange) }]
       const from = Number(query.get('from') ?? 1)
-      if (!Number.isSafeInteger(from) || from < 0) return [400, { error: 'from is a place of the log' }]
+      if (!Number.isSafeInteger(from) || from < 0) return [400, { error: 'from must be a log index' }]
       return entriesFrom(from)
     },
   }

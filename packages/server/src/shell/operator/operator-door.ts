@@ -79,11 +79,11 @@ async function answerOf(
 /** Why this request does not come from an operator, for people. */
 export function whyNoOperator(request: IncomingMessage, token: string): string | undefined {
   const given = bearerOf(request)
-  if (given === undefined) return "this needs the operator's token as a bearer token"
+  if (given === undefined) return 'the operator token is required as a bearer token'
   const { socket } = request
   const isSecret = (socket as Partial<TLSSocket>).encrypted === true || isFromThisMachine(socket)
-  if (!isSecret) return 'from another machine this needs TLS: others could read the token'
-  return isSameText(given, token) ? undefined : "this is not the operator's token"
+  if (!isSecret) return 'remote operator requests require TLS'
+  return isSameText(given, token) ? undefined : 'wrong operator token'
 }
 
 async function bodyOf(request: IncomingMessage): Promise<string> {
@@ -91,7 +91,7 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
   let bytes = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     bytes += part.length
-    if (bytes > maxBodyBytes) throw new Error(`a change has at most ${maxBodyBytes} bytes`)
+    if (bytes > maxBodyBytes) throw new Error(`the request body exceeds ${maxBodyBytes} bytes`)
     parts.push(part)
   }
   return Buffer.concat(parts).toString('utf8')

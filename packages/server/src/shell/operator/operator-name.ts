@@ -3,7 +3,7 @@ import { maxOperatorWordsLength } from '@jwp/protocol'
 
 /** @throws Error in words */
 export function operatorNameIn(by: unknown): string {
-  return wordsIn(by, 'the name of an operator') ?? ''
+  return wordsIn(by, 'the operator name') ?? ''
 }
 
 /** @throws Error in words */
@@ -11,7 +11,7 @@ export function wordsIn(value: unknown, what: string): string | undefined {
   if (value === undefined || value === null || value === '') return undefined
   if (typeof value !== 'string' || value.length > maxOperatorWordsLength || /[\p{Cc}\p{Cs}]/u.test(value))
     throw new Error(
-      `${what} is a line of at most ${maxOperatorWordsLength} characters, without control characters`,
+      `${what} must be one line of at most ${maxOperatorWordsLength} characters, without control characters`,
     )
   return value
 }

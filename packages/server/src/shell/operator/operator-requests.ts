@@ -24,7 +24,7 @@ export class OperatorRequests {
         resolve(said)
       }
       const timer = setTimeout(
-        () => answer([503, { error: 'the log has not taken the change yet: it may still come into force' }]),
+        () => answer([503, { error: 'the change is not committed yet: it may still take effect' }]),
         withinMs,
       ).unref()
       this.#waiting.set(request, answer)

@@ -30,7 +30,7 @@ export class TraceRoute implements OperatorRoute {
     const wish = wishFrom(query)
     if (typeof wish === 'string') return refuse(response, 400, wish)
     if (this.#readers.size >= mostTraces)
-      return refuse(response, 503, `${mostTraces} traces are running here already`)
+      return refuse(response, 503, `${mostTraces} traces are already running on this server`)
     response.writeHead(200, {
       'content-type': 'application/x-ndjson',
       ...liveStreamHeaders,
@@ -66,5 +66,5 @@ function wishFrom(query: URLSearchParams): TraceWish | string {
   const perSecond = Number(query.get('rate') ?? 5)
   return perSecond > 0 && perSecond <= mostPerSecond
     ? { filter, perSecond, withActivities: query.has('activities') }
-    : `a rate is a number of messages a second, up to ${mostPerSecond}`
+    : `rate must be a number of messages per second, up to ${mostPerSecond}`
 }

@@ -52,7 +52,7 @@ export function usersRoute({ core, remoteHostOf, requests }: UsersRouteNeeds): O
 /** @throws Error in words */
 function changeFrom(value: unknown): Change {
   const { username, does, secret, ...said } = (value ?? {}) as Record<string, unknown>
-  if (typeof username !== 'string' || username === '') throw new Error('a change names a user')
+  if (typeof username !== 'string' || username === '') throw new Error('a user name is required')
   const by = operatorNameIn(said['by'])
   switch (does) {
     case 'ban':
@@ -62,10 +62,10 @@ function changeFrom(value: unknown): Change {
     case 'delete':
       return { username, by, does }
     case 'passwd':
-      if (typeof secret !== 'string' || secret === '') throw new Error('passwd needs the new secret')
+      if (typeof secret !== 'string' || secret === '') throw new Error('passwd requires the new password')
       if (utf8Length(secret) > maxSecretBytes) throw new Error(`a secret has at most ${maxSecretBytes} bytes`)
       return { username, by, does, secret }
     default:
-      throw new Error('what is done to a user is one of ban, unban, kick, passwd, delete')
+      throw new Error('the action must be one of ban, unban, kick, passwd, delete')
   }
 }

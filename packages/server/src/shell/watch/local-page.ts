@@ -32,7 +32,7 @@ const mostPages = 50
 export async function openLocalPage({ site, look, act }: LocalPageOptions): Promise<LocalPage> {
   const watch = new TreeWatch({ look, everyMs })
   const passes = new Passes(codeLifeMs)
-  const closed = (): string => 'this page opens from the address that jwp has printed'
+  const closed = (): string => 'open this page with the URL that jwp printed'
   const door = new WatchDoor({
     ...{ watch, passes, act, whyForeign: whyForeignHere },
     whyNoAccess: closed,

@@ -39,7 +39,7 @@ function sampledServer(
   return {
     ...{ id, name, place: `${hostname}:${port}`, role, clients },
     parent: role === 'child' ? ancestry[0]?.id : undefined,
-    trouble: status.leaving ? 'leaves in order' : status.draining ? 'is being drained' : undefined,
+    trouble: status.leaving ? 'shutting down' : status.draining ? 'draining' : undefined,
     ...{ last: log.last, committed: log.commit, stable: log.everywhere, waiting: pending },
     latencyMs: status.parentLatencyMs === undefined ? undefined : Math.ceil(status.parentLatencyMs),
     healed: search && {

@@ -60,7 +60,7 @@ export class StatusLine {
   }
 
   close(): void {
-    this.#end(unreachable(`${this.#place} was not asked any more`))
+    this.#end(unreachable(`the request to ${this.#place} was cancelled`))
   }
 
   #opened(link: Link): void {
@@ -71,7 +71,7 @@ export class StatusLine {
         for (const message of messages) this.#read(message)
       } catch (error) {
         const isClock = error instanceof Error && error.message.includes(whatAClockSays)
-        this.#end(unreachable(`${this.#place} is ${isClock ? 'a clock, ' : ''}no JWP server`))
+        this.#end(unreachable(`${this.#place} is ${isClock ? 'a clock, ' : ''}not a JWP server`))
       }
     }
     for (let asked = 0; asked < this.#questions.length; asked++) this.#send(link)

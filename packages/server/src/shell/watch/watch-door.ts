@@ -105,11 +105,11 @@ export class WatchDoor {
     if (path === '/tree/pass') {
       const pass = passes.trade(String(body['code']))
       return pass === undefined
-        ? [403, { error: 'this code was used, or is older than half a minute: ask for another one' }]
+        ? [403, { error: 'this code is already used or older than 30 seconds: request a new one' }]
         : [200, { pass }]
     }
-    if (act === undefined) return [404, { error: 'this page can only look' }]
-    if (!passes.has(bearerOf(request))) return [403, { error: 'this needs the address that jwp has printed' }]
+    if (act === undefined) return [404, { error: 'this page is read-only' }]
+    if (!passes.has(bearerOf(request))) return [403, { error: 'open the URL that jwp printed to do this' }]
     const whyNot = await act(String(body['does']), String(body['name']))
     return whyNot === undefined ? [200, {}] : [409, { error: whyNot }]
   }
@@ -120,8 +120,7 @@ export class WatchDoor {
  * here would ask in the name of everybody.
  */
 export function whyNoTree(request: IncomingMessage, access: HttpAccessOptions): string | undefined {
-  if (access.token !== undefined && bearerOf(request) === undefined)
-    return 'it was started with a token, which this needs'
+  if (access.token !== undefined && bearerOf(request) === undefined) return 'this server requires its token'
   return whyNoAccess(request, access)
 }
 

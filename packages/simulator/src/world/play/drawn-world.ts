@@ -85,7 +85,7 @@ export class DrawnWorld implements WatchedWorld {
       this.#isHealing = true
       this.#world.heal()
       this.#judge.harmIsOver()
-      this.#world.say('the harm is over')
+      this.#world.say('faults have ended')
     }
     const isWhole = whyNotConverged(this.#world) === undefined
     if (!isWhole) introduceUnknownServers(this.#world)

@@ -52,7 +52,7 @@ export class Arrivals implements Observer {
     if (this.lost.state === 'kept')
       this.lost = {
         state: 'open',
-        why: `${client.host} was told that ${from} to ${to} are not kept any more`,
+        why: `${client.host} was told that ${from} to ${to} are past retention`,
       }
   }
 
@@ -62,7 +62,7 @@ export class Arrivals implements Observer {
     if (last === undefined) this.#last.set(client, (last = new Map<PublisherId, number>()))
     const before = last.get(publisher)
     if (before !== undefined && n <= before)
-      this.twice = { state: 'broken', why: `${client.host} got ${this.#words(publisher, n)} twice` }
+      this.twice = { state: 'broken', why: `${client.host} received ${this.#words(publisher, n)} twice` }
     else if (before !== undefined && n > before + 1 && !this.#told.has(client))
       this.#isLost(client, publisher, before + 1)
     last.set(publisher, Math.max(n, before ?? 0))
@@ -91,7 +91,7 @@ export class Arrivals implements Observer {
 
   #isLost(client: ClientProcess, publisher: PublisherId, n: number): void {
     if (this.lost.state === 'broken' || this.#told.has(client)) return
-    this.lost = { state: 'broken', why: `${client.host} never got ${this.#words(publisher, n)}` }
+    this.lost = { state: 'broken', why: `${client.host} never received ${this.#words(publisher, n)}` }
   }
 
   #words(publisher: PublisherId, n: number): string {

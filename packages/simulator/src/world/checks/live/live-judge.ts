@@ -26,10 +26,10 @@ const settledAfterMs = 4_000
 const rootWithinMs = 10_000
 
 const whyNotPromised: Readonly<Record<Exclude<OrderPromise, 'holds'>, string>> = {
-  'partitioned too long': 'the network was cut for too long, and each side had an order of its own',
-  'in-sync children died': 'the root and all its heirs died together',
-  'crash inside an election': 'servers died while the others chose a root',
-  'two trees founded': 'two networks began apart, each with an order of its own',
+  'partitioned too long': 'the partition lasted long enough for each side to order messages independently',
+  'in-sync children died': 'the root and all its heirs failed together',
+  'crash inside an election': 'servers failed during a root election',
+  'two trees founded': 'two clusters started separately, each with its own order',
 }
 
 export class LiveJudge implements Observer {
@@ -118,11 +118,9 @@ export class LiveJudge implements Observer {
   #rootLamp(): Lamp {
     const names = this.#roots().map(({ host }) => host)
     if (names.length === 1) return kept
-    if (this.#world().alive().length === 0) return { state: 'open', why: 'no server runs' }
+    if (this.#world().alive().length === 0) return { state: 'open', why: 'no server is running' }
     const why =
-      names.length === 0
-        ? 'the servers look for a new root'
-        : `${names.join(' and ')} are roots, each of its own tree`
+      names.length === 0 ? 'electing a new root' : `${names.join(' and ')} are roots of separate trees`
     const sinceMs = this.#notOneRootSinceMs ?? this.#world().elapsedMs
     const isLate = !this.#isDisturbed() && this.#world().elapsedMs - sinceMs > rootWithinMs
     return { state: isLate ? 'broken' : 'open', why }

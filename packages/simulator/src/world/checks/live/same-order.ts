@@ -29,7 +29,7 @@ export class SameOrder implements Observer {
     const before = this.#furthest.get(client)
     if (before === undefined || place > before.place) this.#furthest.set(client, { place, key: text })
     else if (place < before.place)
-      this.#disagrees(`${client.host} got “${text}” after “${before.key}”, others before it`)
+      this.#disagrees(`${client.host} received “${text}” after “${before.key}”, others before it`)
   }
 
   #forgetHalf(): void {
