@@ -196,7 +196,7 @@ test('a name that is taken, or cannot be, and a secret that is wrong: each has i
   )
   const impossible = await client('-u p\u0430ypal')
   t.is(impossible.exitCode, 4)
-  t.regex(impossible.printed, /cannot be registered.*\ntry: another name \(-u\)\n$/)
+  t.regex(impossible.printed, /cannot be registered.*\ntry: choose another name \(-u\)\n$/)
   const unknown = await client('-u p\u0430ypal -s nonsense')
   t.regex(
     unknown.printed,

@@ -306,7 +306,7 @@ test('a reader that does not read costs no memory, and gets everything when it d
 const refused: readonly (readonly [string, string, Record<string, string>, number, RegExp])[] = [
   ['no JSON', 'hello', json, 400, /JSON parse error/],
   ['more than an activity', '{"a":1},"x":{}', json, 400, /JSON parse error/],
-  ['no object', '[1]', json, 400, /an activity must be a JSON object/],
+  ['no object', '[1]', json, 400, /the body must be a JSON object/],
   [
     'what a form of a foreign page may send',
     '{"a":1}',
