@@ -66,8 +66,8 @@ test('all others are refused, in words', async (t) => {
     t.is(await whyNot(token), 'the token is not good: it is not signed with a trusted key')
   t.regex(await whyNot(tokenOf({ ...right, exp: nowMs / 1_000 - 60 })), /it has expired/)
   t.regex(await whyNot(tokenOf({ ...right, iss: 'them' })), /its iss claim is missing or does not match/)
-  t.regex(await whyNot(tokenOf({ iss: 'us' })), /its aud is missing/)
-  t.regex(await whyNot(tokenOf({ ...right, exp: undefined })), /its exp is missing/)
+  t.regex(await whyNot(tokenOf({ iss: 'us' })), /its aud claim is missing/)
+  t.regex(await whyNot(tokenOf({ ...right, exp: undefined })), /its exp claim is missing/)
   t.regex(await whyNot(tokenOf({ ...right, sub: '' })), /has no user name/)
 })
 

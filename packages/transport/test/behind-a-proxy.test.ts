@@ -128,7 +128,7 @@ test('a stranger with a header, and a proxy without one, are refused in words', 
   const wrong = new RawClient(t, expecting)
   await wrong.write('PROXY TCP4 me you 1 2\r\n1\n')
   await wrong.ended()
-  t.regex(words.join(), /cannot be read \(it names no addresses of TCP4\)/)
+  t.regex(words.join(), /invalid PROXY protocol header \(it names no addresses of TCP4\)/)
   t.deepEqual(hosts, [])
 })
 
