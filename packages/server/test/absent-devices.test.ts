@@ -7,7 +7,7 @@ import {
   type GoneBody,
   type Timestamp,
 } from '@jwp/protocol'
-import { AbsentDevices } from '#dist/core/presence/absent-devices.js'
+import { AbsentDevices } from '#dist/core/broker/presence/absent-devices.js'
 import { goneBody, Ground, platform } from './support/pieces.js'
 
 const me = asPublisherId('me')

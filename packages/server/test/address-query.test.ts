@@ -1,6 +1,6 @@
 /** Topics and filters in the address of a request. */
 import test from 'ava'
-import { valuesIn } from '#dist/core/clients/address-query.js'
+import { valuesIn } from '#dist/core/protocols/http/address-query.js'
 
 const cases: readonly (readonly [string, readonly string[] | undefined])[] = [
   ['/events', []],

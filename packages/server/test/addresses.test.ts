@@ -8,7 +8,7 @@ import {
   type LinkId,
   type ServerMessage,
 } from '@jwp/protocol'
-import { asSeenFrom } from '#dist/core/tree/seen-addresses.js'
+import { asSeenFrom } from '#dist/core/replication/tree/seen-addresses.js'
 import { authenticate } from './support/authenticate.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 import { address } from './support/make-core.js'

@@ -1,9 +1,9 @@
 /** Attachment alone: taking a parent, hearing of changes above it, and losing it. */
 import test from 'ava'
 import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
-import { ClockChoice } from '#dist/core/log/clock-choice.js'
-import { Attachment } from '#dist/core/tree/attachment.js'
-import type { ParentFound } from '#dist/core/tree/tree-listener.js'
+import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
+import { Attachment } from '#dist/core/replication/tree/attachment.js'
+import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { address, ancestor, clock, effectsOf, Ground, idOf, term } from './support/pieces.js'
 
 type Success = ServerMessageOf<'AUTHENTICATION_SUCCESS'>

@@ -1,7 +1,7 @@
 /** Receipts alone: when a child is told that its batches are kept, and by what. */
 import test from 'ava'
 import { pendingRuns, type LinkId } from '@jwp/protocol'
-import { BatchReceipts, receiptDelayMs } from '#dist/core/log/batch-receipts.js'
+import { BatchReceipts, receiptDelayMs } from '#dist/core/replication/log/batch-receipts.js'
 import { effectsOf, Ground, pending } from './support/pieces.js'
 
 class Bench extends Ground {

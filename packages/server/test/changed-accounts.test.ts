@@ -2,8 +2,8 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { asEpoch, asPublisherId, type EntryKind, type LogEntry } from '@jwp/protocol'
-import { Amendments } from '#dist/core/projections/amendments.js'
-import { Directory } from '#dist/core/projections/directory.js'
+import { Amendments } from '#dist/core/broker/accounts/amendments.js'
+import { Directory } from '#dist/core/broker/accounts/directory.js'
 import { platform } from './support/pieces.js'
 
 class Tables {

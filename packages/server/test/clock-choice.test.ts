@@ -1,6 +1,6 @@
 /** Which of several clocks a root asks, and that it is never kept busy by those that do not serve. */
 import test from 'ava'
-import { ClockChoice } from '#dist/core/log/clock-choice.js'
+import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
 
 const at = (host: string, port = 1): { host: string; port: number } => ({ host, port })
 const three = { ...at('a'), standbys: [at('b'), at('c')] }

@@ -2,7 +2,7 @@
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { asLinkId } from '@jwp/protocol'
-import { Commit } from '#dist/core/log/commit.js'
+import { Commit } from '#dist/core/replication/log/commit.js'
 import { Ground } from './support/pieces.js'
 
 class Bench extends Ground {

@@ -1,7 +1,7 @@
 /** Servers move, change their secrets, and are remembered wrongly by others: who is believed about what. */
 import test from 'ava'
 import { asServerName, maxContacts, type Address } from '@jwp/protocol'
-import { Contacts } from '#dist/core/tree/contacts.js'
+import { Contacts } from '#dist/core/replication/tree/contacts.js'
 
 const at = (name: string, host = name, port = 1, secret = 's'): Address => ({
   name: asServerName(name),

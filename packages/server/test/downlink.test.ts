@@ -2,7 +2,7 @@
 import test from 'ava'
 import type { LinkId, LogIndex, SnapshotRows } from '@jwp/protocol'
 import { countOf, LogRun, maxBatchBytes } from '@jwp/protocol'
-import { Downlink } from '#dist/core/log/downlink.js'
+import { Downlink } from '#dist/core/replication/log/downlink.js'
 import { effectsOf, Ground, pending, term, type GroundOptions } from './support/pieces.js'
 
 class Bench extends Ground {

@@ -1,9 +1,9 @@
 /** What an orphan makes of a poll, as a table of cases; and who is better placed. */
 import test from 'ava'
 import { asLinkId, asServerId, asServerName, notAnHeir, type Address, type Position } from '@jwp/protocol'
-import { judgePoll, type ElectionFacts } from '#dist/core/tree/election.js'
-import { isBetterPosition } from '#dist/core/tree/position.js'
-import type { Candidate, PollAnswer } from '#dist/core/tree/parent-poll.js'
+import { judgePoll, type ElectionFacts } from '#dist/core/replication/tree/election.js'
+import { isBetterPosition } from '#dist/core/replication/tree/position.js'
+import type { Candidate, PollAnswer } from '#dist/core/replication/tree/parent-poll.js'
 
 const position = (epochNumber: number, index: number, rank: number, id: string): Position => ({
   epochNumber,

@@ -1,8 +1,8 @@
 /** The children in sync alone: who comes in, in which order they are heirs, and who is left out. */
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
-import { InSyncChildren } from '#dist/core/log/in-sync-children.js'
-import type { Child } from '#dist/core/tree/child.js'
+import { InSyncChildren } from '#dist/core/replication/log/in-sync-children.js'
+import type { Child } from '#dist/core/replication/tree/child.js'
 import { childAt, Ground, idOf } from './support/pieces.js'
 
 class Bench extends Ground {

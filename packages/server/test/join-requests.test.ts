@@ -7,10 +7,10 @@ import {
   type RefusalReason,
   type ServerMessageOf,
 } from '@jwp/protocol'
-import { ClockChoice } from '#dist/core/log/clock-choice.js'
-import { ForeignServers } from '#dist/core/tree/foreign-servers.js'
-import type { Child } from '#dist/core/tree/child.js'
-import { JoinRequests } from '#dist/core/tree/join-requests.js'
+import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
+import { ForeignServers } from '#dist/core/replication/tree/foreign-servers.js'
+import type { Child } from '#dist/core/replication/tree/child.js'
+import { JoinRequests } from '#dist/core/replication/tree/join-requests.js'
 import { address, ancestor, clock, effectsOf, Ground, idOf, sentOf, term } from './support/pieces.js'
 
 type Authenticate = ServerMessageOf<'AUTHENTICATE'>

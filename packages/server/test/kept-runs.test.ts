@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun, type LogEntry } from '@jwp/protocol'
 import fc from 'fast-check'
-import { KeptRuns } from '#dist/core/log/kept-runs.js'
+import { KeptRuns } from '#dist/core/replication/log/kept-runs.js'
 import { runOf } from './support/random-runs.js'
 
 const publisher = asPublisherId('a')

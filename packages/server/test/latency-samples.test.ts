@@ -1,6 +1,6 @@
 /** The latency of a link is that of its usual answers, not of the one that a sleeping peer gave late. */
 import test from 'ava'
-import { LatencySamples } from '#dist/core/tree/latency-samples.js'
+import { LatencySamples } from '#dist/core/replication/tree/latency-samples.js'
 
 function latencyAfter(...roundTripsMs: number[]): number | undefined {
   const samples = new LatencySamples()

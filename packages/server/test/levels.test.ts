@@ -2,7 +2,7 @@
 import { asLinkId, asPublisherId, LogRun, newestLevel, type EntryKind, type LinkId } from '@jwp/protocol'
 import { nothingStored, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
-import { LevelGuard } from '#dist/core/log/level-guard.js'
+import { LevelGuard } from '#dist/core/replication/log/level-guard.js'
 import { authenticate } from './support/authenticate.js'
 import { CoreAtHand, type CoreSettings } from './support/core-at-hand.js'
 import { address } from './support/make-core.js'

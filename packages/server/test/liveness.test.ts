@@ -1,6 +1,6 @@
 /** What a heartbeat's echo says of the way, and what it does not. */
 import test from 'ava'
-import { Liveness } from '#dist/core/tree/liveness.js'
+import { Liveness } from '#dist/core/replication/tree/liveness.js'
 import { Ground } from './support/pieces.js'
 
 type Peer = Parameters<Liveness['beat']>[0]

@@ -1,7 +1,7 @@
 /** What an operator sees of the work of a server: topics, slow readers, and why the log is kept. */
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
-import { Retention } from '#dist/core/log/retention.js'
+import { Retention } from '#dist/core/replication/log/retention.js'
 import { ann, CoreAtHand } from './support/core-at-hand.js'
 import { Ground } from './support/pieces.js'
 import { serve, Talker, type Line } from './support/server-under-test.js'

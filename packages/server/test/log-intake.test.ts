@@ -8,7 +8,7 @@ import {
   type LogEntry,
   type ServerMessageOf,
 } from '@jwp/protocol'
-import { LogIntake } from '#dist/core/log/log-intake.js'
+import { LogIntake } from '#dist/core/replication/log/log-intake.js'
 import { bytes, effectsOf, Ground, namesIn, pending, pendingRun, term } from './support/pieces.js'
 
 class Bench extends Ground {

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asEpoch, asPublisherId, countOf, entriesIn, LogRun, noPublisher, type LogEntry } from '@jwp/protocol'
 import fc from 'fast-check'
-import { Log, LogGap } from '#dist/core/log/log.js'
+import { Log, LogGap } from '#dist/core/replication/log/log.js'
 
 const platform = { decodeUtf8: (text: Uint8Array): string => new TextDecoder().decode(text) }
 const bytes = (length: number): Uint8Array => new Uint8Array(length)

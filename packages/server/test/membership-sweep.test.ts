@@ -8,8 +8,8 @@ import {
   type PublisherId,
   type ServerMessage,
 } from '@jwp/protocol'
-import type { Child } from '#dist/core/tree/child.js'
-import { MembershipSweep } from '#dist/core/tree/membership-sweep.js'
+import type { Child } from '#dist/core/replication/tree/child.js'
+import { MembershipSweep } from '#dist/core/broker/presence/membership-sweep.js'
 import { childAt, goneBody, Ground, platform } from './support/pieces.js'
 
 const left = asLinkId(1)

@@ -1,7 +1,7 @@
 /** Where the messages of a session stand in the log: counted by runs, and told once. */
 import test from 'ava'
 import { LogRun, type Epoch, type PublisherId } from '@jwp/protocol'
-import { MessagePlaces } from '#dist/core/clients/message-places.js'
+import { MessagePlaces } from '#dist/core/broker/publishing/message-places.js'
 
 const epoch = '1.root#1' as Epoch
 

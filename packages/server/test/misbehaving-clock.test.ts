@@ -1,6 +1,6 @@
 /** A clock that errs costs timestamps their quality, never the network its order or its life. */
 import test from 'ava'
-import { reserveMs } from '#dist/core/log/timestamp-reserve.js'
+import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })

@@ -1,7 +1,7 @@
 /** Who was sent to another server and does not come: the root says so, once it has waited. */
 import test from 'ava'
 import { asPublisherId, type EntryKind, type GoneBody, type PublisherId } from '@jwp/protocol'
-import { Moves } from '#dist/core/presence/moves.js'
+import { Moves } from '#dist/core/broker/presence/moves.js'
 import { goneBody, Ground, platform } from './support/pieces.js'
 
 const x: PublisherId = asPublisherId('x')

@@ -2,7 +2,7 @@
 import { utf8Length } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { whyNoName, whyNoSecret } from '#dist/core/accounts/name-rules.js'
+import { whyNoName, whyNoSecret } from '#dist/core/broker/accounts/name-rules.js'
 
 for (const name of [
   'ann',

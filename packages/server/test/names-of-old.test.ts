@@ -14,7 +14,7 @@ import {
 } from '@jwp/protocol'
 import { eventually } from '@jwp/transport'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
-import { onlineList } from '#dist/core/presence/online-list.js'
+import { onlineList } from '#dist/core/broker/presence/online-list.js'
 import { serve, Talker } from './support/server-under-test.js'
 
 const separators = '\u0085\u2028\u2029'

@@ -2,8 +2,8 @@
 import test from 'ava'
 import { asPublisherId, EntryRun, pendingIn, type PendingEntry, type PublisherId } from '@jwp/protocol'
 import fc from 'fast-check'
-import { OutboundQueue } from '#dist/core/log/outbound-queue.js'
-import { QueueJournal } from '#dist/core/storage/queue-journal.js'
+import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
+import { QueueJournal } from '#dist/core/replication/storage/queue-journal.js'
 import { namesIn, pending, pendingRun } from './support/pieces.js'
 import { inOrder, keyOf, publishers, runOf, span, type Span } from './support/random-runs.js'
 

@@ -2,7 +2,7 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches, type DurableFilter } from '@jwp/protocol'
-import { cutOwed, owedSectionAfter, type Owed } from '#dist/core/delivery/owed-section.js'
+import { cutOwed, owedSectionAfter, type Owed } from '#dist/core/broker/delivery/owed-section.js'
 
 const length = 20
 const filters = ['a', 'b', 'a/#', '+']

@@ -1,8 +1,8 @@
 /** Entries in this server's own name: their numbers, and what becomes of those that others have dropped. */
 import test from 'ava'
 import { asPublisherId, Random, type LogEntry } from '@jwp/protocol'
-import { Log } from '#dist/core/log/log.js'
-import { OwnEntries } from '#dist/core/log/own-entries.js'
+import { Log } from '#dist/core/replication/log/log.js'
+import { OwnEntries } from '#dist/core/replication/log/own-entries.js'
 import { bytes, Ground, platform, term } from './support/pieces.js'
 
 const { self: me, options } = new Ground()

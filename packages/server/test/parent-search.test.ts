@@ -1,11 +1,11 @@
 /** The search for a parent alone: whom an orphan asks, whom it takes, and when it founds a tree itself. */
 import test from 'ava'
 import { notAnHeir, type Address, type LinkId, type Position, type ServerMessageOf } from '@jwp/protocol'
-import { JoinQuestion } from '#dist/core/tree/join-question.js'
-import { NamedParent } from '#dist/core/tree/named-parent.js'
-import { ParentSearch } from '#dist/core/tree/parent-search.js'
-import { PollWindows } from '#dist/core/tree/poll-windows.js'
-import type { BecameRoot } from '#dist/core/tree/tree-listener.js'
+import { JoinQuestion } from '#dist/core/replication/tree/join-question.js'
+import { NamedParent } from '#dist/core/replication/tree/named-parent.js'
+import { ParentSearch } from '#dist/core/replication/tree/parent-search.js'
+import { PollWindows } from '#dist/core/replication/tree/poll-windows.js'
+import type { BecameRoot } from '#dist/core/replication/tree/tree-listener.js'
 import { address, ancestor, clock, Ground, idOf, type GroundOptions } from './support/pieces.js'
 
 /** What becomes of a question to a server. */

@@ -10,7 +10,7 @@ import {
   type Verdict,
 } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
-import { Permissions } from '#dist/core/projections/permissions.js'
+import { Permissions } from '#dist/core/broker/acl/permissions.js'
 
 const platform: Pick<Platform, 'decodeUtf8'> = { decodeUtf8: (bytes) => new TextDecoder().decode(bytes) }
 const author = asPublisherId('server')

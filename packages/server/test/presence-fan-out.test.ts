@@ -9,14 +9,14 @@ import {
   type LogEntry,
   type ServerCommand,
 } from '@jwp/protocol'
-import { FanOut } from '#dist/core/delivery/fan-out.js'
-import { Gaps } from '#dist/core/delivery/gaps.js'
-import { LogWords } from '#dist/core/delivery/log-words.js'
-import { StreamCuts } from '#dist/core/delivery/stream-cuts.js'
-import { StreamReader } from '#dist/core/delivery/stream-reader.js'
-import { StreamWriter } from '#dist/core/delivery/stream-writer.js'
-import { Streams } from '#dist/core/delivery/streams.js'
-import { ClientWindows } from '#dist/core/clients/client-windows.js'
+import { FanOut } from '#dist/core/broker/delivery/fan-out.js'
+import { Gaps } from '#dist/core/broker/delivery/gaps.js'
+import { LogWords } from '#dist/core/broker/delivery/log-words.js'
+import { StreamCuts } from '#dist/core/broker/delivery/stream-cuts.js'
+import { StreamReader } from '#dist/core/broker/delivery/stream-reader.js'
+import { StreamWriter } from '#dist/core/broker/delivery/stream-writer.js'
+import { Streams } from '#dist/core/broker/delivery/streams.js'
+import { ClientWindows } from '#dist/core/broker/subscriptions/client-windows.js'
 import type { ServerEffect } from '@jwp/server/core'
 import { bytes, Ground, parsed, platform, term } from './support/pieces.js'
 

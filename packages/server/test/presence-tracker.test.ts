@@ -12,9 +12,9 @@ import {
   type PresenceRow,
   type PublisherId,
 } from '@jwp/protocol'
-import type { Backlog } from '#dist/core/presence/backlog.js'
-import type { WhenApplied } from '#dist/core/log/own-entries.js'
-import { PresenceTracker } from '#dist/core/presence/presence-tracker.js'
+import type { Backlog } from '#dist/core/broker/presence/backlog.js'
+import type { WhenApplied } from '#dist/core/replication/log/own-entries.js'
+import { PresenceTracker } from '#dist/core/broker/presence/presence-tracker.js'
 import { clientState, Ground, parsed, platform, term } from './support/pieces.js'
 
 const self: PublisherId = asPublisherId('self')

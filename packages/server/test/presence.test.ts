@@ -5,8 +5,8 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { asEpoch, asPublisherId, type EntryKind, type LogEntry, type PresenceTable } from '@jwp/protocol'
-import type { Restart } from '#dist/core/projections/log-projection.js'
-import { Presence } from '#dist/core/projections/presence.js'
+import type { Restart } from '#dist/core/replication/log/log-projection.js'
+import { Presence } from '#dist/core/broker/presence/presence.js'
 import { platform } from './support/pieces.js'
 
 const epoch = asEpoch('1.root#1')

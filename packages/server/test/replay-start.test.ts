@@ -1,7 +1,7 @@
 /** Where a replay begins when the log does not reach back so far. */
 import test from 'ava'
 import { timestampAtUnixMs } from '@jwp/protocol'
-import { beginningOf } from '#dist/core/delivery/replay-start.js'
+import { beginningOf } from '#dist/core/broker/delivery/replay-start.js'
 import { platform } from './support/make-core.js'
 
 const droppedUntilMs = Date.parse('2026-12-22T21:00:00Z')

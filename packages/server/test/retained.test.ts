@@ -10,7 +10,7 @@ import {
 } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
 import fc from 'fast-check'
-import { Retained } from '#dist/core/projections/retained.js'
+import { Retained } from '#dist/core/broker/subscriptions/retained.js'
 import { bytes, text } from './support/pieces.js'
 
 interface Said {

@@ -7,7 +7,7 @@ import {
   roleTransitions,
   type RoleEvent,
   type RoleName,
-} from '#dist/core/tree/role.js'
+} from '#dist/core/replication/tree/role.js'
 import { idOf, term } from './support/pieces.js'
 
 const parentLink = asLinkId(1)

@@ -9,10 +9,10 @@ import {
   type LogRun,
   type PendingEntry,
 } from '@jwp/protocol'
-import { Calendar } from '#dist/core/log/calendar.js'
-import { ClockChoice } from '#dist/core/log/clock-choice.js'
-import { Sequencer } from '#dist/core/log/sequencer.js'
-import { reserveMs } from '#dist/core/log/timestamp-reserve.js'
+import { Calendar } from '#dist/core/replication/log/wall-clock.js'
+import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
+import { Sequencer } from '#dist/core/replication/log/sequencer.js'
+import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
 import {
   bytes,
   clock,

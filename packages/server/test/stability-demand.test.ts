@@ -1,6 +1,6 @@
 /** Who waits until every server has something: the wish goes up with the entries, and comes down with the log. */
 import test from 'ava'
-import { StabilityDemand } from '#dist/core/log/stability-demand.js'
+import { StabilityDemand } from '#dist/core/replication/log/stability-demand.js'
 
 test('what was asked for goes up once', (t) => {
   const demand = new StabilityDemand()

@@ -1,8 +1,8 @@
 /** Which of two connections has a session, as the log tells of both. */
 import test from 'ava'
 import { asPublisherId, asSessionToken, type LogEntry, type SessionId } from '@jwp/protocol'
-import { Takeovers } from '#dist/core/clients/takeovers.js'
-import type { ClientState } from '#dist/core/clients/client-state.js'
+import { Takeovers } from '#dist/core/broker/sessions/takeovers.js'
+import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
 import { bytes, clientState, platform, term } from './support/pieces.js'
 
 const id = '0123456789abcdef0123456789abcdef' as SessionId

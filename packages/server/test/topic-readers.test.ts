@@ -2,8 +2,8 @@
 import { asClientId, filterMatches, type ClientId } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { Parcel } from '#dist/core/delivery/parcel.js'
-import { TopicReaders } from '#dist/core/delivery/topic-readers.js'
+import { Parcel } from '#dist/core/broker/delivery/parcel.js'
+import { TopicReaders } from '#dist/core/broker/delivery/topic-readers.js'
 
 const clients = [1, 2, 3, 4].map(asClientId)
 const filters = ['a', 'a/b', 'a/+', 'a/#', '#', '+', '+/b', 'b/#', 'a/b/c', '+/+/c', '$x', '$x/#', '/', '+/']

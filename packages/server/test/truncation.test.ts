@@ -1,7 +1,7 @@
 /** Truncation alone: what goes out of the log, who hears of it, and what waits again. */
 import test from 'ava'
 import { asPublisherId, EntryRun, type LogRun } from '@jwp/protocol'
-import { Truncation } from '#dist/core/log/truncation.js'
+import { Truncation } from '#dist/core/replication/log/truncation.js'
 import { bytes, effectsOf, Ground, namesIn, pending, pendingRun } from './support/pieces.js'
 
 class Bench extends Ground {

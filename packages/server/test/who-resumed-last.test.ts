@@ -16,9 +16,9 @@ import {
   type SessionId,
 } from '@jwp/protocol'
 import test from 'ava'
-import type { ClientState } from '#dist/core/clients/client-state.js'
-import { Takeovers } from '#dist/core/clients/takeovers.js'
-import { Log } from '#dist/core/log/log.js'
+import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
+import { Takeovers } from '#dist/core/broker/sessions/takeovers.js'
+import { Log } from '#dist/core/replication/log/log.js'
 import { bytes, clientState, parsed, pending, platform, term } from './support/pieces.js'
 
 /** An id that is these hex digits. */

@@ -11,9 +11,9 @@ import type {
   ServerMessage,
   Timestamp,
 } from '@jwp/protocol'
-import type { AccountQuestion } from './accounts/account-answer.js'
-import type { StoreChange } from './storage/store-change.js'
-import type { TraceWord } from './watch/passage.js'
+import type { AccountQuestion } from './broker/accounts/account-answer.js'
+import type { StoreChange } from './replication/storage/store-change.js'
+import type { TraceWord } from './broker/monitoring/passage.js'
 
 export type ServerEffect =
   // Links

@@ -1,16 +1,16 @@
 /** What operators watch beside the status of a server: what waits, which peers are slow, what was missed. */
-import type { Gaps } from './delivery/gaps.js'
-import type { StreamWriter } from './delivery/stream-writer.js'
-import type { Streams } from './delivery/streams.js'
-import type { ReadFlow } from './clients/read-flow.js'
-import type { OutboundQueue } from './log/outbound-queue.js'
-import type { Balance } from './placement/balance.js'
-import type { Capacity } from './placement/capacity.js'
-import type { Provisioning } from './placement/provisioning.js'
-import type { Presence } from './projections/presence.js'
-import type { Retained } from './projections/retained.js'
-import type { Persistence } from './storage/persistence.js'
-import type { LinkTable } from './tree/link-table.js'
+import type { Gaps } from './broker/delivery/gaps.js'
+import type { StreamWriter } from './broker/delivery/stream-writer.js'
+import type { Streams } from './broker/delivery/streams.js'
+import type { ReadFlow } from './broker/sessions/read-flow.js'
+import type { OutboundQueue } from './replication/log/outbound-queue.js'
+import type { Balance } from './broker/placement/balance.js'
+import type { Capacity } from './broker/placement/capacity.js'
+import type { Provisioning } from './broker/placement/provisioning.js'
+import type { Presence } from './broker/presence/presence.js'
+import type { Retained } from './broker/subscriptions/retained.js'
+import type { Persistence } from './replication/storage/persistence.js'
+import type { LinkTable } from './replication/tree/link-table.js'
 
 export interface FiguresNeeds {
   readonly streams: Pick<Streams, 'blockedCount'>

@@ -11,10 +11,10 @@ import type {
   SessionToken,
   Timestamp,
 } from '@jwp/protocol'
-import type { AccessChange } from './accounts/access-changes.js'
-import type { AccountChange } from './accounts/account-change.js'
-import type { AccountAnswer } from './accounts/account-answer.js'
-import type { TraceWish } from './watch/passage.js'
+import type { AccessChange } from './broker/acl/access-changes.js'
+import type { AccountChange } from './broker/accounts/account-change.js'
+import type { AccountAnswer } from './broker/accounts/account-answer.js'
+import type { TraceWish } from './broker/monitoring/passage.js'
 import type { LiveLimits } from './live-limits.js'
 
 export type ServerInput =

@@ -2,7 +2,7 @@
 import type { Address, ClockAddresses } from '@jwp/protocol'
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection, type CoreSection } from '@jwp/protocol/options'
-import type { StoredState } from './storage/store-change.js'
+import type { StoredState } from './replication/storage/store-change.js'
 import { serverOptions, type ServerOptionValues } from './server-options.js'
 
 export interface ServerOptions {

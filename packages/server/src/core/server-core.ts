@@ -10,16 +10,16 @@ import type {
   PublisherId,
   ServerStatus,
 } from '@jwp/protocol'
-import { backupMessages, type BackupMessage } from './backup/backup-messages.js'
+import { backupMessages, type BackupMessage } from './replication/backup/backup-messages.js'
 import type { ServerEffect } from './effects.js'
 import { figuresOf, type ServerFigures } from './figures.js'
 import type { ServerInput, ServerInputOf } from './inputs.js'
 import type { ServerOptions } from './options.js'
-import type { DrainProgress } from './placement/draining.js'
+import type { DrainProgress } from './broker/placement/draining.js'
 import { inspectionOf, statusOf, type Inspection } from './status.js'
 import type { TurnNews } from './turn-news.js'
-import type { Users } from './users.js'
-import { loadReportOf, type LoadReport } from './watch/load-report.js'
+import type { Users } from './broker/accounts/users.js'
+import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
 import { wire, type Wiring } from './wiring.js'
 
 export class ServerCore implements Machine<ServerInput, ServerEffect> {

@@ -26,9 +26,9 @@ import {
   text,
   toggle,
 } from '@jwp/protocol/options'
-import { accessPolicies } from './clients/access-policy.js'
-import { levelPolicies } from './log/level-policy.js'
-import { offlinePolicies } from './presence/offline-policy.js'
+import { accessPolicies } from './broker/acl/access-policy.js'
+import { levelPolicies } from './replication/log/level-policy.js'
+import { offlinePolicies } from './broker/presence/offline-policy.js'
 
 const groups = {
   secrets: 'secret',

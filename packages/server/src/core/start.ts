@@ -1,10 +1,10 @@
 /** The first thing that a server does: it looks for a network that it belongs to, or founds one. */
-import type { Log } from './log/log.js'
+import type { Log } from './replication/log/log.js'
 import type { ServerOptions } from './options.js'
 import type { Outbox } from './outbox.js'
-import type { Deadpool } from './tree/deadpool.js'
-import type { Founding } from './tree/founding.js'
-import type { ParentSearch } from './tree/parent-search.js'
+import type { Deadpool } from './replication/tree/deadpool.js'
+import type { Founding } from './replication/tree/founding.js'
+import type { ParentSearch } from './replication/tree/parent-search.js'
 import type { Turn } from './turn.js'
 
 export interface StartNeeds {

@@ -1,17 +1,13 @@
 /** A server process: makes the pieces of the shell, starts the core, and hands its effects out. */
 import { randomBytes } from 'node:crypto'
-import type { IncomingMessage } from 'node:http'
-import { isIPv6 } from 'node:net'
-import { hostname } from 'node:os'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
 import type { ServerEvent, ServerOptions } from '@jwp/server/core'
 import { dataOptions, liveOptions, serverOptions } from '@jwp/server/options'
 import { asServer, certificateWarning, steadyUnixMs, type DialTls, type TlsIdentity } from '@jwp/lines'
-import { whyForeign, type MetricsRegistry, type SharedPort, type WebAccessOptions } from '@jwp/transport'
+import type { SharedPort } from '@jwp/transport'
 import { openAccounts } from './accounts/open-accounts.js'
 import type { OutsideAccounts } from './accounts/outside-accounts.js'
-import { aboutBackupOf } from './backup/backup-file.js'
 import { execute, type EffectHandlers } from './execute.js'
 import { checkOptions } from './check-options.js'
 import { ClientShell } from './client-shell.js'
@@ -25,39 +21,17 @@ import { DiskStore } from './disk/disk-store.js'
 import { describeTrouble } from './disk/disk-trouble.js'
 import { setAside } from './disk/set-aside.js'
 import { ServerStarter } from './growth/server-starter.js'
-import { HttpClients } from './http/http-clients.js'
-import { httpRoutes } from './http-routes.js'
+import { HttpServer } from './http-server.js'
 import { KeyringEntry } from './keyring-entry.js'
 import { fileKeyOf, findFormerSecret } from './keyring.js'
 import { LinkShell } from './link-shell.js'
 import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
-import { OpenFeeds } from './open-feeds.js'
-import { accessRoute } from './operator/access-route.js'
-import { backupRoute } from './operator/backup-route.js'
-import { drainRoute } from './operator/drain-route.js'
-import { loadRoute } from './operator/load-route.js'
-import { levelRoute } from './operator/level-route.js'
-import { logRoute } from './operator/log-route.js'
-import { EventFeed } from './operator/event-feed.js'
-import { eventsRoute } from './operator/events-route.js'
-import { OperatorDoor, whyNoOperator } from './operator/operator-door.js'
-import { OperatorRequests } from './operator/operator-requests.js'
-import { serversRoute } from './operator/servers-route.js'
-import { usersRoute } from './operator/users-route.js'
-import { TraceRoute } from './operator/trace-route.js'
-import { serverMetrics } from './metrics.js'
-import { pageRoutes } from './page-routes.js'
 import { addressOfRemote } from './remote-address.js'
 import type { Renewal } from './renewal.js'
 import { SecretHashing } from './secret-hashing.js'
 import { ServerLog } from './server-log.js'
 import type { ServerProcessOptions } from './server-process-options.js'
-import { siteRoutes } from './site-routes.js'
-import { Passes } from './watch/passes.js'
-import { watchFrom } from './watch/server-watch.js'
-import type { TreeWatch } from './watch/tree-watch.js'
-import { WatchDoor, whyNoTree } from './watch/watch-door.js'
 
 export interface RunningServer {
   /** Where others reach it. */
@@ -127,19 +101,10 @@ class ServerShell implements RunningServer {
   readonly #clock: ClockLine
   readonly #hashing: SecretHashing
   readonly #accounts: OutsideAccounts
-  readonly #operatorRequests: OperatorRequests
-  readonly #traces: TraceRoute
   readonly #machine: MachineWatch
-  readonly #openFeeds = new OpenFeeds()
-  readonly #passes = new Passes()
-  #operatorToken: string
-  #httpToken: string | undefined
-  #maxRate: number | undefined
+  readonly #http: HttpServer
   /** All who dial have this object. Undefined: plain. */
   readonly #dialTls: DialTls | undefined
-  readonly #watch: TreeWatch
-  /** Only who can read our entry in the runtime folder knows it. Undefined: the operator has given us one. */
-  readonly #localToken: string | undefined
   #log!: ServerLog
   #port!: SharedPort
   #listenPort = 0
@@ -150,12 +115,8 @@ class ServerShell implements RunningServer {
   /** Servers of the network, also those that have died since: pages that they have served go on here. */
   #met: readonly Address[] = []
   #self!: Address
-  #metrics: MetricsRegistry | undefined
   #keyringEntry: KeyringEntry | undefined
   #missesRuntimeFolder = false
-  readonly #feed = new EventFeed(() => this.#self.name)
-  /** How often each event was reported. */
-  readonly #events = new Map<string, number>()
   #stop!: (reason: StopReason) => void
   readonly stopped = new Promise<StopReason>((resolve) => {
     this.#stop = resolve
@@ -178,20 +139,18 @@ class ServerShell implements RunningServer {
     this.#clock = new ClockLine(handle, identity)
     this.#hashing = new SecretHashing(handle)
     this.#accounts = openAccounts(options, handle, (info) => this.#log.warn(info))
-    const { operatorToken = randomBytes(16).toString('hex') } = options
-    this.#localToken = options.operatorToken === undefined ? operatorToken : undefined
-    this.#operatorToken = operatorToken
-    this.#httpToken = options.httpToken
-    this.#maxRate = options.maxRate
     this.#dialTls = identity.tls
-    this.#watch = watchFrom({
+    this.#http = new HttpServer(options, {
+      handle,
+      core: () => this.#driver.core,
+      port: () => this.#port,
       self: () => this.#self,
-      status: () => this.status(),
-      entries: () => this.#driver.core.inspect().entryAt,
+      contacts: () => this.#met,
+      hashCounters: () => ({ hashes: this.#hashing.computed, waitingHashes: this.#hashing.waiting }),
+      clients: this.#clients,
+      takesTokens: this.#accounts.exist,
       tls: identity.tls,
     })
-    this.#operatorRequests = new OperatorRequests(handle)
-    this.#traces = new TraceRoute(handle)
   }
 
   get address(): Address {
@@ -207,86 +166,6 @@ class ServerShell implements RunningServer {
   }
 
   async start(): Promise<void> {
-    const ownHosts = (): (string | undefined)[] => [
-      this.#options.advertisedHost,
-      this.#options.bindHost,
-      hostname(),
-    ]
-    const webAccess: WebAccessOptions = {
-      ownHosts,
-      allowedHosts: this.#options.allowHosts ?? [],
-      allowedOrigins: this.#options.allowOrigins ?? [],
-      otherServers: () => this.#met.map(({ host, port }) => `${isIPv6(host) ? `[${host}]` : host}:${port}`),
-    }
-    const { page, clientLibrary, site } = this.#options
-    const httpToken = (): string | undefined => this.#httpToken
-    const maxRate = (): number | undefined => this.#maxRate
-    const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
-    const http = httpRoutes({
-      status: () => this.status(),
-      metrics: () => this.#theMetrics(),
-      get token() {
-        return httpToken()
-      },
-      ownHosts,
-      others: [
-        ...pageRoutes({ page, clientLibrary }, whyNot),
-        ...siteRoutes(site, whyNot, page === undefined),
-      ],
-    })
-    const watchDoor = new WatchDoor({
-      watch: this.#watch,
-      passes: this.#passes,
-      feeds: this.#openFeeds,
-      whyForeign: whyNot,
-      whyNoAccess: (request) => whyNoTree(request, { token: httpToken(), ownHosts }),
-      whyNoCode: (request) => whyNoOperator(request, this.#operatorToken),
-      whyFull: (request, response) => this.#port.admitAsClient(request, response, true),
-    })
-    const httpClients = new HttpClients({
-      open: (connection, options) => {
-        this.#clients.opened(connection, options)
-      },
-      takesTokens: this.#accounts.exist,
-      lineageTo: (place) => this.#driver.core.lineageTo(place),
-      isBehind: (position) => this.#driver.core.isBehind(position),
-      entryAt: (index) => this.#driver.core.inspect().entryAt(index),
-      hasPublisher: (publisher) => this.#driver.core.hasPublisher(publisher),
-      recordPublisher: (publisher) => this.#driver.handle({ type: 'record-publisher', publisher }),
-      whyNot,
-      whyFull: (request, response, isStream) => this.#port.admitAsClient(request, response, isStream),
-      get maxRate() {
-        return maxRate()
-      },
-    })
-    const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [
-      accessRoute(() => this.#driver.core.inspect().access(), this.#operatorRequests),
-      backupRoute(
-        () => aboutBackupOf(this.status(), this.#driver.core.figures(), Date.now()),
-        () => this.#driver.core.backup(),
-      ),
-      drainRoute({
-        name: () => this.#self.name,
-        progress: () => this.#driver.core.drainProgress,
-        requests: this.#operatorRequests,
-        leave: () => void this.leave(),
-      }),
-      eventsRoute(this.#feed, (response) => this.#port.admitAsClient(response.req, response, true)),
-      serversRoute(this.#watch),
-      loadRoute({
-        status: () => this.status(),
-        figures: () => this.#driver.core.figures(),
-        report: (after) => this.#driver.core.loadReport(after),
-      }),
-      this.#traces,
-      levelRoute(() => this.status().levels, this.#operatorRequests),
-      usersRoute({
-        core: () => this.#driver.core,
-        remoteHostOf: (client) => this.#clients.remoteHostOf(client),
-        requests: this.#operatorRequests,
-      }),
-      logRoute(() => this.#driver.core),
-    ])
     const { data } = this.#options
     // Before the port opens: reading takes a while, and a folder that cannot be used is known at once.
     if (data !== undefined)
@@ -311,13 +190,8 @@ class ServerShell implements RunningServer {
         onError: (error) => {
           this.#logClientError(error)
         },
-        whyNoWebSocket: (request) => whyForeign(request, webAccess),
-        onHttp: (request, response) => {
-          const isAnswered = [operators, httpClients, watchDoor].some((door) =>
-            door.answer(request, response),
-          )
-          if (!isAnswered) http.answer(request, response)
-        },
+        whyNoWebSocket: this.#http.whyForeign,
+        onHttp: this.#http.answer,
       })
       this.#port = port
       this.#begin(parent)
@@ -399,7 +273,7 @@ class ServerShell implements RunningServer {
         port,
         pid: process.pid,
         secret,
-        operatorToken: this.#localToken,
+        operatorToken: this.#http.localToken,
         name,
         hostname: host,
         bindHost,
@@ -422,7 +296,7 @@ class ServerShell implements RunningServer {
     // Its library takes a while to load: not before the server has begun, and not when an unauthenticated peer asks.
     setImmediate(() => {
       try {
-        this.#theMetrics()
+        this.#http.metrics()
       } catch {
         // Who asks for them is told.
       }
@@ -446,8 +320,8 @@ class ServerShell implements RunningServer {
       clock: this.#clock,
       hashing: this.#hashing,
       accounts: this.#accounts,
-      operators: this.#operatorRequests,
-      traces: this.#traces,
+      operators: this.#http.requests,
+      traces: this.#http.traces,
       contacts: {
         remember: (contacts) => {
           this.#met = contacts
@@ -521,17 +395,15 @@ class ServerShell implements RunningServer {
     this.#log.warn(info)
   }
 
-  renew({ tls, operatorToken, httpToken, authJwtKeys, limits }: Renewal): void {
+  renew(renewal: Renewal): void {
+    const { tls, authJwtKeys, limits } = renewal
     if (authJwtKeys !== undefined) this.#accounts.renewKeys(authJwtKeys)
     if (tls !== undefined && this.#dialTls !== undefined) {
       Object.assign(this.#dialTls, asServer(tls))
       this.#port.renewTls(tls)
       this.#lookAtCertificate(tls)
     }
-    this.#operatorToken = operatorToken ?? this.#operatorToken
-    this.#httpToken = httpToken ?? this.#httpToken
-    if (operatorToken !== undefined) this.#passes.withdraw()
-    this.#openFeeds.endRefused()
+    this.#http.renew(renewal)
     if (limits !== undefined) this.#limit(settingsFrom(liveOptions, limits))
   }
 
@@ -542,7 +414,7 @@ class ServerShell implements RunningServer {
       connectionsPerAddress: maxConnectionsPerAddress,
       burstPerAddress: maxConnectionsPerAddress,
     })
-    this.#maxRate = maxRate
+    this.#http.limitRate(maxRate)
     this.#clients.limitRate(maxRate)
     this.#driver.handle({ type: 'limits', limits: ofCore })
   }
@@ -560,29 +432,26 @@ class ServerShell implements RunningServer {
   }
 
   kill(): void {
-    this.#driver.stop()
-    this.#watch.end()
-    this.#accounts.end()
-    this.#traces.close()
-    this.#clock.close()
     this.#port.close()
-    this.#links.closeAll()
+    this.#stopComponents()
     this.#keyringEntry?.leave()
     void Promise.resolve(this.#disk?.abandon()).then(() => {
       this.#stop({ exitCode: 137, info: 'killed' })
     })
   }
 
-  async #end(reason: StopReason): Promise<void> {
-    this.#links.flush()
+  #stopComponents(): void {
     this.#driver.stop()
-    this.#watch.end()
+    this.#http.close()
     this.#accounts.end()
-    this.#traces.close()
-    this.#feed.end()
-    this.#port.stopListening()
     this.#clock.close()
     this.#links.closeAll()
+  }
+
+  async #end(reason: StopReason): Promise<void> {
+    this.#links.flush()
+    this.#port.stopListening()
+    this.#stopComponents()
     this.#clients.closeAll()
     await this.#contacts.close()
     this.#keyringEntry?.leave()
@@ -593,22 +462,8 @@ class ServerShell implements RunningServer {
     this.#stop(reason)
   }
 
-  /** @throws Error when their library cannot be read now. The next request tries again. */
-  #theMetrics(): MetricsRegistry {
-    return (this.#metrics ??= serverMetrics(() => {
-      const unsentBytes = this.#clients.unsentBytes
-      const { waiting: waitingHashes, computed: hashes } = this.#hashing
-      return {
-        status: this.status(),
-        figures: this.#driver.core.figures(),
-        counters: { ...this.#clients.counters, unsentBytes, waitingHashes, hashes, events: this.#events },
-      }
-    }))
-  }
-
   #report(event: ServerEvent): void {
-    this.#events.set(event.event, (this.#events.get(event.event) ?? 0) + 1)
-    this.#feed.record(event)
+    this.#http.record(event)
     if (event.event === 'late-timers') this.#machine.stoodStill(event.lateMs)
     if (event.event !== 'login') this.#log.event(event)
   }

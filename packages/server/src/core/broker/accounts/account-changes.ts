@@ -1,0 +1,158 @@
+/** Operators change accounts of users. A change is an entry of the log, and answered when it holds here. */
+import {
+  banOf,
+  maxKickedConnections,
+  maxUsernameBytes,
+  secretWordOf,
+  utf8Length,
+  type AccountBody,
+  type AccountDeed,
+  type LogIndex,
+  type Platform,
+} from '@jwp/protocol'
+import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { ServerOptions } from '../../options.js'
+import type { Outbox } from '../../outbox.js'
+import type { Amendments } from './amendments.js'
+import type { Directory } from './directory.js'
+import type { Presence } from '../presence/presence.js'
+import type { AccountChange } from './account-change.js'
+import type { Jobs } from './jobs.js'
+import { whyNoName, whyNoSecret } from './name-rules.js'
+import { keptElsewhere, outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
+
+export interface AccountChangesNeeds {
+  readonly options: Pick<ServerOptions, 'outsideAccounts'>
+  readonly directory: Pick<Directory, 'find'>
+  readonly amendments: Pick<Amendments, 'rowOf'>
+  readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
+  readonly levelGate: Pick<LevelGate, 'whyNot' | 'open'>
+  readonly jobs: Pick<Jobs, 'hashSecret'>
+  readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly outbox: Pick<Outbox, 'push'>
+}
+
+export class AccountChanges {
+  readonly #needs: AccountChangesNeeds
+
+  constructor(needs: AccountChangesNeeds) {
+    this.#needs = needs
+  }
+
+  /** @param request the shell's number of this change, which the answer names */
+  make(request: number, change: AccountChange): void {
+    const { directory, levelGate } = this.#needs
+    const { username } = change
+    const user = directory.find(username) ?? this.#outsideUser(username)
+    const whyNot =
+      levelGate.whyNot('account') ??
+      (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
+    if (whyNot !== undefined) this.#refuse(request, whyNot)
+    else if (change.does === 'passwd') this.#setSecret(request, user!, change)
+    else this.#publish(request, user!, change.by, this.#deedOf(user!, change))
+  }
+
+  /** The log that we have now has never heard of it. */
+  sayAgain(change: AccountBody): void {
+    const { ownEntries, platform } = this.#needs
+    ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(change)))
+  }
+
+  /** Any name may be somebody's there, so it can be banned before its first login. */
+  #outsideUser(username: string): AccountOwner | undefined {
+    const { options, amendments } = this.#needs
+    const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
+    return options.outsideAccounts === true && isName ? outsideUser(username, amendments) : undefined
+  }
+
+  #whyNot({ username, account, ban }: AccountOwner, change: AccountChange): string | undefined {
+    const isOutside = account === outsideAccount && this.#needs.options.outsideAccounts === true
+    if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
+      return `${keptElsewhere(username)}: change it there, or ban it here`
+    switch (change.does) {
+      case 'unban':
+        return ban === undefined ? `${username} is not banned` : undefined
+      case 'kick':
+        return this.#connectionsOf(username).length === 0 ? `${username} is not connected` : undefined
+      case 'passwd':
+        return whyNoSecret(change.secret)
+      default:
+        return undefined
+    }
+  }
+
+  #deedOf(user: AccountOwner, change: Exclude<AccountChange, { does: 'passwd' }>): AccountDeed {
+    const { username } = user
+    const knows = this.#rowOf(user)?.ban?.knows ?? []
+    switch (change.does) {
+      case 'ban':
+        return { does: 'ban', ban: { isBanned: true, why: change.why }, knows }
+      case 'unban':
+        return { does: 'ban', ban: { isBanned: false }, knows }
+      case 'delete':
+        return { does: 'delete' }
+      case 'kick':
+        return { does: 'kick', connections: this.#connectionsOf(username), why: change.why }
+    }
+  }
+
+  /** Those that the log knows now: an entry that comes into another log later must not end others. */
+  #connectionsOf(username: string): Extract<AccountDeed, { does: 'kick' }>['connections'] {
+    const { presence } = this.#needs
+    return presence
+      .recipientsOf(username)
+      .flatMap((recipient) => presence.row(recipient)?.connections ?? [])
+      .map(([home, number]) => [home, number] as const)
+      .slice(0, maxKickedConnections)
+  }
+
+  #setSecret(
+    request: number,
+    user: AccountOwner,
+    { by, secret }: Extract<AccountChange, { does: 'passwd' }>,
+  ): void {
+    this.#needs.jobs.hashSecret(secret, undefined, (result) => {
+      if (result.type !== 'secret-hashed')
+        return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
+      const { salt, verifier } = result
+      const knows = this.#rowOf(user)?.secret?.knows ?? []
+      const word = { salt, verifier, isOperators: true }
+      this.#publish(request, user, by, { does: 'secret', secret: word, knows })
+    })
+  }
+
+  #publish(request: number, user: AccountOwner, by: string, deed: AccountDeed): void {
+    const { levelGate, ownEntries, platform, outbox } = this.#needs
+    const whyNot = levelGate.open('account')
+    if (whyNot !== undefined) return this.#refuse(request, whyNot)
+    const body: AccountBody = { username: user.username, account: user.account, by, ...deed }
+    ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(body)), (index: LogIndex) => {
+      const info = this.#whyElse(user, deed)
+      if (info === undefined) outbox.push({ type: 'answer-operator', request, index })
+      else this.#refuse(request, info)
+    })
+  }
+
+  /** Something stricter was said elsewhere, which this server did not know of yet, and so the operator may not have, either. */
+  #whyElse(user: AccountOwner, deed: AccountDeed): string | undefined {
+    const { username } = user
+    const row = this.#rowOf(user)
+    if (row?.isDeleted === true)
+      return deed.does === 'delete' ? undefined : `${username} was deleted concurrently`
+    if (deed.does === 'ban' && !deed.ban.isBanned && banOf(row) !== undefined)
+      return `${username} stays banned because of a concurrent ban: repeat the command to override it`
+    if (deed.does === 'secret' && secretWordOf(row)?.verifier !== deed.secret.verifier)
+      return `another operator changed the password of ${username} concurrently: repeat the command to override it`
+    return undefined
+  }
+
+  #rowOf({ username, account }: AccountOwner): ReturnType<Amendments['rowOf']> {
+    return this.#needs.amendments.rowOf({ username, account })
+  }
+
+  #refuse(request: number, info: string): void {
+    this.#needs.outbox.push({ type: 'answer-operator', request, info })
+  }
+}

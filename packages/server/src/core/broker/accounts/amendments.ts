@@ -1,0 +1,179 @@
+/**
+ * What was changed of accounts since they were registered (banned, another secret, deleted): a table that is a function
+ * of the applied log. It tells of accounts that have no name here, too: their registration may still come.
+ */
+import {
+  accountBodyShape,
+  accountKeyOf,
+  accountOf,
+  changedAccount,
+  MalformedMessage,
+  maxDeletedPerName,
+  missingChanges,
+  type AccountBody,
+  type AccountKey,
+  type AccountRow,
+  type LogEntry,
+  type LogIndex,
+  type Platform,
+  type PublisherMark,
+  type RegisterBody,
+} from '@jwp/protocol'
+import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import { registrationIn } from './registration-in.js'
+
+export interface AmendmentsNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+}
+
+interface Step {
+  readonly index: LogIndex
+  readonly row: AccountRow
+  readonly before: AccountRow | undefined
+}
+
+export class Amendments implements LogProjection {
+  readonly #needs: AmendmentsNeeds
+  readonly #rows = new Map<string, AccountRow>()
+  /** Within the log that is kept, oldest first. */
+  #steps: Step[] = []
+  /** Accounts that had this name and are deleted, the last one last. */
+  readonly #deleted = new Map<string, string[]>()
+  #said: { readonly index: LogIndex; readonly body: AccountBody } | undefined
+  #missing: readonly AccountBody[] = []
+
+  constructor(needs: AmendmentsNeeds) {
+    this.#needs = needs
+  }
+
+  /** Undefined: it is as it was registered. */
+  of({ username, account, salt }: RegisterBody): AccountRow | undefined {
+    return this.rowOf({ username, account: accountOf({ account, salt }) })
+  }
+
+  rowOf(key: AccountKey): AccountRow | undefined {
+    return this.#rows.get(accountKeyOf(key))
+  }
+
+  rows(): Iterable<AccountRow> {
+    return this.#rows.values()
+  }
+
+  isDeleted(registration: RegisterBody): boolean {
+    return this.of(registration)?.isDeleted === true
+  }
+
+  deletedOf(username: string): readonly string[] {
+    return this.#deleted.get(username) ?? []
+  }
+
+  /** What the entry at this place says, if it is the last one that was applied and is about an account. */
+  saidAt(index: LogIndex): AccountBody | undefined {
+    return this.#said?.index === index ? this.#said.body : undefined
+  }
+
+  /** The table as it was at `index`. */
+  rowsAt(index: LogIndex): AccountRow[] {
+    const rows = new Map(this.#rows)
+    for (const { row, before } of this.#stepsAfter(index).reverse()) {
+      const key = accountKeyOf(row)
+      if (before === undefined) rows.delete(key)
+      else rows.set(key, before)
+    }
+    return [...rows.values()]
+  }
+
+  /** What changed of the table up to `index`, within the log that is kept. */
+  changesUpTo(index: LogIndex): AccountRow[] {
+    const changes = new Map<string, AccountRow>()
+    for (const step of this.#steps) {
+      if (step.index > index) break
+      changes.set(accountKeyOf(step.row), step.row)
+    }
+    return [...changes.values()]
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    if (entry.kind === 'register') this.#applyRegistration(entry, index)
+    if (entry.kind !== 'account') return
+    const body = this.#read(entry)
+    if (body === undefined) return
+    this.#said = { index, body }
+    if (body.does !== 'kick') this.#change(index, body, [entry.publisher, entry.n])
+  }
+
+  cutTo(end: LogIndex): void {
+    const cut = this.#stepsAfter(end)
+    this.#steps.length -= cut.length
+    for (const { row, before } of cut.reverse()) this.#put(row, before)
+  }
+
+  settle(settled: LogIndex): void {
+    if ((this.#steps[0]?.index ?? Infinity) > settled) return
+    this.#steps = this.#stepsAfter(settled)
+  }
+
+  restart({ base: { accounts = [] } }: Restart): void {
+    const before = [...this.#rows.values()]
+    this.#steps = []
+    this.#rows.clear()
+    this.#deleted.clear()
+    for (const row of accounts) this.#put(undefined, row)
+    this.#missing = before.flatMap((row) => missingChanges(row, this.rowOf(row)))
+  }
+
+  endRestart(): void {
+    // What is missing is read afterwards.
+  }
+
+  /** Changes that the log before the last restart had, and the new one has never heard of. Each is returned once. */
+  takeMissing(): readonly AccountBody[] {
+    const missing = this.#missing
+    this.#missing = []
+    return missing
+  }
+
+  /** Whoever registered this name knew that it was free again. The entries that freed it may come later. */
+  #applyRegistration(entry: LogEntry, index: LogIndex): void {
+    const said = registrationIn(entry, this.#needs.platform)
+    if (said === undefined) return
+    for (const account of said.after ?? [])
+      this.#change(index, { username: said.username, account, does: 'delete' }, [entry.publisher, entry.n])
+  }
+
+  #change(index: LogIndex, body: AccountBody, mark: PublisherMark): void {
+    const before = this.rowOf(body)
+    const row = changedAccount(before, body, mark)
+    if (row === before) return
+    this.#steps.push({ index, row, before })
+    this.#put(before, row)
+  }
+
+  /** Always one of the two is there. */
+  #put(old: AccountRow | undefined, row: AccountRow | undefined): void {
+    const { username, account } = (row ?? old)!
+    const key = accountKeyOf({ username, account })
+    if (row === undefined) this.#rows.delete(key)
+    else this.#rows.set(key, row)
+    if (old?.isDeleted === row?.isDeleted) return
+    const others = this.deletedOf(username).filter((each) => each !== account)
+    const deleted = row?.isDeleted === true ? [...others, account].slice(-maxDeletedPerName) : others
+    if (deleted.length === 0) this.#deleted.delete(username)
+    else this.#deleted.set(username, deleted)
+  }
+
+  #stepsAfter(index: LogIndex): Step[] {
+    const after = this.#steps.findIndex((step) => step.index > index)
+    return after === -1 ? [] : this.#steps.slice(after)
+  }
+
+  /** A body that is no change is skipped, everywhere alike: the log itself must not depend on it. */
+  #read(entry: LogEntry): AccountBody | undefined {
+    try {
+      return accountBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(entry.body)), 'account')
+    } catch (error) {
+      if (error instanceof MalformedMessage || error instanceof SyntaxError) return undefined
+      throw error
+    }
+  }
+}

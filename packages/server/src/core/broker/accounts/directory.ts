@@ -1,0 +1,180 @@
+/**
+ * The registered users: a table that is a pure function of the applied log, so it is the same everywhere at the same
+ * position. A name belongs to the register entry that comes first, until its account is deleted.
+ */
+import {
+  accountOf,
+  banOf,
+  registrationOf,
+  secretWordOf,
+  type BanWord,
+  type LogEntry,
+  type LogIndex,
+  type Platform,
+  type RegisterBody,
+} from '@jwp/protocol'
+import type { Amendments } from './amendments.js'
+import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import { registrationIn } from './registration-in.js'
+
+/** As it is now: `salt` and `verifier` are of the secret that counts. */
+export interface User extends RegisterBody {
+  readonly account: string
+  /** Undefined: it is not banned. */
+  readonly ban: BanWord | undefined
+  /** Where in the log it was registered. */
+  readonly index: LogIndex
+}
+
+export interface RegisterOutcome {
+  readonly body: RegisterBody
+  /** False: the name belonged to another account already. */
+  readonly won: boolean
+}
+
+export interface DirectoryNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'saidAt'>
+  /** A registration was applied. */
+  readonly onRegistered: (outcome: RegisterOutcome) => void
+}
+
+interface Registered extends RegisterBody {
+  readonly index: LogIndex
+}
+
+export class Directory implements LogProjection {
+  readonly #needs: DirectoryNeeds
+  readonly #users = new Map<string, Registered>()
+  /** Within the log that is kept: accounts that were deleted, and where. Oldest first. */
+  #gone: { readonly index: LogIndex; readonly user: Registered }[] = []
+  #freed: { readonly index: LogIndex; readonly username: string } | undefined
+  /** Accounts that the log before a restart had, and whose names are free now. */
+  #displaced: readonly RegisterBody[] = []
+
+  constructor(needs: DirectoryNeeds) {
+    this.#needs = needs
+  }
+
+  get size(): number {
+    return this.#users.size
+  }
+
+  names(): Iterable<string> {
+    return this.#users.keys()
+  }
+
+  find(username: string): User | undefined {
+    const user = this.#users.get(username)
+    if (user === undefined) return undefined
+    const row = this.#needs.amendments.of(user)
+    const { salt, verifier } = secretWordOf(row) ?? user
+    return { username, salt, verifier, index: user.index, account: accountOf(user), ban: banOf(row) }
+  }
+
+  /** It was somebody's, and is nobody's. */
+  isFree(username: string): boolean {
+    return !this.#users.has(username) && this.#needs.amendments.deletedOf(username).length > 0
+  }
+
+  /** What was said to this name up to here was said to somebody else, who had it before. */
+  heldSince(username: string): LogIndex {
+    const { amendments } = this.#needs
+    return amendments.deletedOf(username).length === 0 ? 0 : (this.#users.get(username)?.index ?? Infinity)
+  }
+
+  /**
+   * With the entry at this place this name is nobody's, or somebody else's than before: nothing of its last owner counts
+   * for it. Only of the entry that was applied last.
+   */
+  freedAt(index: LogIndex): string | undefined {
+    return this.#freed?.index === index ? this.#freed.username : undefined
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    const { amendments, platform, onRegistered } = this.#needs
+    if (entry.kind === 'account') {
+      const said = amendments.saidAt(index)
+      if (said?.does === 'delete') this.#freeIfDeleted(said.username, index)
+      return
+    }
+    const body = entry.kind === 'register' ? registrationIn(entry, platform) : undefined
+    if (body === undefined) return
+    this.#freeIfDeleted(body.username, index)
+    const owner = this.#users.get(body.username)
+    // Somebody vouched for an account who did not know yet that it is deleted.
+    const isDeleted = amendments.isDeleted(body)
+    if (owner === undefined && !isDeleted) {
+      this.#users.set(body.username, registeredAt(index, body))
+      if (amendments.deletedOf(body.username).length > 0) this.#freed = { index, username: body.username }
+    }
+    const won = !isDeleted && (owner === undefined || accountOf(owner) === accountOf(body))
+    onRegistered({ body, won })
+  }
+
+  settle(settled: LogIndex): void {
+    // Each account knows where it was registered: nothing else is kept to undo its entry.
+    if ((this.#gone[0]?.index ?? Infinity) <= settled)
+      this.#gone = this.#gone.filter(({ index }) => index > settled)
+  }
+
+  cutTo(end: LogIndex): void {
+    for (const [name, user] of this.#users) if (user.index > end) this.#users.delete(name)
+    for (const { index, user } of this.#gone.toReversed())
+      if (index > end && user.index <= end) this.#users.set(user.username, user)
+    this.#gone = this.#gone.filter(({ index }) => index <= end)
+  }
+
+  /** The table as it was at `index`. */
+  usersUpTo(index: LogIndex): RegisterBody[] {
+    return this.usersBetween(-1, index)
+  }
+
+  /** Registered by the entries from `after + 1` to `index`, and not deleted by them. */
+  usersBetween(after: LogIndex, index: LogIndex): RegisterBody[] {
+    const users: RegisterBody[] = []
+    const add = (user: Registered): void => {
+      if (user.index > after && user.index <= index) users.push(registrationOf(user))
+    }
+    for (const user of this.#users.values()) add(user)
+    for (const { index: goneAt, user } of this.#gone) if (goneAt > index) add(user)
+    return users
+  }
+
+  /** Names that had an account at `after`, which the entries up to `index` have deleted. */
+  freedBetween(after: LogIndex, index: LogIndex): string[] {
+    return this.#gone
+      .filter(({ index: goneAt, user }) => goneAt > after && goneAt <= index && user.index <= after)
+      .map(({ user }) => user.username)
+  }
+
+  restart({ base: { users, index } }: Restart): void {
+    const before = this.usersUpTo(Infinity)
+    this.#users.clear()
+    this.#gone = []
+    for (const user of users) this.#users.set(user.username, registeredAt(index, user))
+    const { amendments } = this.#needs
+    this.#displaced = before.filter((user) => !this.#users.has(user.username) && !amendments.isDeleted(user))
+  }
+
+  endRestart(): void {
+    // The displaced accounts are read afterwards.
+  }
+
+  /** Accounts of the log before the last restart whose names are free in the new one. Each is returned once. */
+  takeDisplaced(): readonly RegisterBody[] {
+    const displaced = this.#displaced
+    this.#displaced = []
+    return displaced
+  }
+
+  #freeIfDeleted(username: string, index: LogIndex): void {
+    const user = this.#users.get(username)
+    if (user === undefined || !this.#needs.amendments.isDeleted(user)) return
+    this.#users.delete(username)
+    this.#gone.push({ index, user })
+    this.#freed = { index, username }
+  }
+}
+
+const registeredAt = (index: LogIndex, user: RegisterBody): Registered => ({ ...registrationOf(user), index })

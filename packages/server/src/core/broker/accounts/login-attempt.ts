@@ -1,0 +1,302 @@
+/**
+ * One login, from its line to its answer: a small state machine. Each step may wait for something outside (a hash,
+ * room, the log) and continues when that is there, unless the client is gone by then.
+ */
+import { anonymous, maxDevicesPerUser, recipientOf, restoredApart, type Feature } from '@jwp/protocol'
+import type { CatchingUp } from '../sessions/catching-up.js'
+import type { ClientState, Member } from '../sessions/client-state.js'
+import type { Decision, Decisions } from '../sessions/decisions.js'
+import { queueLimitEntries } from '../publishing/publishing.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Log } from '../../replication/log/log.js'
+import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
+import type { ServerOptions } from '../../options.js'
+import type { Outbox } from '../../outbox.js'
+import type { Capacity } from '../placement/capacity.js'
+import type { Backlog } from '../presence/backlog.js'
+import type { PresenceTracker } from '../presence/presence-tracker.js'
+import type { Directory } from './directory.js'
+import type { Presence } from '../presence/presence.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { Authentication } from './authentication.js'
+import type { LoginGuard } from './login-guard.js'
+import type { MemberRights } from './member-rights.js'
+import type { OutsideAccounts } from './outside-accounts.js'
+import { isNumbered, type LoginRequest } from './login-request.js'
+import type { NumberedSessions } from './numbered-sessions.js'
+import type { ProvisionalAccounts } from './provisional-accounts.js'
+import type { Registration } from './registration.js'
+import type { DeliveryStart, Welcome } from './welcome.js'
+
+export type LoginState =
+  /** The line is read. */
+  | 'read'
+  /** Is the secret right? */
+  | 'proving'
+  /** The secret is right. Is there room for the client here? */
+  | 'placing'
+  /**
+   * All servers must know of this user, and this server what the user has received, before the login is confirmed.
+   */
+  | 'announcing'
+  /** The client knows more of the log than this server: it waits until we know as much. */
+  | 'catching-up'
+  | 'in'
+  /** There is a place elsewhere. */
+  | 'sent-on'
+  | 'refused'
+
+export const loginTransitions: Readonly<Record<LoginState, readonly LoginState[]>> = {
+  read: ['proving', 'placing', 'refused'],
+  proving: ['placing', 'refused'],
+  placing: ['announcing', 'catching-up', 'in', 'sent-on', 'refused'],
+  announcing: ['in', 'refused'],
+  'catching-up': ['in', 'refused'],
+  in: [],
+  'sent-on': [],
+  refused: [],
+}
+
+export interface LoginAttemptNeeds {
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'timing'>
+  readonly loginGuard: Pick<LoginGuard, 'failed' | 'whyNot'>
+  readonly authentication: Pick<Authentication, 'check' | 'whyNot'>
+  readonly outsideAccounts: Pick<OutsideAccounts, 'check' | 'decide'>
+  readonly decisions: Pick<Decisions, 'begin' | 'end' | 'of'>
+  readonly capacity: Pick<Capacity, 'ask'>
+  readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>
+  readonly presence: Pick<Presence, 'hasRoomFor'>
+  readonly tracker: Pick<PresenceTracker, 'arrive' | 'leave'>
+  readonly catchingUp: Pick<CatchingUp, 'wait'>
+  readonly directory: Pick<Directory, 'find'>
+  readonly memberRights: Pick<MemberRights, 'whyNot'>
+  readonly provisional: Pick<ProvisionalAccounts, 'find'>
+  readonly registration: Pick<Registration, 'enterAgain'>
+  readonly queue: Pick<OutboundQueue, 'size'>
+  readonly log: Pick<Log, 'lineage'>
+  readonly welcome: Pick<Welcome, 'say' | 'startOf' | 'startOfUser'>
+  readonly sessions: Pick<Sessions, 'close'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class LoginAttempt {
+  readonly #needs: LoginAttemptNeeds
+  readonly #client: ClientState
+  #request: LoginRequest
+  /** A client that is logged in already keeps the features that it asked for first. */
+  readonly #features: ReadonlySet<Feature>
+  #state: LoginState = 'read'
+
+  constructor(needs: LoginAttemptNeeds, client: ClientState, request: LoginRequest) {
+    this.#needs = needs
+    this.#client = client
+    this.#request = request
+    this.#features = client.member === undefined ? request.features : client.features
+  }
+
+  get state(): LoginState {
+    return this.#state
+  }
+
+  begin(): void {
+    const { username, secret, token } = this.#request
+    if (username === anonymous) return this.#place({ username, secret: undefined, verifier: undefined })
+    if (secret === undefined && token === undefined)
+      return this.#refuse(`${username} needs a secret to log in`)
+    const { loginGuard, authentication } = this.#needs
+    const wait = loginGuard.whyNot(this.#client, username)
+    if (wait !== undefined) return this.#refuse(`not decided: ${wait}`)
+    const whyNot = authentication.whyNot(username)
+    if (whyNot !== undefined && username !== '') return this.#refuse(whyNot)
+    if (this.#needs.outsideAccounts.decide(this.#request)) this.#askOutside()
+    else this.#prove(username, secret!)
+  }
+
+  /** Whoever keeps this account says who it is. */
+  #askOutside(): void {
+    const { outsideAccounts, loginGuard, decisions } = this.#needs
+    const client = this.#client
+    this.#move('proving')
+    const decision = this.#decide()
+    outsideAccounts.check(this.#request, client, {
+      isAlive: () => decisions.of(client) === decision,
+      right: (member) => {
+        if (client.session !== undefined && client.member?.username !== member.username)
+          return this.#refuse('a numbered session belongs to one user: log out first')
+        // Its session is that of the name that it has here, whatever it has said.
+        this.#request = this.#needs.numbered.renamed(this.#request, member.username)
+        this.#place(member)
+      },
+      wrong: (info) => {
+        // It does not tell whether the name is there, so each guess at a secret counts for it.
+        const { username, token } = this.#request
+        loginGuard.failed(client, username, token === undefined)
+        this.#refuse(info)
+      },
+      undecided: (info) => this.#refuse(`not decided: ${info}, try again`),
+    })
+  }
+
+  #prove(username: string, secret: string): void {
+    const { loginGuard, authentication, decisions } = this.#needs
+    this.#move('proving')
+    const decision = this.#decide()
+    authentication.check({
+      username,
+      secret,
+      isAlive: () => decisions.of(this.#client) === decision,
+      ticket: this.#request.ticket,
+      right: ({ verifier, account, ticket }) => {
+        this.#request = { ...this.#request, ticket }
+        this.#place({ username, secret, verifier, account })
+      },
+      failed: (isThere) => loginGuard.failed(this.#client, username, isThere),
+      refused: (info) => this.#refuse(info),
+      undecided: (info) => this.#refuse(`not decided: ${info}, try again`),
+    })
+  }
+
+  #place(owner: Member): void {
+    const { capacity, numbered, outbox } = this.#needs
+    const { resume, device } = this.#request
+    const member = device === '' ? owner : { ...owner, device }
+    this.#move('placing')
+    if (!this.#mayHave(member)) return
+    capacity.ask({
+      client: this.#client,
+      replaces:
+        resume !== undefined && isNumbered(this.#features)
+          ? numbered.holderOf(resume, member.username)
+          : undefined,
+      admit: () => this.#admit(member),
+      // The public protocol redirects after the login. A client with features gets REDIRECT instead: nothing has begun here.
+      sendOn: () => {
+        this.#move('sent-on')
+        if (this.#features.size > 0) return
+        const info = `logged in as user ${member.username}`
+        outbox.sendToClient(this.#client.id, { command: 'LOGIN_SUCCESS', info })
+      },
+      refuse: (info) => this.#refuse(`not decided: ${info}`),
+    })
+  }
+
+  /** There is a place for it. */
+  #admit(member: Member): void {
+    const { numbered } = this.#needs
+    const { resume } = this.#request
+    const client = this.#client
+    const isKnown = client.member?.username === member.username && client.member.device === member.device
+    client.features = this.#features
+    if (resume !== undefined && isNumbered(this.#features)) {
+      if (!numbered.isOwn(resume, member.username)) return this.#refuse('that session is not yours')
+      numbered.takeOver(client, resume, this.#request)
+    }
+    if (client.isVisitor) return this.#enter(member, undefined)
+    const lineage = this.#features.has('resume') ? resume?.lineage : undefined
+    const isNamed = member.username !== anonymous
+    // "Connected when it was sent" is exact only so. A client that shows what it has seen need not wait for that.
+    if (isNamed && !isKnown && lineage === undefined) this.#announce(member)
+    else if (isKnown) this.#enter(member, undefined)
+    else this.#catchUp(member, isNamed)
+  }
+
+  #announce(member: Member): void {
+    const { decisions, tracker, queue } = this.#needs
+    const client = this.#client
+    if (queue.size >= queueLimitEntries)
+      return this.#refuse('not decided: the network is too slow now, try again')
+    this.#move('announcing')
+    const decision = decisions.of(client)
+    tracker.leave(client.id)
+    tracker.arrive(client, recipientOf(member.username, member.device), {
+      whenLogged: (backlog) => {
+        if (decisions.of(client) === decision) this.#announced(member, backlog)
+      },
+    })
+  }
+
+  #announced(member: Member, backlog: Backlog): void {
+    const { directory, provisional, registration, welcome, memberRights } = this.#needs
+    const { username, verifier } = member
+    // The last place went to a device that logged in elsewhere at the same time.
+    if (!this.#mayHave(member)) return
+    // A provisional account may have let it in, and the log knows nothing of the name, though the registration was there
+    // before: the servers that had it died.
+    const heard = provisional.find(username)
+    const isHeard = heard !== undefined && heard.verifier === verifier
+    if (isHeard && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
+      registration.enterAgain(heard)
+    this.#enter(member, welcome.startOfUser(this.#request, backlog))
+  }
+
+  /** Refuses a device too many. */
+  #mayHave({ username, device }: Member): boolean {
+    if (this.#needs.presence.hasRoomFor(recipientOf(username, device))) return true
+    this.#refuse(
+      `${username} has ${maxDevicesPerUser} devices already: use the name of one of them, or wait until one is forgotten`,
+    )
+    return false
+  }
+
+  #catchUp(member: Member, isNamed: boolean): void {
+    const { catchingUp, tracker, welcome, log } = this.#needs
+    const client = this.#client
+    this.#move('catching-up')
+    const lineage = this.#features.has('resume') ? this.#request.resume?.lineage : undefined
+    catchingUp.wait(
+      client,
+      lineage,
+      () => this.#decide(),
+      () => {
+        // Its session goes on with what the backup lacks.
+        const made = lineage && restoredApart(lineage, log.lineage)
+        if (made !== undefined)
+          return this.#refuse(
+            `this network was restored from a backup of ${made}, and your session is of the network before it: begin a new one`,
+          )
+        tracker.leave(client.id)
+        // It continues where it was, so for its backlog it was never away.
+        if (isNamed) tracker.arrive(client, recipientOf(member.username, member.device), { again: true })
+        this.#enter(member, welcome.startOf(client, this.#request))
+      },
+    )
+  }
+
+  #enter(member: Member, start: DeliveryStart | undefined): void {
+    const { decisions, welcome, memberRights } = this.#needs
+    // By now the log may say that the name is somebody else's, or that the account has changed. The next try is told what.
+    if (memberRights.whyNot(member) !== undefined)
+      return this.#refuse(`not decided: the account ${member.username} has just changed, try again`)
+    this.#move('in')
+    decisions.end(this.#client)
+    welcome.say(this.#client, member, this.#request, start)
+  }
+
+  /** Until it has ended, the client's further lines wait. */
+  #decide(): Decision {
+    const { decisions, time, options } = this.#needs
+    const { decideWithinMs } = options.timing
+    const decision: Decision = {
+      deadlineMs: time.nowMs + decideWithinMs,
+      onDeadline: () =>
+        this.#refuse(`not decided: the network did not answer within ${decideWithinMs} ms, try again`),
+    }
+    decisions.begin(this.#client, decision)
+    return decision
+  }
+
+  /** The client is surely not logged in. */
+  #refuse(info: string): void {
+    const { outbox, sessions } = this.#needs
+    this.#move('refused')
+    outbox.sendToClient(this.#client.id, { command: 'LOGIN_FAILED', info })
+    sessions.close(this.#client)
+  }
+
+  #move(to: LoginState): void {
+    if (!loginTransitions[this.#state].includes(to))
+      throw new Error(`a login that is ${this.#state} cannot become ${to}`)
+    this.#state = to
+  }
+}

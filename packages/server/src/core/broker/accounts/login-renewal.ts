@@ -1,0 +1,88 @@
+/**
+ * RENEW: a user of an external provider extends a login on the open connection, with a fresh token or its password. The
+ * client is served meanwhile, and a failed renewal leaves the login as it is until it expires.
+ */
+import type { ClientState, Member } from '../sessions/client-state.js'
+import { InvalidCommand, type Fields } from '../../protocols/json-lines/command-shapes.js'
+import type { LoginEnds } from '../sessions/login-ends.js'
+import type { OwnRules } from '../acl/own-rules.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Subscribing } from '../subscriptions/subscribing.js'
+import type { Streams } from '../delivery/streams.js'
+import type { Outbox } from '../../outbox.js'
+import type { LoginGuard } from './login-guard.js'
+import { credentialsOf, type LoginCredentials } from './login-request.js'
+import type { OutsideAccounts } from './outside-accounts.js'
+import { outsideAccount } from './outside-user.js'
+
+export interface LoginRenewalNeeds {
+  readonly outsideAccounts: Pick<OutsideAccounts, 'check'>
+  readonly loginGuard: Pick<LoginGuard, 'failed' | 'whyNot'>
+  readonly loginEnds: Pick<LoginEnds, 'begin' | 'expiryOf'>
+  readonly ownRules: Pick<OwnRules, 'begin'>
+  readonly subscribing: Pick<Subscribing, 'sessionRulesChanged'>
+  readonly sessions: Pick<Sessions, 'get'>
+  readonly streams: Pick<Streams, 'isBlocked'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class LoginRenewal {
+  readonly #needs: LoginRenewalNeeds
+  readonly #pending = new WeakSet<ClientState>()
+
+  constructor(needs: LoginRenewalNeeds) {
+    this.#needs = needs
+  }
+
+  begin(client: ClientState, fields: Fields): void {
+    const { member } = client
+    if (member?.account !== outsideAccount) return this.#refuse(client, 'this login does not expire')
+    if (this.#pending.has(client)) return this.#refuse(client, 'not decided: a renewal is in progress')
+    try {
+      this.#check(client, member, credentialsOf(fields))
+    } catch (error) {
+      if (!(error instanceof InvalidCommand)) throw error
+      this.#refuse(client, error.message)
+    }
+  }
+
+  #check(client: ClientState, member: Member, credentials: LoginCredentials): void {
+    const { outsideAccounts, loginGuard, sessions } = this.#needs
+    const { username, secret, token } = credentials
+    if (secret === undefined && token === undefined)
+      return this.#refuse(client, 'RENEW needs a token or a secret')
+    const wait = loginGuard.whyNot(client, username)
+    if (wait !== undefined) return this.#refuse(client, `not decided: ${wait}`)
+    this.#pending.add(client)
+    outsideAccounts.check(credentials, client, {
+      isRenewal: true,
+      isAlive: () => {
+        this.#pending.delete(client)
+        return sessions.get(client.id)?.member === member
+      },
+      right: (renewed) => this.#apply(client, member, renewed),
+      wrong: (info) => {
+        loginGuard.failed(client, username, token === undefined)
+        this.#refuse(client, info)
+      },
+      undecided: (info) => this.#refuse(client, `not decided: ${info}, try again`),
+    })
+  }
+
+  #apply(client: ClientState, { username, device, rules }: Member, renewed: Member): void {
+    const { ownRules, loginEnds, subscribing, outbox } = this.#needs
+    if (renewed.username !== username)
+      return this.#refuse(client, `these credentials are for another user than ${username}`)
+    client.member = device === undefined ? renewed : { ...renewed, device }
+    ownRules.begin(client)
+    loginEnds.begin(client)
+    subscribing.sessionRulesChanged(client, rules)
+    outbox.sendToClient(client.id, { command: 'RENEW_SUCCESS', ...loginEnds.expiryOf(client) })
+  }
+
+  /** Answers must not pile up for a client that does not read them. */
+  #refuse({ id }: ClientState, info: string): void {
+    const { streams, outbox } = this.#needs
+    if (!streams.isBlocked(id)) outbox.sendToClient(id, { command: 'RENEW_FAILED', info })
+  }
+}

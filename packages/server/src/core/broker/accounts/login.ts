@@ -1,0 +1,42 @@
+/** LOGIN: what is wrong with the line is said at once; what is right begins an attempt. */
+import { noVersionInCommon, clientProtocolVersions } from '@jwp/protocol'
+import type { ClientState } from '../sessions/client-state.js'
+import { InvalidCommand, type Fields } from '../../protocols/json-lines/command-shapes.js'
+import type { Streams } from '../delivery/streams.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Outbox } from '../../outbox.js'
+import { LoginAttempt, type LoginAttemptNeeds } from './login-attempt.js'
+import { loginRequestOf } from './login-request.js'
+
+export interface LoginNeeds extends LoginAttemptNeeds {
+  readonly streams: Pick<Streams, 'isBlocked'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly sessions: Pick<Sessions, 'close'>
+}
+
+export class Login {
+  readonly #needs: LoginNeeds
+
+  constructor(needs: LoginNeeds) {
+    this.#needs = needs
+  }
+
+  /** @throws InvalidCommand */
+  begin(client: ClientState, fields: Fields): void {
+    const request = loginRequestOf(fields)
+    const { outbox, sessions, streams } = this.#needs
+    if (request.version === undefined) {
+      const info = noVersionInCommon('this server', clientProtocolVersions, 'you', request.versions)
+      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info })
+      sessions.close(client)
+      return
+    }
+    const isOther = request.username !== '' && client.member?.username !== request.username
+    if (client.session !== undefined && isOther)
+      throw new InvalidCommand('a numbered session belongs to one user: log out first')
+    if (client.session !== undefined && (client.member?.device ?? '') !== request.device)
+      throw new InvalidCommand('a numbered session belongs to one device: log out first')
+    if (streams.isBlocked(client.id)) throw new InvalidCommand('read the answers before asking again')
+    new LoginAttempt(this.#needs, client, request).begin()
+  }
+}

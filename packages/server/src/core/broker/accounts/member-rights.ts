@@ -1,0 +1,44 @@
+/** Whether who was let in under a name may still be there: the account may have changed since, here or elsewhere. */
+import { anonymous } from '@jwp/protocol'
+import type { Member } from '../sessions/client-state.js'
+import type { Amendments } from './amendments.js'
+import type { Directory, User } from './directory.js'
+import { outsideAccount, outsideUser } from './outside-user.js'
+
+export interface MemberRightsNeeds {
+  readonly directory: Pick<Directory, 'find'>
+  readonly amendments: Pick<Amendments, 'rowOf'>
+}
+
+export class MemberRights {
+  readonly #needs: MemberRightsNeeds
+
+  constructor(needs: MemberRightsNeeds) {
+    this.#needs = needs
+  }
+
+  /** Why not, for the user; undefined: nothing speaks against it. */
+  whyNot({ username, account, verifier }: Member): string | undefined {
+    if (username === anonymous || account === undefined) return undefined
+    const { directory, amendments } = this.#needs
+    const owner = directory.find(username)
+    if (account === outsideAccount && (owner === undefined || owner.account === account)) {
+      const user = outsideUser(username, amendments)
+      return user.ban === undefined ? undefined : bannedInfo(user)
+    }
+    if (owner?.account !== account) {
+      if (amendments.rowOf({ username, account })?.isDeleted === true) return `${username} was deleted`
+      // Without an owner: other servers know of the registration, and this one does not yet.
+      return owner === undefined ? undefined : takenInfo(username)
+    }
+    if (owner.ban !== undefined) return bannedInfo(owner)
+    return owner.verifier === verifier ? undefined : `the secret of ${username} was changed`
+  }
+}
+
+export const takenInfo = (username: string): string => `${username} is already registered with the system`
+
+export function bannedInfo({ username, ban }: Pick<User, 'username' | 'ban'>): string {
+  const why = ban?.why
+  return `${username} is banned${why === undefined ? '' : `: ${why}`}`
+}

@@ -1,0 +1,110 @@
+/**
+ * Accounts that are kept outside of the network (docs/operate/authentication.md): the shell asks whoever keeps them. A
+ * name has one owner: one that is registered in the log stays with its secret, and the outside is asked for all others.
+ */
+import type { ClientState, Member } from '../sessions/client-state.js'
+import type { ServerOptions } from '../../options.js'
+import type { Directory } from './directory.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { AccountAnswer } from './account-answer.js'
+import type { Jobs } from './jobs.js'
+import type { LoginCredentials } from './login-request.js'
+import type { MemberRights } from './member-rights.js'
+import { whyNoName } from './name-rules.js'
+import { outsideAccount } from './outside-user.js'
+import type { Registration } from './registration.js'
+
+export interface OutsideAccountsNeeds {
+  readonly options: Pick<ServerOptions, 'outsideAccounts'>
+  readonly time: TurnTime
+  readonly directory: Pick<Directory, 'find' | 'isFree'>
+  readonly memberRights: Pick<MemberRights, 'whyNot'>
+  readonly registration: Pick<Registration, 'enterAgain'>
+  readonly jobs: Pick<Jobs, 'askAccounts'>
+}
+
+export interface Applicant {
+  readonly isRenewal?: boolean
+  /** Whether the client still waits for the answer. */
+  readonly isAlive: () => boolean
+  readonly right: (member: Member) => void
+  readonly wrong: (info: string) => void
+  /** No answer can be given now; `info` says why. */
+  readonly undecided: (info: string) => void
+}
+
+export class OutsideAccounts {
+  readonly #needs: OutsideAccountsNeeds
+
+  constructor(needs: OutsideAccountsNeeds) {
+    this.#needs = needs
+  }
+
+  /** Whether this login is for them to decide. */
+  decide({ username, token }: LoginCredentials): boolean {
+    const { options } = this.#needs
+    return token !== undefined || (options.outsideAccounts === true && !this.#isRegistered(username))
+  }
+
+  check(
+    { username, secret, token }: LoginCredentials,
+    { addressGroup }: ClientState,
+    asked: Applicant,
+  ): void {
+    const { options, jobs } = this.#needs
+    if (options.outsideAccounts !== true)
+      return asked.wrong('this network knows no tokens: log in with a name and its secret')
+    const question = {
+      username: username === '' ? undefined : username,
+      // Wrong tokens do not count as guesses at a name, so no guess may ride along with one.
+      secret: token === undefined ? secret : undefined,
+      token,
+      address: addressGroup,
+    }
+    jobs.askAccounts(question, asked.isRenewal === true, (result) => {
+      if (!asked.isAlive()) return
+      if (result.type !== 'accounts-answered')
+        return asked.undecided(result.type === 'job-failed' ? result.info : 'no answer')
+      const member = this.#memberFrom(result.answer, secret)
+      if (typeof member === 'string') asked.wrong(member)
+      else this.#letIn(member, asked)
+    })
+  }
+
+  /**
+   * The log keeps nothing for the name of a deleted account, until a registration tells where the next owner begins.
+   * So one is made, to which no secret fits.
+   */
+  #letIn(member: Member, asked: Applicant): void {
+    const { directory, registration } = this.#needs
+    const { username } = member
+    if (!directory.isFree(username)) return asked.right(member)
+    registration.enterAgain({ username, salt: outsideAccount, verifier: outsideAccount }, () => {
+      if (!asked.isAlive()) return
+      if (directory.isFree(username)) asked.undecided(`the account ${username} has just changed`)
+      else asked.right(member)
+    })
+  }
+
+  #isRegistered(username: string): boolean {
+    const owner = this.#needs.directory.find(username)
+    return owner !== undefined && owner.account !== outsideAccount
+  }
+
+  /** A text: why not. */
+  #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | string {
+    const { memberRights, time } = this.#needs
+    if (!answer.ok) return answer.info
+    const { username, rules, validMs, graceMs = 0 } = answer
+    // It was registered here before accounts were kept elsewhere, and that may be somebody else.
+    if (this.#isRegistered(username))
+      return `${username} is registered in this network: log in with the secret that it has here`
+    const whyNot = whyNoName(username)
+    if (whyNot !== undefined) return `${username} ${whyNot}`
+    const member = {
+      ...{ username, secret, verifier: undefined, account: outsideAccount, rules },
+      ...(validMs === undefined ? {} : { untilMs: time.nowMs + validMs, graceMs }),
+    }
+    return memberRights.whyNot(member) ?? member
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * REGISTER: the secret is hashed outside, the name and its verifier become an entry of the log, and the log decides:
+ * the first entry has the name. No locks, no votes, and after a partition the answer is the same everywhere.
+ */
+import { anonymous, type RegisterBody, type Platform } from '@jwp/protocol'
+import type { ClientState } from '../sessions/client-state.js'
+import { queueLimitEntries } from '../publishing/publishing.js'
+import {
+  InvalidCommand,
+  secretOf,
+  usernameOf,
+  type Fields,
+} from '../../protocols/json-lines/command-shapes.js'
+import type { RegisterOutcome, Directory } from './directory.js'
+import type { Jobs } from './jobs.js'
+import { whyNoName, whyNoSecret } from './name-rules.js'
+import type { LogProjection } from '../../replication/log/log-projection.js'
+import type { Amendments } from './amendments.js'
+import type { Dismissals } from './dismissals.js'
+import type { LoginGuard } from './login-guard.js'
+import { takenInfo } from './member-rights.js'
+import type { Decisions } from '../sessions/decisions.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { ServerOptions } from '../../options.js'
+import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { ProvisionalAccounts } from './provisional-accounts.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
+import type { Outbox } from '../../outbox.js'
+
+export interface RegistrationNeeds {
+  readonly directory: Pick<Directory, 'find'>
+  readonly amendments: Pick<Amendments, 'deletedOf'>
+  readonly dismissals: Pick<Dismissals, 'changed' | 'taken'>
+  readonly loginGuard: Pick<LoginGuard, 'whyNot'>
+  readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines' | 'of'>
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'outsideAccounts' | 'timing'>
+  readonly jobs: Pick<Jobs, 'hashSecret'>
+  readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly provisional: Pick<ProvisionalAccounts, 'drop' | 'dropKnown'>
+  readonly sessions: Pick<Sessions, 'close'>
+  readonly queue: Pick<OutboundQueue, 'size'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class Registration implements LogProjection {
+  readonly #needs: RegistrationNeeds
+
+  constructor(needs: RegistrationNeeds) {
+    this.#needs = needs
+  }
+
+  /** @throws InvalidCommand */
+  begin(client: ClientState, fields: Fields): void {
+    if (client.member !== undefined && client.member.username !== anonymous)
+      throw new InvalidCommand('REGISTER after login: log out first')
+    const username = usernameOf(fields)
+    const secret = secretOf(fields)
+    if (this.#needs.options.outsideAccounts === true)
+      return this.#fail(
+        client,
+        `${username} was not registered: the accounts of this network are kept elsewhere`,
+      )
+    const whyNot = whyNoName(username)
+    if (whyNot !== undefined) return this.#fail(client, `${username} ${whyNot}`)
+    if (secret === undefined) return this.#fail(client, `${username} needs a secret to be registered`)
+    const whyNotSecret = whyNoSecret(secret)
+    if (whyNotSecret !== undefined)
+      return this.#fail(client, `${username} was not registered: ${whyNotSecret}`)
+    if (this.#needs.directory.find(username) !== undefined) return this.#fail(client, takenInfo(username))
+    const wait = this.#needs.loginGuard.whyNot(client, username)
+    if (wait !== undefined) return this.#fail(client, `${username} was not registered: ${wait}`)
+    const { decisions, time, options } = this.#needs
+    decisions.begin(client, {
+      deadlineMs: time.nowMs + options.timing.decideWithinMs,
+      onDeadline: () =>
+        this.#fail(
+          client,
+          `not decided within ${options.timing.decideWithinMs} ms: ${username} may still become registered, try to log in`,
+        ),
+    })
+    this.#needs.jobs.hashSecret(secret, undefined, (result) => {
+      if (this.#needs.decisions.of(client) === undefined) return
+      if (result.type !== 'secret-hashed') {
+        this.#fail(
+          client,
+          `${username} was not registered: ${result.type === 'job-failed' ? result.info : 'no hash'}`,
+        )
+        return
+      }
+      this.#enter(client, secret, { username, salt: result.salt, verifier: result.verifier })
+    })
+  }
+
+  /** An account that the log we now have has never heard of: after a partition longer than the retention, or deaths. */
+  enterAgain(account: RegisterBody, whenApplied?: () => void): void {
+    this.#publish(account, whenApplied)
+  }
+
+  /** A registration was applied: clients that are logged in with an account that lost its name must go. */
+  applied({ body, won }: RegisterOutcome): void {
+    const wasHeard = this.#needs.provisional.drop(body.username)
+    // A name without a provisional account has such clients only after a cut; it is not worth looking at all of them.
+    if (!won || wasHeard) this.#needs.dismissals.changed(body.username)
+    else this.#needs.dismissals.taken(body.username)
+  }
+
+  apply(): void {
+    // The directory reports what became of each registration: `applied`.
+  }
+
+  cutTo(): void {
+    // Clients that were told about a name that is truncated are told again, when it is decided anew.
+  }
+
+  settle(): void {
+    // Nothing is kept to undo entries.
+  }
+
+  restart(): void {
+    // Accounts that lose their name by it are logged out when the new base is complete.
+  }
+
+  endRestart(): void {
+    const { provisional, directory } = this.#needs
+    provisional.dropKnown((username) => directory.find(username) !== undefined)
+  }
+
+  #publish(account: RegisterBody, whenApplied?: () => void): void {
+    const { ownEntries, platform, amendments } = this.#needs
+    const after = amendments.deletedOf(account.username)
+    const body: RegisterBody = { ...account, ...(after.length === 0 ? {} : { after }) }
+    ownEntries.publish('register', platform.encodeUtf8(JSON.stringify(body)), whenApplied)
+  }
+
+  #enter(client: ClientState, secret: string, account: RegisterBody): void {
+    const { queue } = this.#needs
+    // A name is not worth more memory than a message: while the network takes nothing, publishers wait, and this does not.
+    if (queue.size >= queueLimitEntries)
+      return this.#fail(
+        client,
+        `${account.username} was not registered: the network is too slow now, try again`,
+      )
+    this.#publish(account, () => {
+      if (this.#needs.decisions.of(client) === undefined) return
+      const owner = this.#needs.directory.find(account.username)
+      // Its entry was dropped with a history that only others had: the name is still free.
+      if (owner === undefined) return this.#enter(client, secret, account)
+      if (owner.verifier !== account.verifier) {
+        this.#fail(client, takenInfo(account.username))
+        return
+      }
+      this.#needs.decisions.end(client)
+      const { username, verifier, salt } = account
+      client.registered = { username, secret, verifier, account: salt }
+      this.#needs.outbox.sendToClient(client.id, {
+        command: 'REGISTER_SUCCESS',
+        info: `register success for ${account.username}`,
+      })
+      this.#needs.decisions.nextLines(client)
+    })
+  }
+
+  #fail(client: ClientState, info: string): void {
+    this.#needs.outbox.sendToClient(client.id, { command: 'REGISTER_FAILED', info })
+    this.#needs.sessions.close(client)
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * PASSWD: a user changes its own secret. The change is an entry of the log. Where that is, all sessions end that have come
+ * with the old secret, but for the one that has asked for the new one.
+ */
+import { anonymous, type AccountBody, type Platform } from '@jwp/protocol'
+import type { ClientState, Member } from '../sessions/client-state.js'
+import {
+  InvalidCommand,
+  newSecretOf,
+  secretOf,
+  type Fields,
+} from '../../protocols/json-lines/command-shapes.js'
+import type { Decisions } from '../sessions/decisions.js'
+import { equalInConstantTime } from '../../equal-in-constant-time.js'
+import type { ServerInputOf } from '../../inputs.js'
+import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { ServerOptions } from '../../options.js'
+import type { Outbox } from '../../outbox.js'
+import type { Amendments } from './amendments.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { Jobs } from './jobs.js'
+import type { LoginGuard } from './login-guard.js'
+import { whyNoSecret } from './name-rules.js'
+import { keptElsewhere } from './outside-user.js'
+
+export interface SecretChangeNeeds {
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'timing'>
+  readonly loginGuard: Pick<LoginGuard, 'failed' | 'whyNot'>
+  readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines' | 'of'>
+  readonly jobs: Pick<Jobs, 'hashSecret'>
+  readonly amendments: Pick<Amendments, 'rowOf'>
+  readonly levelGate: Pick<LevelGate, 'whyNot' | 'open'>
+  readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class SecretChange {
+  readonly #needs: SecretChangeNeeds
+
+  constructor(needs: SecretChangeNeeds) {
+    this.#needs = needs
+  }
+
+  /** @throws InvalidCommand */
+  begin(client: ClientState, fields: Fields): void {
+    const { member } = client
+    if (member === undefined || member.username === anonymous)
+      throw new InvalidCommand('PASSWD is for users with a secret: log in first')
+    const newSecret = newSecretOf(fields)
+    const whyNot = this.#whyNot(client, member, secretOf(fields), newSecret)
+    if (whyNot !== undefined) return this.#answer(client, 'PASSWD_FAILED', whyNot)
+    const { decisions, time, options, jobs } = this.#needs
+    const { decideWithinMs } = options.timing
+    const decision = {
+      deadlineMs: time.nowMs + decideWithinMs,
+      onDeadline: () => {
+        decisions.end(client)
+        const info = `not decided within ${decideWithinMs} ms: the new secret may still come into force`
+        this.#answer(client, 'PASSWD_FAILED', info)
+        decisions.nextLines(client)
+      },
+    }
+    decisions.begin(client, decision)
+    jobs.hashSecret(newSecret, undefined, (result) => {
+      if (decisions.of(client) !== decision) return
+      if (result.type === 'secret-hashed') return this.#enter(client, newSecret, result)
+      const why = result.type === 'job-failed' ? result.info : 'no hash'
+      this.#decided(client, 'PASSWD_FAILED', `the secret was not changed: ${why}`)
+    })
+  }
+
+  #whyNot(
+    client: ClientState,
+    member: Member,
+    given: string | undefined,
+    newSecret: string,
+  ): string | undefined {
+    const { loginGuard, levelGate } = this.#needs
+    const { username, secret = '', verifier } = member
+    if (verifier === undefined) return `the secret was not changed: ${keptElsewhere(username)}`
+    const whyNot =
+      loginGuard.whyNot(client, username) ?? whyNoSecret(newSecret) ?? levelGate.whyNot('account')
+    if (whyNot !== undefined) return `the secret was not changed: ${whyNot}`
+    if (given !== undefined && equalInConstantTime(given, secret)) return undefined
+    loginGuard.failed(client, username, true)
+    return 'the secret was not changed: the old one is wrong'
+  }
+
+  #enter(
+    client: ClientState,
+    secret: string,
+    { salt, verifier, ticket }: ServerInputOf<'secret-hashed'>,
+  ): void {
+    const { levelGate, ownEntries, platform, amendments, decisions } = this.#needs
+    const whyNot = levelGate.open('account')
+    if (whyNot !== undefined)
+      return this.#decided(client, 'PASSWD_FAILED', `the secret was not changed: ${whyNot}`)
+    const member = client.member!
+    const { username } = member
+    const account = member.account!
+    const knows = amendments.rowOf({ username, account })?.secret?.knows ?? []
+    const word = { salt, verifier, isOperators: false }
+    const body: AccountBody = { username, account, does: 'secret', secret: word, knows }
+    const decision = decisions.of(client)
+    const renewed: Member = { ...member, secret, verifier }
+    client.renewed = renewed
+    ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(body)), () => {
+      if (decisions.of(client) !== decision) return
+      // Else another secret was set at the same time, and counts.
+      if (client.member === renewed)
+        this.#decided(client, 'PASSWD_SUCCESS', `${username} has another secret now`, ticket)
+      else
+        this.#decided(
+          client,
+          'PASSWD_FAILED',
+          'the secret was not changed: it was changed elsewhere at the same time',
+        )
+    })
+  }
+
+  #decided(
+    client: ClientState,
+    command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED',
+    info: string,
+    ticket?: string,
+  ): void {
+    const { decisions } = this.#needs
+    decisions.end(client)
+    this.#answer(client, command, info, client.features.has('tickets') ? ticket : undefined)
+    decisions.nextLines(client)
+  }
+
+  #answer(
+    client: ClientState,
+    command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED',
+    info: string,
+    ticket?: string,
+  ): void {
+    this.#needs.outbox.sendToClient(client.id, { command, info, ...(ticket === undefined ? {} : { ticket }) })
+  }
+}

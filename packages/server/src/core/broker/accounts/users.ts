@@ -1,0 +1,145 @@
+/** What `jwp users` asks a server: who is logged in here, and what the log knows of a user. */
+import {
+  anonymous,
+  isDevice,
+  openEnd,
+  recipientOf,
+  serverNameOf,
+  userOfRecipient,
+  type ClientId,
+  type LogIndex,
+  type PresenceRow,
+  type ServerId,
+  type Timestamp,
+} from '@jwp/protocol'
+import { outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Streams } from '../delivery/streams.js'
+import type { Commit } from '../../replication/log/commit.js'
+import type { Log } from '../../replication/log/log.js'
+import type { ServerOptions } from '../../options.js'
+import { backlogAfter, countBacklog, withDurable } from '../presence/backlog.js'
+import type { Amendments } from './amendments.js'
+import type { Directory } from './directory.js'
+import type { Presence } from '../presence/presence.js'
+
+export interface UserSession {
+  readonly client: ClientId
+  readonly username: string
+  readonly device: string | undefined
+  /** When it connected, in Unix milliseconds. */
+  readonly sinceMs: number
+  /** Activities of the log that were not written to it yet: of all topics, so it is an upper bound. */
+  readonly behind: number
+}
+
+/** The user, or one of its devices. */
+export interface KnownRecipient {
+  readonly device: string | undefined
+  /** Names of the servers that it is connected to. */
+  readonly servers: readonly string[]
+  /** Activities that it has not had and may still get, at most. */
+  readonly owed: number
+  readonly awaySince: Timestamp | undefined
+}
+
+export interface KnownUser {
+  readonly username: string
+  /** The reason, if one was given. Undefined: the user is not banned. */
+  readonly banned: string | undefined
+  readonly recipients: readonly KnownRecipient[]
+}
+
+export interface UsersNeeds {
+  readonly log: Pick<Log, 'activitiesBetween' | 'base'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly sessions: Pick<Sessions, 'all'>
+  readonly streams: Pick<Streams, 'writtenUpTo'>
+  readonly directory: Pick<Directory, 'find' | 'names'>
+  readonly presence: Pick<Presence, 'deliveredTo' | 'recipientsOf' | 'row' | 'rows'>
+  readonly amendments: Pick<Amendments, 'rowOf' | 'rows'>
+  readonly options: Pick<ServerOptions, 'limits' | 'outsideAccounts'>
+}
+
+export class Users {
+  readonly #needs: UsersNeeds
+
+  constructor(needs: UsersNeeds) {
+    this.#needs = needs
+  }
+
+  *here(): Generator<UserSession> {
+    const { sessions, streams } = this.#needs
+    for (const { id, member, openedMs, isVisitor = false } of sessions.all()) {
+      if (member === undefined || member.username === anonymous || isVisitor) continue
+      const { username, device } = member
+      const behind = this.#countAfter(streams.writtenUpTo(id))
+      yield { client: id, username, device, sinceMs: openedMs, behind }
+    }
+  }
+
+  names(): Iterable<string> {
+    const { options, directory, amendments, presence } = this.#needs
+    if (options.outsideAccounts !== true) return directory.names()
+    const names = new Set(directory.names())
+    for (const { username, account } of amendments.rows())
+      if (account === outsideAccount && this.#outsideUser(username) !== undefined) names.add(username)
+    for (const [recipient] of presence.rows()) names.add(userOfRecipient(recipient))
+    return names
+  }
+
+  find(username: string): KnownUser | undefined {
+    const { directory, presence } = this.#needs
+    const user = directory.find(username) ?? this.#outsideUser(username)
+    if (user === undefined) return undefined
+    return {
+      username,
+      banned: user.ban === undefined ? undefined : (user.ban.why ?? ''),
+      recipients: presence.recipientsOf(username).flatMap((recipient) => {
+        const row = presence.row(recipient)
+        return row === undefined ? [] : [this.#known(username, recipient, row)]
+      }),
+    }
+  }
+
+  /** Known here once it has logged in, or is banned. */
+  #outsideUser(username: string): AccountOwner | undefined {
+    const { options, amendments, presence } = this.#needs
+    if (options.outsideAccounts !== true) return undefined
+    const user = outsideUser(username, amendments)
+    const wasHere = presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
+    return wasHere || user.ban !== undefined ? user : undefined
+  }
+
+  #known(username: string, recipient: string, row: PresenceRow): KnownRecipient {
+    return {
+      device: isDevice(recipient) ? recipient.slice(recipientOf(username, '-').length - 1) : undefined,
+      servers: row.connections.map(([home]) => serverNameOf(home as string as ServerId)),
+      owed: this.#owed(recipient, row),
+      awaySince: row.awaySince,
+    }
+  }
+
+  /** As it would be at a login now. */
+  #owed(recipient: string, row: PresenceRow): number {
+    const { commit, presence, options } = this.#needs
+    const from = presence.deliveredTo(recipient)
+    const now = commit.applied
+    const isConnected = row.windows.at(-1)?.[1] === openEnd
+    const backlog = backlogAfter(row, from, now, isConnected ? 'missed' : options.limits.offline)
+    return countBacklog(withDurable(backlog, row.durable, from, now, row.held), now, (after, upTo) =>
+      this.#countBetween(after, upTo),
+    )
+  }
+
+  #countAfter(index: LogIndex): number {
+    return this.#countBetween(index, this.#needs.commit.applied)
+  }
+
+  /** What is kept no longer is owed to nobody. */
+  #countBetween(after: LogIndex, upTo: LogIndex): number {
+    const { log } = this.#needs
+    const from = Math.max(after, log.base)
+    return from < upTo ? log.activitiesBetween(from, upTo) : 0
+  }
+}

@@ -1,0 +1,247 @@
+/** LOGIN_SUCCESS, and where delivery begins. */
+import {
+  clientProtocolVersions,
+  commonPrefix,
+  isLoopbackHost,
+  recipientOf,
+  type DurableFilter,
+  type LogIndex,
+  type MessagePlace,
+} from '@jwp/protocol'
+import type { Acknowledgements } from '../publishing/acknowledgements.js'
+import type { ClientState, Member, NumberedSession } from '../sessions/client-state.js'
+import type { Decisions } from '../sessions/decisions.js'
+import type { LoginEnds } from '../sessions/login-ends.js'
+import type { OwnRules } from '../acl/own-rules.js'
+import type { DurableSubscriptions } from '../subscriptions/durable-subscriptions.js'
+import type { Owed } from '../delivery/owed-section.js'
+import type { Taken } from '../delivery/stream.js'
+import type { Streams } from '../delivery/streams.js'
+import type { ServerList } from '../sessions/server-list.js'
+import type { Subscribing } from '../subscriptions/subscribing.js'
+import type { ClientWindows } from '../subscriptions/client-windows.js'
+import type { Commit } from '../../replication/log/commit.js'
+import type { Log } from '../../replication/log/log.js'
+import type { Outbox } from '../../outbox.js'
+import type { Balance } from '../placement/balance.js'
+import { countBacklog, type Backlog } from '../presence/backlog.js'
+import { onlineList } from '../presence/online-list.js'
+import type { PresenceTracker } from '../presence/presence-tracker.js'
+import type { Directory } from './directory.js'
+import { durableCursors } from '../subscriptions/durable-filters.js'
+import type { Presence } from '../presence/presence.js'
+import type { Self } from '../../self.js'
+import type { SessionCursors } from '../sessions/session-cursors.js'
+import { isNumbered, type LoginRequest } from './login-request.js'
+import type { NumberedSessions } from './numbered-sessions.js'
+
+/** Where delivery begins. */
+export interface DeliveryStart extends Backlog {
+  /** Some of the backlog before it is no longer kept. */
+  readonly lost?: {
+    /** So many activities. */
+    readonly missed: number
+    /** The user has had everything up to here. */
+    readonly after: LogIndex
+  }
+}
+
+export interface WelcomeNeeds {
+  readonly self: Pick<Self, 'address'>
+  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'lineageUpTo'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly directory: Pick<Directory, 'heldSince'>
+  readonly cursors: Pick<SessionCursors, 'of'>
+  readonly presence: Pick<Presence, 'at' | 'online' | 'row'>
+  readonly tracker: Pick<PresenceTracker, 'begins'>
+  readonly streams: Pick<Streams, 'join' | 'position'>
+  readonly numbered: Pick<NumberedSessions, 'begin'>
+  readonly acknowledgements: Pick<Acknowledgements, 'placesOf'>
+  readonly decisions: Pick<Decisions, 'nextLines'>
+  readonly ownRules: Pick<OwnRules, 'begin'>
+  readonly loginEnds: Pick<LoginEnds, 'begin' | 'expiryOf'>
+  readonly durableSubscriptions: Pick<DurableSubscriptions, 'of'>
+  readonly subscribing: Pick<Subscribing, 'begin'>
+  readonly clientWindows: Pick<ClientWindows, 'begin'>
+  readonly serverList: Pick<ServerList, 'current'>
+  readonly balance: Pick<Balance, 'arrived'>
+  readonly outbox: Pick<Outbox, 'report' | 'sendToClient'>
+}
+
+export class Welcome {
+  readonly #needs: WelcomeNeeds
+  /** Of clients on other machines, while we are known by a loopback name. */
+  #hasWarned = false
+
+  constructor(needs: WelcomeNeeds) {
+    this.#needs = needs
+  }
+
+  /** For a client without a backlog: it gets what it shows not to have seen. */
+  startOf({ features }: ClientState, { resume, username }: LoginRequest): DeliveryStart {
+    const { log, commit, directory } = this.#needs
+    const after =
+      resume === undefined || !features.has('resume')
+        ? commit.applied
+        : resume.lineage === undefined
+          ? (this.#confirmedBy(resume) ?? 0)
+          : commonPrefix(resume.lineage, log.lineageUpTo(commit.applied))
+    // Whatever it shows: what was written to this name before was written to somebody else.
+    return {
+      after: Math.max(after, Math.min(directory.heldSince(username), commit.applied)),
+      skippedRanges: [],
+    }
+  }
+
+  /** For a user with a backlog. */
+  startOfUser({ resume }: LoginRequest, backlog: Backlog): DeliveryStart {
+    const confirmed = this.#confirmedBy(resume)
+    return this.#whatIsKept(confirmed === undefined ? backlog : { after: confirmed, skippedRanges: [] })
+  }
+
+  /** @param start where delivery begins; undefined: it continues where it is */
+  say(client: ClientState, member: Member, request: LoginRequest, start: DeliveryStart | undefined): void {
+    const { decisions, outbox, streams, log, serverList, presence, tracker, balance, numbered, subscribing } =
+      this.#needs
+    const { ownRules, loginEnds } = this.#needs
+    const { features } = client
+    const { resume, ticket } = request
+    client.member = member
+    client.registered = undefined
+    ownRules.begin(client)
+    loginEnds.begin(client)
+    this.#warnOfLoopback(client)
+    if (isNumbered(features) && client.session === undefined) numbered.begin(client, request)
+    const at = start?.after ?? streams.position(client.id) ?? 0
+    const missed = start?.lost?.missed ?? 0
+    const durable = this.#needs.durableSubscriptions.of(client)
+    const lost = missed > 0 ? `, missed ${missed} activities that are kept no longer` : ''
+    outbox.sendToClient(client.id, {
+      command: 'LOGIN_SUCCESS',
+      info: `logged in as user ${member.username}${this.#onDevice(member, resume !== undefined)}${lost}`,
+      // Of an account from outside: the client may not know its name here.
+      ...(member.rules === undefined ? {} : { username: member.username }),
+      ...(features.has('tickets') && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
+      ...loginEnds.expiryOf(client),
+      ...(features.size > 0
+        ? { features: [...features], version: request.version ?? clientProtocolVersions[1] }
+        : {}),
+      ...(client.session === undefined
+        ? {}
+        : {
+            session: client.session.token,
+            publisher: client.session.publisher,
+            expect: client.session.receivedUpTo + 1,
+            ...this.#placesOf(client.session, request),
+          }),
+      ...(features.has('resume') ? { at, lineage: log.lineageUpTo(at) } : {}),
+      ...(features.has('servers') ? { servers: serverList.current(client) } : {}),
+      ...(features.has('presence') ? onlineList(presence) : {}),
+      ...(missed > 0 ? { missed } : {}),
+      ...(durable.length > 0 ? { durable: durable.map(([filter]) => filter) } : {}),
+      ...(features.has('cursors')
+        ? this.#cursorsOf(member, at, missed > 0 ? start?.lost?.after : undefined)
+        : {}),
+    })
+    if (start !== undefined) {
+      if (features.has('topics')) {
+        const wholeAfter = durable.length > 0 ? at : (start.skippedRanges.at(-1)?.[1] ?? at)
+        subscribing.begin(client, request.choice?.filters ?? [], at, wholeAfter)
+      }
+      this.#needs.clientWindows.begin(client.id, request.choice?.window)
+      streams.join(client.id, {
+        format: features.has('resume') ? 'positioned' : 'plain',
+        taken: takenBy(client, request),
+        presenceAfter: features.has('presence') ? presence.at : undefined,
+        after: at,
+        ...(durable.length === 0
+          ? { skippedRanges: start.skippedRanges }
+          : { owed: this.#owed(request, start, durable) }),
+      })
+      // A client that shows what it has seen need not have handled it: it confirms that itself.
+      // Nor need it have heard what is lost: it may be dead. Until it confirms something, that is told again.
+      if (!features.has('resume') || resume?.lineage === undefined)
+        tracker.begins(client.id, missed > 0 ? start.lost!.after : at)
+      const { username, device } = member
+      outbox.report({ event: 'login', username, ...(device === undefined ? {} : { device }) })
+      balance.arrived(client, { goesOn: client.session !== undefined && resume !== undefined })
+    }
+    decisions.nextLines(client)
+  }
+
+  /** @param lostAfter the backlog after this index has expired: each subscription is told so when it is opened */
+  #cursorsOf(
+    { username, device }: Member,
+    at: LogIndex,
+    lostAfter: LogIndex | undefined,
+  ): { cursors?: readonly DurableFilter[] } {
+    const row = this.#needs.presence.row(recipientOf(username, device))
+    if (row === undefined) return {}
+    const cursors = durableCursors({ ...row, cursor: lostAfter ?? 0 }).filter(
+      ([filter, after]) => lostAfter !== undefined || after > at || row.held?.includes(filter) === true,
+    )
+    return cursors.length === 0 ? {} : { cursors }
+  }
+
+  /** Of what the client has published elsewhere, and has had no answer to. */
+  #placesOf(
+    { publisher, receivedUpTo }: NumberedSession,
+    { placedUpTo = Infinity }: LoginRequest,
+  ): { places?: readonly MessagePlace[] } {
+    if (placedUpTo >= receivedUpTo) return {}
+    return { places: this.#needs.acknowledgements.placesOf(publisher, placedUpTo, receivedUpTo) }
+  }
+
+  /** Two programs that give the same device share what is owed to it: its user should know. */
+  #onDevice({ username, device }: Member, isResumed: boolean): string {
+    if (device === undefined) return ''
+    const connections = this.#needs.presence.row(recipientOf(username, device))?.connections.length ?? 0
+    const others = isResumed || connections < 2 ? '' : ', which is connected elsewhere too'
+    return `, device ${device}${others}`
+  }
+
+  /** It finds us, but other servers of this machine are known by a name that means its own machine there. Said once. */
+  #warnOfLoopback({ reachedAt }: ClientState): void {
+    const { self, outbox } = this.#needs
+    if (reachedAt === undefined || this.#hasWarned || !isLoopbackHost(self.address.host)) return
+    this.#hasWarned = true
+    outbox.report({
+      event: 'warning',
+      info: `a remote client connected, but this server advertises ${self.address.host}: redirecting remote clients to ${reachedAt} instead; set -lh (or --advertise) to a reachable address`,
+    })
+  }
+
+  #owed(
+    { choice }: LoginRequest,
+    { skippedRanges, cursors }: Backlog,
+    durable: readonly DurableFilter[],
+  ): Owed {
+    return {
+      durable: cursors ?? durable,
+      asked: new Set(choice?.filters),
+      awayRanges: skippedRanges,
+      upTo: this.#needs.commit.applied,
+    }
+  }
+
+  /** The retention may have cut the backlog: a plain client could not be told later without losing its connection. */
+  #whatIsKept(backlog: Backlog): DeliveryStart {
+    const { log } = this.#needs
+    if (backlog.after >= log.base) return backlog
+    const missed = countBacklog(backlog, log.base, (from, to) => log.activitiesBetween(from, to))
+    const skippedRanges = backlog.skippedRanges.filter(([, end]) => end > log.base)
+    return { ...backlog, after: log.base, skippedRanges, lost: { missed, after: backlog.after } }
+  }
+
+  /** A client that lost what it knew of the log, but not its session, continues after what it confirmed here. */
+  #confirmedBy(resume: LoginRequest['resume']): LogIndex | undefined {
+    const { cursors, commit } = this.#needs
+    const index = resume === undefined ? undefined : cursors.of(resume.publisher)
+    return index === undefined ? undefined : Math.min(index, commit.applied)
+  }
+}
+
+function takenBy({ features }: ClientState, { choice }: LoginRequest): Taken {
+  if (!features.has('topics')) return 'broadcasts'
+  return choice?.broadcasts === false ? 'topics' : 'both'
+}

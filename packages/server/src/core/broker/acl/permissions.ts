@@ -1,0 +1,140 @@
+/**
+ * Who may publish and read what: a table that is a function of the applied log. Readers that are behind are judged by the
+ * rules at the place that they read, so what changed within the log that is kept is remembered.
+ */
+import {
+  accessBodyShape,
+  accessKeyOf,
+  changedRule,
+  MalformedMessage,
+  type AccessBody,
+  type AccessKey,
+  type AccessRow,
+  type LogEntry,
+  type LogIndex,
+  type Platform,
+} from '@jwp/protocol'
+import { AccessRules } from './access-rules.js'
+import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+
+export interface PermissionsNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+  /** What no rule is about is allowed. */
+  readonly isOpen: boolean
+}
+
+interface Step {
+  readonly index: LogIndex
+  /** As it is from there on. */
+  readonly row: AccessRow
+}
+
+export class Permissions implements LogProjection {
+  readonly #needs: PermissionsNeeds
+  /** As they were where the kept log begins. */
+  readonly #base = new Map<string, AccessRow>()
+  /** Changes since then, in the order of the log. */
+  #steps: Step[] = []
+  #now: AccessRules
+  #size = 0
+  /** The last that were asked for of an earlier place, by how many steps come before it. */
+  readonly #past = new Map<number, AccessRules>()
+
+  constructor(needs: PermissionsNeeds) {
+    this.#needs = needs
+    this.#now = new AccessRules([], needs.isOpen)
+  }
+
+  get now(): AccessRules {
+    return this.#now
+  }
+
+  /** How many rules there are, withdrawn ones included: changes of them may still come from elsewhere. */
+  get size(): number {
+    return this.#size
+  }
+
+  /** Somewhere in the kept log something may be forbidden to a reader. */
+  get mayForbidReading(): boolean {
+    return this.#steps.length > 0 || this.#now.restricts('subscribe')
+  }
+
+  /** The rules for what stands at this place. */
+  at(index: LogIndex): AccessRules {
+    const { length } = this.#steps
+    if (length === 0 || this.#steps[length - 1]!.index <= index) return this.#now
+    const before = this.#steps.findIndex((step) => step.index > index)
+    let rules = this.#past.get(before)
+    if (rules !== undefined) return rules
+    rules = new AccessRules(this.#tableAfter(before).values(), this.#needs.isOpen)
+    // Two readers that are behind stand at two places; the rest is made again.
+    if (this.#past.size >= 4) this.#past.clear()
+    this.#past.set(before, rules)
+    return rules
+  }
+
+  rowOf(key: AccessKey): AccessRow | undefined {
+    const name = accessKeyOf(key)
+    return this.#steps.findLast(({ row }) => accessKeyOf(row) === name)?.row ?? this.#base.get(name)
+  }
+
+  /** The table as it was at `index`. */
+  rowsAt(index: LogIndex): AccessRow[] {
+    const after = this.#steps.findIndex((step) => step.index > index)
+    return [...this.#tableAfter(after === -1 ? this.#steps.length : after).values()]
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    const body = entry.kind === 'access' ? this.#read(entry) : undefined
+    if (body === undefined) return
+    this.#steps.push({ index, row: changedRule(this.rowOf(body), body, [entry.publisher, entry.n]) })
+    this.#changed()
+  }
+
+  cutTo(end: LogIndex): void {
+    if ((this.#steps.at(-1)?.index ?? 0) <= end) return
+    this.#steps = this.#steps.filter(({ index }) => index <= end)
+    this.#changed()
+  }
+
+  settle(settled: LogIndex): void {
+    if ((this.#steps[0]?.index ?? Infinity) > settled) return
+    for (const { index, row } of this.#steps) if (index <= settled) this.#base.set(accessKeyOf(row), row)
+    this.#steps = this.#steps.filter(({ index }) => index > settled)
+    this.#past.clear()
+  }
+
+  restart({ base: { access } }: Restart): void {
+    this.#base.clear()
+    for (const row of access) this.#base.set(accessKeyOf(row), row)
+    this.#steps = []
+    this.#changed()
+  }
+
+  endRestart(): void {
+    // The table is whole already.
+  }
+
+  #changed(): void {
+    this.#past.clear()
+    const table = this.#tableAfter(this.#steps.length)
+    this.#size = table.size
+    this.#now = new AccessRules(table.values(), this.#needs.isOpen)
+  }
+
+  #tableAfter(steps: number): Map<string, AccessRow> {
+    const table = new Map(this.#base)
+    for (const { row } of this.#steps.slice(0, steps)) table.set(accessKeyOf(row), row)
+    return table
+  }
+
+  /** A body that is no change is skipped, everywhere alike: the log itself must not depend on it. */
+  #read(entry: LogEntry): AccessBody | undefined {
+    try {
+      return accessBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(entry.body)), 'access')
+    } catch (error) {
+      if (error instanceof MalformedMessage || error instanceof SyntaxError) return undefined
+      throw error
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The applied log on its way to clients: at the end of a turn each stream brings what there is for its clients.
+ *
+ * What one turn releases becomes one buffer, written to all clients that are up to date. So nothing is dropped, and
+ * nothing piles up in memory for a client that does not read.
+ */
+import type { Commit } from '../../replication/log/commit.js'
+import { earliest } from '../../earliest.js'
+import type { ServerOptions } from '../../options.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { LogWords } from './log-words.js'
+import type { Replays } from './replays.js'
+import type { StreamReader } from './stream-reader.js'
+import type { Streams } from './streams.js'
+
+export interface FanOutNeeds {
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'timing'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly streams: Pick<
+    Streams,
+    'all' | 'forgetSettledTimes' | 'isStuck' | 'partThoseWithLittleRoom' | 'unite'
+  >
+  readonly reader: Pick<StreamReader, 'read'>
+  readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore'>
+  readonly words: Pick<LogWords, 'tellOnline' | 'tellPlace'>
+}
+
+export class FanOut {
+  readonly #needs: FanOutNeeds
+  #hasMore = false
+  #nextDeliveryMs = 0
+  /** At the previous delivery. */
+  #appliedBefore = 0
+
+  constructor(needs: FanOutNeeds) {
+    this.#needs = needs
+  }
+
+  /** Some stream has more to read and may write: another turn is wanted at once. */
+  get hasMore(): boolean {
+    return this.#hasMore
+  }
+
+  /** End of a turn. */
+  flush(): void {
+    const { commit, time, options, streams, replays, reader, words } = this.#needs
+    this.#hasMore = false
+    streams.forgetSettledTimes()
+    if (options.timing.deliverEveryMs > 0) {
+      if (time.nowMs < this.#nextDeliveryMs) return
+      this.#nextDeliveryMs = time.nowMs + options.timing.deliverEveryMs
+    }
+    // First: a stream may go on with what is new in the same turn.
+    replays.flush()
+    this.#hasMore = replays.hasMore
+    streams.partThoseWithLittleRoom(commit.applied)
+    for (const stream of [...streams.all]) {
+      if (streams.isStuck(stream)) continue
+      if (stream.isListDue) words.tellOnline(stream)
+      if (stream.cursor < commit.applied) {
+        reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
+        stream.times.wrote(stream.cursor, time.nowMs)
+        if (stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
+      }
+      if (stream.tellPlaceMs !== undefined && time.nowMs >= stream.tellPlaceMs) words.tellPlace(stream)
+    }
+    streams.unite()
+    this.#appliedBefore = commit.applied
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const { commit, options, streams, replays } = this.#needs
+    const isPaced = options.timing.deliverEveryMs > 0
+    if (isPaced && replays.count > 0) return this.#nextDeliveryMs
+    let nextMs: number | undefined
+    for (const stream of streams.all) {
+      if (streams.isStuck(stream)) continue
+      const { cursor, tellPlaceMs } = stream
+      if (isPaced && cursor < commit.applied) return this.#nextDeliveryMs
+      if (tellPlaceMs !== undefined) nextMs = earliest(nextMs, tellPlaceMs)
+    }
+    return nextMs !== undefined && isPaced ? Math.max(nextMs, this.#nextDeliveryMs) : nextMs
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * The log was cut under streams that had read further: their clients must not get twice what they had, and must know
+ * where they are now.
+ */
+import { noPublisher, type Epoch, type LogIndex, type LogRun } from '@jwp/protocol'
+import type { Log } from '../../replication/log/log.js'
+import type { Outbox } from '../../outbox.js'
+import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import { cutOwed } from './owed-section.js'
+import type { Stream } from './stream.js'
+import type { Streams } from './streams.js'
+
+export interface StreamCutsNeeds {
+  readonly streams: Pick<Streams, 'all' | 'cutTimesTo'>
+  readonly log: Pick<Log, 'base' | 'epochAt'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class StreamCuts implements LogProjection {
+  readonly #needs: StreamCutsNeeds
+
+  constructor(needs: StreamCutsNeeds) {
+    this.#needs = needs
+  }
+
+  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
+    const { streams, log } = this.#needs
+    const epoch = log.epochAt(end)
+    streams.cutTimesTo(end)
+    for (const stream of streams.all) {
+      stream.before = Math.min(stream.before, end)
+      if (stream.presenceAfter !== undefined) stream.presenceAfter = Math.min(stream.presenceAfter, end)
+      stream.skippedRanges = stream.skippedRanges
+        .filter(([from]) => from < end)
+        .map(([from, to]) => [from, Math.min(to, end)] as const)
+      if (stream.owed !== undefined) stream.owed = cutOwed(stream.owed, end)
+      if (stream.cursor <= end) continue
+      stream.furthest = Math.max(stream.furthest, stream.cursor)
+      if (stream.format === 'plain') rememberCut(stream, end, cut)
+      else if (epoch !== undefined) this.#tellCut(stream, epoch, end)
+      stream.cursor = end
+    }
+  }
+
+  restart({ common, droppedBefore }: Restart): void {
+    const { streams, log } = this.#needs
+    const epoch = log.epochAt(common)
+    streams.cutTimesTo(common)
+    for (const stream of streams.all) {
+      if (stream.format === 'positioned' && stream.cursor > common && epoch !== undefined)
+        this.#tellCut(stream, epoch, common)
+      // What was dropped here, after they had it, may come again in other places of the new log.
+      if (stream.format === 'plain' && stream.cursor > common && stream.cursor >= log.base)
+        remember(stream, droppedBefore)
+      stream.furthest = Math.max(stream.furthest, stream.cursor)
+      stream.cursor = Math.min(stream.cursor, common)
+      stream.before = Math.min(stream.before, common)
+      stream.skippedRanges = []
+      stream.owed = undefined
+      stream.isListDue = stream.presenceAfter !== undefined
+    }
+  }
+
+  /** Clients were told of logins or logouts that did not happen, or happened later. */
+  presenceWasCut(): void {
+    for (const stream of this.#needs.streams.all) stream.isListDue = stream.presenceAfter !== undefined
+  }
+
+  apply(): void {
+    // Entries are read from the log at the end of the turn, at the pace of each client.
+  }
+
+  settle(): void {
+    // Only places are kept.
+  }
+
+  endRestart(): void {
+    // Delivery continues from the positions that `restart` left.
+  }
+
+  #tellCut({ clients }: Stream, epoch: Epoch, index: LogIndex): void {
+    for (const client of clients) this.#needs.outbox.sendToClient(client, { command: 'EPOCH', epoch, index })
+  }
+}
+
+/** What it had of these entries, oldest first, that stood after `end`. */
+function rememberCut(stream: Stream, end: LogIndex, cut: readonly LogRun[]): void {
+  const had = new Map(stream.had)
+  let left = stream.cursor - end
+  for (const { publisher, firstN, count } of cut) {
+    const n = firstN + Math.min(count, left) - 1
+    if (left > 0 && publisher !== noPublisher) had.set(publisher, Math.max(n, had.get(publisher) ?? 0))
+    left -= count
+  }
+  stream.had = had
+}
+
+function remember(stream: Stream, numbers: Restart['droppedBefore']): void {
+  const had = new Map(numbers)
+  for (const [publisher, n] of stream.had ?? []) had.set(publisher, Math.max(n, had.get(publisher) ?? 0))
+  stream.had = had
+}

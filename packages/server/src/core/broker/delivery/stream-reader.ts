@@ -1,0 +1,160 @@
+/**
+ * Reads the log for a stream: from its cursor on, as much as a turn may bring, whatever the filters of its clients are.
+ * `Parcel` divides what is found.
+ */
+import type { ClientId, LogIndex, LogRun, Platform } from '@jwp/protocol'
+import { maxBatchBytes } from '@jwp/protocol'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Log } from '../../replication/log/log.js'
+import { linesOf } from './activity-lines.js'
+import type { Gaps } from './gaps.js'
+import type { LogWords } from './log-words.js'
+import { owedSectionAfter, type OwedSection } from './owed-section.js'
+import { Parcel } from './parcel.js'
+import type { ReadingRights } from '../acl/reading-rights.js'
+import type { Stream } from './stream.js'
+import type { StreamWriter } from './stream-writer.js'
+import type { Streams } from './streams.js'
+import type { Readers, TopicReaders } from './topic-readers.js'
+
+export interface StreamReaderNeeds {
+  readonly log: Pick<Log, 'base' | 'runFrom'>
+  readonly streams: Pick<Streams, 'roomIn'>
+  readonly writer: Pick<StreamWriter, 'write'>
+  readonly words: Pick<LogWords, 'add' | 'owePlace'>
+  readonly gaps: Pick<Gaps, 'jump' | 'passBase' | 'tellSkipped'>
+  readonly sessions: Pick<Sessions, 'appliedNumber'>
+  readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
+  readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  /** These clients have got all up to this place, where a rule changes. */
+  readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
+}
+
+/**
+ * What it counts to pass over a run that nobody here takes, in bytes: a client that is far behind must not take a whole
+ * turn for looking through the log.
+ */
+const passedRunBytes = 64
+
+export class StreamReader {
+  readonly #needs: StreamReaderNeeds
+
+  /** Of the stream that is read, at its cursor; undefined: its clients take what they choose. */
+  #section: OwedSection | undefined
+
+  constructor(needs: StreamReaderNeeds) {
+    this.#needs = needs
+  }
+
+  /**
+   * @param applied the end of what may be delivered
+   * @param isBehind the stream had not reached the end of the log in the previous turn
+   */
+  read(stream: Stream, applied: LogIndex, isBehind: boolean): void {
+    const { log, streams, writer, words, gaps, readingRights } = this.#needs
+    stream.before = stream.cursor
+    this.#section = undefined
+    if (stream.cursor < log.base) gaps.passBase(stream)
+    readingRights.begin(isBehind)
+    let parcel = new Parcel()
+    let bytes = 0
+    while (stream.cursor < applied && bytes < maxBatchBytes && stream.clients.size > 0) {
+      const room = streams.roomIn(stream) - parcel.activities
+      if (room === 0) break
+      const hole = stream.skippedRanges[0]
+      if (hole !== undefined && stream.cursor >= hole[0]) {
+        writer.write(stream, parcel)
+        parcel = new Parcel()
+        gaps.jump(stream, hole[1])
+        continue
+      }
+      this.#beginSection(stream)
+      const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd)
+      const run = log.runFrom(stream.cursor + 1, to)
+      if (run.kind === 'activity')
+        bytes += this.#addActivities(parcel, stream, run, maxBatchBytes - bytes, room)
+      else if (run.kind === 'skip') {
+        stream.cursor++
+        // It tells of a gap, which belongs between what comes before and after.
+        writer.write(stream, parcel)
+        parcel = new Parcel()
+        gaps.tellSkipped(stream)
+      } else if (run.kind === 'access') {
+        stream.cursor++
+        writer.write(stream, parcel)
+        parcel = new Parcel()
+        this.#needs.onAccessChanged([...stream.clients], stream.cursor)
+        this.#section = undefined
+        readingRights.begin(isBehind)
+      } else {
+        stream.cursor++
+        bytes += words.add(parcel, stream, run.entryAt(0))
+      }
+    }
+    writer.write(stream, parcel)
+    if (stream.cursor >= (stream.owed?.upTo ?? Infinity)) stream.owed = undefined
+    if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
+  }
+
+  get #sectionEnd(): LogIndex {
+    return this.#section?.upTo ?? Infinity
+  }
+
+  #beginSection(stream: Stream): void {
+    const { owed, cursor, clients } = stream
+    if (owed === undefined || cursor < (this.#section?.upTo ?? 0)) return
+    this.#section = undefined
+    if (cursor >= owed.upTo) return
+    const [only] = clients
+    this.#section = owedSectionAfter(owed, cursor, this.#needs.topicReaders.filtersOf(only!))
+  }
+
+  /** Lines of the next activities, up to so many and so many bytes, at least one. @returns how many bytes they are */
+  #addActivities(parcel: Parcel, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
+    const takers = this.#takersOf(run, stream)
+    if (takers !== 'all' && takers.length === 0) return this.#passOver(stream, run)
+    const count = Math.min(run.endWithin(0, maxBytes), room)
+    const had = stream.had?.get(run.publisher) ?? 0
+    const from = Math.min(count, run.countUpTo(had))
+    const first = stream.cursor + 1
+    stream.cursor += count
+    if (from === count) return 0
+    const part = run.slice(from, count)
+    const lines = linesOf(part, first + from, stream.format, this.#needs.platform)
+    if (takers === 'all') parcel.addForAll(lines, part.count)
+    else {
+      parcel.addFor(takers, lines, part.count)
+      this.#needs.words.owePlace(stream)
+    }
+    return part.byteLength
+  }
+
+  /** The clients that get these activities: others may be among them, but none of this stream is missing. */
+  #takersOf(run: LogRun, stream: Stream): 'all' | readonly Readers[] {
+    const { cursor, clients } = stream
+    return this.#needs.readingRights.among(this.#askersOf(run, stream), run.topic, cursor + 1, clients)
+  }
+
+  #askersOf({ topic }: LogRun, { taken, clients }: Stream): 'all' | readonly Readers[] {
+    if (topic === undefined) return taken === 'topics' || this.#section?.isAway === true ? [] : 'all'
+    if (taken === 'broadcasts') return []
+    if (this.#section !== undefined) return this.#section.takes(topic) ? 'all' : []
+    const readers = this.#needs.topicReaders.of(topic)
+    if (clients.size > 1) return readers
+    const [only] = clients
+    return readers.some((each) => each.has(only!)) ? 'all' : []
+  }
+
+  /** Nobody here takes it. @returns what it counts, in bytes */
+  #passOver(stream: Stream, run: LogRun): number {
+    stream.cursor += run.count
+    this.#needs.words.owePlace(stream)
+    return passedRunBytes
+  }
+
+  #forgetHad(stream: Stream): void {
+    for (const [publisher, n] of stream.had!) if (this.#needs.sessions.appliedNumber(publisher) < n) return
+    stream.had = undefined
+  }
+}

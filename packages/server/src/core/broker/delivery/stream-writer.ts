@@ -1,0 +1,36 @@
+/** What a stream has for its clients, as effects: one buffer for all that get the same. */
+import { commandLine, type ClientId, type Platform, type ServerCommand } from '@jwp/protocol'
+import type { ClientWindows } from '../subscriptions/client-windows.js'
+import type { Outbox } from '../../outbox.js'
+import type { Parcel } from './parcel.js'
+import type { Stream } from './stream.js'
+
+export interface StreamWriterNeeds {
+  readonly outbox: Pick<Outbox, 'push'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly clientWindows: Pick<ClientWindows, 'sent'>
+}
+
+export class StreamWriter {
+  readonly #needs: StreamWriterNeeds
+  /** Messages written to clients since the start: one counts as often as there are clients that get it. */
+  activitiesWritten = 0
+
+  constructor(needs: StreamWriterNeeds) {
+    this.#needs = needs
+  }
+
+  write(stream: Stream, parcel: Parcel): void {
+    for (const { clients, lines, activities } of parcel.deliveriesTo(stream.clients)) {
+      this.#needs.outbox.push({ type: 'deliver', clients, lines })
+      this.activitiesWritten += clients.length * activities
+      if (stream.isWindowed) this.#needs.clientWindows.sent(clients, activities)
+    }
+  }
+
+  /** The same for all clients of a stream. */
+  writeCommand({ clients }: { readonly clients: ReadonlySet<ClientId> }, command: ServerCommand): void {
+    const lines = [this.#needs.platform.encodeUtf8(commandLine(command))]
+    this.#needs.outbox.push({ type: 'deliver', clients: [...clients], lines })
+  }
+}

@@ -1,0 +1,26 @@
+/** What `jwp top` shows of a server beside its status and figures: made when it is asked for. */
+import type { LogIndex } from '@jwp/protocol'
+import type { LogHold, Retention } from '../../replication/log/retention.js'
+import { busyTopics, type BusyTopics, type BusyTopicsNeeds } from './busy-topics.js'
+import { slowReaders, type SlowReader, type SlowReadersNeeds } from './slow-readers.js'
+
+export interface LoadReportNeeds extends BusyTopicsNeeds, SlowReadersNeeds {
+  readonly log: BusyTopicsNeeds['log'] & SlowReadersNeeds['log']
+  readonly commit: BusyTopicsNeeds['commit']
+  readonly streams: BusyTopicsNeeds['streams'] & SlowReadersNeeds['streams']
+  readonly retention: Pick<Retention, 'hold'>
+}
+
+export interface LoadReport {
+  readonly busy: BusyTopics
+  readonly slowReaders: readonly SlowReader[]
+  /** Why the oldest entry of the log is still kept; undefined: the log is empty. */
+  readonly hold: LogHold | undefined
+}
+
+/** @param after where in the log the last question ended */
+export const loadReportOf = (needs: LoadReportNeeds, after: LogIndex): LoadReport => ({
+  busy: busyTopics(needs, after),
+  slowReaders: slowReaders(needs),
+  hold: needs.retention.hold,
+})

@@ -1,0 +1,93 @@
+/**
+ * The messages that operators follow. It looks once a turn, when the turn has done all that it does: that is also when
+ * what has happened in it leaves this server. Without a trace nothing is remembered, and nothing looked at.
+ */
+import type { EntryRun, LogIndex, Platform } from '@jwp/protocol'
+import type { Commit } from '../../replication/log/commit.js'
+import type { LogFollower } from '../../replication/log/log-follower.js'
+import type { Log } from '../../replication/log/log.js'
+import type { Outbox } from '../../outbox.js'
+import type { RoleKeeper } from '../../replication/tree/role.js'
+import type { TurnTime } from '../../turn-time.js'
+import { Arrivals, type Arrival } from './arrivals.js'
+import { reachOf, type AudienceNeeds } from './audience.js'
+import type { TraceWish } from './passage.js'
+import { Trace } from './trace.js'
+
+export interface TracingNeeds extends AudienceNeeds {
+  readonly time: TurnTime
+  readonly role: Pick<RoleKeeper, 'isRoot'>
+  readonly log: Pick<Log, 'base' | 'last' | 'lastTimestamp' | 'runsBetween'>
+  readonly commit: Pick<Commit, 'applied' | 'index'>
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly outbox: Pick<Outbox, 'push'>
+}
+
+export class Tracing implements LogFollower {
+  readonly #needs: TracingNeeds
+  readonly #traces = new Map<number, Trace>()
+  readonly #arrivals = new Arrivals()
+  /** The log was looked through up to here. */
+  #seen: LogIndex = 0
+
+  constructor(needs: TracingNeeds) {
+    this.#needs = needs
+  }
+
+  begin(id: number, wish: TraceWish): void {
+    const { log, platform, outbox } = this.#needs
+    if (this.#traces.size === 0) this.#seen = log.last
+    const trace = new Trace({ arrivals: this.#arrivals, platform }, wish, log.lastTimestamp)
+    this.#traces.set(id, trace)
+    outbox.push({ type: 'traced', trace: id, word: { says: 'begins', from: trace.from } })
+  }
+
+  end(id: number): void {
+    this.#traces.delete(id)
+    if (this.#traces.size === 0) this.#arrivals.forget()
+  }
+
+  /** Entries wait here for their places from now on. */
+  arrived(run: EntryRun, from: Arrival['from']): void {
+    if (this.#traces.size === 0 || run.kind !== 'activity') return
+    for (const trace of this.#traces.values())
+      if (trace.matches(run.topic)) return this.#arrivals.came(run, { atMs: this.#needs.time.nowMs, from })
+  }
+
+  cutTo(end: LogIndex): void {
+    this.#seen = Math.min(this.#seen, end)
+    for (const trace of this.#traces.values()) trace.cutTo(end)
+  }
+
+  /** What a snapshot brings was not seen on its way. */
+  restartAt(index: LogIndex): void {
+    this.#seen = index
+    for (const trace of this.#traces.values()) trace.cutTo(0)
+  }
+
+  /** The end of a turn: clients have been written what there is for them. */
+  look(): void {
+    if (this.#traces.size === 0) return
+    const { commit, time, outbox } = this.#needs
+    this.#lookThroughLog()
+    for (const [id, trace] of this.#traces) {
+      if (trace.isIdle) continue
+      const reach = ({ topic, index }: { topic: string | undefined; index: LogIndex }) =>
+        reachOf(this.#needs, topic, index)
+      for (const passage of trace.advance(commit.index, commit.applied, time.nowMs, reach))
+        outbox.push({ type: 'traced', trace: id, word: { says: 'passage', ...passage } })
+    }
+  }
+
+  #lookThroughLog(): void {
+    const { log, role, time } = this.#needs
+    if (log.last === this.#seen) return
+    const here = { isPlacedHere: role.isRoot, loggedMs: time.nowMs }
+    let index = Math.max(this.#seen, log.base) + 1
+    for (const run of log.runsBetween(index, log.last)) {
+      if (run.kind === 'activity') for (const trace of this.#traces.values()) trace.logged(run, index, here)
+      index += run.count
+    }
+    this.#seen = log.last
+  }
+}

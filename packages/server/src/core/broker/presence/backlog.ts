@@ -1,0 +1,78 @@
+/** The part of the log that a user who logs in still gets. */
+import { openEnd, type DurableFilter, type LogIndex, type PresenceRow } from '@jwp/protocol'
+import { durableCursors, durableStart } from '../subscriptions/durable-filters.js'
+import type { OfflinePolicy } from './offline-policy.js'
+
+/** Entries after `after` are delivered, except the skipped ranges: from after `from` to `to`. */
+export interface Backlog {
+  readonly after: LogIndex
+  /** It is a device's, which gets what its durable filters match in the skipped ranges, too. */
+  readonly isDurable?: boolean
+  /** Where each durable filter begins, if some are held. */
+  readonly cursors?: readonly DurableFilter[]
+  readonly skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
+}
+
+/** Counts what lies between two positions and may be owed, as counted by `between`. */
+export function countBacklog(
+  { after, skippedRanges, isDurable = false }: Backlog,
+  upTo: LogIndex,
+  between: (after: LogIndex, upTo: LogIndex) => number,
+): number {
+  let count = 0
+  let from = after
+  for (const [hole, end] of [...(isDurable ? [] : skippedRanges), [upTo, upTo] as const]) {
+    if (from < upTo) count += between(from, Math.max(from, Math.min(hole, upTo)))
+    from = Math.max(from, end)
+  }
+  return count
+}
+
+/** @param from what was delivered before; @param now the place of the login, where the last window ends for now */
+export function backlogAfter(
+  { windows }: Pick<PresenceRow, 'windows'>,
+  from: LogIndex,
+  now: LogIndex,
+  policy: OfflinePolicy,
+): Backlog {
+  if (policy === 'none') return { after: now, skippedRanges: [] }
+  if (policy === 'all') return { after: Math.min(from, now), skippedRanges: [] }
+  const due = windows
+    .map(([after, upTo]) => [Math.max(after, from), upTo === openEnd ? Infinity : upTo] as const)
+    .filter(([after, upTo]) => upTo > after)
+  if (due.length === 0) return { after: now, skippedRanges: [] }
+  const skippedRanges = due
+    .slice(1)
+    .map(([after], k) => [due[k]![1], after] as const)
+    .filter(([hole, end]) => end > hole)
+  return { after: Math.min(due[0]![0], now), skippedRanges }
+}
+
+/**
+ * What a device has subscribed to for good is owed to it whatever the policy says.
+ * @param from what was delivered before; @param now the place of the login
+ * @param held filters that are delivered from their own cursors
+ */
+export function withDurable(
+  backlog: Backlog,
+  durable: PresenceRow['durable'],
+  from: LogIndex,
+  now: LogIndex,
+  held?: PresenceRow['held'],
+): Backlog {
+  if (durable === undefined) return backlog
+  const { after, skippedRanges } = backlog
+  const start = Math.min(durableStart({ durable, held, cursor: from }), now)
+  const own = held === undefined ? {} : { cursors: durableCursors({ durable, held, cursor: from }) }
+  return start < after
+    ? { after: start, skippedRanges: [[start, after], ...skippedRanges], isDurable: true, ...own }
+    : { after, skippedRanges, isDurable: true, ...own }
+}
+
+/** The first position that is in the backlog of this user, who is away; Infinity: the backlog is empty. */
+export function backlogStart({ windows, cursor }: PresenceRow, policy: OfflinePolicy): LogIndex {
+  if (policy === 'none') return Infinity
+  if (policy === 'all') return cursor
+  const window = windows.find(([, upTo]) => upTo === openEnd || upTo > cursor)
+  return window === undefined ? Infinity : Math.max(window[0], cursor)
+}

@@ -1,0 +1,221 @@
+/**
+ * Acknowledges messages to clients with the feature `ack`: one ACTIVITY_ACK per session and turn, cumulative, at the
+ * level that they asked for.
+ */
+import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
+import type { LogProjection } from '../../replication/log/log-projection.js'
+import type { ClientState } from '../sessions/client-state.js'
+import { MessagePlaces } from './message-places.js'
+import type { SessionListener } from '../sessions/session-listener.js'
+import type { Log } from '../../replication/log/log.js'
+import type { Commit } from '../../replication/log/commit.js'
+import type { StableIndex } from '../../replication/log/stable-index.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Streams } from '../delivery/streams.js'
+import type { Outbox } from '../../outbox.js'
+
+export interface AcknowledgementsNeeds {
+  readonly log: Pick<Log, 'base' | 'runsBetween'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly stable: Pick<StableIndex, 'index'>
+  readonly sessions: Pick<Sessions, 'appliedNumber'>
+  readonly streams: Pick<Streams, 'isBlocked'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+/** How far back the log is searched for what a client has published before it came here, in entries. It has not waited for long. */
+const searchedEntries = 65_536
+
+interface Progress {
+  readonly client: ClientState
+  /** All ids up to here are held by the parent; beyond it, some may be. */
+  held: number
+  readonly heldBeyond: Set<number>
+  logged: number
+  everywhere: number
+  /** Logged, waiting for the stable index: [index, id], rising. Only kept for sessions that ask for `everywhere`. */
+  readonly waiting: (readonly [LogIndex, number])[]
+  told: number
+  /** Of a session that asks for `held`: it knows that all up to here are logged. */
+  toldLogged: number
+  /** An id came again: say it again. */
+  repeat: boolean
+  /** Undefined: the client has not asked for places, or its messages are acknowledged before they have one. */
+  readonly places: MessagePlaces | undefined
+}
+
+export class Acknowledgements implements LogProjection, SessionListener {
+  readonly #needs: AcknowledgementsNeeds
+  readonly #progress = new Map<PublisherId, Progress>()
+  readonly #changed = new Set<Progress>()
+
+  constructor(needs: AcknowledgementsNeeds) {
+    this.#needs = needs
+  }
+
+  /**
+   * A session begins or resumes here; everything below `expect` is logged.
+   * @param placedUpTo of its messages up to this id, the client knows the places
+   */
+  begin(client: ClientState, expect: number, placedUpTo = expect - 1): void {
+    const logged = expect - 1
+    const progress: Progress = {
+      client,
+      held: logged,
+      heldBeyond: new Set(),
+      logged,
+      everywhere: 0,
+      // When all servers have applied what is applied here now, they have all that was logged before.
+      waiting: logged > 0 ? [[this.#needs.commit.applied, logged]] : [],
+      told: 0,
+      toldLogged: logged,
+      repeat: false,
+      places:
+        client.features.has('places') && client.session!.ackLevel !== 'held'
+          ? new MessagePlaces()
+          : undefined,
+    }
+    this.#progress.set(client.session!.publisher, progress)
+    this.#markStable(progress, this.#needs.stable.index)
+    if (placedUpTo < logged) this.#search(progress)
+  }
+
+  /** Of the messages of a session after `after` and up to `upTo`, as far as they are known. */
+  placesOf(publisher: PublisherId, after: number, upTo: number): readonly MessagePlace[] {
+    return this.#progress.get(publisher)?.places?.between(after, upTo) ?? []
+  }
+
+  clientLeft(client: ClientState): void {
+    const publisher = client.session?.publisher
+    if (publisher === undefined) return
+    const progress = this.#progress.get(publisher)
+    if (progress?.client !== client) return
+    this.#progress.delete(publisher)
+    this.#changed.delete(progress)
+  }
+
+  held([publisher, firstN, count]: NumberRange): void {
+    const progress = this.#progress.get(publisher)
+    const lastN = firstN + count - 1
+    if (progress === undefined || lastN <= progress.held) return
+    for (let n = Math.max(firstN, progress.held + 1); n <= lastN; n++) progress.heldBeyond.add(n)
+    while (progress.heldBeyond.delete(progress.held + 1)) progress.held++
+    this.#changed.add(progress)
+  }
+
+  applyActivities(run: LogRun, first: LogIndex): void {
+    this.#progress.get(run.publisher)?.places?.add(run, first)
+    this.logged(run.publisher, run.lastN, first + run.count - 1)
+  }
+
+  apply({ publisher, n }: LogEntry, index: LogIndex): void {
+    this.logged(publisher, n, index)
+  }
+
+  settle(): void {
+    // Nothing is kept to undo entries.
+  }
+
+  restart(): void {
+    // What is logged stays logged: the snapshot has it, or it is logged again. Where it stands there is not known.
+    for (const { places } of this.#progress.values()) places?.clear()
+  }
+
+  endRestart(): void {
+    // As above.
+  }
+
+  logged(publisher: PublisherId, n: number, index: LogIndex): void {
+    const progress = this.#progress.get(publisher)
+    if (progress === undefined) return
+    progress.logged = Math.max(progress.logged, n)
+    while (progress.held < progress.logged) progress.heldBeyond.delete(++progress.held)
+    if (progress.client.session?.ackLevel === 'everywhere') {
+      progress.waiting.push([index, n])
+      // We may be the last to get it: then no further mark will come.
+      const everywhere = this.#needs.stable.index
+      if (index <= everywhere) this.#markStable(progress, everywhere)
+    }
+    this.#changed.add(progress)
+  }
+
+  /** Applied entries were cut: what waits beyond will be logged again, elsewhere. */
+  cutTo(end: LogIndex): void {
+    for (const [publisher, { waiting, places }] of this.#progress) {
+      places?.cutTo(end)
+      const kept = waiting.findIndex(([index]) => index > end)
+      if (kept === -1) continue
+      waiting.length = kept
+      const logged = this.#needs.sessions.appliedNumber(publisher)
+      if (logged > 0) waiting.push([end, logged])
+    }
+  }
+
+  everywhere(index: LogIndex): void {
+    for (const progress of this.#progress.values()) this.#markStable(progress, index)
+  }
+
+  /** The client sent an id that is logged already. */
+  repeated(publisher: PublisherId): void {
+    const progress = this.#progress.get(publisher)
+    if (progress === undefined) return
+    progress.repeat = true
+    this.#changed.add(progress)
+  }
+
+  /** End of a turn. */
+  flush(): void {
+    if (this.#changed.size === 0) return
+    for (const progress of this.#changed) {
+      // Cumulative, so nothing is lost by waiting; and a client that asks without reading costs nothing.
+      if (this.#needs.streams.isBlocked(progress.client.id)) continue
+      this.#changed.delete(progress)
+      const level = progress.client.session?.ackLevel ?? 'logged'
+      const id = progress[level]
+      if (id > progress.told || (progress.repeat && id > 0)) {
+        const { client, places, told, repeat } = progress
+        this.#needs.outbox.sendToClient(
+          client.id,
+          places === undefined
+            ? { command: 'ACTIVITY_ACK', id, level }
+            : { command: 'ACTIVITY_ACK', id, level, places: places.between(repeat ? 0 : told, id) },
+        )
+        places?.told(id)
+        progress.told = id
+      }
+      progress.repeat = false
+      if (level === 'held') this.#tellLogged(progress)
+    }
+  }
+
+  /**
+   * A client that can resume keeps its messages until they are logged. It cannot count on seeing them come back: it may
+   * not take their topic, or miss them in a gap.
+   */
+  #tellLogged(progress: Progress): void {
+    const { client, logged, toldLogged } = progress
+    if (logged <= toldLogged || !client.features.has('resume')) return
+    progress.toldLogged = logged
+    this.#needs.outbox.sendToClient(client.id, { command: 'ACTIVITY_ACK', id: logged, level: 'logged' })
+  }
+
+  /** What this client has published elsewhere, and was not told of. */
+  #search({ client, places }: Progress): void {
+    if (places === undefined) return
+    const { log, commit } = this.#needs
+    let index = Math.max(log.base, commit.applied - searchedEntries) + 1
+    for (const run of log.runsBetween(index, commit.applied)) {
+      if (run.publisher === client.session!.publisher) places.add(run, index)
+      index += run.count
+    }
+  }
+
+  #markStable(progress: Progress, index: LogIndex): void {
+    let reached = 0
+    while (reached < progress.waiting.length && progress.waiting[reached]![0] <= index) reached++
+    if (reached === 0) return
+    progress.everywhere = Math.max(progress.everywhere, progress.waiting[reached - 1]![1])
+    progress.waiting.splice(0, reached)
+    this.#changed.add(progress)
+  }
+}

@@ -1,0 +1,49 @@
+/** Whether a message may be published by who sends it, as the rules and what is retained are now. */
+import type { ServerOptions } from '../../options.js'
+import type { Permissions } from '../acl/permissions.js'
+import type { Retained } from '../subscriptions/retained.js'
+import type { FinishedMessage, Member } from '../sessions/client-state.js'
+import { RefusedMessage } from '../../protocols/json-lines/command-shapes.js'
+
+export interface MessageChecksNeeds {
+  readonly permissions: Pick<Permissions, 'now'>
+  readonly retained: Pick<Retained, 'bytes' | 'bytesWith'>
+  readonly options: Pick<ServerOptions, 'limits'>
+}
+
+export class MessageChecks {
+  readonly #needs: MessageChecksNeeds
+
+  constructor(needs: MessageChecksNeeds) {
+    this.#needs = needs
+  }
+
+  /** Some messages of this user may be forbidden: each must be looked at. */
+  areNeededFor({ rules }: Member): boolean {
+    return this.#needs.permissions.now.with(rules).restricts('publish')
+  }
+
+  /** @throws RefusedMessage */
+  mustBeAllowed({ username, rules }: Member, { topic, retain, line }: FinishedMessage): void {
+    if (!this.#needs.permissions.now.with(rules).allows(username, 'publish', topic)) {
+      const what = topic === undefined ? 'what has no topic' : `to ${JSON.stringify(topic)}`
+      throw new RefusedMessage(
+        `the activity was not published: ${username} may not publish ${what}`,
+        'forbidden',
+      )
+    }
+    if (retain === 'keep') this.#mustFit(topic!, line)
+  }
+
+  /** By what is retained now: what is on its way at the same time may lead beyond the limit. @throws RefusedMessage */
+  #mustFit(topic: string, line: Uint8Array): void {
+    const { retained, options } = this.#needs
+    const { retainedBytes } = options.limits
+    const bytes = retained.bytesWith(topic, line.length)
+    if (bytes <= retainedBytes || bytes <= retained.bytes) return
+    throw new RefusedMessage(
+      `the activity was not published: retained messages would take ${bytes} bytes, over the limit of ${retainedBytes} (--retained-bytes); clear other topics by retaining an empty message`,
+      'no-room',
+    )
+  }
+}

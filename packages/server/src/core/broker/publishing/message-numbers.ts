@@ -1,0 +1,146 @@
+/**
+ * The numbers that clients give their messages. The log holds each publisher's without gaps, so what comes behind a gap
+ * waits until the gap is filled: by the message that is missing, or by the word that none will come.
+ */
+import {
+  EntryRun,
+  finishLines,
+  maxIdWindow,
+  type ActivityLines,
+  type PublisherId,
+  type TopicStretch,
+} from '@jwp/protocol'
+import type { Log } from '../../replication/log/log.js'
+import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
+import type { StabilityDemand } from '../../replication/log/stability-demand.js'
+import type { Uplink } from '../../replication/log/uplink.js'
+import type { Acknowledgements } from './acknowledgements.js'
+import type { FinishedMessage, NumberedSession } from '../sessions/client-state.js'
+import { InvalidCommand } from '../../protocols/json-lines/command-shapes.js'
+
+export interface MessageNumbersNeeds {
+  readonly log: Pick<Log, 'has'>
+  readonly queue: Pick<OutboundQueue, 'has'>
+  readonly acknowledgements: Pick<Acknowledgements, 'repeated'>
+  readonly uplink: Pick<Uplink, 'publish' | 'awaitHeld'>
+  readonly demand: Pick<StabilityDemand, 'ask'>
+}
+
+/** What one session may have behind a gap. */
+const maxEarlyBytes = 4_194_304
+
+/** Stands for a message that will not come, so that those after it may follow. */
+const withdrawn: FinishedMessage = { line: new Uint8Array(0), topic: undefined, retain: undefined }
+
+export class MessageNumbers {
+  readonly #needs: MessageNumbersNeeds
+
+  constructor(needs: MessageNumbersNeeds) {
+    this.#needs = needs
+  }
+
+  /** False: it is here already, and is acknowledged again. @throws InvalidCommand */
+  isNew(session: NumberedSession, id: number): boolean {
+    this.#catchUp(session)
+    if (id > session.receivedUpTo + maxIdWindow) {
+      throw new InvalidCommand(
+        `id ${id} is more than ${maxIdWindow} ahead: id ${session.receivedUpTo + 1} is missing`,
+      )
+    }
+    if (id > session.receivedUpTo && !session.early.has(id)) return true
+    this.#needs.acknowledgements.repeated(session.publisher)
+    return false
+  }
+
+  /** A new one: it is published when all before it are. @throws InvalidCommand */
+  take(session: NumberedSession, id: number, message: FinishedMessage): void {
+    if (id === session.receivedUpTo + 1) this.#publishRun(session, id, message)
+    else this.#keepEarly(session, id, message)
+  }
+
+  /** No message will come under this number, unless one is here already. @throws InvalidCommand */
+  withdraw(session: NumberedSession, id: number): void {
+    if (this.isNew(session, id)) this.take(session, id, withdrawn)
+  }
+
+  /** The log or the queue has the first entry of this publisher. */
+  hasPublisher(publisher: PublisherId): boolean {
+    return this.#needs.log.has(publisher, 1) || this.#needs.queue.has(publisher, 1)
+  }
+
+  recordPublisher(publisher: PublisherId): void {
+    if (this.hasPublisher(publisher)) return
+    this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.line }))
+  }
+
+  /** The next ones of a session. False: something about them is unusual, and some of them may be published already. */
+  takeLines(
+    session: NumberedSession,
+    lines: ActivityLines,
+    ending: Uint8Array,
+    topics: readonly TopicStretch[],
+  ): boolean {
+    const { firstId } = lines
+    if (firstId !== session.receivedUpTo + 1 || session.early.size > 0) return false
+    const { bytes, ends } = finishLines(lines, ending)
+    const all = new EntryRun(session.publisher, 'activity', firstId, bytes, 0, ends)
+    let from = 0
+    for (const { topic, end } of topics) {
+      const run = all.slice(from, end).about(topic)
+      if (!this.#needs.uplink.publish(run)) return false
+      session.receivedUpTo = run.lastN
+      from = end
+    }
+    this.#awaitLevel(session)
+    return true
+  }
+
+  /** Some that the client has sent to another server may have come from there. They may fill a gap here. */
+  #catchUp(session: NumberedSession): void {
+    const { log, queue } = this.#needs
+    const { publisher } = session
+    while (log.has(publisher, session.receivedUpTo + 1) || queue.has(publisher, session.receivedUpTo + 1))
+      this.#received(session, session.receivedUpTo + 1)
+    const next = session.early.get(session.receivedUpTo + 1)
+    if (next !== undefined) this.#publishRun(session, session.receivedUpTo + 1, next)
+  }
+
+  #received(session: NumberedSession, n: number): void {
+    session.receivedUpTo = n
+    session.earlyBytes -= session.early.get(n)?.line.length ?? 0
+    session.early.delete(n)
+  }
+
+  /** The next one, and those that waited for it. */
+  #publishRun(session: NumberedSession, id: number, message: FinishedMessage): void {
+    this.#awaitLevel(session)
+    const { publisher } = session
+    let next: FinishedMessage | undefined = message
+    for (let n = id; next !== undefined; next = session.early.get(++n)) {
+      const { line: body, topic, retain } = next
+      this.#received(session, n)
+      const kind = next === withdrawn ? 'barrier' : 'activity'
+      this.#needs.uplink.publish(EntryRun.of({ publisher, n, kind, body, topic, retain }))
+    }
+  }
+
+  #awaitLevel({ ackLevel }: NumberedSession): void {
+    if (ackLevel === 'everywhere') this.#needs.demand.ask()
+    if (ackLevel === 'held') this.#needs.uplink.awaitHeld()
+  }
+
+  /**
+   * Behind a gap that may never be filled: it stays here, with the session, and goes with it. In the queue it would be
+   * replicated up to the root and stay there for ever.
+   */
+  #keepEarly(session: NumberedSession, id: number, message: FinishedMessage): void {
+    const { length } = message.line
+    if (session.earlyBytes + length > maxEarlyBytes) {
+      throw new InvalidCommand(
+        `more than ${maxEarlyBytes} bytes are buffered waiting for id ${session.receivedUpTo + 1}`,
+      )
+    }
+    session.early.set(id, message)
+    session.earlyBytes += length
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Logins that hold for a while only, such as those by tokens. A client that renews it before that goes on. Others
+ * are told and closed; their sessions stay, so whoever comes with a new token misses nothing.
+ */
+import type { Outbox } from '../../outbox.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { ClientState } from './client-state.js'
+import type { SessionListener } from './session-listener.js'
+import type { Sessions } from './sessions.js'
+
+export interface LoginEndsNeeds {
+  readonly time: TurnTime
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly sessions: Pick<Sessions, 'close'>
+}
+
+export class LoginEnds implements SessionListener {
+  readonly #needs: LoginEndsNeeds
+  readonly #ends = new Map<ClientState, number>()
+  /** None ends before that. */
+  #nextMs = Infinity
+
+  constructor(needs: LoginEndsNeeds) {
+    this.#needs = needs
+  }
+
+  /** It has logged in. */
+  begin(client: ClientState): void {
+    const { untilMs } = client.member ?? {}
+    if (untilMs === undefined) return void this.#ends.delete(client)
+    this.#ends.set(client, untilMs)
+    this.#nextMs = Math.min(this.#nextMs, untilMs)
+  }
+
+  /** What a client that can renew its login is told. */
+  expiryOf({ member, features }: ClientState): { readonly expiresInMs?: number } {
+    const { untilMs, graceMs = 0 } = member ?? {}
+    if (untilMs === undefined || !features.has('renewal')) return {}
+    return { expiresInMs: Math.max(0, Math.floor(untilMs - graceMs - this.#needs.time.nowMs)) }
+  }
+
+  clientLeft(client: ClientState): void {
+    this.#ends.delete(client)
+  }
+
+  tick(): void {
+    const { time, outbox, sessions } = this.#needs
+    if (time.nowMs < this.#nextMs) return
+    for (const [client, untilMs] of [...this.#ends]) {
+      if (time.nowMs < untilMs) continue
+      // In these words the library takes it for no judgement, and logs in again.
+      const info = 'not decided: your login has ended, log in again'
+      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info })
+      sessions.close(client)
+    }
+    this.#nextMs = Infinity
+    for (const untilMs of this.#ends.values()) this.#nextMs = Math.min(this.#nextMs, untilMs)
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#nextMs === Infinity ? undefined : this.#nextMs
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Which clients are read. A client is paused while its login or registration is being decided, and while it publishes
+ * faster than the network takes, changes its durable subscriptions faster than the log does, or asks for answers and does
+ * not read them; it is read again when none of it is so.
+ */
+import type { Outbox } from '../../outbox.js'
+import type { ClientState } from './client-state.js'
+import type { SessionListener } from './session-listener.js'
+
+export type PauseReason = 'deciding' | 'too-fast' | 'subscribing' | 'not-reading'
+
+export interface ReadFlowNeeds {
+  readonly outbox: Pick<Outbox, 'push'>
+  /** We begin to read it again: what it said meanwhile is still to come. */
+  readonly onResumed: (client: ClientState) => void
+}
+
+export class ReadFlow implements SessionListener {
+  readonly #needs: ReadFlowNeeds
+  readonly #paused: Readonly<Record<PauseReason, Set<ClientState>>> = {
+    deciding: new Set(),
+    'too-fast': new Set(),
+    subscribing: new Set(),
+    'not-reading': new Set(),
+  }
+
+  constructor(needs: ReadFlowNeeds) {
+    this.#needs = needs
+  }
+
+  isPaused(client: ClientState): boolean {
+    const { deciding, 'too-fast': tooFast, subscribing, 'not-reading': notReading } = this.#paused
+    return deciding.has(client) || tooFast.has(client) || subscribing.has(client) || notReading.has(client)
+  }
+
+  /** How many clients are paused for this reason. */
+  countOf(reason: PauseReason): number {
+    return this.#paused[reason].size
+  }
+
+  pause(client: ClientState, reason: PauseReason): void {
+    const wasPaused = this.isPaused(client)
+    this.#paused[reason].add(client)
+    if (!wasPaused) this.#needs.outbox.push({ type: 'pause-client', client: client.id })
+  }
+
+  resume(client: ClientState, reason: PauseReason): void {
+    if (!this.#paused[reason].delete(client) || this.isPaused(client)) return
+    this.#needs.onResumed(client)
+    this.#needs.outbox.push({ type: 'resume-client', client: client.id })
+  }
+
+  /** Resumes the clients that this reason has paused, in the order in which they were paused. */
+  resumeAll(reason: PauseReason): void {
+    for (const client of [...this.#paused[reason]]) this.resume(client, reason)
+  }
+
+  clientLeft(client: ClientState): void {
+    for (const clients of Object.values(this.#paused)) clients.delete(client)
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * How far each session has confirmed here: a client that has lost what it knew of the log, but not its session, goes on
+ * from there. When the log forgets a session, its cursor goes with it. Of a session that has only read, the log knows
+ * nothing: it is forgotten here, after the same lifetime.
+ */
+import type { LogIndex, PublisherId } from '@jwp/protocol'
+import type { Sessions } from './sessions.js'
+import type { Log } from '../../replication/log/log.js'
+import type { ServerOptions } from '../../options.js'
+import type { TurnTime } from '../../turn-time.js'
+
+interface Cursor {
+  index: LogIndex
+  /** When it was last seen that somebody may need it; 0: it is from the disk, and no time has gone by here yet. */
+  neededMs: number
+}
+
+export interface SessionCursorsNeeds {
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'limits' | 'disk'>
+  readonly log: Pick<Log, 'lastNumber'>
+  readonly sessions: Pick<Sessions, 'isLocal'>
+}
+
+export class SessionCursors {
+  readonly #needs: SessionCursorsNeeds
+  /** The one that was needed longest ago comes first. */
+  readonly #cursors = new Map<PublisherId, Cursor>()
+  /** For the disk. 0: forgotten. */
+  #changed = new Map<PublisherId, LogIndex>()
+
+  constructor(needs: SessionCursorsNeeds) {
+    this.#needs = needs
+  }
+
+  /** Undefined: it never has. */
+  of(publisher: PublisherId): LogIndex | undefined {
+    return this.#cursors.get(publisher)?.index
+  }
+
+  /** From the disk. */
+  restore(publisher: PublisherId, index: LogIndex): void {
+    this.#cursors.set(publisher, { index, neededMs: 0 })
+  }
+
+  /** A session has confirmed what it has handled. */
+  confirmed(publisher: PublisherId, index: LogIndex): void {
+    if (this.of(publisher) !== index) this.#note(publisher, index)
+    this.#needed(publisher, index)
+  }
+
+  /** The session is forgotten everywhere. */
+  forget(publisher: PublisherId): void {
+    if (this.#cursors.delete(publisher)) this.#note(publisher, 0)
+  }
+
+  cutTo(end: LogIndex): void {
+    for (const [publisher, cursor] of this.#cursors) {
+      if (cursor.index <= end) continue
+      cursor.index = end
+      this.#note(publisher, end)
+    }
+  }
+
+  tick(): void {
+    const { time, options, log, sessions } = this.#needs
+    const oldestMs = time.nowMs - options.limits.sessionLifetimeMs
+    for (const [publisher, { index, neededMs }] of this.#cursors) {
+      if (neededMs > oldestMs) return
+      const isNeeded = neededMs === 0 || sessions.isLocal(publisher) || log.lastNumber(publisher) > 0
+      if (isNeeded) this.#needed(publisher, index)
+      else this.forget(publisher)
+    }
+  }
+
+  get hasChanged(): boolean {
+    return this.#changed.size > 0
+  }
+
+  /** What has changed since the last call. */
+  takeChanges(): (readonly [PublisherId, LogIndex])[] {
+    const changes = [...this.#changed]
+    this.#changed = new Map()
+    return changes
+  }
+
+  #needed(publisher: PublisherId, index: LogIndex): void {
+    this.#cursors.delete(publisher)
+    this.#cursors.set(publisher, { index, neededMs: this.#needs.time.nowMs })
+  }
+
+  #note(publisher: PublisherId, index: LogIndex): void {
+    if (this.#needs.options.disk !== undefined) this.#changed.set(publisher, index)
+  }
+}

@@ -1,0 +1,261 @@
+/** SUBSCRIBE and UNSUBSCRIBE: a client with the feature `topics` changes what it takes. */
+import {
+  anonymous,
+  inboxKindOf,
+  isOwnInbox,
+  maxDurableFilters,
+  maxFilters,
+  type ClientId,
+  type Epoch,
+  type LogIndex,
+  type Platform,
+  type ReplayStart,
+  type ServerCommand,
+  type SessionRule,
+} from '@jwp/protocol'
+import type { Log } from '../../replication/log/log.js'
+import type { Outbox } from '../../outbox.js'
+import type { AccessRules } from '../acl/access-rules.js'
+import type { Permissions } from '../acl/permissions.js'
+import type { ClientState } from '../sessions/client-state.js'
+import {
+  filtersOf,
+  InvalidCommand,
+  isDurable,
+  replayStartOf,
+  subscribeIdOf,
+  type Fields,
+} from '../../protocols/json-lines/command-shapes.js'
+import type { DurableSubscriptions } from './durable-subscriptions.js'
+import { beginningOf, type ReplayBeginning } from '../delivery/replay-start.js'
+import type { ReplayRequest } from '../delivery/replay.js'
+import type { Replays } from '../delivery/replays.js'
+import type { Retained } from './retained.js'
+import type { Streams } from '../delivery/streams.js'
+import type { ReadFlow } from '../sessions/read-flow.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { SessionListener } from '../sessions/session-listener.js'
+import type { TopicReaders } from '../delivery/topic-readers.js'
+
+type SubscriptionAnswer = Extract<ServerCommand, { command: 'SUBSCRIBED' | 'UNSUBSCRIBED' }>
+
+/** What a client is told of what comes before anything new, and what that is. */
+interface Past {
+  readonly answer: Pick<SubscriptionAnswer, 'replay' | 'missed' | 'info'>
+  readonly request: ReplayRequest
+}
+
+export interface SubscribingNeeds {
+  readonly platform: Pick<Platform, 'isoTime'>
+  readonly topicReaders: TopicReaders
+  readonly durableSubscriptions: Pick<
+    DurableSubscriptions,
+    'begin' | 'countAfter' | 'end' | 'expectedOf' | 'mayHave' | 'of' | 'whyNot'
+  >
+  readonly streams: Pick<Streams, 'isBlocked' | 'position'>
+  readonly log: Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'baseline' | 'epochAt' | 'lastOf'>
+  readonly retained: Pick<Retained, 'mayMatch'>
+  readonly replays: Pick<Replays, 'begin' | 'mustTake' | 'withdraw'>
+  readonly permissions: Pick<Permissions, 'at' | 'now'>
+  readonly sessions: Pick<Sessions, 'get'>
+  readonly readFlow: Pick<ReadFlow, 'pause'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class Subscribing implements SessionListener {
+  readonly #needs: SubscribingNeeds
+
+  constructor(needs: SubscribingNeeds) {
+    this.#needs = needs
+  }
+
+  /**
+   * A login has succeeded: what was chosen on this connection before is over.
+   * @param at where delivery begins
+   * @param wholeAfter from there on nothing is left out
+   */
+  begin(client: ClientState, filters: readonly string[], at: LogIndex, wholeAfter: LogIndex): void {
+    const { topicReaders, permissions } = this.#needs
+    topicReaders.forget(client.id)
+    const durable = this.#durableOf(client)
+    // What it might read then comes first. It hears of a later change when it gets there.
+    const denied = this.#deniedOf(client, [...new Set([...filters, ...durable])], permissions.at(wholeAfter))
+    topicReaders.add(
+      client.id,
+      filters.filter((filter) => !denied.includes(filter)),
+    )
+    topicReaders.add(client.id, durable)
+    if (denied.length > 0) this.#withdraw(client, denied, at)
+  }
+
+  /** A rule changes at this place, up to which these clients have got everything. */
+  accessChanged(clients: readonly ClientId[], index: LogIndex): void {
+    const { topicReaders, permissions, sessions } = this.#needs
+    const [before, now] = [permissions.at(index - 1), permissions.at(index)]
+    if (!now.restricts('subscribe') && !before.restricts('subscribe')) return
+    for (const id of clients) {
+      const client = sessions.get(id)
+      if (client === undefined) continue
+      const { username = anonymous, rules } = client.member ?? {}
+      const lost = [...topicReaders.filtersOf(id)].filter(
+        (filter) => now.with(rules).shuts(username, filter) && !before.with(rules).shuts(username, filter),
+      )
+      if (lost.length > 0) this.#withdraw(client, lost, index)
+    }
+  }
+
+  /** A renewed login has brought other rules than `before`. */
+  sessionRulesChanged(client: ClientState, before: readonly SessionRule[] | undefined): void {
+    const { topicReaders, permissions, streams } = this.#needs
+    const { username = anonymous, rules } = client.member ?? {}
+    const [old, now] = [permissions.now.with(before), permissions.now.with(rules)]
+    const lost = [...topicReaders.filtersOf(client.id)].filter(
+      (filter) => now.shuts(username, filter) && !old.shuts(username, filter),
+    )
+    if (lost.length > 0) this.#withdraw(client, lost, streams.position(client.id) ?? 0)
+  }
+
+  /** @throws InvalidCommand */
+  subscribe(client: ClientState, fields: Fields): void {
+    const { topicReaders, replays, durableSubscriptions } = this.#needs
+    const filters = filtersOf(fields['filters'], 'filters')
+    const from = replayStartOf(fields)
+    const id = subscribeIdOf(fields)
+    const all = new Set([...topicReaders.filtersOf(client.id), ...filters])
+    const count = durableSubscriptions.countAfter(client, all, isDurable(fields) ? filters : [])
+    if (count > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
+    const denied = this.#deniedOf(client, filters)
+    const allowed = denied.length === 0 ? filters : filters.filter((filter) => !denied.includes(filter))
+    if (isDurable(fields) && filters.some((filter) => inboxKindOf(filter) === 'session'))
+      throw new InvalidCommand('a session inbox cannot be durable')
+    const broadcasts = from !== undefined && fields['broadcasts'] === true
+    const past = this.#pastFor(client, allowed, broadcasts, from)
+    if (isDurable(fields)) return this.#subscribeForGood(client, allowed, denied, id, past)
+    topicReaders.add(client.id, allowed)
+    this.#answer(client, 'SUBSCRIBED', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
+    if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
+  }
+
+  /** What comes before anything new; undefined: nothing. @throws InvalidCommand */
+  #pastFor(
+    client: ClientState,
+    filters: readonly string[],
+    broadcasts: boolean,
+    from: ReplayStart | undefined,
+  ): Past | undefined {
+    const { replays, retained, log, streams, platform } = this.#needs
+    const isWanted =
+      from === undefined
+        ? filters.some((filter) => retained.mayMatch(filter))
+        : filters.length > 0 || broadcasts
+    if (!isWanted) return undefined
+    replays.mustTake(client.id, filters.length)
+    const begun =
+      from === undefined ? undefined : beginningOf(from, streams.position(client.id) ?? 0, log, platform)
+    const { answer = {}, ...beginning }: Partial<ReplayBeginning> = begun ?? {}
+    return { answer: { replay: true, ...answer }, request: { filters, broadcasts, ...beginning } }
+  }
+
+  /** The filters hold at once, and the client hears of it when the log has them. */
+  #subscribeForGood(
+    client: ClientState,
+    filters: readonly string[],
+    denied: readonly string[],
+    id: { id?: number },
+    past: Past | undefined,
+  ): void {
+    const { topicReaders, durableSubscriptions, streams, replays } = this.#needs
+    const why = durableSubscriptions.whyNot(client)
+    if (why !== undefined)
+      return this.#answer(client, 'SUBSCRIBED', { filters: [], denied: [...filters, ...denied], why, ...id })
+    if (filters.length === 0) return this.#answer(client, 'SUBSCRIBED', { filters, ...listed(denied), ...id })
+    const before = topicReaders.filtersOf(client.id)
+    const begun = filters.filter((filter) => !before.has(filter))
+    topicReaders.add(client.id, begun)
+    // What is new waits from now on, so that it follows the answer and what is past.
+    const replay = past === undefined ? undefined : replays.begin(client, { ...id, ...past.request })
+    durableSubscriptions.begin(client, filters, streams.position(client.id) ?? 0, (held) => {
+      const tooMany = filters.filter((filter) => !held.includes(filter))
+      topicReaders.remove(
+        client.id,
+        begun.filter((filter) => tooMany.includes(filter)),
+      )
+      replay?.without(tooMany)
+      this.#answer(client, 'SUBSCRIBED', {
+        ...{ filters: held, durable: true },
+        ...listed([...denied, ...tooMany]),
+        ...(tooMany.length === 0 ? {} : { why: `a device has at most ${maxDurableFilters} durable filters` }),
+        ...id,
+        ...past?.answer,
+      })
+      replay?.start()
+    })
+  }
+
+  /** Filters that it does not have are no error: they do not hold afterwards. @throws InvalidCommand */
+  unsubscribe(client: ClientState, fields: Fields): void {
+    const { topicReaders, durableSubscriptions, replays } = this.#needs
+    const filters = filtersOf(fields['filters'], 'filters')
+    topicReaders.remove(client.id, filters)
+    replays.withdraw(client.id, filters)
+    const answer = (): void => this.#answer(client, 'UNSUBSCRIBED', { filters })
+    if (durableSubscriptions.mayHave(client, filters)) durableSubscriptions.end(client, filters, answer)
+    else answer()
+  }
+
+  clientLeft({ id }: ClientState): void {
+    this.#needs.topicReaders.forget(id)
+  }
+
+  /** Another one's inbox is denied whatever rules say. */
+  #deniedOf(
+    { member, session }: ClientState,
+    filters: readonly string[],
+    before?: AccessRules,
+  ): readonly string[] {
+    const { username = anonymous, rules } = member ?? {}
+    const now = this.#needs.permissions.now.with(rules)
+    return filters.filter(
+      (filter) =>
+        !isOwnInbox(filter, username, session?.id) ||
+        (now.shuts(username, filter) && before?.with(rules).shuts(username, filter) !== false),
+    )
+  }
+
+  /** Of the durable ones nothing comes either, until the permission is back. */
+  #withdraw(client: ClientState, filters: readonly string[], index: LogIndex): void {
+    const { topicReaders, durableSubscriptions, outbox } = this.#needs
+    const durable = durableSubscriptions.expectedOf(client)
+    topicReaders.remove(
+      client.id,
+      filters.filter((filter) => !durable.includes(filter)),
+    )
+    const why = 'no permission to read this'
+    outbox.sendToClient(client.id, { command: 'UNSUBSCRIBED', filters, ...this.#placeOf(index), why })
+  }
+
+  #durableOf(client: ClientState): readonly string[] {
+    return this.#needs.durableSubscriptions.of(client).map(([filter]) => filter)
+  }
+
+  #placeOf(index: LogIndex): { epoch?: Epoch; index: LogIndex } {
+    const epoch = this.#needs.log.epochAt(index)
+    return epoch === undefined ? { index } : { epoch, index }
+  }
+
+  /** What was released before this place has been written already, and all that comes is chosen by the new filters. */
+  #answer(
+    client: ClientState,
+    command: 'SUBSCRIBED' | 'UNSUBSCRIBED',
+    what: Omit<SubscriptionAnswer, 'command' | 'epoch' | 'index'>,
+  ): void {
+    const { streams, outbox, readFlow } = this.#needs
+    const place = this.#placeOf(streams.position(client.id) ?? 0)
+    outbox.sendToClient(client.id, { command, ...what, ...place } satisfies ServerCommand)
+    // It does not read its answers: they must not pile up here.
+    if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
+  }
+}
+
+const listed = (denied: readonly string[]): { denied?: readonly string[] } =>
+  denied.length === 0 ? {} : { denied }

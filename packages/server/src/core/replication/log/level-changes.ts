@@ -1,0 +1,106 @@
+/**
+ * The network comes to a new level: an entry of the log says so. An operator asks for it at any server. The root says it
+ * by itself if it is told to (`--level`), and where a tree of a higher level has joined this one.
+ */
+import { whyTooOld, type LevelBody, type Platform } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
+import type { Outbox } from '../../outbox.js'
+import type { NetworkLevel } from './network-level.js'
+import type { Children } from '../tree/children.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { SpokenLevels } from '../tree/spoken-levels.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { OwnEntries } from './own-entries.js'
+
+/**
+ * With `--level auto`, nobody has come or gone for so long, in milliseconds. An old server that is being restarted must not
+ * find itself locked out.
+ */
+const steadyMs = 60_000
+/** How often the root looks at that. */
+const lookEveryMs = 1_000
+
+export interface LevelChangesNeeds {
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'limits'>
+  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan'>
+  readonly children: Pick<Children, 'treeSize'>
+  readonly networkLevel: Pick<NetworkLevel, 'now' | 'inLog'>
+  readonly spokenLevels: Pick<SpokenLevels, 'newest' | 'whole'>
+  readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly outbox: Pick<Outbox, 'push'>
+}
+
+export class LevelChanges {
+  readonly #needs: LevelChangesNeeds
+  #isUnderWay = false
+  #nextLookMs = 0
+  /** What the tree was like at the last look, and since when. */
+  #seen = ''
+  #sinceMs = 0
+
+  constructor(needs: LevelChangesNeeds) {
+    this.#needs = needs
+  }
+
+  /** @param request the shell's number of this change, which the answer names */
+  make(request: number, change: LevelBody): void {
+    const { outbox } = this.#needs
+    const info = this.#whyNot(change.level)
+    if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
+    this.#say(change, (index) => outbox.push({ type: 'answer-operator', request, index }))
+  }
+
+  tick(): void {
+    const { time, role, networkLevel } = this.#needs
+    if (!role.isRoot) this.#seen = ''
+    if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
+    this.#nextLookMs = time.nowMs + lookEveryMs
+    const level = this.#levelDue()
+    if (level <= networkLevel.inLog) return
+    this.#isUnderWay = true
+    this.#say({ level }, () => {
+      this.#isUnderWay = false
+    })
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const { role, options, networkLevel, spokenLevels } = this.#needs
+    const { level: policy } = options.limits
+    const mayRise = (policy === 'auto' || policy === 'newest') && networkLevel.inLog < spokenLevels.newest
+    const isAhead = networkLevel.now > networkLevel.inLog
+    return role.isRoot && !this.#isUnderWay && (mayRise || isAhead) ? this.#nextLookMs : undefined
+  }
+
+  /** To what level the network is to come now. */
+  #levelDue(): number {
+    const { time, options, children, networkLevel, spokenLevels } = this.#needs
+    const { speaks } = spokenLevels.whole()
+    const { level: policy } = options.limits
+    const seen = `${speaks} ${children.treeSize()}`
+    if (seen !== this.#seen) this.#sinceMs = time.nowMs
+    this.#seen = seen
+    const isSteady = time.nowMs - this.#sinceMs >= steadyMs
+    if (policy === 'newest' || (policy === 'auto' && isSteady)) return speaks
+    return Math.min(networkLevel.now, speaks)
+  }
+
+  #whyNot(level: number): string | undefined {
+    const { role, networkLevel, spokenLevels } = this.#needs
+    const { now } = networkLevel
+    if (level <= now)
+      return `the cluster is already at feature level ${now}${level < now ? ', and the level cannot be lowered' : ''}`
+    if (level > spokenLevels.newest)
+      return `this version of JWP supports feature levels up to ${spokenLevels.newest}: upgrade all servers`
+    if (role.isOrphan)
+      return "this server is disconnected from its cluster and cannot check the other servers' versions: nothing was changed"
+    const whole = spokenLevels.whole()
+    return whole.speaks < level ? whyTooOld(level, whole) : undefined
+  }
+
+  #say(change: LevelBody, whenApplied: (index: number) => void): void {
+    const { ownEntries, platform } = this.#needs
+    ownEntries.publish('level', platform.encodeUtf8(JSON.stringify(change)), whenApplied)
+  }
+}

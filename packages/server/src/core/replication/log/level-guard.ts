@@ -1,0 +1,69 @@
+/**
+ * The net under all questions of levels: no server is sent entries that it cannot read. One that has come in the very
+ * moment in which the network rose to a new level is sent away in words. A parent that was found while a new level was on
+ * its way up is left.
+ */
+import {
+  levelNeededBy,
+  levelsOf,
+  newestLevel,
+  versionsWithLevels,
+  whyTooOld,
+  type EntryRun,
+  type LinkId,
+  type LogRun,
+  type Platform,
+} from '@jwp/protocol'
+import type { NetworkLevel } from './network-level.js'
+import type { Children } from '../tree/children.js'
+import type { LinkTable } from '../tree/link-table.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+
+export interface LevelGuardNeeds {
+  readonly children: Pick<Children, 'get' | 'drop'>
+  readonly links: Pick<LinkTable, 'send'>
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly networkLevel: Pick<NetworkLevel, 'saw'>
+  readonly leaveParent: (why: string) => void
+}
+
+export class LevelGuard implements TreeListener {
+  readonly #needs: LevelGuardNeeds
+  #parent = { name: '', speaks: newestLevel }
+
+  constructor(needs: LevelGuardNeeds) {
+    this.#needs = needs
+  }
+
+  parentFound({ answer: { path, speaks, levels } }: ParentFound): void {
+    this.#parent = { name: path[0]?.address.name ?? '', speaks: speaks ?? levels?.speaks ?? 1 }
+  }
+
+  /** @returns whether the parent can read these; if not, it is our parent no more */
+  letsUp(runs: readonly EntryRun[]): boolean {
+    const { networkLevel, leaveParent, platform } = this.#needs
+    const { name, speaks } = this.#parent
+    if (speaks >= newestLevel) return true
+    const needed = levelNeededBy(runs, platform)
+    if (needed <= speaks) return true
+    // They have their numbers and cannot be taken back: from now on only a tree that can read them will do.
+    networkLevel.saw(needed)
+    leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
+    return false
+  }
+
+  /** @returns whether this child can read these; if not, it is our child no more */
+  lets(link: LinkId, runs: readonly LogRun[]): boolean {
+    const { children, links, networkLevel, platform } = this.#needs
+    const child = children.get(link)
+    if (child === undefined || child.speaks >= newestLevel) return true
+    const needed = levelNeededBy(runs, platform)
+    if (needed <= child.speaks) return true
+    // A root may apply them only once no child comes any more: until then it would take this one again and again.
+    networkLevel.saw(needed)
+    const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
+    links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })
+    children.drop(child, info)
+    return false
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Entries on their way up. Before an entry is ordered it lies in the queue of every server between its client and
+ * the root: each tells the one below that it keeps it (`batch-receipts.ts`).
+ */
+import type { EntryRun, LinkId, NumberRange, ServerMessageOf } from '@jwp/protocol'
+import { inBatches, maxBatchBytes } from '@jwp/protocol'
+import type { Acknowledgements } from '../../broker/publishing/acknowledgements.js'
+import type { Sessions } from '../../broker/sessions/sessions.js'
+import type { ServerOptions } from '../../options.js'
+import type { Children } from '../tree/children.js'
+import type { LinkTable } from '../tree/link-table.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { TreeListener } from '../tree/tree-listener.js'
+import type { Tracing } from '../../broker/monitoring/tracing.js'
+import type { BatchReceipts } from './batch-receipts.js'
+import type { Calendar } from './wall-clock.js'
+import type { LevelGuard } from './level-guard.js'
+import type { Log } from './log.js'
+import type { OutboundQueue } from './outbound-queue.js'
+import type { Sequencer } from './sequencer.js'
+import type { StabilityDemand } from './stability-demand.js'
+
+/** A batch that went up and is not confirmed yet: what it carried of our own clients. */
+interface SentBatch {
+  readonly batch: number
+  readonly own: readonly NumberRange[]
+}
+
+export interface UplinkNeeds {
+  readonly queue: Pick<
+    OutboundQueue,
+    'add' | 'all' | 'hasPublished' | 'publish' | 'runFrom' | 'takePublished'
+  >
+  readonly log: Pick<Log, 'has' | 'lastNumber'>
+  readonly calendar: Pick<Calendar, 'published'>
+  readonly children: Pick<Children, 'get'>
+  readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
+  readonly links: Pick<LinkTable, 'get' | 'send'>
+  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'parentLink'>
+  readonly sequencer: Pick<Sequencer, 'arrived'>
+  readonly sessions: Pick<Sessions, 'isLocal'>
+  readonly acknowledgements: Pick<Acknowledgements, 'held'>
+  readonly demand: Pick<StabilityDemand, 'ask' | 'takePending'>
+  readonly options: Pick<ServerOptions, 'limits'>
+  readonly levelGuard: Pick<LevelGuard, 'letsUp'>
+  readonly tracing: Pick<Tracing, 'arrived'>
+}
+
+export class Uplink implements TreeListener {
+  readonly #needs: UplinkNeeds
+  /** What came in this turn and has not been sent to the parent. */
+  #fresh: EntryRun[] = []
+  #nextBatch = 1
+  #unconfirmed: SentBatch[] = []
+  /** A client waits until the parent keeps what goes up next. */
+  #isHeldAwaited = false
+
+  constructor(needs: UplinkNeeds) {
+    this.#needs = needs
+  }
+
+  /** Whether everything that is to go up is kept there, too. */
+  get isAllHeld(): boolean {
+    return !this.#needs.queue.hasPublished && this.#fresh.length === 0 && this.#unconfirmed.length === 0
+  }
+
+  /** New entries of a client of ours. False, and nothing is done: one of them was here already. */
+  publish(run: EntryRun): boolean {
+    const { queue, log } = this.#needs
+    if (log.has(run.publisher, run.firstN) || !queue.publish(run)) return false
+    this.#needs.calendar.published(run.publisher, run.firstN)
+    return true
+  }
+
+  /** The end of a turn begins: what clients published in it is on its way now. */
+  takePublished(): void {
+    const { queue, tracing } = this.#needs
+    for (const run of queue.takePublished()) {
+      tracing.arrived(run, 'client')
+      this.#passOn(run)
+    }
+  }
+
+  /** A child passes entries up. */
+  received(link: LinkId, message: ServerMessageOf<'UP'>): void {
+    const { queue, log, children, receipts, tracing } = this.#needs
+    if (children.get(link) === undefined) return
+    if (message.prompt === true) this.#needs.demand.ask()
+    for (const run of message.runs) {
+      const inLog = run.countUpTo(log.lastNumber(run.publisher))
+      if (inLog === run.count) continue
+      for (const added of queue.add(run.slice(inLog))) {
+        tracing.arrived(added, 'server')
+        this.#passOn(added)
+      }
+    }
+    receipts.received(link, message)
+  }
+
+  /** A client waits until what it has published is kept one level above, too. */
+  awaitHeld(): void {
+    this.#isHeldAwaited = true
+  }
+
+  /** The parent keeps our batches up to this one. */
+  held(batch: number): void {
+    while (this.#unconfirmed.length > 0 && this.#unconfirmed[0]!.batch <= batch) {
+      for (const range of this.#unconfirmed.shift()!.own) this.#needs.acknowledgements.held(range)
+    }
+  }
+
+  /** Entries that a LOG cut and did not bring back: they go up again. */
+  again(runs: readonly EntryRun[]): void {
+    const { queue } = this.#needs
+    for (const { publisher, firstN, lastN } of runs)
+      for (let n = firstN; n <= lastN;) {
+        const run = queue.runFrom(publisher, n, lastN - n + 1)
+        if (run !== undefined) this.#passOn(run)
+        n += run?.count ?? 1
+      }
+  }
+
+  /** A new parent keeps nothing of ours yet. */
+  parentFound(): void {
+    this.parentLost()
+    this.#fresh = this.#needs.queue.all()
+    // All of it goes up, and some client may wait for any of it.
+    this.#needs.queue.takePublished()
+    this.#isHeldAwaited = true
+  }
+
+  becameRoot(): void {
+    this.parentLost()
+  }
+
+  parentLost(): void {
+    this.#fresh = []
+    this.#unconfirmed = []
+    this.#nextBatch = 1
+  }
+
+  /** End of a turn: one UP to the parent, and what the children wait to hear of theirs. */
+  flush(): void {
+    this.#sendUp()
+    this.#needs.receipts.flush()
+  }
+
+  #passOn(run: EntryRun): void {
+    const { role, sequencer } = this.#needs
+    if (role.isRoot) sequencer.arrived(run.publisher)
+    else if (!role.isOrphan) this.#fresh.push(run)
+  }
+
+  #sendUp(): void {
+    const { role, links, sessions, demand, options, levelGuard } = this.#needs
+    const maxEntries = options.limits.batchEntries
+    const parent = role.parentLink
+    if (parent === undefined || this.#fresh.length === 0) return
+    // They are in the queue, where they count; in the socket they would lie a second time, and beyond every limit.
+    if (links.get(parent)?.blockedSinceMs !== undefined) return
+    if (!levelGuard.letsUp(this.#fresh)) return
+    const prompt = demand.takePending()
+    const confirm = this.#isHeldAwaited
+    this.#isHeldAwaited = false
+    for (const runs of inBatches(this.#fresh, { maxEntries, maxBytes: maxBatchBytes })) {
+      const own: NumberRange[] = []
+      for (const { publisher, firstN, count } of runs)
+        if (sessions.isLocal(publisher)) own.push([publisher, firstN, count])
+      this.#unconfirmed.push({ batch: this.#nextBatch, own })
+      const batch = this.#nextBatch++
+      const message: ServerMessageOf<'UP'> = { type: 'UP', batch, runs }
+      links.send(
+        parent,
+        prompt || confirm
+          ? { ...message, ...(prompt ? { prompt } : {}), ...(confirm ? { confirm } : {}) }
+          : message,
+      )
+    }
+    this.#fresh = []
+  }
+}

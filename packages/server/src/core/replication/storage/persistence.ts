@@ -1,0 +1,366 @@
+/**
+ * State that outlives the process (`--data`). What has changed leaves as one `store` effect; a piece that is about to
+ * claim that something is kept waits here until the disk has it.
+ *
+ * Each write costs more than what is in it. So a change is only given to the disk at once when somebody waits for it.
+ * Else it waits for others; and what comes and goes meanwhile, as most of the queue does, is never written.
+ *
+ * Without a disk everything counts as stored at once, so no other piece has to ask which it is.
+ */
+import { countOf, type EntryRun, type LogIndex, type LogRun } from '@jwp/protocol'
+import { earliest } from '../../earliest.js'
+import type { Commit } from '../log/commit.js'
+import type { LogFollower } from '../log/log-follower.js'
+import { entryOverheadBytes, type Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
+import type { ServerOptions } from '../../options.js'
+import type { Outbox } from '../../outbox.js'
+import type { NetworkLevel } from '../log/network-level.js'
+import type { Permissions } from '../../broker/acl/permissions.js'
+import type { LogProjection } from '../log/log-projection.js'
+import type { Presence } from '../../broker/presence/presence.js'
+import type { Retained } from '../../broker/subscriptions/retained.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { SpokenLevels } from '../tree/spoken-levels.js'
+import type { Terms } from '../tree/terms.js'
+import type { TurnNews } from '../../turn-news.js'
+import type { TurnTime } from '../../turn-time.js'
+import { withDroppedAccounts, type DroppedAccountsNeeds } from '../../broker/accounts/dropped-accounts.js'
+import { QueueJournal } from './queue-journal.js'
+import type { SessionCursors } from '../../broker/sessions/session-cursors.js'
+import type { BaseAdvance, StoreChange, StoredBase, StoredState } from './store-change.js'
+
+/** Above this the disk is slower than the publishers: they are slowed, and a root orders nothing more. */
+const slowAtBytes = 33_554_432
+/** Above this a disk cannot keep up with a stream that others have ordered: better to leave than to fill the memory. */
+const failAtBytes = 536_870_912
+
+/**
+ * How long a change waits that nobody waits for, in milliseconds. Raise: fewer writes. Lower: less is lost of what was
+ * not acknowledged when all servers are killed.
+ */
+const laziestMs = 50
+/** The same where somebody is to be told by the way, in milliseconds: less than a receipt waits for a LOG. */
+const receiptMs = 10
+/** How long the mark of what is committed waits for a change to ride along with, in milliseconds. */
+const markAloneMs = 500
+
+interface ChangeInFlight {
+  readonly number: number
+  readonly bytes: number
+  /** The log ended here when the change was made, or was cut to here since. */
+  last: LogIndex
+}
+
+type Writable<Of> = { -readonly [Key in keyof Of]: Of[Key] }
+
+export interface PersistenceNeeds extends DroppedAccountsNeeds {
+  readonly time: TurnTime
+  readonly news: Pick<TurnNews, 'note'>
+  readonly role: Pick<RoleKeeper, 'isRoot' | 'isLeaving'>
+  readonly options: Pick<ServerOptions, 'disk'>
+  readonly log: Pick<
+    Log,
+    | 'append'
+    | 'base'
+    | 'baseline'
+    | 'baseNumber'
+    | 'last'
+    | 'lastEpochNumber'
+    | 'lastNumber'
+    | 'othersBetween'
+    | 'publishersOf'
+    | 'restart'
+    | 'runsBetween'
+  >
+  readonly queue: Pick<OutboundQueue, 'journal' | 'restored'>
+  readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
+  readonly terms: Pick<Terms, 'highest' | 'saw'>
+  readonly presence: Pick<Presence, 'changesUpTo'>
+  readonly permissions: Pick<Permissions, 'rowsAt'>
+  readonly retained: Pick<Retained, 'changesUpTo'>
+  readonly cursors: Pick<SessionCursors, 'cutTo' | 'hasChanged' | 'restore' | 'takeChanges'>
+  readonly networkLevel: Pick<NetworkLevel, 'at'>
+  readonly spokenLevels: Pick<SpokenLevels, 'oldest' | 'hadServerAt'>
+  readonly followers: Pick<LogFollower, 'restartAt'>
+  readonly projections: Pick<LogProjection, 'restart'>
+  readonly outbox: Pick<Outbox, 'push' | 'report'>
+  /** Nothing more will be stored. What we keep in memory is as good as that of a server without a disk. */
+  readonly onFailed: (info: string) => void
+}
+
+export class Persistence implements LogFollower {
+  readonly #needs: PersistenceNeeds
+  readonly isOn: boolean
+  readonly #journal = new QueueJournal()
+  #number = 0
+  #storedNumber = 0
+  #inFlight: ChangeInFlight[] = []
+  #inFlightBytes = 0
+  #waiting: { number: number; readonly go: () => void }[] = []
+  /** When the disk is given what has changed; undefined: nothing has. */
+  #dueMs: number | undefined
+  #lastChangeMs = 0
+  #failure: string | undefined
+
+  /** The disk's log ends here, once everything in flight is written. */
+  #end: LogIndex = 0
+  #isCut = false
+  /** Written for certain up to here. */
+  #storedIndex: LogIndex
+  #commit: LogIndex = 0
+  #highestEpochNumber = 0
+  /** Undefined: not stored yet; it goes with the first change. */
+  #oldestLevel: number | undefined
+  #restart: StoredBase | undefined
+  #drop: Writable<BaseAdvance> | undefined
+
+  constructor(needs: PersistenceNeeds) {
+    this.#needs = needs
+    this.isOn = needs.options.disk !== undefined
+    this.#storedIndex = this.isOn ? 0 : Infinity
+  }
+
+  /** The log is safe here up to this index, as far as one server can keep it safe. */
+  get storedIndex(): LogIndex {
+    return this.#storedIndex
+  }
+
+  /** Why the disk takes nothing any more; undefined: it does. */
+  get failure(): string | undefined {
+    return this.#failure
+  }
+
+  /** The disk is behind: take in no more than we must. */
+  get isBehind(): boolean {
+    return this.#inFlightBytes > slowAtBytes
+  }
+
+  /** Bytes that the disk has been given and has not confirmed. */
+  get unstoredBytes(): number {
+    return this.#inFlightBytes
+  }
+
+  /**
+   * Begins with what the run before has left; called once, before the first input. It is not kept here: it has to be
+   * able to leave memory with the log.
+   */
+  restore(state: StoredState | undefined): void {
+    const { log, queue, terms, commit, followers, projections, cursors, spokenLevels } = this.#needs
+    if (!this.isOn) return
+    if (state !== undefined) {
+      const { base } = state
+      projections.restart({ base, common: 0, droppedBefore: [] })
+      log.restart(base)
+      followers.restartAt(base.index)
+      for (const run of state.runs) log.append(run)
+      this.#end = this.#storedIndex = log.last
+      this.#commit = Math.min(state.commit, log.last)
+      commit.learned(this.#commit)
+      this.#highestEpochNumber = state.highestEpochNumber
+      this.#oldestLevel = state.oldestLevel ?? 1
+      spokenLevels.hadServerAt(this.#oldestLevel)
+      terms.saw(Math.max(state.highestEpochNumber, log.lastEpochNumber))
+      for (const [publisher, index] of state.cursors) cursors.restore(publisher, Math.min(index, log.last))
+    }
+    queue.journal = this.#journal
+    for (const run of state?.queue ?? []) {
+      // On the disk it is both only if a change was torn in two, which the shell rules out; the log has the last word.
+      const inLog = run.countUpTo(log.lastNumber(run.publisher))
+      if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
+      if (inLog < run.count) queue.restored(run.slice(inLog))
+    }
+  }
+
+  /** Does it as soon as everything so far is stored: now if it is. In the order of the calls. */
+  onceStored(go: () => void): void {
+    if (this.isOn) this.#store()
+    if (this.#waiting.length === 0 && this.#number === this.#storedNumber) go()
+    else this.#waiting.push({ number: this.#number, go })
+  }
+
+  /** The same for what has time: no write is made for it alone. */
+  whenStored(go: () => void): void {
+    if (!this.isOn || !this.#hasChanged()) return this.onceStored(go)
+    this.#dueMs = earliest(this.#dueMs, this.#needs.time.nowMs + receiptMs)
+    this.#waiting.push({ number: this.#number + 1, go })
+  }
+
+  /** The log was cut: what was stored beyond says nothing any more. */
+  cutTo(end: LogIndex): void {
+    this.#needs.cursors.cutTo(end)
+    if (!this.isOn) return
+    this.#storedIndex = Math.min(this.#storedIndex, end)
+    for (const change of this.#inFlight) change.last = Math.min(change.last, end)
+    if (end >= this.#end) return
+    this.#end = end
+    this.#isCut = true
+  }
+
+  restartAt(): void {
+    // What is new on the disk is recorded in `restarted`; what was restored from it need not be written again.
+  }
+
+  /** The log began anew from a snapshot. */
+  restarted(base: StoredBase): void {
+    if (!this.isOn) return
+    this.#restart = base
+    this.#end = base.index
+    this.#isCut = false
+    this.#drop = undefined
+    // Nothing that was stored of the old log counts for the new one; the baseline itself is about to be written.
+    this.#storedIndex = 0
+    for (const change of this.#inFlight) change.last = 0
+  }
+
+  /** These entries, the oldest that we had, are dropped from the log. */
+  dropped(runs: readonly LogRun[]): void {
+    if (!this.isOn || runs.length === 0) return
+    const { log, presence, permissions, retained, networkLevel } = this.#needs
+    const { index, lineage, lastTimestamp } = log.baseline()
+    const marks = new Map(this.#drop?.marks)
+    for (const run of runs)
+      for (const publisher of log.publishersOf(run)) marks.set(publisher, log.baseNumber(publisher))
+    const before = index - countOf(runs)
+    const seen = presence.changesUpTo(index)
+    this.#drop = {
+      index,
+      lineage,
+      lastTimestamp,
+      marks: [...marks],
+      others: [...(this.#drop?.others ?? []), ...log.othersBetween(before, index)],
+      ...withDroppedAccounts(this.#drop, runs, [before, index], this.#needs),
+      presence: {
+        users: [...(this.#drop?.presence.users ?? []), ...seen.users],
+        homes: [...(this.#drop?.presence.homes ?? []), ...seen.homes],
+      },
+      retained: [...(this.#drop?.retained ?? []), ...retained.changesUpTo(index)],
+      access: runs.some(({ kind }) => kind === 'access') ? permissions.rowsAt(index) : this.#drop?.access,
+      ...(networkLevel.at(index) === 1 ? {} : { level: networkLevel.at(index) }),
+    }
+  }
+
+  /** Gives the shell what has changed since the last call, if it is time. */
+  collect(): void {
+    if (!this.isOn || this.#failure !== undefined) return
+    const { time, role, log } = this.#needs
+    // Nobody hears of a root's entries before its own disk has them. A server that leaves has no later.
+    const isAwaited = role.isLeaving || (role.isRoot && log.last > this.#end)
+    if (isAwaited || time.nowMs >= (this.#dueMs ?? Infinity)) this.#store()
+    else if (this.#dueMs === undefined && this.#hasChanged()) this.#dueMs = time.nowMs + laziestMs
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#failure === undefined ? this.#dueMs : undefined
+  }
+
+  #store(): void {
+    if (this.#failure !== undefined) return
+    this.#dueMs = undefined
+    const change = this.#changeSince()
+    if (change === undefined) return this.#nothingToStore()
+    const number = ++this.#number
+    const bytes = sizeOf(change)
+    this.#lastChangeMs = this.#needs.time.nowMs
+    this.#inFlight.push({ number, bytes, last: this.#end })
+    this.#inFlightBytes += bytes
+    this.#needs.outbox.push({ type: 'store', change: { number, ...change } })
+    if (this.#inFlightBytes > failAtBytes)
+      this.failed(
+        `the disk is too slow: ${Math.round(this.#inFlightBytes / 1_048_576)} MiB are queued for writing`,
+      )
+  }
+
+  /** What somebody has waited for has come and gone. */
+  #nothingToStore(): void {
+    for (const each of this.#waiting) each.number = Math.min(each.number, this.#number)
+    this.#release()
+  }
+
+  /** The disk has everything up to this change. */
+  stored(number: number): void {
+    const { news, commit } = this.#needs
+    const wasBehind = this.isBehind
+    while (this.#inFlight.length > 0 && this.#inFlight[0]!.number <= number) {
+      const change = this.#inFlight.shift()!
+      this.#inFlightBytes -= change.bytes
+      this.#storedNumber = change.number
+      this.#storedIndex = change.last
+    }
+    this.#release()
+    commit.stored()
+    if (wasBehind && !this.isBehind) news.note()
+  }
+
+  #release(): void {
+    while (this.#waiting.length > 0 && this.#waiting[0]!.number <= this.#storedNumber)
+      this.#waiting.shift()!.go()
+  }
+
+  /** The disk takes nothing any more. */
+  failed(info: string): void {
+    if (this.#failure !== undefined) return
+    this.#failure = info
+    this.#needs.outbox.report({ event: 'disk-failed', info })
+    this.#needs.onFailed(info)
+  }
+
+  #hasChanged(): boolean {
+    const { log, terms, cursors, spokenLevels } = this.#needs
+    return (
+      log.last > Math.max(this.#end, log.base) ||
+      !this.#journal.isEmpty ||
+      this.#restart !== undefined ||
+      this.#isCut ||
+      this.#drop !== undefined ||
+      terms.highest > this.#highestEpochNumber ||
+      spokenLevels.oldest < (this.#oldestLevel ?? 0) ||
+      cursors.hasChanged ||
+      this.#isMarkDue()
+    )
+  }
+
+  /** The mark rides along; by itself it is worth a write only when no other is to be expected. */
+  #isMarkDue(): boolean {
+    const { time, role, log, commit } = this.#needs
+    if (commit.index === this.#commit || this.#inFlight.length > 0 || commit.index !== log.last) return false
+    return role.isLeaving || time.nowMs - this.#lastChangeMs >= markAloneMs
+  }
+
+  #changeSince(): Omit<StoreChange, 'number'> | undefined {
+    const { log, terms, commit: committed, cursors, spokenLevels } = this.#needs
+    const change: Writable<Omit<StoreChange, 'number'>> = this.#journal.take()
+    if (this.#restart !== undefined) change.restart = this.#restart
+    if (this.#isCut) change.cutTo = this.#end
+    const from = Math.max(this.#end, log.base) + 1
+    if (log.last >= from) change.append = { from, runs: [...log.runsBetween(from, log.last)] }
+    if (this.#drop !== undefined) change.drop = this.#drop
+    if (terms.highest > this.#highestEpochNumber) change.highestEpochNumber = terms.highest
+    if (cursors.hasChanged) change.cursors = cursors.takeChanges()
+    const commit = committed.index
+    if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isMarkDue()))
+      change.commit = commit
+    const { oldest } = spokenLevels
+    if (this.#oldestLevel === undefined ? Object.keys(change).length > 0 : oldest < this.#oldestLevel)
+      change.oldestLevel = this.#oldestLevel = oldest
+    if (Object.keys(change).length === 0) return undefined
+    this.#restart = undefined
+    this.#isCut = false
+    this.#drop = undefined
+    this.#end = log.last
+    this.#highestEpochNumber = terms.highest
+    this.#commit = change.commit ?? this.#commit
+    return change
+  }
+}
+
+function sizeOf({ append, queued }: Omit<StoreChange, 'number'>): number {
+  let bytes = entryOverheadBytes
+  for (const run of append?.runs ?? []) bytes += sizeOfRun(run)
+  for (const run of queued ?? []) bytes += sizeOfRun(run)
+  return bytes
+}
+
+function sizeOfRun(run: EntryRun): number {
+  return run.byteLength + run.count * entryOverheadBytes
+}

@@ -1,0 +1,48 @@
+/** How long this server last was without a parent, after it had one: for people who watch the tree heal. */
+import type { ServerId, ServerStatus } from '@jwp/protocol'
+import type { TurnTime } from '../../turn-time.js'
+import type { RoleKeeper } from './role.js'
+import type { TreeListener } from './tree-listener.js'
+
+export interface LastSearchNeeds {
+  readonly time: TurnTime
+  readonly role: RoleKeeper
+}
+
+export class LastSearch implements TreeListener {
+  readonly #needs: LastSearchNeeds
+  #lost: { readonly parent: ServerId; readonly atMs: number } | undefined
+  #ended: { readonly parent: ServerId; readonly tookMs: number; readonly atMs: number } | undefined
+
+  constructor(needs: LastSearchNeeds) {
+    this.#needs = needs
+  }
+
+  /** Undefined: it never lost a parent, or is still looking for the first one after it. */
+  get latest(): ServerStatus['search'] {
+    if (this.#ended === undefined) return undefined
+    const { parent, tookMs, atMs } = this.#ended
+    return { lost: parent, tookMs, agoMs: this.#needs.time.nowMs - atMs }
+  }
+
+  parentLost(): void {
+    const { time, role } = this.#needs
+    if (role.now.name === 'child') this.#lost = { parent: role.now.parentId, atMs: time.nowMs }
+  }
+
+  parentFound(): void {
+    this.#end()
+  }
+
+  becameRoot(): void {
+    this.#end()
+  }
+
+  #end(): void {
+    if (this.#lost === undefined) return
+    const { parent, atMs } = this.#lost
+    const { nowMs } = this.#needs.time
+    this.#ended = { parent, tookMs: nowMs - atMs, atMs: nowMs }
+    this.#lost = undefined
+  }
+}

@@ -1,0 +1,206 @@
+/** Everything that a server answers over HTTP, and the tokens that guard it. */
+import { randomBytes } from 'node:crypto'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { isIPv6 } from 'node:net'
+import { hostname } from 'node:os'
+import type { DialTls } from '@jwp/lines'
+import type { Address } from '@jwp/protocol'
+import type { ServerCore, ServerEvent, ServerInput } from '@jwp/server/core'
+import { whyForeign, type MetricsRegistry, type SharedPort, type WebAccessOptions } from '@jwp/transport'
+import type { ClientShell } from './client-shell.js'
+import { aboutBackupOf } from './backup/backup-file.js'
+import { HttpClients } from './protocols/http/http-clients.js'
+import { httpRoutes } from './http-routes.js'
+import { OpenFeeds } from './open-feeds.js'
+import { accessRoute } from './operator/access-route.js'
+import { backupRoute } from './operator/backup-route.js'
+import { drainRoute } from './operator/drain-route.js'
+import { loadRoute } from './operator/load-route.js'
+import { levelRoute } from './operator/level-route.js'
+import { logRoute } from './operator/log-route.js'
+import { EventFeed } from './operator/event-feed.js'
+import { eventsRoute } from './operator/events-route.js'
+import { OperatorDoor, whyNoOperator } from './operator/operator-door.js'
+import { OperatorRequests } from './operator/operator-requests.js'
+import { serversRoute } from './operator/servers-route.js'
+import { usersRoute } from './operator/users-route.js'
+import { TraceRoute } from './operator/trace-route.js'
+import { serverMetrics, type ShellCounters } from './metrics.js'
+import { pageRoutes } from './page-routes.js'
+import { siteRoutes } from './site-routes.js'
+import { Passes } from './watch/passes.js'
+import { watchFrom } from './watch/server-watch.js'
+import type { TreeWatch } from './watch/tree-watch.js'
+import { WatchDoor, whyNoTree } from './watch/watch-door.js'
+import type { Renewal } from './renewal.js'
+import type { ServerProcessOptions } from './server-process-options.js'
+
+/** The functions are called once the server has started. */
+export interface HttpServerNeeds {
+  readonly core: () => ServerCore
+  readonly handle: (input: ServerInput) => void
+  readonly port: () => SharedPort
+  readonly self: () => Address
+  /** Servers of the cluster, including dead ones: pages that they served continue here. */
+  readonly contacts: () => readonly Address[]
+  readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
+  readonly clients: ClientShell
+  readonly takesTokens: boolean
+  readonly tls: DialTls | undefined
+}
+
+export class HttpServer {
+  readonly requests: OperatorRequests
+  readonly traces: TraceRoute
+  /** For the keyring. Undefined: the operator has chosen a token. */
+  readonly localToken: string | undefined
+  readonly answer: (request: IncomingMessage, response: ServerResponse) => void
+  /** Why a request's host name or origin is not allowed. */
+  readonly whyForeign: (request: IncomingMessage) => string | undefined
+  readonly #server: HttpServerNeeds
+  readonly #watch: TreeWatch
+  readonly #feed: EventFeed
+  readonly #openFeeds = new OpenFeeds()
+  readonly #passes = new Passes()
+  readonly #eventCounts = new Map<string, number>()
+  #operatorToken: string
+  #httpToken: string | undefined
+  #maxRate: number | undefined
+  #metrics: MetricsRegistry | undefined
+
+  constructor(options: ServerProcessOptions, server: HttpServerNeeds) {
+    this.#server = server
+    this.#operatorToken = options.operatorToken ?? randomBytes(16).toString('hex')
+    this.localToken = options.operatorToken === undefined ? this.#operatorToken : undefined
+    this.#httpToken = options.httpToken
+    this.#maxRate = options.maxRate
+    this.requests = new OperatorRequests(server.handle)
+    this.traces = new TraceRoute(server.handle)
+    this.#feed = new EventFeed(() => server.self().name)
+    this.#watch = watchFrom({
+      self: server.self,
+      status: () => server.core().status(),
+      entries: () => server.core().inspect().entryAt,
+      tls: server.tls,
+    })
+    const ownHosts = (): (string | undefined)[] => [options.advertisedHost, options.bindHost, hostname()]
+    const webAccess: WebAccessOptions = {
+      ownHosts,
+      allowedHosts: options.allowHosts ?? [],
+      allowedOrigins: options.allowOrigins ?? [],
+      otherServers: () =>
+        server.contacts().map(({ host, port }) => `${isIPv6(host) ? `[${host}]` : host}:${port}`),
+    }
+    const { page, clientLibrary, site } = options
+    const httpToken = (): string | undefined => this.#httpToken
+    const maxRate = (): number | undefined => this.#maxRate
+    const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
+    const http = httpRoutes({
+      status: () => server.core().status(),
+      metrics: () => this.metrics(),
+      get token() {
+        return httpToken()
+      },
+      ownHosts,
+      others: [
+        ...pageRoutes({ page, clientLibrary }, whyNot),
+        ...siteRoutes(site, whyNot, page === undefined),
+      ],
+    })
+    const watchDoor = new WatchDoor({
+      watch: this.#watch,
+      passes: this.#passes,
+      feeds: this.#openFeeds,
+      whyForeign: whyNot,
+      whyNoAccess: (request) => whyNoTree(request, { token: httpToken(), ownHosts }),
+      whyNoCode: (request) => whyNoOperator(request, this.#operatorToken),
+      whyFull: (request, response) => server.port().admitAsClient(request, response, true),
+    })
+    const httpClients = new HttpClients({
+      open: (connection, options) => {
+        server.clients.opened(connection, options)
+      },
+      takesTokens: server.takesTokens,
+      lineageTo: (place) => server.core().lineageTo(place),
+      isBehind: (position) => server.core().isBehind(position),
+      entryAt: (index) => server.core().inspect().entryAt(index),
+      hasPublisher: (publisher) => server.core().hasPublisher(publisher),
+      recordPublisher: (publisher) => server.handle({ type: 'record-publisher', publisher }),
+      whyNot,
+      whyFull: (request, response, isStream) => server.port().admitAsClient(request, response, isStream),
+      get maxRate() {
+        return maxRate()
+      },
+    })
+    const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [
+      accessRoute(() => server.core().inspect().access(), this.requests),
+      backupRoute(
+        () => aboutBackupOf(server.core().status(), server.core().figures(), Date.now()),
+        () => server.core().backup(),
+      ),
+      drainRoute({
+        name: () => server.self().name,
+        progress: () => server.core().drainProgress,
+        requests: this.requests,
+        leave: () => server.handle({ type: 'leave' }),
+      }),
+      eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
+      serversRoute(this.#watch),
+      loadRoute({
+        status: () => server.core().status(),
+        figures: () => server.core().figures(),
+        report: (after) => server.core().loadReport(after),
+      }),
+      this.traces,
+      levelRoute(() => server.core().status().levels, this.requests),
+      usersRoute({
+        core: server.core,
+        remoteHostOf: (client) => server.clients.remoteHostOf(client),
+        requests: this.requests,
+      }),
+      logRoute(server.core),
+    ])
+    this.whyForeign = whyNot
+    this.answer = (request, response) => {
+      if (![operators, httpClients, watchDoor].some((door) => door.answer(request, response)))
+        http.answer(request, response)
+    }
+  }
+
+  record(event: ServerEvent): void {
+    this.#eventCounts.set(event.event, (this.#eventCounts.get(event.event) ?? 0) + 1)
+    this.#feed.record(event)
+  }
+
+  renew({ operatorToken, httpToken }: Renewal): void {
+    this.#operatorToken = operatorToken ?? this.#operatorToken
+    this.#httpToken = httpToken ?? this.#httpToken
+    if (operatorToken !== undefined) this.#passes.withdraw()
+    this.#openFeeds.endRefused()
+  }
+
+  limitRate(maxRate: number | undefined): void {
+    this.#maxRate = maxRate
+  }
+
+  /** @throws Error when the metrics library cannot be loaded. The next request tries again. */
+  metrics(): MetricsRegistry {
+    const { core, clients, hashCounters } = this.#server
+    return (this.#metrics ??= serverMetrics(() => ({
+      status: core().status(),
+      figures: core().figures(),
+      counters: {
+        ...clients.counters,
+        unsentBytes: clients.unsentBytes,
+        ...hashCounters(),
+        events: this.#eventCounts,
+      },
+    })))
+  }
+
+  close(): void {
+    this.#watch.end()
+    this.traces.close()
+    this.#feed.end()
+  }
+}

@@ -1,0 +1,126 @@
+/** GET /events: carries an `EventSession` over an HTTP response. */
+import { randomBytes } from 'node:crypto'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { asSessionToken, positionAtEnd, type Lineage, type ServerCommand } from '@jwp/protocol'
+import {
+  EventSession,
+  parseEventId,
+  retryField,
+  valuesIn,
+  type EventRequest,
+  type LogPosition,
+} from '@jwp/server/core'
+import { liveStreamHeaders, type HttpAnswer } from '@jwp/transport'
+import type { ClientConnection } from '../../client-connection.js'
+import { nodePlatform } from '../../platform.js'
+import { HttpClient } from './http-client.js'
+import { pastWishOf } from './past-wish.js'
+import { badAddress, refusalOf } from './refusals.js'
+import { respond } from './respond.js'
+
+/** Unread bytes above which the subscriber is served from the log at its own pace, as over TCP. */
+const highWaterBytes = 1_048_576
+const heartbeatEveryMs = 10_000
+/** How long a server that lags behind a subscriber's position waits for it. No server may have it any more. */
+const catchUpTimeoutMs = 2_000
+const catchUpPollMs = 20
+
+export interface EventStreamNeeds {
+  readonly open: (connection: ClientConnection) => void
+  /** The log that leads to this position, as far as this server has it. */
+  readonly lineageTo: (position: LogPosition) => Lineage
+  /** This server's log may still grow to include the position. */
+  readonly isBehind: (position: LogPosition) => boolean
+}
+
+export async function streamEvents(
+  request: IncomingMessage,
+  response: ServerResponse,
+  credentials: EventRequest['credentials'],
+  needs: EventStreamNeeds,
+): Promise<void> {
+  // Nothing more is read of this connection, also if the answer is a refusal.
+  response.setHeader('connection', 'close')
+  const filters = valuesIn(request.url ?? '', 'subscribe')
+  if (filters === undefined) return respond(response, badAddress)
+  const from = pastWishOf(request.url ?? '')
+  if (typeof from === 'string') return respond(response, { code: 400, text: `${from}\n` })
+  if (from !== undefined && filters.length === 0)
+    return respond(response, { code: 400, text: 'last and from need a topic: add subscribe=team/red\n' })
+  // Node reads headers as Latin-1, and browsers send the id in UTF-8.
+  const lastId = Buffer.from(String(request.headers['last-event-id'] ?? ''), 'latin1').toString()
+  const cursor = parseEventId(lastId)
+  const untilMs = performance.now() + catchUpTimeoutMs
+  while (cursor !== undefined && needs.isBehind(cursor) && performance.now() < untilMs)
+    await sleep(catchUpPollMs)
+  if (response.destroyed) return
+  const session = asSessionToken(randomBytes(16).toString('hex'))
+  const resume = cursor && { cursor, lineage: needs.lineageTo(cursor), session }
+  serve(request, response, { credentials, filters, from, resume }, needs)
+}
+
+/** An EventSource gives up for good on any status but 200, so it is told of temporary failures inside a stream. */
+export function rejectStream(response: ServerResponse, answer: HttpAnswer): void {
+  const isEventSource = /text\/event-stream/i.test(response.req.headers.accept ?? '')
+  if (answer.code !== 503 || !isEventSource) return respond(response, answer)
+  response.writeHead(200, { 'content-type': 'text/event-stream', ...liveStreamHeaders })
+  response.end(`: ${answer.text.replace(/[\r\n]+/g, ' ').trim()}\n${retryField}\n`)
+}
+
+function serve(
+  request: IncomingMessage,
+  response: ServerResponse,
+  wanted: EventRequest,
+  needs: EventStreamNeeds,
+): void {
+  let isBlocked = false
+  const end = (): void => {
+    if (!response.headersSent) rejectStream(response, { code: 503, text: 'the server is shutting down\n' })
+    else response.end()
+    // Not only when the socket closes: a subscriber that does not read would stay a client for as long as it likes.
+    client.leave()
+  }
+  const session = new EventSession(wanted, {
+    toServer: (command) => client.sayCommand(command),
+    write: (text) => {
+      if (response.writableEnded) return
+      if (!response.headersSent)
+        response.writeHead(200, { 'content-type': 'text/event-stream', ...liveStreamHeaders })
+      if (request.method === 'HEAD') return end()
+      response.write(text)
+      if (isBlocked || response.writableLength <= highWaterBytes) return
+      isBlocked = true
+      client.onBlocked?.()
+    },
+    reject: (command) => {
+      const refusal = refusalOf(command)
+      if (refusal !== undefined) rejectStream(response, refusal)
+    },
+    end,
+  })
+  const client: HttpClient = new HttpClient(request, {
+    onLines: (lines) => {
+      for (const line of lines.toString().trimEnd().split('\n')) {
+        if (response.writableEnded) return
+        const position = positionAtEnd(line)
+        if (position === undefined) session.command(JSON.parse(line) as ServerCommand)
+        else session.message(position, line)
+      }
+    },
+    onEnd: end,
+    unsentBytes: () => response.writableLength,
+  })
+  response.on('drain', () => {
+    if (!isBlocked) return
+    isBlocked = false
+    client.onDrained?.()
+  })
+  const heartbeat = setInterval(() => session.heartbeat(isBlocked), heartbeatEveryMs)
+  response.on('close', () => {
+    clearInterval(heartbeat)
+    client.leave()
+  })
+  needs.open(client)
+  session.start(nodePlatform)
+}

@@ -1,0 +1,161 @@
+/** Requests that act as clients: `POST /publish` and `GET /events`, for curl and whatever speaks HTTP alone. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { maxLineBytes } from '@jwp/protocol'
+import { failRequest, Pace, type HttpAnswer } from '@jwp/transport'
+import type { ClientConnection } from '../../client-connection.js'
+import { allowOrigin, answerOptions } from './cors.js'
+import { credentialsOf, type Credentials } from './credentials.js'
+import { rejectStream, streamEvents, type EventStreamNeeds } from './event-stream.js'
+import type { IdempotencyNeeds } from './idempotency.js'
+import { Publisher } from './publisher.js'
+import { respond } from './respond.js'
+
+const methodsOf: Readonly<Record<string, readonly string[]>> = {
+  '/publish': ['POST', 'OPTIONS'],
+  '/events': ['GET', 'HEAD', 'OPTIONS'],
+}
+const tooLong: HttpAnswer = {
+  code: 413,
+  text: `an activity has at most ${maxLineBytes} bytes\n`,
+  headers: { connection: 'close' },
+}
+
+export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, IdempotencyNeeds {
+  readonly open: (connection: ClientConnection, options: { isVisitor: boolean; isPinned: boolean }) => void
+  /** Users may log in with tokens. */
+  readonly takesTokens: boolean
+  /** Why the request may not act as a client, for people. */
+  readonly whyNot: (request: IncomingMessage) => string | undefined
+  /** There is no room for one more. */
+  readonly whyFull: (
+    request: IncomingMessage,
+    response: ServerResponse,
+    isStream: boolean,
+  ) => string | undefined
+  /** Messages per second of one connection; undefined: as fast as they come. */
+  readonly maxRate: number | undefined
+}
+
+interface Sender {
+  readonly publisher: Publisher
+  readonly pace: Pace | undefined
+}
+
+export class HttpClients {
+  readonly #needs: HttpClientsNeeds
+  /** By the connection that their requests come over. */
+  readonly #senders = new WeakMap<Socket, Sender>()
+
+  constructor(needs: HttpClientsNeeds) {
+    this.#needs = needs
+  }
+
+  /** False: this request is somebody else's. */
+  answer(request: IncomingMessage, response: ServerResponse): boolean {
+    const path = request.url?.split('?', 1)[0] ?? ''
+    if (!Object.hasOwn(methodsOf, path)) return false
+    response.setHeader('x-content-type-options', 'nosniff')
+    response.setHeader('vary', 'origin')
+    this.#answer(path, request, response).catch((error: unknown) => failRequest(response, error))
+    return true
+  }
+
+  async #answer(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { whyNot, whyFull, takesTokens, open } = this.#needs
+    const isStream = path === '/events'
+    const reject = (answer: HttpAnswer): void => {
+      request.resume()
+      if (isStream) rejectStream(response, answer)
+      else respond(response, answer)
+    }
+    const foreign = whyNot(request)
+    if (foreign !== undefined) return reject({ code: 403, text: `${foreign}\n` })
+    allowOrigin(request, response)
+    const methods = methodsOf[path]!
+    const allow = methods.join(', ')
+    if (request.method === 'OPTIONS') return answerOptions(request.resume(), response, allow)
+    if (!methods.includes(request.method ?? ''))
+      return reject({ code: 405, text: `${path} is for ${methods[0]}\n`, headers: { allow } })
+    const credentials = credentialsOf(request, takesTokens)
+    if (typeof credentials === 'string') return reject({ code: 401, text: `${credentials}\n` })
+    const badBody = isStream ? undefined : whyBadBody(request)
+    if (badBody !== undefined) return reject(badBody)
+    const full = whyFull(request, response, isStream)
+    if (full !== undefined) return reject({ code: 503, text: `${full}\n` })
+    if (!isStream) return this.#publish(request, response, credentials)
+    return streamEvents(request, response, credentials, {
+      ...this.#needs,
+      open: (connection) => open(connection, { isVisitor: false, isPinned: true }),
+    })
+  }
+
+  async #publish(
+    request: IncomingMessage,
+    response: ServerResponse,
+    credentials: Credentials,
+  ): Promise<void> {
+    const body = await bodyOf(request)
+    if (body === 'gone') return
+    if (body === 'too long') return respond(response, tooLong)
+    const { publisher, pace } = this.#senderOf(request.socket)
+    const answer = await publisher.publish(request, credentials, body)
+    // The next request of this connection is read when this one is answered.
+    const restMs = pace?.took(performance.now()) ?? 0
+    if (restMs === 0) respond(response, answer)
+    else setTimeout(() => respond(response, answer), restMs)
+  }
+
+  #senderOf(socket: Socket): Sender {
+    const known = this.#senders.get(socket)
+    if (known !== undefined) return known
+    const { open, maxRate } = this.#needs
+    const publisher = new Publisher((connection) => {
+      open(connection, { isVisitor: true, isPinned: true })
+    }, this.#needs)
+    socket.once('close', () => {
+      publisher.end()
+    })
+    const sender = {
+      publisher,
+      pace: maxRate === undefined ? undefined : new Pace(maxRate, performance.now()),
+    }
+    this.#senders.set(socket, sender)
+    return sender
+  }
+}
+
+/** What the headers already tell. */
+function whyBadBody({ headers }: IncomingMessage): HttpAnswer | undefined {
+  if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(headers['content-type'] ?? ''))
+    return { code: 415, text: 'send JSON, with the header "content-type: application/json"\n' }
+  if ((headers['content-encoding']?.toLowerCase() ?? 'identity') !== 'identity')
+    return { code: 415, text: 'send the body uncompressed\n', headers: { 'accept-encoding': 'identity' } }
+  return Number(headers['content-length']) > maxLineBytes ? tooLong : undefined
+}
+
+function bodyOf(request: IncomingMessage): Promise<Buffer | 'too long' | 'gone'> {
+  return new Promise((resolve) => {
+    // One buffer that grows: a byte at a time must not cost an object per byte.
+    let body = Buffer.allocUnsafe(1_024)
+    let length = 0
+    request.on('data', (chunk: Buffer) => {
+      if (length + chunk.length > maxLineBytes) return resolve('too long')
+      if (length + chunk.length > body.length) {
+        const longer = Buffer.allocUnsafe(Math.max(2 * body.length, length + chunk.length))
+        body.copy(longer, 0, 0, length)
+        body = longer
+      }
+      length += chunk.copy(body, length)
+    })
+    request.on('end', () => {
+      resolve(body.subarray(0, length))
+    })
+    request.on('close', () => {
+      resolve('gone')
+    })
+    request.on('error', () => {
+      resolve('gone')
+    })
+  })
+}

@@ -1,0 +1,179 @@
+/**
+ * Publishes what comes by POST /publish over one connection. Its requests come one after the other, so one session numbers
+ * them: the name is checked once, and their order is kept.
+ */
+import type { IncomingMessage } from 'node:http'
+import { parseUtf8Line } from '@jwp/lines'
+import {
+  findJsonError,
+  publisherOf,
+  sessionIdOf,
+  type MessagePlace,
+  type PublisherId,
+  type SessionToken,
+} from '@jwp/protocol'
+import { jsonAnswer, type HttpAnswer } from '@jwp/transport'
+import { valuesIn } from '@jwp/server/core'
+import type { ClientConnection } from '../../client-connection.js'
+import { nodePlatform } from '../../platform.js'
+import type { Credentials } from './credentials.js'
+import { HttpClient } from './http-client.js'
+import { isSameMessage, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
+import { badAddress, refusalOf, type Told } from './refusals.js'
+
+/** For the message to be logged, in milliseconds. A tree that heals needs less. */
+const answerWithinMs = 30_000
+
+const unknownFate =
+  'the message may or may not have been published: retrying with the same Idempotency-Key is safe\n'
+
+const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
+
+const byteOrderMark = Buffer.from('\ufeff')
+
+interface Answered extends Told {
+  readonly expect?: number
+  readonly publisher?: PublisherId
+  readonly id?: number
+  readonly places?: readonly MessagePlace[]
+}
+
+export class Publisher {
+  readonly #open: (connection: ClientConnection) => void
+  readonly #log: IdempotencyNeeds
+  #publisher: PublisherId | undefined
+  #client: HttpClient | undefined
+  /** Whose session it is, and which. */
+  #key = ''
+  /** Of the next message. */
+  #nextId = 1
+  #before: Promise<unknown> = Promise.resolve()
+  #hear: ((told: Answered | undefined) => void) | undefined
+
+  constructor(open: (connection: ClientConnection) => void, log: IdempotencyNeeds) {
+    this.#open = open
+    this.#log = log
+  }
+
+  /**
+   * Two requests may be here at once, if the second one came with the end of the first.
+   * @param body JSON, as it came
+   */
+  publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
+    const answer = this.#before.then(() => this.#publish(request, credentials, body))
+    this.#before = answer.catch(() => undefined)
+    return answer
+  }
+
+  async #publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
+    const parsed = parseUtf8Line(body)
+    if (!parsed.ok)
+      return { code: 400, text: `${[parsed.info, findJsonError(body) ?? []].flat().join(': ')}\n` }
+    if (typeof parsed.value !== 'object' || parsed.value === null || Array.isArray(parsed.value))
+      return { code: 400, text: 'the body must be a JSON object\n' }
+    // As of a variable that is not set: all that comes with it would be taken for repetitions of the first.
+    if (request.headers['idempotency-key'] === '')
+      return { code: 400, text: 'the activity was not published: its Idempotency-Key is empty\n' }
+    const topics = valuesIn(request.url ?? '', 'topic')
+    if (topics === undefined) return badAddress
+    if (topics.length > 1) return { code: 400, text: 'a message can have only one topic\n' }
+    const retain = valuesIn(request.url ?? '', 'retain')?.[0]
+    if (retain !== undefined && !['', 'true', 'false'].includes(retain))
+      return { code: 400, text: 'retain must be true or false\n' }
+    const refusal = await this.#logIn(request, credentials)
+    if (refusal !== undefined) return refusal
+    // What is asked again under one key is the first message of its session each time.
+    const id = hasKey(request) ? 1 : this.#nextId++
+    const topic = topics.length === 0 ? '' : `"topic":${JSON.stringify(topics[0])},`
+    const isRetained = retain !== undefined && retain !== 'false'
+    const about = `${topic}${isRetained ? '"retain":true,' : ''}`
+    const opening = `{"command":"ACTIVITY_MESSAGE","id":${id},${about}"activity":`
+    // A byte order mark, as Windows editors write it, is only valid at the start of a text.
+    const json = body.subarray(0, 3).equals(byteOrderMark) ? body.subarray(3) : body
+    const line = Buffer.concat([Buffer.from(opening), json, Buffer.from('}')])
+    const told = await this.#ask(line)
+    // Only this server knows this session, and it has nothing under that number.
+    if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
+    // The server moves its clients when it leaves, also those that wait for an answer.
+    if (told === undefined || told.command === 'REDIRECT') return { code: 503, text: unknownFate }
+    const rejection = refusalOf(told)
+    if (rejection !== undefined) return rejection
+    const place = placeOf(told)
+    const message = { line, topic: topics[0], isRetained }
+    if (hasKey(request) && !isSameMessage(this.#log, message, this.#publisher!, place?.index))
+      return { code: 422, text: reusedKey }
+    return jsonAnswer(place ?? { repeated: true })
+  }
+
+  /** The connection is gone. */
+  end(): void {
+    this.#client?.leave()
+  }
+
+  async #logIn(request: IncomingMessage, credentials: Credentials): Promise<HttpAnswer | undefined> {
+    const token = hasKey(request)
+      ? sessionOfKey(credentials, String(request.headers['idempotency-key']))
+      : undefined
+    const key = JSON.stringify([credentials, token])
+    if (this.#client?.isOver === false && key === this.#key) return undefined
+    this.#client?.leave()
+    this.#key = key
+    this.#client = new HttpClient(request, {
+      onLines: (lines) => {
+        for (const line of lines.toString().trimEnd().split('\n')) this.#told(JSON.parse(line) as Answered)
+      },
+      onEnd: () => this.#hear?.(undefined),
+      unsentBytes: () => 0,
+    })
+    this.#open(this.#client)
+    const login = {
+      command: 'LOGIN',
+      ...credentials,
+      features: ['ack', 'topics', 'places', 'refusals'],
+      ...resumeOf(credentials, token),
+    }
+    const told = await this.#ask(Buffer.from(JSON.stringify(login)))
+    if (told === undefined)
+      return { code: 503, text: 'the server is shutting down: the message was not published\n' }
+    this.#nextId = told.expect ?? 1
+    this.#publisher = told.publisher
+    return refusalOf(told)
+  }
+
+  /** Undefined: no answer will come. */
+  #ask(line: Buffer): Promise<Answered | undefined> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        this.#hear?.(undefined)
+        // An answer that comes late must not be taken for that of the next question.
+        this.#client?.leave()
+      }, answerWithinMs)
+      this.#hear = (told) => {
+        this.#hear = undefined
+        clearTimeout(timer)
+        resolve(told)
+      }
+      this.#client!.say(line)
+    })
+  }
+
+  #told(told: Answered): void {
+    if (told.command === 'PING') this.#client?.sayCommand({ command: 'PONG' })
+    else this.#hear?.(told)
+  }
+}
+
+/** Of the message that was asked about; undefined: it was logged too long ago. */
+function placeOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'count'> | undefined {
+  const last = places.at(-1)
+  if (last === undefined || last.id + last.count - 1 !== id) return undefined
+  return { epoch: last.epoch, index: last.index + last.count - 1, timestamp: last.timestamp + last.count - 1 }
+}
+
+const hasKey = ({ headers }: IncomingMessage): boolean => headers['idempotency-key'] !== undefined
+
+function resumeOf({ username }: Credentials, token: SessionToken | undefined): object {
+  if (token === undefined) return {}
+  const publisher = publisherOf(sessionIdOf(token, username, nodePlatform), undefined)
+  return { resume: { session: token, publisher, lineage: [] }, placedUpTo: 0 }
+}
