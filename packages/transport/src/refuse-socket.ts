@@ -51,3 +51,6 @@ function sayAndEnd(socket: Socket, words: string | Buffer): void {
   // What still comes in is thrown away: unread, it would make the system reset the connection, and our words with it.
   socket.resume()
 }
+
+/** One for all: a function made where it is needed keeps all that was in reach there for as long as the socket lives. */
+export const ignoreError = (): void => undefined

@@ -15,29 +15,22 @@ import {
   type TlsIdentity,
   TurnShare,
 } from '@jwp/lines'
-import { firstByteTimeoutMs, maxTokenBytes } from '@jwp/protocol'
+import { maxTokenBytes } from '@jwp/protocol'
 import { acceptLink } from './accept-link.js'
 import type { AddressRanges } from './address-ranges.js'
-import { Admission, type AdmissionLimits } from './admission.js'
-import { awaitFirstBytes } from './await-first-bytes.js'
-import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
-import { FullPools } from './full-pools.js'
+import type { AdmissionLimits } from './admission.js'
+import type { Dialect } from './first-bytes.js'
 import { hasPassedProxy } from './http-access.js'
 import { failRequest, HttpGate } from './http-gate.js'
 import type { Link, LinkLimits } from './link.js'
 import { defaultLinkLimits } from './net-link.js'
-import { isProxyHeader } from './proxy-header.js'
-import { noTlsHere, refuseSocket, type Refusal } from './refuse-socket.js'
-import {
-  flawOfPeer,
-  TlsHandshakes,
-  type HandshakeLimits,
-  type TlsHandshakeHandlers,
-} from './tls-handshakes.js'
+import { PortAdmission } from './port-admission.js'
+import { ProtocolDetection } from './protocol-detection.js'
+import { ignoreError, refuseSocket } from './refuse-socket.js'
+import type { HandshakeLimits } from './tls-handshakes.js'
 import { SharedTextFrame } from './web-socket-frame.js'
 import { WebSocketFraming } from './web-socket-framing.js'
 import { answerHandshake, asksForWebSocket } from './web-socket-handshake.js'
-import { headerWithinMs, takeProxyHeader } from './take-proxy-header.js'
 import { pingOften } from './web-socket-pings.js'
 
 export interface SharedPortHandlers {
@@ -102,24 +95,6 @@ const defaultHttpTimeouts = {
   connectionsCheckingInterval: 5_000,
 }
 
-/**
- * Connections that are not admitted, and hear why or may yet turn out to be links: so many at most, and an eighth of the files
- * that are kept for links. Further ones are closed without a word, or the oldest are for those that may be links.
- */
-const mostInLobby = 64
-/** They have to say something within this time, and to take our answer in, in milliseconds. */
-const turnAwayWithinMs = 1_000
-
-/** The client library takes `not decided` for what it is: no judgement on the client. */
-const busy = (info: string): Refusal => ({
-  command: 'LOGIN_FAILED',
-  status: '503 Service Unavailable',
-  info: `not decided: ${info}`,
-})
-
-/** One for all: a function made where it is needed keeps all that was in reach there for as long as the socket lives. */
-const ignore = (): void => undefined
-
 const socketOptions = {
   allowHalfOpen: true,
   noDelay: true,
@@ -135,35 +110,29 @@ export class SharedPort {
   readonly #handlers: SharedPortHandlers
   readonly #options: SharedPortOptions
   readonly #sockets = new Set<Socket>()
-  /** Connections whose protocol is not known yet. */
-  readonly #undecided = new Set<Socket>()
-  readonly #admission: Admission | undefined
-  /**
-   * Connections that were refused and are about to learn why, or links that are not authenticated yet. The oldest is
-   * first.
-   */
-  readonly #lobby = new Set<Socket>()
-  readonly #lobbyPlaces: number
-  /**
-   * Connections that were refused as clients, by `nameOf`, and why: links and health checks come through the lobby.
-   */
-  readonly #noClients = new Map<string, string>()
-  /** Links that have proved that they are ours, by `nameOf`. */
-  readonly #proved = new Set<string>()
-  readonly #fullPools = new FullPools()
+  readonly #admission: PortAdmission
+  readonly #detection: ProtocolDetection
   /** Clients and HTTP are read in these; links are not. */
   readonly #turns = new TurnShare()
   /** For all clients with a WebSocket. */
   readonly #textFrame = new SharedTextFrame()
-  /** Undefined: TLS is not spoken. */
-  readonly #tls: TlsHandshakes | undefined
 
   private constructor(options: SharedPortOptions, handlers: SharedPortHandlers) {
     this.#options = options
     this.#handlers = handlers
-    this.#admission = options.admission && new Admission(options.admission)
-    const reserve = options.admission?.unauthenticated?.reserve
-    this.#lobbyPlaces = Math.max(2, Math.min(mostInLobby, Math.floor((reserve ?? Infinity) / 8)))
+    this.#admission = new PortAdmission(options.admission, {
+      hasTls: options.tls !== undefined,
+      onAdmitted: (socket) => this.#detection.detect(socket),
+      awaitDialect: (socket, onKnown) => this.#detection.awaitDialect(socket, onKnown),
+      onFull: (info) => handlers.onFull?.(info),
+    })
+    this.#detection = new ProtocolDetection({
+      ...options,
+      admission: this.#admission,
+      handOver: (socket, dialect, flaw) => this.#handOver(socket, dialect, flaw),
+      refuse: (socket, dialect, info) => this.#refuse(socket, dialect, info),
+      contain: (socket, handle) => this.#contain(socket, handle),
+    })
     // Without a listener for 'upgrade', every version of Node treats an Upgrade header as part of an ordinary request. So
     // a client that offers h2c (Java, curl --http2) is answered over HTTP/1.1, and WebSockets begin in the same handler.
     this.#http = createHttpServer(
@@ -188,19 +157,6 @@ export class SharedPort {
     )
     // It never listens itself, and only this makes it enforce its timeouts.
     this.#http.emit('listening')
-    if (options.tls !== undefined) {
-      const handshakes: TlsHandshakeHandlers = {
-        onSecure: (socket) => {
-          this.#awaitDialect(socket, (dialect) => {
-            this.#handOver(socket, dialect, dialect === 'net-ipc' ? flawOfPeer(socket) : undefined)
-          })
-        },
-        onFull: (pool) => {
-          this.#reportFull(pool)
-        },
-      }
-      this.#tls = new TlsHandshakes(options.tls, handshakes, options.handshakes)
-    }
     this.#server = createServer(socketOptions, (socket) => {
       this.#meet(socket)
     })
@@ -241,23 +197,21 @@ export class SharedPort {
    * @param isStream the answer goes on until the other end goes
    */
   admitAsClient(request: IncomingMessage, response: ServerResponse, isStream: boolean): string | undefined {
-    const refusal = this.#whyNoClient(request.socket)
+    const refusal = this.#admission.whyNoClient(request.socket)
     if (refusal !== undefined) return refusal.info
-    response.once('close', () => {
-      this.#admission?.clientLeft()
-    })
+    response.once('close', this.#admission.clientLeft)
     if (isStream) (request.socket as unknown as HttpGate).answersWithoutEnd()
     return undefined
   }
 
   /** Shown from now on. Only where TLS is spoken already. */
   renewTls(identity: TlsIdentity): void {
-    this.#tls?.renew(identity)
+    this.#detection.tls?.renew(identity)
   }
 
   /** For connections that come from now on. */
   limit(limits: Partial<AdmissionLimits>): void {
-    this.#admission?.limit(limits)
+    this.#admission.limit(limits)
   }
 
   /** Stops listening; open connections live on. */
@@ -276,7 +230,7 @@ export class SharedPort {
   async drain(limitMs: number): Promise<void> {
     this.#server.close()
     this.#http.closeIdleConnections()
-    for (const socket of this.#undecided) socket.destroy()
+    this.#detection.closeUndecided()
     if (this.#sockets.size > 0) {
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, limitMs)
@@ -298,187 +252,8 @@ export class SharedPort {
     socket.once('close', () => {
       this.#sockets.delete(socket)
     })
-    if (this.#options.proxies?.has(hostOf(socket)) === true) this.#meetProxy(socket)
-    else this.#admit(socket)
-  }
-
-  /** Whose connection it is shows only behind the header. */
-  #meetProxy(socket: Socket): void {
-    const proxy = hostOf(socket)
-    this.#undecided.add(socket)
-    const decided = (): void => void this.#undecided.delete(socket)
-    socket.once('close', decided)
-    const { firstByteTimeoutMs: withinMs = headerWithinMs } = this.#options
-    takeProxyHeader(socket, withinMs, {
-      onTaken: () => {
-        decided()
-        this.#admit(socket)
-      },
-      onAbsent: () => {
-        this.#reportFull(`${proxy} is in --proxy-protocol-from, and has sent no PROXY protocol header`)
-        this.#awaitDialect(socket, (dialect) => {
-          const info = `this server requires a PROXY protocol header from ${proxy}`
-          this.#refuse(socket, dialect, info)
-        })
-      },
-      onBroken: (info) => {
-        this.#reportFull(`${proxy} sent an invalid PROXY protocol header (${info})`)
-      },
-    })
-  }
-
-  #admit(socket: Socket): void {
-    const admission = this.#admission
-    if (admission === undefined) return this.#begin(socket)
-    const host = hostOf(socket)
-    // A socket that is closed has no name any more.
-    const name = nameOf(socket)
-    const verdict = admission.opened(host, performance.now())
-    socket.once('close', () => {
-      this.#noClients.delete(name)
-      admission.closed(host, performance.now(), this.#proved.delete(name))
-    })
-    if (verdict.ok) {
-      if (verdict.waitMs === 0) this.#begin(socket)
-      else this.#beginLater(socket, verdict.waitMs)
-      return
-    }
-    this.#reportFull(verdict.pool)
-    if (verdict.mayBeLink === true) this.#mayBeLink(socket, verdict.info)
-    else this.#turnAway(socket, verdict.info)
-  }
-
-  #reportFull(pool: string): void {
-    const words = this.#fullPools.turnedAway(pool, performance.now())
-    if (words !== undefined) this.#handlers.onFull?.(words)
-  }
-
-  /** A link is let in, and so is HTTP: how we are is asked most when we are full. Both speak at once, so the oldest goes if there are too many. */
-  #mayBeLink(socket: Socket, info: string): void {
-    const [oldest] = this.#lobby
-    if (this.#lobby.size >= this.#lobbyPlaces) this.#leaveLobby(oldest!).destroy()
-    this.#noClients.set(nameOf(socket), info)
-    this.#enterLobby(socket)
-    this.#begin(socket)
-  }
-
-  #enterLobby(socket: Socket): void {
-    this.#lobby.add(socket)
-    socket.once('close', () => {
-      this.#lobby.delete(socket)
-    })
-  }
-
-  #leaveLobby(socket: Socket): Socket {
-    this.#lobby.delete(socket)
-    return socket
-  }
-
-  /** A client that connects too fast is not read before its turn, and so slows down by itself. */
-  #beginLater(socket: Socket, waitMs: number): void {
-    socket.on('error', ignore)
-    const timer = setTimeout(() => {
-      this.#begin(socket)
-    }, waitMs)
-    socket.once('close', () => {
-      clearTimeout(timer)
-    })
-  }
-
-  /**
-   * With a reason, if the peer speaks at once, without TLS, and few others are being refused: answering must not cost
-   * what the limit saves.
-   */
-  #turnAway(socket: Socket, info: string): void {
-    if (this.#tls !== undefined || this.#lobby.size >= this.#lobbyPlaces) {
-      socket.on('error', ignore)
-      socket.destroy()
-      return
-    }
-    this.#enterLobby(socket)
-    const timer = setTimeout(() => socket.destroy(), turnAwayWithinMs)
-    socket.once('close', () => {
-      clearTimeout(timer)
-    })
-    this.#awaitDialect(socket, (dialect) => {
-      // A server would take words for a final no.
-      if (dialect === 'net-ipc') socket.destroy()
-      else refuseSocket(socket, dialect, busy(info))
-    })
-  }
-
-  #begin(socket: Socket): void {
-    const tls = this.#tls
-    if (tls === undefined) this.#meetPlain(socket)
-    else {
-      this.#awaitFirstBytes(
-        socket,
-        (first) => {
-          if (isProxyHeader(first)) return 'proxied'
-          if (isTls(first) === false) return dialectOf(first)
-          return isWholeTlsRecord(first) ? 'tls' : undefined
-        },
-        (told) => {
-          if (told === 'proxied') this.#refuseProxy(socket)
-          else if (told === 'tls') tls.take(socket, this.#admission?.isTrusted(hostOf(socket)) === true)
-          else this.#refuse(socket, told, 'this server speaks TLS only: connect with TLS')
-        },
-      )
-    }
-  }
-
-  #meetPlain(socket: Socket): void {
-    this.#awaitFirstBytes(
-      socket,
-      (first) => {
-        if (isProxyHeader(first)) return 'proxied'
-        const dialect = dialectOf(first)
-        if (dialect !== 'write-utf' || isTls(first) === false) return dialect
-        // As a message it would be a long one, so more of it is on its way.
-        return isTlsForSure(first) ? 'tls' : first.length < 3 ? undefined : dialect
-      },
-      (told) => {
-        if (told === 'proxied') this.#refuseProxy(socket)
-        else if (told === 'tls') noTlsHere(socket)
-        else this.#handOver(socket, told, undefined)
-      },
-    )
-  }
-
-  /** Who is not known as a proxy could claim any address. */
-  #refuseProxy(socket: Socket): void {
-    const from = hostOf(socket)
-    // It was reset before we saw its address, as health checks of proxies are: nothing says that it is a stranger.
-    if (from === '') return void socket.destroy()
-    this.#reportFull(`${from} has sent a PROXY protocol header, and is not in --proxy-protocol-from`)
-    this.#refuse(socket, 'lines', `this server does not accept a PROXY protocol header from ${from}`)
-  }
-
-  #awaitDialect(socket: Socket, onTold: (dialect: Dialect) => void): void {
-    this.#awaitFirstBytes(socket, dialectOf, onTold)
-  }
-
-  #awaitFirstBytes<Told extends string>(
-    socket: Socket,
-    tell: (first: Buffer) => Told | Dialect | undefined,
-    onTold: (told: Told | Dialect) => void,
-  ): void {
-    this.#undecided.add(socket)
-    const timer = setTimeout(() => socket.destroy(), this.#options.firstByteTimeoutMs ?? firstByteTimeoutMs)
-    const decided = (): void => {
-      this.#undecided.delete(socket)
-      clearTimeout(timer)
-    }
-    socket.once('close', decided)
-    // Until the socket has an owner, its errors are ignored.
-    socket.on('error', ignore)
-    awaitFirstBytes(socket, tell, (told) => {
-      socket.off('close', decided)
-      decided()
-      this.#contain(socket, () => {
-        onTold(told)
-      })
-    })
+    if (this.#options.proxies?.has(hostOf(socket)) === true) this.#detection.readProxyHeader(socket)
+    else this.#admission.admit(socket)
   }
 
   #contain(socket: Socket, handle: () => void): void {
@@ -508,8 +283,8 @@ export class SharedPort {
             this.#handlers.onLink(link)
           },
           () => {
-            this.#tls?.proved(host)
-            this.#linkProved(name)
+            this.#detection.tls?.proved(host)
+            this.#admission.linkProved(name)
           },
         )
         return
@@ -519,21 +294,11 @@ export class SharedPort {
         return
       case 'lines':
       case 'write-utf': {
-        const refusal = this.#whyNoClient(socket)
+        const refusal = this.#admission.whyNoClient(socket)
         if (refusal === undefined) this.#takeClient(socket, { dialect })
         else refuseSocket(socket, dialect, refusal)
       }
     }
-  }
-
-  /** A client has come. Call `#takeClient` in the same turn if there is no reason against it. */
-  #whyNoClient(socket: Socket): Refusal | undefined {
-    const noClients = this.#noClients.get(nameOf(socket))
-    if (noClients !== undefined) return busy(noClients)
-    const verdict = this.#admission?.clientCame() ?? { ok: true }
-    if (verdict.ok) return undefined
-    this.#reportFull(verdict.pool)
-    return busy(verdict.info)
   }
 
   #takeClient(
@@ -541,9 +306,7 @@ export class SharedPort {
     options: Pick<LineConnectionOptions, 'dialect' | 'framing'>,
     isProxied = false,
   ): void {
-    socket.once('close', () => {
-      this.#admission?.clientLeft()
-    })
+    socket.once('close', this.#admission.clientLeft)
     const { maxLineBytes } = this.#options
     const connection = new LineConnection(socket, {
       ...options,
@@ -557,7 +320,7 @@ export class SharedPort {
 
   /** An HTTP request asks for a WebSocket. */
   #upgrade(request: IncomingMessage, socket: Socket): void {
-    socket.on('error', ignore)
+    socket.on('error', ignoreError)
     if (socket.destroyed) return
     const answer = answerHandshake(request)
     const info = typeof answer === 'string' ? this.#handlers.whyNoWebSocket?.(request) : undefined
@@ -565,7 +328,7 @@ export class SharedPort {
       typeof answer !== 'string'
         ? answer
         : info === undefined
-          ? this.#whyNoClient(socket)
+          ? this.#admission.whyNoClient(socket)
           : { status: '403 Forbidden' as const, info }
     if (refusal !== undefined) return refuseSocket(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
     socket.write(answer as string)
@@ -576,15 +339,6 @@ export class SharedPort {
       { dialect: 'lines', framing },
       hasPassedProxy(request, [socket.localPort, this.#options.advertisedPort]),
     )
-  }
-
-  /** An authenticated link is not counted as unauthenticated, and is not pushed out by others. */
-  #linkProved(name: string): void {
-    this.#noClients.delete(name)
-    for (const socket of this.#lobby) if (nameOf(socket) === name) this.#lobby.delete(socket)
-    if (this.#admission === undefined || this.#proved.has(name)) return
-    this.#proved.add(name)
-    this.#admission.proved()
   }
 
   #refuse(socket: Socket, dialect: Dialect, info: string): void {

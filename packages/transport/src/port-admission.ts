@@ -1,0 +1,165 @@
+/** Applies a port's connection limits to its sockets: lets them in, delays them, or rejects them with a reason. */
+import type { Socket } from 'node:net'
+import { hostOf, nameOf } from '@jwp/lines'
+import { Admission, type AdmissionLimits } from './admission.js'
+import type { Dialect } from './first-bytes.js'
+import { FullPools } from './full-pools.js'
+import { ignoreError, refuseSocket, type Refusal } from './refuse-socket.js'
+
+export interface PortAdmissionNeeds {
+  readonly hasTls: boolean
+  readonly onAdmitted: (socket: Socket) => void
+  readonly awaitDialect: (socket: Socket, onKnown: (dialect: Dialect) => void) => void
+  /** For the log, at most once a minute for each limit. */
+  readonly onFull: (info: string) => void
+}
+
+/**
+ * Connections that are not admitted, and hear why or may yet turn out to be links: so many at most, and an eighth of the files
+ * that are kept for links. Further ones are closed without a word, or the oldest are for those that may be links.
+ */
+const mostInLobby = 64
+
+/** They have to say something within this time, and to take our answer in, in milliseconds. */
+const turnAwayWithinMs = 1_000
+
+/** The client library takes `not decided` for what it is: no judgement on the client. */
+const busy = (info: string): Refusal => ({
+  command: 'LOGIN_FAILED',
+  status: '503 Service Unavailable',
+  info: `not decided: ${info}`,
+})
+
+export class PortAdmission {
+  readonly #needs: PortAdmissionNeeds
+  readonly #admission: Admission | undefined
+  /**
+   * Connections that were refused and are about to learn why, or links that are not authenticated yet. The oldest is
+   * first.
+   */
+  readonly #lobby = new Set<Socket>()
+  readonly #lobbyPlaces: number
+  /**
+   * Connections that were refused as clients, by `nameOf`, and why: links and health checks come through the lobby.
+   */
+  readonly #noClients = new Map<string, string>()
+  /** Links that have proved that they are ours, by `nameOf`. */
+  readonly #proved = new Set<string>()
+  readonly #fullPools = new FullPools()
+
+  constructor(limits: AdmissionLimits | undefined, needs: PortAdmissionNeeds) {
+    this.#needs = needs
+    this.#admission = limits && new Admission(limits)
+    const reserve = limits?.unauthenticated?.reserve
+    this.#lobbyPlaces = Math.max(2, Math.min(mostInLobby, Math.floor((reserve ?? Infinity) / 8)))
+  }
+
+  limit(limits: Partial<AdmissionLimits>): void {
+    this.#admission?.limit(limits)
+  }
+
+  isTrusted(socket: Socket): boolean {
+    return this.#admission?.isTrusted(hostOf(socket)) === true
+  }
+
+  readonly clientLeft = (): void => this.#admission?.clientLeft()
+
+  admit(socket: Socket): void {
+    const admission = this.#admission
+    if (admission === undefined) return this.#needs.onAdmitted(socket)
+    const host = hostOf(socket)
+    // A socket that is closed has no name any more.
+    const name = nameOf(socket)
+    const verdict = admission.opened(host, performance.now())
+    socket.once('close', () => {
+      this.#noClients.delete(name)
+      admission.closed(host, performance.now(), this.#proved.delete(name))
+    })
+    if (verdict.ok) {
+      if (verdict.waitMs === 0) this.#needs.onAdmitted(socket)
+      else this.#beginLater(socket, verdict.waitMs)
+      return
+    }
+    this.report(verdict.pool)
+    if (verdict.mayBeLink === true) this.#mayBeLink(socket, verdict.info)
+    else this.#turnAway(socket, verdict.info)
+  }
+
+  report(pool: string): void {
+    const words = this.#fullPools.turnedAway(pool, performance.now())
+    if (words !== undefined) this.#needs.onFull(words)
+  }
+
+  /** A link is let in, and so is HTTP: how we are is asked most when we are full. Both speak at once, so the oldest goes if there are too many. */
+  #mayBeLink(socket: Socket, info: string): void {
+    const [oldest] = this.#lobby
+    if (this.#lobby.size >= this.#lobbyPlaces) this.#leaveLobby(oldest!).destroy()
+    this.#noClients.set(nameOf(socket), info)
+    this.#enterLobby(socket)
+    this.#needs.onAdmitted(socket)
+  }
+
+  #enterLobby(socket: Socket): void {
+    this.#lobby.add(socket)
+    socket.once('close', () => {
+      this.#lobby.delete(socket)
+    })
+  }
+
+  #leaveLobby(socket: Socket): Socket {
+    this.#lobby.delete(socket)
+    return socket
+  }
+
+  /** A client that connects too fast is not read before its turn, and so slows down by itself. */
+  #beginLater(socket: Socket, waitMs: number): void {
+    socket.on('error', ignoreError)
+    const timer = setTimeout(() => {
+      this.#needs.onAdmitted(socket)
+    }, waitMs)
+    socket.once('close', () => {
+      clearTimeout(timer)
+    })
+  }
+
+  /**
+   * With a reason, if the peer speaks at once, without TLS, and few others are being refused: answering must not cost
+   * what the limit saves.
+   */
+  #turnAway(socket: Socket, info: string): void {
+    if (this.#needs.hasTls || this.#lobby.size >= this.#lobbyPlaces) {
+      socket.on('error', ignoreError)
+      socket.destroy()
+      return
+    }
+    this.#enterLobby(socket)
+    const timer = setTimeout(() => socket.destroy(), turnAwayWithinMs)
+    socket.once('close', () => {
+      clearTimeout(timer)
+    })
+    this.#needs.awaitDialect(socket, (dialect) => {
+      // A server would take words for a final no.
+      if (dialect === 'net-ipc') socket.destroy()
+      else refuseSocket(socket, dialect, busy(info))
+    })
+  }
+
+  /** A client has come. Unless it is refused, it counts until `clientLeft`. */
+  whyNoClient(socket: Socket): Refusal | undefined {
+    const noClients = this.#noClients.get(nameOf(socket))
+    if (noClients !== undefined) return busy(noClients)
+    const verdict = this.#admission?.clientCame() ?? { ok: true }
+    if (verdict.ok) return undefined
+    this.report(verdict.pool)
+    return busy(verdict.info)
+  }
+
+  /** An authenticated link is not counted as unauthenticated, and is not pushed out by others. */
+  linkProved(name: string): void {
+    this.#noClients.delete(name)
+    for (const socket of this.#lobby) if (nameOf(socket) === name) this.#lobby.delete(socket)
+    if (this.#admission === undefined || this.#proved.has(name)) return
+    this.#proved.add(name)
+    this.#admission.proved()
+  }
+}

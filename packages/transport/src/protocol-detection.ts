@@ -1,0 +1,148 @@
+/** Finds out what a new connection speaks, through the PROXY protocol and TLS, and puts its first bytes back. */
+import type { Socket } from 'node:net'
+import { hostOf, type TlsIdentity } from '@jwp/lines'
+import { firstByteTimeoutMs } from '@jwp/protocol'
+import { awaitFirstBytes } from './await-first-bytes.js'
+import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
+import type { PortAdmission } from './port-admission.js'
+import { isProxyHeader } from './proxy-header.js'
+import { ignoreError, noTlsHere } from './refuse-socket.js'
+import { headerWithinMs, takeProxyHeader } from './take-proxy-header.js'
+import { flawOfPeer, TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
+
+export interface ProtocolDetectionNeeds {
+  readonly tls?: TlsIdentity | undefined
+  readonly handshakes?: HandshakeLimits | undefined
+  readonly firstByteTimeoutMs?: number
+  readonly admission: Pick<PortAdmission, 'admit' | 'isTrusted' | 'report'>
+  /** @param flaw why the peer's certificate is not one of this cluster */
+  readonly handOver: (socket: Socket, dialect: Dialect, flaw: string | undefined) => void
+  readonly refuse: (socket: Socket, dialect: Dialect, info: string) => void
+  /** Closes the socket if `handle` throws. */
+  readonly contain: (socket: Socket, handle: () => void) => void
+}
+
+export class ProtocolDetection {
+  readonly #needs: ProtocolDetectionNeeds
+  /** Connections whose protocol is not known yet. */
+  readonly #undecided = new Set<Socket>()
+  /** Undefined: TLS is not spoken. */
+  readonly tls: TlsHandshakes | undefined
+
+  constructor(needs: ProtocolDetectionNeeds) {
+    this.#needs = needs
+    const onSecure = (socket: Parameters<typeof flawOfPeer>[0]): void =>
+      this.awaitDialect(socket, (dialect) =>
+        needs.handOver(socket, dialect, dialect === 'net-ipc' ? flawOfPeer(socket) : undefined),
+      )
+    const onFull = (pool: string): void => needs.admission.report(pool)
+    this.tls = needs.tls && new TlsHandshakes(needs.tls, { onSecure, onFull }, needs.handshakes)
+  }
+
+  closeUndecided(): void {
+    for (const socket of this.#undecided) socket.destroy()
+  }
+
+  /** Whose connection it is shows only behind the header. */
+  readProxyHeader(socket: Socket): void {
+    const proxy = hostOf(socket)
+    this.#undecided.add(socket)
+    const decided = (): void => void this.#undecided.delete(socket)
+    socket.once('close', decided)
+    const { firstByteTimeoutMs: withinMs = headerWithinMs } = this.#needs
+    takeProxyHeader(socket, withinMs, {
+      onTaken: () => {
+        decided()
+        this.#needs.admission.admit(socket)
+      },
+      onAbsent: () => {
+        this.#needs.admission.report(
+          `${proxy} is in --proxy-protocol-from, and has sent no PROXY protocol header`,
+        )
+        this.awaitDialect(socket, (dialect) => {
+          const info = `this server requires a PROXY protocol header from ${proxy}`
+          this.#needs.refuse(socket, dialect, info)
+        })
+      },
+      onBroken: (info) => {
+        this.#needs.admission.report(`${proxy} sent an invalid PROXY protocol header (${info})`)
+      },
+    })
+  }
+
+  detect(socket: Socket): void {
+    const tls = this.tls
+    if (tls === undefined) this.#meetPlain(socket)
+    else {
+      this.#awaitFirstBytes(
+        socket,
+        (first) => {
+          if (isProxyHeader(first)) return 'proxied'
+          if (isTls(first) === false) return dialectOf(first)
+          return isWholeTlsRecord(first) ? 'tls' : undefined
+        },
+        (told) => {
+          if (told === 'proxied') this.#refuseProxy(socket)
+          else if (told === 'tls') tls.take(socket, this.#needs.admission.isTrusted(socket))
+          else this.#needs.refuse(socket, told, 'this server speaks TLS only: connect with TLS')
+        },
+      )
+    }
+  }
+
+  #meetPlain(socket: Socket): void {
+    this.#awaitFirstBytes(
+      socket,
+      (first) => {
+        if (isProxyHeader(first)) return 'proxied'
+        const dialect = dialectOf(first)
+        if (dialect !== 'write-utf' || isTls(first) === false) return dialect
+        // As a message it would be a long one, so more of it is on its way.
+        return isTlsForSure(first) ? 'tls' : first.length < 3 ? undefined : dialect
+      },
+      (told) => {
+        if (told === 'proxied') this.#refuseProxy(socket)
+        else if (told === 'tls') noTlsHere(socket)
+        else this.#needs.handOver(socket, told, undefined)
+      },
+    )
+  }
+
+  /** Who is not known as a proxy could claim any address. */
+  #refuseProxy(socket: Socket): void {
+    const from = hostOf(socket)
+    // It was reset before we saw its address, as health checks of proxies are: nothing says that it is a stranger.
+    if (from === '') return void socket.destroy()
+    this.#needs.admission.report(
+      `${from} has sent a PROXY protocol header, and is not in --proxy-protocol-from`,
+    )
+    this.#needs.refuse(socket, 'lines', `this server does not accept a PROXY protocol header from ${from}`)
+  }
+
+  awaitDialect(socket: Socket, onTold: (dialect: Dialect) => void): void {
+    this.#awaitFirstBytes(socket, dialectOf, onTold)
+  }
+
+  #awaitFirstBytes<Told extends string>(
+    socket: Socket,
+    tell: (first: Buffer) => Told | Dialect | undefined,
+    onTold: (told: Told | Dialect) => void,
+  ): void {
+    this.#undecided.add(socket)
+    const timer = setTimeout(() => socket.destroy(), this.#needs.firstByteTimeoutMs ?? firstByteTimeoutMs)
+    const decided = (): void => {
+      this.#undecided.delete(socket)
+      clearTimeout(timer)
+    }
+    socket.once('close', decided)
+    // Until the socket has an owner, its errors are ignored.
+    socket.on('error', ignoreError)
+    awaitFirstBytes(socket, tell, (told) => {
+      socket.off('close', decided)
+      decided()
+      this.#needs.contain(socket, () => {
+        onTold(told)
+      })
+    })
+  }
+}
