@@ -59,7 +59,10 @@ test('any bit that is wrong ends the journal in its last frame, and is damage in
 })
 
 test('a file that lost its frames while the other one has newer ones is damage', (t) => {
-  t.throws(() => numbersAfter(3, Buffer.alloc(0), second), { instanceOf: DamagedData, message: /write 4 / })
+  t.throws(() => numbersAfter(3, Buffer.alloc(0), second), {
+    instanceOf: DamagedData,
+    message: /journal record 4 /,
+  })
   t.throws(() => numbersAfter(3, first.subarray(0, 20), second), { instanceOf: DamagedData })
 })
 

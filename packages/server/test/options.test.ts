@@ -78,8 +78,8 @@ const table: readonly (readonly [options: object, says: string])[] = [
   [{ maxChildren: 0 }, 'maxChildren (--max-children): a whole number of servers, 1 or more, not 0'],
   [{ maxRate: '5' }, 'maxRate (--max-rate): a whole number of messages per second, 1 or more, not "5"'],
   [{ offline: 'some' }, 'offline (--offline): one of missed, all, none, not "some"'],
-  [{ secret: 12_345 }, 'secret (-ms): a text, not a number'],
-  [{ remote: { host: 'localhost' } }, 'remote.port (-rp) is needed'],
+  [{ secret: 12_345 }, 'secret (-ms): a string, not a number'],
+  [{ remote: { host: 'localhost' } }, 'remote.port (-rp) is required'],
   [{ remote: { host: 'localhost', port: 0 } }, 'remote.port (-rp): at least 1, not 0'],
   [{ data: { path: 'x', sync: 'off' } }, 'data.sync (--data-sync): true or false, not "off"'],
   [
@@ -89,7 +89,7 @@ const table: readonly (readonly [options: object, says: string])[] = [
   [{ name: '' }, 'name (--name): a non-empty string, not ""'],
   [{ name: 'n'.repeat(257) }, 'name (--name): a string of at most 256 characters, not "n'],
   [{ secret: 's'.repeat(1_025) }, 'secret (-ms): a string of at most 1024 characters, not a string'],
-  [{ data: {} }, 'data.path (--data) is needed'],
+  [{ data: {} }, 'data.path (--data) is required'],
   [
     { maxClients: 1, autoscale: { program: () => ({}), command: ' ' } },
     'autoscale.command (--autoscale-command): a shell command, not " "',
