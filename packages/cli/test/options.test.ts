@@ -118,7 +118,7 @@ for (const [name, option] of tunable) {
     process.env[option.env!] = ''
     t.is(await settings([]), option.default, 'an empty variable counts as none')
     // Any text may be a command, a file or a name.
-    if (!/^<(command|file|text|claim)>$/.test(option.kind.placeholder ?? '')) {
+    if (!/^<(command|file|file\|url|text|claim)>$/.test(option.kind.placeholder ?? '')) {
       process.env[option.env!] = 'nonsense'
       const { message } = await t.throwsAsync(settings([]))
       t.regex(

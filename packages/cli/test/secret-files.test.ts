@@ -39,7 +39,7 @@ test('a file that others may read or change keeps no secret', (t) => {
 test('what is no file with a secret says so', (t) => {
   t.throws(() => readSecretFile(fileWith(t, '')), { message: /is empty: expected a secret/ })
   t.throws(() => readSecretFile(fileWith(t, '\nsecond')), { message: /is empty: expected a secret/ })
-  t.throws(() => readSecretFile(fileWith(t, 'x'.repeat(20_000))), { message: /too long for a secret/ })
+  t.throws(() => readSecretFile(fileWith(t, 'x'.repeat(70_000))), { message: /too long for a secret/ })
   t.throws(() => readSecretFile('/nowhere/at/all'), { message: /cannot read the secret file .*ENOENT/ })
 })
 

@@ -41,7 +41,9 @@ class Bench extends Ground {
       stayed: (forMs: number) => this.told.push(`stayed ${forMs} ms`),
     },
     joinRequests: { orphaned: () => this.told.push('answer who asked us') },
-    takeovers: { sawStamp: (stamp = 0) => this.told.push(`stamp ${stamp}`) },
+    host: {
+      stamps: { sawStamp: (stamp = 0) => this.told.push(`stamp ${stamp}`), stampForChildren: () => ({}) },
+    },
     listeners: {
       parentFound: (found: ParentFound) => {
         this.found.push(found)

@@ -23,14 +23,20 @@ class Bench extends Ground {
       ...{ log: this.log, commit: this.commit, role: this.role, links: this.links, options: this.options },
       ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
       inSync: { awaitAck: (link) => this.owing.push(link) },
-      directory: { usersUpTo: () => [...this.users] },
-      presence: { tableAt: () => ({ users: [], homes: [] }) },
-      permissions: { rowsAt: () => [] },
-      retained: { rowsAt: () => [] },
+      host: {
+        tables: {
+          at: () => ({
+            users: [...this.users],
+            presence: { users: [], homes: [] },
+            access: [],
+            retained: [],
+            accounts: [],
+            audit: [],
+          }),
+        },
+      },
       networkLevel: this.networkLevel,
       levelGuard: { lets: () => true },
-      amendments: { rowsAt: () => [] },
-      auditTrail: { rowsAt: () => [] },
     })
     this.onChildLost = (child) => this.downlink.childLost(child)
   }

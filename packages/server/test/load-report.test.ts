@@ -1,6 +1,7 @@
 /** What an operator sees of the work of a server: topics, slow readers, and why the log is kept. */
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
+import { oldestBacklog } from '#dist/core/broker/presence/oldest-backlog.js'
 import { Retention } from '#dist/core/replication/log/retention.js'
 import { ann, CoreAtHand } from './support/core-at-hand.js'
 import { Ground } from './support/pieces.js'
@@ -81,10 +82,12 @@ test('the oldest entry is kept for whom it is owed, for a server that lags, or a
     ...{ time: ground.time, options: ground.options, log: ground.log, stable },
     commit: { applied: 3 },
     downlink: { sentToAll: () => Infinity },
-    presence: { rows: () => rows },
+    host: {
+      publishers: { backpressured: () => 0 },
+      tables: { oldestNeeded: () => oldestBacklog(rows, ground.options.limits.offline) },
+    },
     projections: { settle: () => undefined },
     persistence: { dropped: () => undefined },
-    slowedPublishers: () => 0,
   })
   t.is(retention.hold, undefined)
   ground.write(['a', 'a', 'a'])

@@ -30,7 +30,7 @@ function turnWithCounts() {
       get: (own, name: string) => (name in own ? own[name] : idle),
     },
   )
-  const chores = { beforeTraffic() {}, afterTraffic() {}, hasMore: false, areAtRest: true }
+  const housekeeping = { beforeTraffic() {}, afterTraffic() {}, hasMore: false, areAtRest: true }
   const fanOut = {
     flushes: 0,
     atMs: undefined as number | undefined,
@@ -38,7 +38,7 @@ function turnWithCounts() {
     nextDeadlineMs: () => fanOut.atMs,
   }
   Object.assign(rest, {
-    ...{ time, news, chores, fanOut },
+    ...{ time, news, housekeeping, fanOut },
     timedByTraffic: [fanOut],
     linkRouter: { tick: () => void counts.linkTicks++, nextDeadlineMs: () => due.linksAtMs },
     timed: [{ tick: () => void counts.ticks++, nextDeadlineMs: () => due.atMs }, fanOut],
@@ -54,7 +54,7 @@ function turnWithCounts() {
   turn.end()
   Object.assign(counts, { ticks: 0, ends: 0, linkTicks: 0 })
   fanOut.flushes = 0
-  return { turn, counts, due, time, news, chores, fanOut }
+  return { turn, counts, due, time, news, housekeeping, fanOut }
 }
 
 test('without news neither the end of the turn nor a heartbeat that is due calls the other pieces', (t) => {
@@ -96,7 +96,7 @@ test('now and then a quiet turn is a whole one all the same', (t) => {
   t.deepEqual(counts, { ticks: 1, ends: 1, linkTicks: 0 })
 })
 
-test('traffic is delivered, and moves its own deadlines, without the chores', (t) => {
+test('traffic is delivered, and moves its own deadlines, without the housekeeping', (t) => {
   const { turn, counts, news, fanOut } = turnWithCounts()
   news.noteTraffic()
   fanOut.atMs = 30
@@ -104,12 +104,12 @@ test('traffic is delivered, and moves its own deadlines, without the chores', (t
   t.deepEqual([fanOut.flushes, counts.ends, turn.nextDeadlineMs()], [1, 0, 30])
 })
 
-test('chores that wait for the log are done after traffic, until they rest', (t) => {
-  const { turn, counts, news, chores } = turnWithCounts()
-  chores.areAtRest = false
+test('housekeeping that wait for the log are done after traffic, until they rest', (t) => {
+  const { turn, counts, news, housekeeping } = turnWithCounts()
+  housekeeping.areAtRest = false
   news.note()
   turn.end()
-  chores.areAtRest = true
+  housekeeping.areAtRest = true
   for (let k = 0; k < 3; k++) {
     news.noteTraffic()
     turn.end()

@@ -39,15 +39,17 @@ class Bench extends Ground {
       ...{ options: this.options, demand: this.demand },
       calendar: { published: (publisher, n) => void this.published.push(named({ publisher, n })) },
       sequencer: { arrived: (publisher) => this.arrived.push(publisher) },
-      sessions: { isLocal: (publisher) => this.local.has(publisher) },
-      acknowledgements: {
-        held: ([publisher, firstN, count]) => {
-          for (let n = firstN; n < firstN + count; n++) this.held.push(named({ publisher, n }))
+      host: {
+        publishers: {
+          isLocal: (publisher) => this.local.has(publisher),
+          arrived: () => undefined,
+          held: ([publisher, firstN, count]) => {
+            for (let n = firstN; n < firstN + count; n++) this.held.push(named({ publisher, n }))
+          },
         },
       },
       receipts: this.receipts,
       levelGuard: { letsUp: () => true },
-      tracing: { arrived: () => undefined },
     })
     this.onChildLost = (child) => this.receipts.childLost(child)
   }

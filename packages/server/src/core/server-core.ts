@@ -20,10 +20,10 @@ import { inspectionOf, statusOf, type Inspection } from './status.js'
 import type { TurnNews } from './turn-news.js'
 import type { Users } from './broker/accounts/users.js'
 import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
-import { wire, type Wiring } from './wiring.js'
+import { createLayers, type Layers } from './layers.js'
 
 export class ServerCore implements Machine<ServerInput, ServerEffect> {
-  readonly #pieces: Wiring
+  readonly #pieces: Layers
   /** When we had asked to be woken: were we asleep? */
   #promisedMs: number | undefined
   /** As of the end of the last turn; to look for it costs more than most inputs. */
@@ -31,7 +31,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   #deadlineIsKnown = false
 
   constructor(options: ServerOptions, platform: Platform) {
-    this.#pieces = wire(options, platform)
+    this.#pieces = createLayers(options, platform)
   }
 
   handle(input: ServerInput, nowMs: number): readonly ServerEffect[] {

@@ -2,7 +2,7 @@
  * One turn: inputs are handled one by one, and then the turn ends. What came in during the turn leaves in one piece per
  * receiver, in the order of the steps below.
  */
-import type { Chores } from './broker/housekeeping.js'
+import type { Housekeeping } from './broker/housekeeping.js'
 import type { Acknowledgements } from './broker/publishing/acknowledgements.js'
 import type { CatchingUp } from './broker/sessions/catching-up.js'
 import type { FanOut } from './broker/delivery/fan-out.js'
@@ -43,7 +43,7 @@ export interface TurnNeeds {
   readonly timed: readonly Timed[]
   /** Those of them whose deadlines traffic can bring forward. The simulator tells when one is missing. */
   readonly timedByTraffic: readonly Timed[]
-  readonly chores: Pick<Chores, 'beforeTraffic' | 'afterTraffic' | 'hasMore' | 'areAtRest'>
+  readonly housekeeping: Pick<Housekeeping, 'beforeTraffic' | 'afterTraffic' | 'hasMore' | 'areAtRest'>
   readonly log: Pick<Log, 'runsBetween'>
   readonly queue: Pick<OutboundQueue, 'hasPublished'>
   readonly sequencer: Pick<Sequencer, 'order' | 'hasMore'>
@@ -69,10 +69,10 @@ export class Turn {
   #wantsAnother = false
   readonly #timedByNews: readonly Timed[]
   /** When the first of those wants to be called, as of the last whole turn. */
-  #choresDueMs = Infinity
+  #housekeepingDueMs = Infinity
   /** The same of the others, as of the last turn that brought anything. */
   #trafficDueMs = Infinity
-  /** As of the last whole turn, traffic alone gives the chores nothing to do. */
+  /** As of the last whole turn, traffic alone gives the housekeeping nothing to do. */
   #isAtRest = false
 
   constructor(needs: TurnNeeds) {
@@ -108,11 +108,14 @@ export class Turn {
   #othersDeadlineMs(): number {
     const { news, timed, timedByTraffic } = this.#needs
     if (news.has) return earliestOf(timed)
-    return Math.min(this.#choresDueMs, news.hasTraffic ? earliestOf(timedByTraffic) : this.#trafficDueMs)
+    return Math.min(
+      this.#housekeepingDueMs,
+      news.hasTraffic ? earliestOf(timedByTraffic) : this.#trafficDueMs,
+    )
   }
 
   end(): void {
-    const { time, news, timed, timedByTraffic, retention, chores, catchingUp } = this.#needs
+    const { time, news, timed, timedByTraffic, retention, housekeeping, catchingUp } = this.#needs
     const { membership, acknowledgements, persistence, leaving } = this.#needs
     let isWhole = news.has
     if (!isWhole && retention.isDue) {
@@ -122,12 +125,12 @@ export class Turn {
     }
     if (!isWhole && !news.hasTraffic && !this.#wantsAnother) {
       // How long an orphan waits follows the latencies that heartbeats measure.
-      if (!this.#isAtRest) this.#choresDueMs = earliestOf(this.#timedByNews)
+      if (!this.#isAtRest) this.#housekeepingDueMs = earliestOf(this.#timedByNews)
       return
     }
-    isWhole ||= !this.#isAtRest || time.nowMs >= this.#choresDueMs
+    isWhole ||= !this.#isAtRest || time.nowMs >= this.#housekeepingDueMs
     news.clear()
-    if (isWhole) chores.beforeTraffic()
+    if (isWhole) housekeeping.beforeTraffic()
     const hasAppliedNews = this.#carryTraffic()
     isWhole ||= hasAppliedNews || news.has
     if (isWhole) {
@@ -139,17 +142,17 @@ export class Turn {
     membership.tick()
     // At a root that may have moved the stable index, and no other turn need follow.
     acknowledgements.flush()
-    if (isWhole) chores.afterTraffic()
+    if (isWhole) housekeeping.afterTraffic()
     // What the steps above have changed is stored with this turn, not with the next.
     persistence.collect()
     if (isWhole) {
       // Last: gone only if really everything is safe.
       leaving.advance()
-      this.#isAtRest = chores.areAtRest && !catchingUp.isWaiting
-      this.#choresDueMs = earliestOf(this.#timedByNews)
+      this.#isAtRest = housekeeping.areAtRest && !catchingUp.isWaiting
+      this.#housekeepingDueMs = earliestOf(this.#timedByNews)
     }
     this.#trafficDueMs = earliestOf(timedByTraffic)
-    this.#wantsAnother = this.#hasMoreTraffic() || (isWhole && chores.hasMore)
+    this.#wantsAnother = this.#hasMoreTraffic() || (isWhole && housekeeping.hasMore)
   }
 
   /** @returns whether anything but activities was applied */

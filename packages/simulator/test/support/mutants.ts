@@ -619,7 +619,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'traffic does not move the deadline of a receipt',
-    file: 'server/dist/core/wiring.js',
+    file: 'server/dist/core/replication/create-replication.js',
     from: 'timedByTraffic: [sequencer, receipts,',
     to: 'timedByTraffic: [sequencer,',
     in: 'processes',

@@ -14,7 +14,7 @@ import type { Provisioning } from './placement/provisioning.js'
 import type { MembershipSweep } from './presence/membership-sweep.js'
 import type { RoleKeeper } from '../replication/tree/role.js'
 
-export interface ChoresNeeds {
+export interface HousekeepingNeeds {
   readonly role: Pick<RoleKeeper, 'isDraining' | 'isLeaving' | 'isOrphan'>
   readonly provisioning: Pick<Provisioning, 'advance'>
   readonly capacity: Pick<Capacity, 'advance' | 'waitingCount'>
@@ -28,10 +28,10 @@ export interface ChoresNeeds {
   readonly idleEnd: Pick<IdleEnd, 'advance' | 'isOn'>
 }
 
-export class Chores {
-  readonly #needs: ChoresNeeds
+export class Housekeeping {
+  readonly #needs: HousekeepingNeeds
 
-  constructor(needs: ChoresNeeds) {
+  constructor(needs: HousekeepingNeeds) {
     this.#needs = needs
   }
 

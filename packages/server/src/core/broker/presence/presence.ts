@@ -31,6 +31,7 @@ import {
   type Platform,
   type Timestamp,
 } from '@jwp/protocol'
+import type { PresenceChanges } from '../../replication/storage/store-change.js'
 import {
   durableOf,
   rowWithCursors,
@@ -40,13 +41,7 @@ import {
 import type { Directory } from '../accounts/directory.js'
 import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
 import { presenceEntryOf, type PresenceEntry } from './presence-entries.js'
-import {
-  overlaid,
-  PresenceSteps,
-  type PresenceChange,
-  type PresenceChanges,
-  type PresenceStep,
-} from './presence-steps.js'
+import { overlaid, PresenceSteps, type PresenceChange, type PresenceStep } from './presence-steps.js'
 import type { Log } from '../../replication/log/log.js'
 
 export interface PresenceNeeds {

@@ -7,12 +7,12 @@ import { inBatches, maxBatchBytes, countOf, type LogRun, type ServerMessageOf } 
 import type { Commit } from '../log/commit.js'
 import type { Log } from '../log/log.js'
 import { SnapshotParts } from '../log/snapshot-parts.js'
-import { tablesBelow, type TablesBelowNeeds } from '../log/tables-below.js'
+import { baseSnapshot, type BaseSnapshotNeeds } from '../log/base-snapshot.js'
 import type { ServerOptions } from '../../options.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>
 
-export interface BackupMessagesNeeds extends TablesBelowNeeds {
+export interface BackupMessagesNeeds extends BaseSnapshotNeeds {
   readonly log: Pick<Log, 'base' | 'baseline' | 'runsBetween'>
   readonly commit: Pick<Commit, 'applied'>
   readonly options: Pick<ServerOptions, 'limits'>
@@ -21,7 +21,7 @@ export interface BackupMessagesNeeds extends TablesBelowNeeds {
 /** Of now, even if the messages are taken later: runs and rows never change. */
 export function backupMessages(needs: BackupMessagesNeeds): Iterable<BackupMessage> {
   const { log, commit, options } = needs
-  const parts = new SnapshotParts(tablesBelow(needs), options.limits.snapshotRows)
+  const parts = new SnapshotParts(baseSnapshot(needs), options.limits.snapshotRows)
   // What is not applied yet may still be cut.
   const runs = [...log.runsBetween(log.base + 1, commit.applied)]
   return messagesOf(parts, runs, options.limits.batchEntries)

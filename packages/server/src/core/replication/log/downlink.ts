@@ -20,7 +20,7 @@ import type { Log } from './log.js'
 import type { StabilityDemand } from './stability-demand.js'
 import type { StableIndex } from './stable-index.js'
 import { SnapshotParts } from './snapshot-parts.js'
-import { tablesBelow, type TablesBelowNeeds } from './tables-below.js'
+import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 
 /** LOG messages to one child in one turn; a child far behind must not keep the others waiting. */
 const batchesPerTurn = 4
@@ -37,7 +37,7 @@ interface Cursor {
   sentCommit: LogIndex
 }
 
-export interface DownlinkNeeds extends TablesBelowNeeds {
+export interface DownlinkNeeds extends BaseSnapshotNeeds {
   readonly log: Pick<Log, 'last' | 'base' | 'runsBetween' | 'baseline'>
   readonly commit: Pick<Commit, 'index'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
@@ -131,7 +131,7 @@ export class Downlink implements TreeListener, LogFollower {
     const { log, options } = this.#needs
     // Children that attach together, as after a partition, share one copy of the tables.
     const same = [...this.#cursors.values()].find(({ snapshot }) => snapshot?.whole.index === log.base)
-    const whole = same?.snapshot?.whole ?? tablesBelow(this.#needs)
+    const whole = same?.snapshot?.whole ?? baseSnapshot(this.#needs)
     return new SnapshotParts(whole, options.limits.snapshotRows)
   }
 

@@ -1,7 +1,7 @@
 /**
  * What is a function of the applied log: the registered users, the connected users, the last number of each
  * publisher. The same everywhere at the same index. All are applied, cut, settled and restarted through one ordered
- * list in `wiring.ts`; a projection that leaves out one of these does not compile. Only what is called for every
+ * list that the host gives; a projection that leaves out one of these does not compile. Only what is called for every
  * message may be left out, so that it costs nothing where it would do nothing.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'

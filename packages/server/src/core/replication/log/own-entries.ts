@@ -16,7 +16,6 @@ import type {
 import { asPublisherId, EntryRun } from '@jwp/protocol'
 import type { LogProjection } from './log-projection.js'
 import type { Self } from '../../self.js'
-import type { FinishedMessage } from '../../broker/sessions/client-state.js'
 import type { Log } from './log.js'
 
 /** Of about 100 bytes each: an entry is not to be much longer than the longest activity. */
@@ -52,7 +51,11 @@ export class OwnEntries implements LogProjection {
     return n
   }
 
-  publishActivity({ line: body, topic, retain }: FinishedMessage): void {
+  publishActivity({
+    line: body,
+    topic,
+    retain,
+  }: { readonly line: Uint8Array } & Pick<PendingEntry, 'topic' | 'retain'>): void {
     this.#publish({ kind: 'activity', body, topic, retain })
   }
 

@@ -1,10 +1,7 @@
 /** How much of the log is kept once every server has it: what is older, or more, than the retention asks for is dropped. */
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
-import { backlogStart } from '../../broker/presence/backlog.js'
-import { durableStart, heldStart } from '../../broker/subscriptions/durable-filters.js'
 import type { LogProjection } from './log-projection.js'
-import type { Presence } from '../../broker/presence/presence.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Commit } from './commit.js'
@@ -13,6 +10,7 @@ import { EntryAges } from './entry-ages.js'
 import type { LogFollower } from './log-follower.js'
 import { entryOverheadBytes, type Log } from './log.js'
 import type { StableIndex } from './stable-index.js'
+import type { ReplicationHost } from '../host.js'
 
 /** How often the log's tail is looked at. Retention is minutes long; a second is soon enough. */
 const dropEveryMs = 1_000
@@ -29,17 +27,18 @@ export type LogHold =
   | { readonly by: 'reader'; readonly recipient: string }
 
 export interface RetentionNeeds {
+  readonly host: {
+    readonly publishers: Pick<ReplicationHost['publishers'], 'backpressured'>
+    readonly tables: Pick<ReplicationHost['tables'], 'oldestNeeded'>
+  }
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits'>
   readonly log: Pick<Log, 'last' | 'base' | 'bytes' | 'runsBetween' | 'dropTo'>
   readonly commit: Pick<Commit, 'applied'>
   readonly stable: Pick<StableIndex, 'index'>
   readonly downlink: Pick<Downlink, 'sentToAll'>
-  readonly presence: Pick<Presence, 'rows'>
   readonly projections: Pick<LogProjection, 'settle'>
   readonly persistence: Pick<Persistence, 'dropped'>
-  /** Publishers that wait for the log to become shorter. */
-  readonly slowedPublishers: () => number
 }
 
 export class Retention implements LogFollower {
@@ -71,7 +70,7 @@ export class Retention implements LogFollower {
 
   /** Publishers may wait for the log to become shorter, and then nothing else need happen. */
   nextDeadlineMs(): number | undefined {
-    return this.#needs.slowedPublishers() > 0 ? this.#nextDropMs : undefined
+    return this.#needs.host.publishers.backpressured() > 0 ? this.#nextDropMs : undefined
   }
 
   /** Of the oldest entry; undefined: there is none. */
@@ -80,7 +79,7 @@ export class Retention implements LogFollower {
     const oldest = log.base + 1
     if (oldest > log.last) return undefined
     if (oldest > this.#droppableUpTo()) return { by: 'server' }
-    const backlog = this.#oldestBacklog()
+    const backlog = this.#needs.host.tables.oldestNeeded()
     const isOwed = oldest > backlog.from && oldest <= this.#ages.lastOlderThan(options.limits.retentionMs)
     return isOwed && backlog.recipient !== undefined
       ? { by: 'reader', recipient: backlog.recipient }
@@ -104,7 +103,7 @@ export class Retention implements LogFollower {
     const { retentionMs, backlogMs } = options.limits
     const oldUpTo = this.#ages.lastOlderThan(retentionMs)
     const oldInBacklogUpTo = this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs))
-    const backlogFrom = this.#oldestBacklog().from
+    const backlogFrom = this.#needs.host.tables.oldestNeeded().from
     let drop = log.base
     let bytes = log.bytes
     let next = log.base + 1
@@ -128,19 +127,5 @@ export class Retention implements LogFollower {
   #droppableUpTo(): LogIndex {
     const { commit, stable, downlink } = this.#needs
     return Math.min(stable.index, commit.applied, downlink.sentToAll())
-  }
-
-  /** After which place somebody who is away is owed something, and who; Infinity: nobody is. */
-  #oldestBacklog(): { readonly from: LogIndex; readonly recipient: string | undefined } {
-    const { presence, options } = this.#needs
-    let oldest: { from: LogIndex; recipient: string | undefined } = { from: Infinity, recipient: undefined }
-    for (const [recipient, row] of presence.rows()) {
-      const from =
-        row.connections.length > 0
-          ? heldStart(row)
-          : Math.min(backlogStart(row, options.limits.offline), durableStart(row))
-      if (from < oldest.from) oldest = { from, recipient }
-    }
-    return oldest
   }
 }

@@ -7,10 +7,8 @@
  */
 import type { LogRun, Platform, PublisherId, PublisherMark, Timestamp } from '@jwp/protocol'
 import { lineageEnd, noPublisher, unixMsOfTimestamp } from '@jwp/protocol'
-import type { Sessions } from '../../broker/sessions/sessions.js'
 import type { ServerOptions } from '../../options.js'
 import type { Self } from '../../self.js'
-import type { SessionCursors } from '../../broker/sessions/session-cursors.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { TurnTime } from '../../turn-time.js'
@@ -18,6 +16,7 @@ import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
 import type { OutboundQueue } from './outbound-queue.js'
 import type { OwnEntries } from './own-entries.js'
+import type { ReplicationHost } from '../host.js'
 
 /** Named in one entry, at most: about 100 bytes each. */
 const maxPerEntry = 1_000
@@ -36,6 +35,7 @@ interface Heard {
 }
 
 export interface SessionExpiryNeeds {
+  readonly host: Pick<ReplicationHost, 'cursors' | 'publishers'>
   readonly self: Pick<Self, 'publisher'>
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'timing'>
@@ -45,9 +45,7 @@ export interface SessionExpiryNeeds {
     'keepsOf' | 'last' | 'lastNumber' | 'lastTimestamp' | 'marksOf' | 'numbers' | 'publishers'
   >
   readonly queue: Pick<OutboundQueue, 'lowest' | 'publishers'>
-  readonly sessions: Pick<Sessions, 'isLocal' | 'publishers'>
   readonly ownEntries: Pick<OwnEntries, 'publish' | 'skip'>
-  readonly cursors: Pick<SessionCursors, 'forget'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
@@ -109,10 +107,10 @@ export class SessionExpiry implements LogFollower, TreeListener {
 
   /** Ours that have been silent for a third of the lifetime, ourselves among them. */
   #keep(): void {
-    const { self, time, log, sessions, ownEntries, platform, options } = this.#needs
+    const { self, time, log, host, ownEntries, platform, options } = this.#needs
     this.#nextKeepMs = time.nowMs + this.#lookEveryMs()
     const silent: PublisherId[] = []
-    for (const publisher of [self.publisher, ...sessions.publishers()]) {
+    for (const publisher of [self.publisher, ...host.publishers.all()]) {
       if (log.lastNumber(publisher) === 0) continue
       const heard = this.#lastHeard(publisher)
       if (time.nowMs - heard.atMs < options.limits.sessionLifetimeMs / 3) continue
@@ -170,15 +168,17 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   #expired(publisher: PublisherId, n: number): void {
-    const { self, log, queue, cursors, ownEntries, sessions } = this.#needs
+    const { self, log, queue, ownEntries, host } = this.#needs
     // It spoke in between: then the entry says nothing about it.
     if (log.lastNumber(publisher) > 0) return
     this.#heard.delete(publisher)
     const isAlive =
-      publisher === self.publisher || sessions.isLocal(publisher) || queue.lowest(publisher) !== undefined
+      publisher === self.publisher ||
+      host.publishers.isLocal(publisher) ||
+      queue.lowest(publisher) !== undefined
     // It was forgotten while we were cut off and could not say that it lives: its numbers go on from where they were.
     // Or we have sent up again what was logged and forgotten meanwhile: it would wait there behind a gap for ever.
     if (isAlive || this.#sentBlind?.publishers.has(publisher) === true) ownEntries.skip([[publisher, n]])
-    else cursors.forget(publisher)
+    else host.cursors.forget(publisher)
   }
 }

@@ -2,23 +2,10 @@
  * Our log and the parent's have too little in common to go on from: what we lack is no longer kept. We install its
  * snapshot: its baseline and the tables under it take the place of all that we have, at once and as a whole.
  */
-import type {
-  AccessRow,
-  AccountBody,
-  LogIndex,
-  PublisherId,
-  PublisherMark,
-  RegisterBody,
-  ServerMessageOf,
-} from '@jwp/protocol'
+import type { LogIndex, PublisherId, PublisherMark, ServerMessageOf } from '@jwp/protocol'
 import { lineageEnd } from '@jwp/protocol'
-import type { Acknowledgements } from '../../broker/publishing/acknowledgements.js'
-import type { Sessions } from '../../broker/sessions/sessions.js'
 import type { Outbox } from '../../outbox.js'
-import type { Amendments } from '../../broker/accounts/amendments.js'
-import type { Directory } from '../../broker/accounts/directory.js'
 import type { LogProjection } from './log-projection.js'
-import type { Permissions } from '../../broker/acl/permissions.js'
 import type { Self } from '../../self.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Children } from '../tree/children.js'
@@ -33,8 +20,10 @@ import { SnapshotIntake } from './snapshot-intake.js'
 import type { Snapshot } from './snapshot-parts.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
+import type { ReplicationHost } from '../host.js'
 
 export interface SnapshotInstallNeeds {
+  readonly host: Pick<ReplicationHost, 'publishers' | 'tables'>
   readonly self: Pick<Self, 'publisher'>
   readonly log: Pick<Log, 'base' | 'baseline' | 'commonWith' | 'has' | 'lastNumber' | 'restart'>
   readonly queue: Pick<OutboundQueue, 'publishers' | 'take'>
@@ -46,19 +35,8 @@ export interface SnapshotInstallNeeds {
   readonly uplink: Pick<Uplink, 'again'>
   readonly children: Pick<Children, 'all' | 'drop'>
   readonly deadpool: Pick<Deadpool, 'path'>
-  readonly sessions: Pick<Sessions, 'publishers'>
-  readonly acknowledgements: Pick<Acknowledgements, 'logged'>
-  readonly directory: Pick<Directory, 'takeDisplaced'>
-  readonly amendments: Pick<Amendments, 'takeMissing'>
-  readonly permissions: Pick<Permissions, 'rowsAt'>
   readonly ownEntries: Pick<OwnEntries, 'skip'>
   readonly outbox: Pick<Outbox, 'report'>
-  /** The entry that registered this account is in no log any more, but the account is here. */
-  readonly onDisplaced: (account: RegisterBody) => void
-  /** The same of a change of an account: somebody who was banned would be free in this log. */
-  readonly onMissing: (change: AccountBody) => void
-  /** These were the rules of access before. */
-  readonly onRulesReplaced: (before: readonly AccessRow[]) => void
 }
 
 export class SnapshotInstall implements TreeListener {
@@ -126,8 +104,7 @@ export class SnapshotInstall implements TreeListener {
 
   #install(snapshot: Snapshot): void {
     const { log, truncation, followers, projections, persistence, intake, children, uplink } = this.#needs
-    const { deadpool, directory, amendments, permissions, onDisplaced, onMissing, onRulesReplaced } =
-      this.#needs
+    const { deadpool, host } = this.#needs
     const common = log.commonWith(snapshot.lineage)
     const cut = truncation.cutTo(common)
     const droppedBefore = log.baseline().marks
@@ -135,7 +112,7 @@ export class SnapshotInstall implements TreeListener {
     // What this server has dropped of the common part is lost to no server, even if its publisher is forgotten by
     // now.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
-    const rules = permissions.rowsAt(Infinity)
+    const republish = host.tables.beforeSnapshot()
     projections.restart({ base: snapshot, common, droppedBefore })
     log.restart(snapshot)
     followers.restartAt(snapshot.index)
@@ -147,9 +124,7 @@ export class SnapshotInstall implements TreeListener {
     this.#unqueueWhatIsIn(snapshot.index)
     projections.endRestart(snapshot.index)
     this.#skipWhatOnlyWeHad(onlyOurs, living)
-    for (const account of directory.takeDisplaced()) onDisplaced(account)
-    for (const change of amendments.takeMissing()) onMissing(change)
-    onRulesReplaced(rules)
+    republish()
     uplink.again(cut)
   }
 
@@ -158,18 +133,18 @@ export class SnapshotInstall implements TreeListener {
    * while this server was away and could not publish `keep`, they continue from there.
    */
   #numbersOfTheLiving(): Map<PublisherId, number> {
-    const { self, log, sessions, queue } = this.#needs
-    const living = new Set([self.publisher, ...sessions.publishers(), ...queue.publishers()])
+    const { self, log, host, queue } = this.#needs
+    const living = new Set([self.publisher, ...host.publishers.all(), ...queue.publishers()])
     return new Map([...living].map((publisher) => [publisher, log.lastNumber(publisher)]))
   }
 
   /** What a snapshot brought into the log comes as no entry that would take it out of the queue. */
   #unqueueWhatIsIn(index: LogIndex): void {
-    const { log, queue, acknowledgements } = this.#needs
+    const { log, queue, host } = this.#needs
     for (const publisher of [...queue.publishers()]) {
       const gone = queue.take(publisher, 1, log.lastNumber(publisher))
       const last = gone.at(-1)?.lastN
-      if (last !== undefined) acknowledgements.logged(publisher, last, index)
+      if (last !== undefined) host.publishers.logged(publisher, last, index)
     }
   }
 

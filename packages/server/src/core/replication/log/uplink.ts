@@ -4,14 +4,11 @@
  */
 import type { EntryRun, LinkId, NumberRange, ServerMessageOf } from '@jwp/protocol'
 import { inBatches, maxBatchBytes } from '@jwp/protocol'
-import type { Acknowledgements } from '../../broker/publishing/acknowledgements.js'
-import type { Sessions } from '../../broker/sessions/sessions.js'
 import type { ServerOptions } from '../../options.js'
 import type { Children } from '../tree/children.js'
 import type { LinkTable } from '../tree/link-table.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { Tracing } from '../../broker/monitoring/tracing.js'
 import type { BatchReceipts } from './batch-receipts.js'
 import type { Calendar } from './wall-clock.js'
 import type { LevelGuard } from './level-guard.js'
@@ -19,6 +16,7 @@ import type { Log } from './log.js'
 import type { OutboundQueue } from './outbound-queue.js'
 import type { Sequencer } from './sequencer.js'
 import type { StabilityDemand } from './stability-demand.js'
+import type { ReplicationHost } from '../host.js'
 
 /** A batch that went up and is not confirmed yet: what it carried of our own clients. */
 interface SentBatch {
@@ -27,6 +25,7 @@ interface SentBatch {
 }
 
 export interface UplinkNeeds {
+  readonly host: { readonly publishers: Pick<ReplicationHost['publishers'], 'arrived' | 'held' | 'isLocal'> }
   readonly queue: Pick<
     OutboundQueue,
     'add' | 'all' | 'hasPublished' | 'publish' | 'runFrom' | 'takePublished'
@@ -38,12 +37,9 @@ export interface UplinkNeeds {
   readonly links: Pick<LinkTable, 'get' | 'send'>
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'parentLink'>
   readonly sequencer: Pick<Sequencer, 'arrived'>
-  readonly sessions: Pick<Sessions, 'isLocal'>
-  readonly acknowledgements: Pick<Acknowledgements, 'held'>
   readonly demand: Pick<StabilityDemand, 'ask' | 'takePending'>
   readonly options: Pick<ServerOptions, 'limits'>
   readonly levelGuard: Pick<LevelGuard, 'letsUp'>
-  readonly tracing: Pick<Tracing, 'arrived'>
 }
 
 export class Uplink implements TreeListener {
@@ -74,23 +70,23 @@ export class Uplink implements TreeListener {
 
   /** The end of a turn begins: what clients published in it is on its way now. */
   takePublished(): void {
-    const { queue, tracing } = this.#needs
+    const { queue, host } = this.#needs
     for (const run of queue.takePublished()) {
-      tracing.arrived(run, 'client')
+      host.publishers.arrived(run, 'client')
       this.#passOn(run)
     }
   }
 
   /** A child passes entries up. */
   received(link: LinkId, message: ServerMessageOf<'UP'>): void {
-    const { queue, log, children, receipts, tracing } = this.#needs
+    const { queue, log, children, receipts, host } = this.#needs
     if (children.get(link) === undefined) return
     if (message.prompt === true) this.#needs.demand.ask()
     for (const run of message.runs) {
       const inLog = run.countUpTo(log.lastNumber(run.publisher))
       if (inLog === run.count) continue
       for (const added of queue.add(run.slice(inLog))) {
-        tracing.arrived(added, 'server')
+        host.publishers.arrived(added, 'server')
         this.#passOn(added)
       }
     }
@@ -105,7 +101,7 @@ export class Uplink implements TreeListener {
   /** The parent keeps our batches up to this one. */
   held(batch: number): void {
     while (this.#unconfirmed.length > 0 && this.#unconfirmed[0]!.batch <= batch) {
-      for (const range of this.#unconfirmed.shift()!.own) this.#needs.acknowledgements.held(range)
+      for (const range of this.#unconfirmed.shift()!.own) this.#needs.host.publishers.held(range)
     }
   }
 
@@ -152,7 +148,7 @@ export class Uplink implements TreeListener {
   }
 
   #sendUp(): void {
-    const { role, links, sessions, demand, options, levelGuard } = this.#needs
+    const { role, links, host, demand, options, levelGuard } = this.#needs
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
     if (parent === undefined || this.#fresh.length === 0) return
@@ -165,7 +161,7 @@ export class Uplink implements TreeListener {
     for (const runs of inBatches(this.#fresh, { maxEntries, maxBytes: maxBatchBytes })) {
       const own: NumberRange[] = []
       for (const { publisher, firstN, count } of runs)
-        if (sessions.isLocal(publisher)) own.push([publisher, firstN, count])
+        if (host.publishers.isLocal(publisher)) own.push([publisher, firstN, count])
       this.#unconfirmed.push({ batch: this.#nextBatch, own })
       const batch = this.#nextBatch++
       const message: ServerMessageOf<'UP'> = { type: 'UP', batch, runs }

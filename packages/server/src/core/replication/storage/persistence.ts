@@ -16,19 +16,15 @@ import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
 import type { NetworkLevel } from '../log/network-level.js'
-import type { Permissions } from '../../broker/acl/permissions.js'
 import type { LogProjection } from '../log/log-projection.js'
-import type { Presence } from '../../broker/presence/presence.js'
-import type { Retained } from '../../broker/subscriptions/retained.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { SpokenLevels } from '../tree/spoken-levels.js'
 import type { Terms } from '../tree/terms.js'
 import type { TurnNews } from '../../turn-news.js'
 import type { TurnTime } from '../../turn-time.js'
-import { withDroppedAccounts, type DroppedAccountsNeeds } from '../../broker/accounts/dropped-accounts.js'
 import { QueueJournal } from './queue-journal.js'
-import type { SessionCursors } from '../../broker/sessions/session-cursors.js'
 import type { BaseAdvance, StoreChange, StoredBase, StoredState } from './store-change.js'
+import type { ReplicationHost } from '../host.js'
 
 /** Above this the disk is slower than the publishers: they are slowed, and a root orders nothing more. */
 const slowAtBytes = 33_554_432
@@ -54,7 +50,8 @@ interface ChangeInFlight {
 
 type Writable<Of> = { -readonly [Key in keyof Of]: Of[Key] }
 
-export interface PersistenceNeeds extends DroppedAccountsNeeds {
+export interface PersistenceNeeds {
+  readonly host: Pick<ReplicationHost, 'cursors' | 'tables'>
   readonly time: TurnTime
   readonly news: Pick<TurnNews, 'note'>
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isLeaving'>
@@ -76,10 +73,6 @@ export interface PersistenceNeeds extends DroppedAccountsNeeds {
   readonly queue: Pick<OutboundQueue, 'journal' | 'restored'>
   readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
   readonly terms: Pick<Terms, 'highest' | 'saw'>
-  readonly presence: Pick<Presence, 'changesUpTo'>
-  readonly permissions: Pick<Permissions, 'rowsAt'>
-  readonly retained: Pick<Retained, 'changesUpTo'>
-  readonly cursors: Pick<SessionCursors, 'cutTo' | 'hasChanged' | 'restore' | 'takeChanges'>
   readonly networkLevel: Pick<NetworkLevel, 'at'>
   readonly spokenLevels: Pick<SpokenLevels, 'oldest' | 'hadServerAt'>
   readonly followers: Pick<LogFollower, 'restartAt'>
@@ -146,7 +139,7 @@ export class Persistence implements LogFollower {
    * able to leave memory with the log.
    */
   restore(state: StoredState | undefined): void {
-    const { log, queue, terms, commit, followers, projections, cursors, spokenLevels } = this.#needs
+    const { log, queue, terms, commit, followers, projections, host, spokenLevels } = this.#needs
     if (!this.isOn) return
     if (state !== undefined) {
       const { base } = state
@@ -161,7 +154,8 @@ export class Persistence implements LogFollower {
       this.#oldestLevel = state.oldestLevel ?? 1
       spokenLevels.hadServerAt(this.#oldestLevel)
       terms.saw(Math.max(state.highestEpochNumber, log.lastEpochNumber))
-      for (const [publisher, index] of state.cursors) cursors.restore(publisher, Math.min(index, log.last))
+      for (const [publisher, index] of state.cursors)
+        host.cursors.restore(publisher, Math.min(index, log.last))
     }
     queue.journal = this.#journal
     for (const run of state?.queue ?? []) {
@@ -188,7 +182,7 @@ export class Persistence implements LogFollower {
 
   /** The log was cut: what was stored beyond says nothing any more. */
   cutTo(end: LogIndex): void {
-    this.#needs.cursors.cutTo(end)
+    this.#needs.host.cursors.cutTo(end)
     if (!this.isOn) return
     this.#storedIndex = Math.min(this.#storedIndex, end)
     for (const change of this.#inFlight) change.last = Math.min(change.last, end)
@@ -216,26 +210,19 @@ export class Persistence implements LogFollower {
   /** These entries, the oldest that we had, are dropped from the log. */
   dropped(runs: readonly LogRun[]): void {
     if (!this.isOn || runs.length === 0) return
-    const { log, presence, permissions, retained, networkLevel } = this.#needs
+    const { log, host, networkLevel } = this.#needs
     const { index, lineage, lastTimestamp } = log.baseline()
     const marks = new Map(this.#drop?.marks)
     for (const run of runs)
       for (const publisher of log.publishersOf(run)) marks.set(publisher, log.baseNumber(publisher))
     const before = index - countOf(runs)
-    const seen = presence.changesUpTo(index)
     this.#drop = {
       index,
       lineage,
       lastTimestamp,
       marks: [...marks],
       others: [...(this.#drop?.others ?? []), ...log.othersBetween(before, index)],
-      ...withDroppedAccounts(this.#drop, runs, [before, index], this.#needs),
-      presence: {
-        users: [...(this.#drop?.presence.users ?? []), ...seen.users],
-        homes: [...(this.#drop?.presence.homes ?? []), ...seen.homes],
-      },
-      retained: [...(this.#drop?.retained ?? []), ...retained.changesUpTo(index)],
-      access: runs.some(({ kind }) => kind === 'access') ? permissions.rowsAt(index) : this.#drop?.access,
+      ...host.tables.changes(this.#drop, runs, before, index),
       ...(networkLevel.at(index) === 1 ? {} : { level: networkLevel.at(index) }),
     }
   }
@@ -306,7 +293,7 @@ export class Persistence implements LogFollower {
   }
 
   #hasChanged(): boolean {
-    const { log, terms, cursors, spokenLevels } = this.#needs
+    const { log, terms, host, spokenLevels } = this.#needs
     return (
       log.last > Math.max(this.#end, log.base) ||
       !this.#journal.isEmpty ||
@@ -315,7 +302,7 @@ export class Persistence implements LogFollower {
       this.#drop !== undefined ||
       terms.highest > this.#highestEpochNumber ||
       spokenLevels.oldest < (this.#oldestLevel ?? 0) ||
-      cursors.hasChanged ||
+      host.cursors.hasChanged ||
       this.#isMarkDue()
     )
   }
@@ -328,7 +315,7 @@ export class Persistence implements LogFollower {
   }
 
   #changeSince(): Omit<StoreChange, 'number'> | undefined {
-    const { log, terms, commit: committed, cursors, spokenLevels } = this.#needs
+    const { log, terms, commit: committed, host, spokenLevels } = this.#needs
     const change: Writable<Omit<StoreChange, 'number'>> = this.#journal.take()
     if (this.#restart !== undefined) change.restart = this.#restart
     if (this.#isCut) change.cutTo = this.#end
@@ -336,7 +323,7 @@ export class Persistence implements LogFollower {
     if (log.last >= from) change.append = { from, runs: [...log.runsBetween(from, log.last)] }
     if (this.#drop !== undefined) change.drop = this.#drop
     if (terms.highest > this.#highestEpochNumber) change.highestEpochNumber = terms.highest
-    if (cursors.hasChanged) change.cursors = cursors.takeChanges()
+    if (host.cursors.hasChanged) change.cursors = host.cursors.takeChanges()
     const commit = committed.index
     if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isMarkDue()))
       change.commit = commit

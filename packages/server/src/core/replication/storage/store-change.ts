@@ -9,6 +9,8 @@ import type {
   AccountRow,
   AuditRow,
   EntryRun,
+  HomeRow,
+  PresenceRow,
   LogIndex,
   LogRun,
   NumberRange,
@@ -19,7 +21,6 @@ import type {
   RetainedRow,
 } from '@jwp/protocol'
 import type { LogBase } from '../log/log.js'
-import type { PresenceChanges } from '../../broker/presence/presence-steps.js'
 
 /** What is left of the entries up to `index` after they were dropped from the log. */
 export interface StoredBase extends LogBase {
@@ -37,6 +38,14 @@ export interface StoredBase extends LogBase {
   readonly accounts?: readonly AccountRow[] | undefined
   /** The newest changes by operators until `index`; absent: none. */
   readonly audit?: readonly AuditRow[] | undefined
+}
+
+export type Tables = Omit<StoredBase, keyof LogBase | 'level'>
+export type TableChanges = Omit<BaseAdvance, keyof LogBase | 'level'>
+
+export interface PresenceChanges {
+  readonly users: readonly (readonly [string, PresenceRow | undefined])[]
+  readonly homes: readonly (readonly [PublisherId, HomeRow | undefined])[]
 }
 
 /** The base moves up: what that changes of the tables that lie under the log. */

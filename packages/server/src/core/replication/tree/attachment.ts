@@ -1,6 +1,5 @@
 /** Taking a parent, hearing of changes above it, and losing it. */
 import type { Address, Ancestor, LinkId, ServerMessageOf } from '@jwp/protocol'
-import type { Takeovers } from '../../broker/sessions/takeovers.js'
 import type { ClockChoice } from '../log/clock-choice.js'
 import type { Log } from '../log/log.js'
 import type { Outbox } from '../../outbox.js'
@@ -15,8 +14,10 @@ import type { SpokenLevels } from './spoken-levels.js'
 import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
 import type { TreeListener } from './tree-listener.js'
+import type { ReplicationHost } from '../host.js'
 
 export interface AttachmentNeeds {
+  readonly host: Pick<ReplicationHost, 'stamps'>
   readonly self: Pick<Self, 'id' | 'address' | 'seenAs'>
   readonly time: TurnTime
   readonly role: Pick<RoleKeeper, 'now' | 'parentLink' | 'attach'>
@@ -29,7 +30,6 @@ export interface AttachmentNeeds {
   readonly search: Pick<ParentSearch, 'begin' | 'end' | 'lost' | 'backOff' | 'stayed'>
   readonly joinRequests: Pick<JoinRequests, 'orphaned'>
   readonly spokenLevels: Pick<SpokenLevels, 'whyNotWith'>
-  readonly takeovers: Pick<Takeovers, 'sawStamp'>
   readonly listeners: Required<Pick<TreeListener, 'parentFound' | 'parentLost'>>
   readonly outbox: Pick<Outbox, 'report'>
   /** A question to merge is over, and not by an answer to it. */
@@ -74,9 +74,9 @@ export class Attachment {
   }
 
   pathChanged({ path, succession, epochNumber, resumedStamp, clock }: ServerMessageOf<'PATH'>): void {
-    const { terms, takeovers, deadpool, clocks, topology, search } = this.#needs
+    const { terms, host, deadpool, clocks, topology, search } = this.#needs
     terms.saw(epochNumber)
-    takeovers.sawStamp(resumedStamp)
+    host.stamps.sawStamp(resumedStamp)
     if (this.#hasSelf(path)) {
       search.backOff()
       this.leaveParent('its path to the root leads through this server')

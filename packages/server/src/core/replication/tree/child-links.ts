@@ -2,24 +2,22 @@
 import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { Commit } from '../log/commit.js'
 import type { Uplink } from '../log/uplink.js'
-import type { StartPermits } from '../../broker/placement/start-permits.js'
 import type { Children } from './children.js'
 import type { JoinRequests } from './join-requests.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
-import type { MembershipSweep } from '../../broker/presence/membership-sweep.js'
 import type { Membership } from './membership.js'
 import type { NeighbourMessages } from './neighbour-messages.js'
+import type { ReplicationHost } from '../host.js'
 
 export interface ChildLinksNeeds {
+  readonly host: Pick<ReplicationHost, 'messages'>
   readonly neighbours: Pick<NeighbourMessages, 'hear'>
   readonly children: Pick<Children, 'get' | 'drop'>
   readonly joinRequests: Pick<JoinRequests, 'checkAsked'>
   readonly membership: Pick<Membership, 'received'>
-  readonly sweep: Pick<MembershipSweep, 'serverLeft' | 'answered'>
   readonly uplink: Pick<Uplink, 'received'>
   readonly commit: Pick<Commit, 'acknowledged'>
-  readonly startPermits: Pick<StartPermits, 'asked' | 'over'>
 }
 
 export class ChildLinks implements LinkOwner {
@@ -43,8 +41,7 @@ export class ChildLinks implements LinkOwner {
   /** @returns whether a child may say that */
   #hear(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
-    const { joinRequests, membership, sweep, uplink, commit } = this.#needs
-    const { startPermits, neighbours } = this.#needs
+    const { joinRequests, membership, uplink, commit, neighbours, host } = this.#needs
     switch (message.type) {
       case 'UP':
         uplink.received(link, message)
@@ -58,20 +55,8 @@ export class ChildLinks implements LinkOwner {
       case 'CHECK':
         joinRequests.checkAsked(link, message)
         return true
-      case 'LOST':
-        sweep.serverLeft()
-        return true
-      case 'ROLL_ANSWER':
-        sweep.answered(link, message)
-        return true
-      case 'GROW':
-        startPermits.asked(link, message)
-        return true
-      case 'GROW_OVER':
-        startPermits.over()
-        return true
       default:
-        return neighbours.hear(peer, message)
+        return neighbours.hear(peer, message) || host.messages.hear(link, message, 'child')
     }
   }
 }

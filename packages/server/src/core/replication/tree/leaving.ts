@@ -2,7 +2,6 @@
  * Leaving in order (SIGTERM, Ctrl-C): clients get a server to go to, the outbound queue is made safe elsewhere, and
  * the children are asked to look for another parent before the sockets close. Polls already get no answer.
  */
-import type { Sessions } from '../../broker/sessions/sessions.js'
 import { earliest } from '../../earliest.js'
 import type { Commit } from '../log/commit.js'
 import type { Downlink } from '../log/downlink.js'
@@ -12,15 +11,12 @@ import type { Sequencer } from '../log/sequencer.js'
 import type { Uplink } from '../log/uplink.js'
 import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
-import type { Capacity } from '../../broker/placement/capacity.js'
-import { redirect } from '../../broker/placement/redirecting.js'
-import type { Refuge } from '../../broker/placement/refuge.js'
-import type { PresenceTracker } from '../../broker/presence/presence-tracker.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { LinkTable } from './link-table.js'
 import type { RoleKeeper } from './role.js'
+import type { ReplicationHost } from '../host.js'
 
 export interface LeaveReason {
   readonly exitCode: number
@@ -28,6 +24,7 @@ export interface LeaveReason {
 }
 
 export interface LeavingNeeds {
+  readonly host: Pick<ReplicationHost, 'shutdown'>
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'timing'>
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'isLeaving' | 'leave'>
@@ -40,18 +37,12 @@ export interface LeavingNeeds {
   readonly children: Pick<Children, 'count'>
   readonly deadpool: Pick<Deadpool, 'path'>
   readonly links: Pick<LinkTable, 'all' | 'get' | 'send' | 'close'>
-  readonly sessions: Pick<Sessions, 'all' | 'count' | 'close'>
-  readonly capacity: Pick<Capacity, 'close'>
-  readonly refuge: Pick<Refuge, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
-  readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
-  readonly outbox: Pick<Outbox, 'push' | 'report' | 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'push' | 'report'>
 }
 
 export class Leaving {
   readonly #needs: LeavingNeeds
   #deadlineMs: number | undefined
-  /** Clients have not been sent elsewhere yet. */
-  #hasClients = false
   #because!: LeaveReason
 
   constructor(needs: LeavingNeeds) {
@@ -60,37 +51,29 @@ export class Leaving {
 
   /** Asked to leave, or by a failure that we survive just long enough for this. */
   begin(because: LeaveReason = { exitCode: 0, info: 'left the network gracefully' }): void {
-    const { time, options, role, outbox, capacity, refuge, sessions } = this.#needs
+    const { time, options, role, outbox, host } = this.#needs
     if (role.isLeaving) return
     role.leave()
     this.#because = because
     this.#deadlineMs = time.nowMs + options.timing.leaveWaitMs
     outbox.report({ event: 'leaving' })
-    capacity.close()
-    this.#closeUnknown()
-    refuge.ask(sessions.count)
-    this.#hasClients = true
+    host.shutdown.begin()
   }
 
   /** End of a turn: gone as soon as everything is safe. */
   advance(): void {
-    if (this.#deadlineMs === undefined) return
-    if (this.#hasClients && this.#needs.refuge.isKnown) this.#redirectClients()
-    if (this.#hasClients) return
+    if (this.#deadlineMs === undefined || !this.#needs.host.shutdown.advance()) return
     if (this.#isSafe() || this.#needs.time.nowMs >= this.#deadlineMs) this.#go()
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#hasClients
-      ? earliest(this.#needs.refuge.nextDeadlineMs(), this.#deadlineMs)
-      : this.#deadlineMs
+    return earliest(this.#needs.host.shutdown.nextDeadlineMs(), this.#deadlineMs)
   }
 
   /** A child's is safe when the parent holds it; a root's when all heirs have acknowledged it. */
   #isSafe(): boolean {
-    const { role, sequencer, log, commit, children, uplink, downlink, queue, tracker } = this.#needs
-    // How far some clients have got the log is still to be said.
-    if (tracker.isAnyEnding) return false
+    const { role, sequencer, log, commit, children, uplink, downlink, queue, host } = this.#needs
+    if (host.shutdown.isPublishing) return false
     // Without a parent no server can keep the queue; with an empty queue there is no reason to wait.
     if (role.isOrphan) return queue.size === 0
     if (!role.isRoot) return uplink.isAllHeld
@@ -111,22 +94,5 @@ export class Leaving {
     }
     this.#deadlineMs = Infinity
     outbox.push({ type: 'stop', ...this.#because })
-  }
-
-  /** A client that has not logged in asks somewhere else. */
-  #closeUnknown(): void {
-    const { sessions } = this.#needs
-    for (const client of [...sessions.all()]) if (client.member === undefined) sessions.close(client)
-  }
-
-  #redirectClients(): void {
-    this.#hasClients = false
-    const { sessions } = this.#needs
-    const take = this.#needs.refuge.take()
-    for (const client of [...sessions.all()]) {
-      const target = client.member === undefined ? undefined : take()
-      if (target !== undefined) redirect(this.#needs, client, target)
-      else sessions.close(client)
-    }
   }
 }

@@ -5,25 +5,23 @@ import { LogGap } from '../log/log.js'
 import type { SnapshotInstall } from '../log/snapshot-install.js'
 import type { Uplink } from '../log/uplink.js'
 import type { Outbox } from '../../outbox.js'
-import type { StartPermits } from '../../broker/placement/start-permits.js'
 import type { Attachment } from './attachment.js'
 import type { JoinRequests } from './join-requests.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
-import type { MembershipSweep } from '../../broker/presence/membership-sweep.js'
 import type { Membership } from './membership.js'
 import type { NeighbourMessages } from './neighbour-messages.js'
+import type { ReplicationHost } from '../host.js'
 
 export interface ParentLinkNeeds {
+  readonly host: Pick<ReplicationHost, 'messages'>
   readonly neighbours: Pick<NeighbourMessages, 'hear'>
   readonly attachment: Pick<Attachment, 'pathChanged' | 'parentLeaves' | 'lost'>
   readonly joinRequests: Pick<JoinRequests, 'checkAnswered'>
   readonly membership: Pick<Membership, 'learnedStable' | 'learnedMembers'>
-  readonly sweep: Pick<MembershipSweep, 'asked'>
   readonly intake: Pick<LogIntake, 'received'>
   readonly snapshots: Pick<SnapshotInstall, 'partReceived' | 'snapshotReceived'>
   readonly uplink: Pick<Uplink, 'held'>
-  readonly startPermits: Pick<StartPermits, 'answered'>
   readonly outbox: Pick<Outbox, 'report'>
 }
 
@@ -58,8 +56,7 @@ export class ParentLink implements LinkOwner {
   /** @returns whether a parent may say that @throws LogGap or RangeError when a log of its does not fit ours */
   #hear(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
-    const { attachment, joinRequests, membership, sweep, intake, snapshots, uplink } = this.#needs
-    const { startPermits, neighbours } = this.#needs
+    const { attachment, joinRequests, membership, intake, snapshots, uplink, neighbours, host } = this.#needs
     switch (message.type) {
       case 'LOG':
         intake.received(message)
@@ -73,17 +70,11 @@ export class ParentLink implements LinkOwner {
       case 'CHECK_RESULT':
         joinRequests.checkAnswered(message)
         return true
-      case 'GROW_RESULT':
-        startPermits.answered(message)
-        return true
       case 'EVERYWHERE':
         membership.learnedStable(message)
         return true
       case 'SOME':
         membership.learnedMembers(message)
-        return true
-      case 'ROLL_CALL':
-        sweep.asked(message)
         return true
       case 'SNAPSHOT_PART':
         snapshots.partReceived(message)
@@ -98,7 +89,7 @@ export class ParentLink implements LinkOwner {
       case 'REFUSE':
         return true
       default:
-        return neighbours.hear(peer, message)
+        return neighbours.hear(peer, message) || host.messages.hear(link, message, 'parent')
     }
   }
 }

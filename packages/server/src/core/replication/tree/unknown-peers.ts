@@ -1,12 +1,5 @@
 /** Links that were accepted, and whose peer has not proved yet that it knows the secret of this server. */
-import {
-  serverProtocolVersions,
-  type ForeignMessage,
-  type LinkId,
-  type ServerMessage,
-  type ServerMessageOf,
-  type ServerStatus,
-} from '@jwp/protocol'
+import { serverProtocolVersions, type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
 import { equalInConstantTime } from '../../equal-in-constant-time.js'
 import type { Self } from '../../self.js'
 import type { JoinRequests } from './join-requests.js'
@@ -15,18 +8,17 @@ import type { LinkTable, PeerLink } from './link-table.js'
 import type { Merging } from './merging.js'
 import type { RoleKeeper } from './role.js'
 import { versionRefusal } from './version-refusal.js'
+import type { ReplicationHost } from '../host.js'
 
 const questionsExpected = 'expected AUTHENTICATE, PROBE, OFFER or STATUS first'
 
 export interface UnknownPeersNeeds {
+  readonly host: Pick<ReplicationHost, 'messages'>
   readonly self: Pick<Self, 'address'>
   readonly role: Pick<RoleKeeper, 'isLeaving'>
   readonly links: Pick<LinkTable, 'send' | 'close' | 'proved'>
   readonly joinRequests: Pick<JoinRequests, 'asked'>
   readonly merging: Pick<Merging, 'probed'>
-  /** A server wants to give us some of its clients. */
-  readonly onOffer: (link: LinkId, message: ServerMessageOf<'OFFER'>) => void
-  readonly status: () => ServerStatus
 }
 
 export class UnknownPeers implements LinkOwner {
@@ -37,7 +29,7 @@ export class UnknownPeers implements LinkOwner {
   }
 
   message(peer: PeerLink, message: ServerMessage): undefined {
-    const { links, role, joinRequests, merging, onOffer, status } = this.#needs
+    const { links, role, joinRequests, merging, host } = this.#needs
     if (
       message.type !== 'AUTHENTICATE' &&
       message.type !== 'PROBE' &&
@@ -52,8 +44,8 @@ export class UnknownPeers implements LinkOwner {
     if (role.isLeaving && message.type !== 'STATUS') links.close(peer.link)
     else if (message.type === 'AUTHENTICATE') joinRequests.asked(peer.link, message)
     else if (message.type === 'PROBE') merging.probed(peer.link, message)
-    else if (message.type === 'OFFER') onOffer(peer.link, message)
-    else links.send(peer.link, { type: 'STATUS_RESULT', status: status() })
+    else if (message.type === 'OFFER') host.messages.offered(peer.link, message)
+    else links.send(peer.link, { type: 'STATUS_RESULT', status: host.messages.status() })
     return undefined
   }
 

@@ -1,0 +1,408 @@
+/** Builds sessions, accounts, ACLs, delivery, presence and placement on top of replication. */
+import type { ServerStatus } from '@jwp/protocol'
+import { ClientRouter } from '../protocols/json-lines/client-router.js'
+import type { Replication } from '../replication/create-replication.js'
+import type { ReplicationHost } from '../replication/host.js'
+import type { Shared } from '../shared.js'
+import { AccountChanges } from './accounts/account-changes.js'
+import { Amendments } from './accounts/amendments.js'
+import { AuditTrail } from './accounts/audit-trail.js'
+import { Authentication } from './accounts/authentication.js'
+import { Barrier } from './accounts/barrier.js'
+import { Directory } from './accounts/directory.js'
+import { Dismissals } from './accounts/dismissals.js'
+import { Jobs } from './accounts/jobs.js'
+import { LoginFlood } from './accounts/login-flood.js'
+import { LoginGuard } from './accounts/login-guard.js'
+import { LoginRenewal } from './accounts/login-renewal.js'
+import { Login } from './accounts/login.js'
+import { MemberRights } from './accounts/member-rights.js'
+import { NumberedSessions } from './accounts/numbered-sessions.js'
+import { OutsideAccounts } from './accounts/outside-accounts.js'
+import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
+import { Registration } from './accounts/registration.js'
+import { SecretChange } from './accounts/secret-change.js'
+import { Users } from './accounts/users.js'
+import { Welcome } from './accounts/welcome.js'
+import { AccessChanges } from './acl/access-changes.js'
+import { OwnRules } from './acl/own-rules.js'
+import { Permissions } from './acl/permissions.js'
+import { ReadingRights } from './acl/reading-rights.js'
+import { FanOut } from './delivery/fan-out.js'
+import { Gaps } from './delivery/gaps.js'
+import { LogWords } from './delivery/log-words.js'
+import { Replays } from './delivery/replays.js'
+import { StreamCuts } from './delivery/stream-cuts.js'
+import { StreamReader } from './delivery/stream-reader.js'
+import { StreamWriter } from './delivery/stream-writer.js'
+import { Streams } from './delivery/streams.js'
+import { TopicReaders } from './delivery/topic-readers.js'
+import { Housekeeping } from './housekeeping.js'
+import { Tracing } from './monitoring/tracing.js'
+import { PeerMessages } from './peer-messages.js'
+import { Balance } from './placement/balance.js'
+import { Capacity } from './placement/capacity.js'
+import { Draining } from './placement/draining.js'
+import { IdleEnd } from './placement/idle-end.js'
+import { Loads } from './placement/loads.js'
+import { Movable } from './placement/movable.js'
+import { Provisioning } from './placement/provisioning.js'
+import { Refuge } from './placement/refuge.js'
+import { Shutdown } from './placement/shutdown.js'
+import { StartPermits } from './placement/start-permits.js'
+import { AbsentDevices } from './presence/absent-devices.js'
+import { DurableCursors } from './presence/durable-cursors.js'
+import { MembershipSweep } from './presence/membership-sweep.js'
+import { Moves } from './presence/moves.js'
+import { PresenceTracker } from './presence/presence-tracker.js'
+import { Presence } from './presence/presence.js'
+import { Acknowledgements } from './publishing/acknowledgements.js'
+import { EventsTopic } from './publishing/events-topic.js'
+import { MessageChecks } from './publishing/message-checks.js'
+import { MessageNumbers } from './publishing/message-numbers.js'
+import { Publishing } from './publishing/publishing.js'
+import { CatchingUp } from './sessions/catching-up.js'
+import { Decisions } from './sessions/decisions.js'
+import { LoginEnds } from './sessions/login-ends.js'
+import { ReadFlow } from './sessions/read-flow.js'
+import { ServerList } from './sessions/server-list.js'
+import { SessionCursors } from './sessions/session-cursors.js'
+import type { SessionListener } from './sessions/session-listener.js'
+import { Sessions } from './sessions/sessions.js'
+import { SilentClients } from './sessions/silent-clients.js'
+import { Takeovers } from './sessions/takeovers.js'
+import { ClientWindows } from './subscriptions/client-windows.js'
+import { DurableSubscriptions } from './subscriptions/durable-subscriptions.js'
+import { Retained } from './subscriptions/retained.js'
+import { Subscribing } from './subscriptions/subscribing.js'
+import { BrokerTables } from './tables.js'
+
+export type Broker = ReturnType<typeof createBroker>
+
+export function createBroker(shared: Shared, services: Replication['services'], status: () => ServerStatus) {
+  const below = { ...shared, ...services }
+  const { self, options, platform, time, news, outbox, role, ownEntries, networkLevel, snapshotInstall } =
+    below
+
+  const amendments = new Amendments({ platform })
+  const auditTrail = new AuditTrail({ platform })
+  const directory: Directory = new Directory({
+    platform,
+    amendments,
+    onRegistered: (outcome) => registration.applied(outcome),
+  })
+  const presence: Presence = new Presence({
+    ...below,
+    directory,
+    onLogin: (home) => sweep.heardOf(home),
+    onGone: (home) => {
+      if (home === self.publisher) tracker.wasForgotten()
+    },
+    onMoving: (recipient, from) => moves.now(recipient, from),
+    onAway: (device, since) => absentDevices.now(device, since),
+    onFreed: () => tracker.wasForgotten(),
+    onAnnouncedWasCut: () => streamCuts.presenceWasCut(),
+  })
+  const permissions = new Permissions({ platform, isOpen: options.limits.access === 'open' })
+  const retained = new Retained()
+  const sessions: Sessions = new Sessions({
+    ...below,
+    get listeners() {
+      return sessionListeners
+    },
+  })
+  const tables = { amendments, auditTrail, directory, presence, permissions, retained }
+  const base = { ...below, ...tables, sessions }
+
+  // Sessions, subscriptions and delivery
+  const cursors = new SessionCursors(base)
+  const readFlow: ReadFlow = new ReadFlow({ outbox, onResumed: (client) => silence.heard(client) })
+  const decisions: Decisions = new Decisions({
+    time,
+    readFlow,
+    onLine: (client, line) => clientRouter.handle(client, line),
+  })
+  const topicReaders = new TopicReaders()
+  const clientWindows = new ClientWindows()
+  const ownRules = new OwnRules()
+  const loginEnds = new LoginEnds(base)
+  const readingRights = new ReadingRights({ ...base, ownRules })
+  const streams = new Streams({ time, clientWindows })
+  const writer = new StreamWriter({ ...base, clientWindows })
+  const words = new LogWords({ ...base, writer })
+  const gaps = new Gaps({ ...base, words })
+  const streamCuts = new StreamCuts({ ...base, streams })
+  const reader = new StreamReader({
+    ...base,
+    streams,
+    writer,
+    words,
+    gaps,
+    topicReaders,
+    readingRights,
+    onAccessChanged: (clients, index) => subscribing.accessChanged(clients, index),
+  })
+  const replays = new Replays({ ...base, clientWindows, streams })
+  const fanOut = new FanOut({ ...base, streams, replays, reader, words })
+  const durableSubscriptions = new DurableSubscriptions({ ...base, readFlow })
+  const subscribing: Subscribing = new Subscribing({
+    ...base,
+    durableSubscriptions,
+    topicReaders,
+    streams,
+    replays,
+    readFlow,
+  })
+  const acknowledgements = new Acknowledgements({ ...base, streams })
+  const silence = new SilentClients({ ...base, streams, readFlow })
+  const durableCursors = new DurableCursors({ ...base, readFlow })
+  const tracker = new PresenceTracker({ ...base, durableCursors, streams })
+  const moves = new Moves(base)
+  const absentDevices = new AbsentDevices(base)
+  const serverList = new ServerList({ ...base, streams })
+  const takeovers = new Takeovers(base)
+  const tracing = new Tracing({ ...base, streams, topicReaders, readingRights })
+  const sweep = new MembershipSweep({ ...base, tracker })
+
+  // Placement
+  const loads: Loads = new Loads({
+    ...base,
+    livingClients: () => capacity.livingCount,
+    clientLimit: () => capacity.limit,
+    expectedCount: () => balance.expectedCount,
+    isSnapshotDue: () => snapshotInstall.isWaiting,
+  })
+  const capacity: Capacity = new Capacity({
+    ...base,
+    decisions,
+    loads,
+    onPlaced: (client) => balance.placed(client),
+    onClosed: () => provisioning.close(),
+    startAnother: () => provisioning.ask(),
+  })
+  const movable = new Movable({ ...base, decisions, readFlow, streams })
+  const balance = new Balance({ ...base, loads, capacity, movable })
+  const startPermits = new StartPermits({ ...base, loads })
+  const provisioning = new Provisioning({ ...base, startPermits, capacity, loads })
+  const refuge = new Refuge({ ...base, loads, serverList })
+  const draining: Draining = new Draining({ ...base, movable, refuge })
+  const idleEnd = new IdleEnd({ ...base, capacity, loads, provisioning })
+
+  // Accounts and logins
+  const provisional = new ProvisionalAccounts()
+  const loginFlood = new LoginFlood({ ...base, provisional })
+  const loginGuard = new LoginGuard({ ...base, provisional, decisions })
+  const jobs = new Jobs(outbox)
+  const barrier = new Barrier(base)
+  const authentication = new Authentication({ ...base, provisional, loginFlood, barrier, jobs })
+  const memberRights = new MemberRights(base)
+  const dismissals = new Dismissals({ ...base, memberRights, tracker })
+  const catchingUp = new CatchingUp({ ...base, loads, decisions })
+  const registration = new Registration({ ...base, provisional, loginGuard, decisions, jobs, dismissals })
+  const numbered = new NumberedSessions({ ...base, takeovers, acknowledgements })
+  const welcome = new Welcome({
+    ...base,
+    cursors,
+    tracker,
+    acknowledgements,
+    subscribing,
+    durableSubscriptions,
+    clientWindows,
+    streams,
+    numbered,
+    decisions,
+    serverList,
+    balance,
+    ownRules,
+    loginEnds,
+  })
+  const outsideAccounts = new OutsideAccounts({ ...base, memberRights, registration, jobs })
+  const login = new Login({
+    ...base,
+    loginGuard,
+    authentication,
+    outsideAccounts,
+    decisions,
+    capacity,
+    numbered,
+    tracker,
+    catchingUp,
+    memberRights,
+    provisional,
+    registration,
+    welcome,
+    streams,
+  })
+  const loginRenewal = new LoginRenewal({
+    ...base,
+    outsideAccounts,
+    loginGuard,
+    loginEnds,
+    ownRules,
+    subscribing,
+    streams,
+  })
+
+  // Publishing and operators
+  const messageChecks = new MessageChecks(base)
+  const numbers = new MessageNumbers({ ...base, acknowledgements })
+  const publishing = new Publishing({
+    ...base,
+    numbers,
+    messageChecks,
+    decisions,
+    readFlow,
+    streams,
+    tracker,
+    capacity,
+  })
+  const eventsTopic: EventsTopic = new EventsTopic(base)
+  const accessChanges = new AccessChanges(base)
+  const accountChanges = new AccountChanges({ ...base, jobs })
+  const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs })
+  const clientRouter = new ClientRouter({
+    ...base,
+    durableCursors,
+    decisions,
+    silence,
+    capacity,
+    login,
+    registration,
+    jobs,
+    publishing,
+    streams,
+    loginRenewal,
+    secretChange,
+    tracker,
+    cursors,
+    subscribing,
+    clientWindows,
+    readFlow,
+  })
+  const users = new Users({ ...base, streams })
+  /** How far a client had been served is asked for before its stream is gone. */
+  const sessionListeners: readonly SessionListener[] = [
+    serverList,
+    tracker,
+    capacity,
+    decisions,
+    readFlow,
+    streams,
+    replays,
+    subscribing,
+    durableSubscriptions,
+    clientWindows,
+    acknowledgements,
+    ownRules,
+    loginEnds,
+    // Deliveries end connections, too.
+    { clientLeft: () => news.note() },
+  ]
+
+  const host: ReplicationHost = {
+    publishers: {
+      isLocal: (publisher) => sessions.isLocal(publisher),
+      all: () => sessions.publishers(),
+      backpressured: () => readFlow.countOf('too-fast'),
+      held: (range) => acknowledgements.held(range),
+      logged: (publisher, n, index) => acknowledgements.logged(publisher, n, index),
+      stable: (index) => acknowledgements.everywhere(index),
+      ownEntriesLost: () => tracker.wasForgotten(),
+      arrived: (run, from) => tracing.arrived(run, from),
+    },
+    tables: new BrokerTables({ ...base, registration, accountChanges, accessChanges }),
+    cursors,
+    stamps: takeovers,
+    messages: new PeerMessages({ sweep, startPermits, loads, loginFlood, balance, status }),
+    linkOwners: { offer: balance, 'capacity-request': capacity, refuge },
+    shutdown: new Shutdown({ sessions, capacity, refuge, tracker, outbox }),
+    treeListeners: { first: takeovers, beforeLog: sweep, afterLog: loads },
+    logFollower: tracing,
+    // Clients learn of a truncation before the tables change under them. The tracker follows this server's own entries:
+    // when a snapshot has a login and its end, it must know that the login was logged before it repeats it.
+    projections: [
+      streamCuts,
+      sessions,
+      amendments,
+      directory,
+      auditTrail,
+      permissions,
+      networkLevel,
+      retained,
+      replays,
+      registration,
+      dismissals,
+      presence,
+      acknowledgements,
+      ownEntries,
+      tracker,
+      takeovers,
+    ],
+  }
+  return {
+    host,
+    housekeeping: new Housekeeping({
+      role,
+      provisioning,
+      capacity,
+      takeovers,
+      eventsTopic,
+      serverList,
+      balance,
+      draining,
+      loads,
+      sweep,
+      idleEnd,
+    }),
+    timed: [
+      silence,
+      loginEnds,
+      decisions,
+      catchingUp,
+      loginFlood,
+      serverList,
+      balance,
+      capacity,
+      loads,
+      cursors,
+      sweep,
+      tracker,
+      moves,
+      absentDevices,
+      fanOut,
+      draining,
+      provisioning,
+      idleEnd,
+    ],
+    /** Those whose deadlines a turn with nothing but messages can move. */
+    timedByTraffic: [tracker, fanOut],
+    /** What the server's inputs, turns and status need. */
+    parts: {
+      ...tables,
+      sessions,
+      clientRouter,
+      accessChanges,
+      accountChanges,
+      users,
+      streams,
+      gaps,
+      readFlow,
+      serverList,
+      balance,
+      capacity,
+      provisioning,
+      draining,
+      writer,
+      topicReaders,
+      tracing,
+      loads,
+      tracker,
+      fanOut,
+      acknowledgements,
+      publishing,
+      catchingUp,
+      eventsTopic,
+      messageNumbers: numbers,
+    },
+  }
+}

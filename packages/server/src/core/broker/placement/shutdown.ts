@@ -1,0 +1,55 @@
+/** The clients' part in a graceful shutdown: each is sent to another server, as soon as those are known. */
+import type { Outbox } from '../../outbox.js'
+import type { PresenceTracker } from '../presence/presence-tracker.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Capacity } from './capacity.js'
+import { redirect } from './redirecting.js'
+import type { Refuge } from './refuge.js'
+
+export interface ShutdownNeeds {
+  readonly sessions: Pick<Sessions, 'all' | 'count' | 'close'>
+  readonly capacity: Pick<Capacity, 'close'>
+  readonly refuge: Pick<Refuge, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
+  readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
+  readonly outbox: Pick<Outbox, 'sendToClient'>
+}
+
+export class Shutdown {
+  readonly #needs: ShutdownNeeds
+  #hasClients = false
+
+  constructor(needs: ShutdownNeeds) {
+    this.#needs = needs
+  }
+
+  /** How far some clients have read is still to be logged. */
+  get isPublishing(): boolean {
+    return this.#needs.tracker.isAnyEnding
+  }
+
+  begin(): void {
+    const { capacity, sessions, refuge } = this.#needs
+    capacity.close()
+    for (const client of [...sessions.all()]) if (client.member === undefined) sessions.close(client)
+    refuge.ask(sessions.count)
+    this.#hasClients = true
+  }
+
+  /** True: all clients are gone. */
+  advance(): boolean {
+    const { sessions, refuge } = this.#needs
+    if (!this.#hasClients || !refuge.isKnown) return !this.#hasClients
+    this.#hasClients = false
+    const take = refuge.take()
+    for (const client of [...sessions.all()]) {
+      const target = client.member === undefined ? undefined : take()
+      if (target !== undefined) redirect(this.#needs, client, target)
+      else sessions.close(client)
+    }
+    return true
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#hasClients ? this.#needs.refuge.nextDeadlineMs() : undefined
+  }
+}

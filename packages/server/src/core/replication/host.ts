@@ -1,0 +1,87 @@
+/** All that replication needs of the layer above it. It knows entries and their publishers, but not what they mean. */
+import type {
+  EntryRun,
+  LinkId,
+  LogIndex,
+  LogRun,
+  NumberRange,
+  PublisherId,
+  ServerMessage,
+  ServerMessageOf,
+  ServerStatus,
+} from '@jwp/protocol'
+import type { LogFollower } from './log/log-follower.js'
+import type { LogProjection } from './log/log-projection.js'
+import type { TableChanges, Tables } from './storage/store-change.js'
+import type { LinkOwner } from './tree/link-owner.js'
+import type { TreeListener } from './tree/tree-listener.js'
+
+export interface ReplicationHost {
+  /** The publishers that are connected to this server. */
+  readonly publishers: {
+    isLocal(publisher: PublisherId): boolean
+    all(): Iterable<PublisherId>
+    /** How many of them wait for the log to become shorter. */
+    backpressured(): number
+    /** The parent has a copy of these entries. */
+    held(range: NumberRange): void
+    /** Its entries up to `n` came with a snapshot at `index`. */
+    logged(publisher: PublisherId, n: number, index: LogIndex): void
+    /** Every server has applied the log up to `index`. */
+    stable(index: LogIndex): void
+    /** Entries that this server published itself are in no log any more. */
+    ownEntriesLost(): void
+    arrived(run: EntryRun, from: 'client' | 'server'): void
+  }
+  /** The projections under the retained log. */
+  readonly tables: {
+    at(index: LogIndex): Tables
+    /** Adds to `unstored` what dropping `runs`, which follow `after` and end at `upTo`, changes of them. */
+    changes(
+      unstored: TableChanges | undefined,
+      runs: readonly LogRun[],
+      after: LogIndex,
+      upTo: LogIndex,
+    ): TableChanges
+    /** Called before a snapshot replaces them. The result is called afterwards, to publish again what it lacks. */
+    beforeSnapshot(): () => void
+    /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */
+    oldestNeeded(): { readonly from: LogIndex; readonly recipient: string | undefined }
+  }
+  /** A position in the log for each publisher, stored with the log but not replicated. */
+  readonly cursors: {
+    readonly hasChanged: boolean
+    restore(publisher: PublisherId, index: LogIndex): void
+    takeChanges(): (readonly [PublisherId, LogIndex])[]
+    cutTo(end: LogIndex): void
+    forget(publisher: PublisherId): void
+  }
+  /** A counter that parents pass on to their children. */
+  readonly stamps: {
+    stampForChildren(): { readonly resumedStamp?: number }
+    sawStamp(stamp: number | undefined): void
+  }
+  /** The host's own traffic on links between servers. */
+  readonly messages: {
+    /** False: the host does not know this message from that side. */
+    hear(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean
+    offered(link: LinkId, message: ServerMessageOf<'OFFER'>): void
+    linkGone(link: LinkId): void
+    status(): ServerStatus
+  }
+  readonly linkOwners: Readonly<Record<'offer' | 'capacity-request' | 'refuge', LinkOwner>>
+  /** The host's part in a graceful shutdown. */
+  readonly shutdown: {
+    begin(): void
+    /** False: not done yet. */
+    advance(): boolean
+    nextDeadlineMs(): number | undefined
+    /** It will still publish something. */
+    readonly isPublishing: boolean
+  }
+  /** Told of a change of the tree before replication acts on it, before the log flows again, and afterwards. */
+  readonly treeListeners: Readonly<Record<'first' | 'beforeLog' | 'afterLog', TreeListener>>
+  readonly logFollower: LogFollower
+  /** In the order in which they are applied, replication's own included. */
+  readonly projections: readonly LogProjection[]
+}
