@@ -2,7 +2,6 @@
 const longest = [
   'simulation/smoke',
   'simulation/mutations',
-  'simulation/kept-seeds',
   'simulation/quiet-moves',
   'simulation/rushes',
   'transcripts/',

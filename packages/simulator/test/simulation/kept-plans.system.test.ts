@@ -1,6 +1,6 @@
 /**
- * Whole plans that once failed, made small: unlike a seed, a plan stays the same world when drawing changes. The name
- * of each file tells what it found; without the repair that it led to, each of them failed again before it was kept.
+ * Regression tests: shrunk plans of failing seeds. Keep a failing seed as a plan, which stays the same run when the
+ * generator changes. Each file is named after its bug, and must fail without the fix.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
