@@ -9,7 +9,7 @@ import { spreadOf, type Spread } from './spread.js'
 /** Every clock is asked this often, so that the gap is the clocks' and not the asker's. */
 const askEveryMs = 2
 
-export async function measureFailover(rounds: number): Promise<Spread> {
+export async function measureFailover(rounds: number): Promise<Spread[]> {
   const etcd = await EtcdProcess.start()
   const network = new BenchNetwork()
   const gapsMs: number[] = []
@@ -33,7 +33,7 @@ export async function measureFailover(rounds: number): Promise<Spread> {
     await network.end()
     await etcd.end()
   }
-  return spreadOf('no timestamps from anybody after kill -9 of the leading clock', 'ms', gapsMs)
+  return [spreadOf('no timestamps from anybody after kill -9 of the leading clock', 'ms', gapsMs)]
 }
 
 /** Asks all clocks all the time. */

@@ -6,12 +6,9 @@
  */
 import { cpus } from 'node:os'
 import { runAnnouncements } from './announcements.js'
-import { measureClock } from './clock.js'
-import { measureData } from './data.js'
-import { measureFanOut } from './fan-out.js'
+import { measureFailover } from './clock-failover.js'
 import { runGrowth } from './growth.js'
 import { measureHealing } from './healing.js'
-import { measureLatency } from './latency.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measurePlayground } from './playground.js'
@@ -24,10 +21,7 @@ const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> =
   healing: measureHealing,
   reconnect: measureReconnect,
   'silent-cut': measureSilentCut,
-  'fan-out': measureFanOut,
-  latency: measureLatency,
-  clock: measureClock,
-  data: measureData,
+  clock: measureFailover,
   'live-page': measureLivePage,
   playground: measurePlayground,
 }
