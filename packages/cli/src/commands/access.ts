@@ -1,9 +1,22 @@
 import { Command } from '@oclif/core/command'
+import { defineOptions, text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { accessOptions } from '../options/access-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const accessOptions = defineOptions({
+  port: operatorOptions.port,
+  host: operatorOptions.host,
+  who: {
+    flag: 'who',
+    kind: text('<who>'),
+    default: 'everyone',
+    help: 'Principal of the rule: everyone, anonymous or user:NAME',
+  },
+  operatorToken: operatorOptions.operatorToken,
+  as: operatorOptions.as,
+  json: { flag: 'json', kind: toggle, help: 'Print the rules as one JSON object' },
+})
 
 export default class AccessCommand extends Command {
   static override summary = 'Manage ACLs: who may publish or subscribe to which topics.'
@@ -33,18 +46,11 @@ export default class AccessCommand extends Command {
     filter: argument({ description: 'Topic filter, such as team/#, or $broadcast' }),
   }
 
-  static override flags = { ...flagsFrom(accessOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(accessOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AccessCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runAccess } = await import('../access/run-access.js')
-    await runAccess({
-      ...settingsOf(accessOptions, flags),
-      ...args,
-      token: givenSecret(accessOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runAccess({ ...(await operatorSettings(accessOptions, flags)), ...args })
   }
 }

@@ -1,9 +1,14 @@
 import { Command } from '@oclif/core/command'
+import { defineOptions } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { backupOptions } from '../options/backup-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const backupOptions = defineOptions({
+  port: { ...operatorOptions.port, help: 'Port of any server in the cluster' },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+})
 
 export default class BackupCommand extends Command {
   static override summary = 'Back up a running cluster to a file.'
@@ -21,17 +26,11 @@ export default class BackupCommand extends Command {
 
   static override args = { file: argument({ required: true, description: 'The file to write' }) }
 
-  static override flags = { ...flagsFrom(backupOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(backupOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runBackup } = await import('../backup/run-backup.js')
-    await runBackup(args.file, {
-      ...settingsOf(backupOptions, flags),
-      token: givenSecret(backupOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runBackup(args.file, await operatorSettings(backupOptions, flags))
   }
 }

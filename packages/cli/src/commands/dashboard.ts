@@ -1,8 +1,15 @@
 import { Command } from '@oclif/core/command'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
+import { defineOptions, toggle } from '@jwp/protocol/options'
 import { prose } from '../flags/prose.js'
-import { dashboardOptions } from '../options/dashboard-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const dashboardOptions = defineOptions({
+  port: { ...operatorOptions.port, help: 'Port of the server that serves the dashboard' },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+  open: { flag: 'open', kind: toggle, help: 'Also open the URL in a browser' },
+  json: { flag: 'json', kind: toggle, help: 'Print the URL as a JSON object' },
+})
 
 export default class DashboardCommand extends Command {
   static override summary = 'Print a login URL for the live dashboard.'
@@ -18,17 +25,11 @@ export default class DashboardCommand extends Command {
     { description: 'Use a specific server', command: 'jwp dashboard -rp 3782' },
   ]
 
-  static override flags = { ...flagsFrom(dashboardOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(dashboardOptions)
 
   async run(): Promise<void> {
     const { flags } = await this.parse(DashboardCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runDashboard } = await import('../dashboard/run-dashboard.js')
-    await runDashboard({
-      ...settingsOf(dashboardOptions, flags),
-      token: givenSecret(dashboardOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runDashboard(await operatorSettings(dashboardOptions, flags))
   }
 }

@@ -1,10 +1,9 @@
 import { Command } from '@oclif/core/command'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { namedServer } from '../options/named-server.js'
 import { doctorOptions } from '../options/tree-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorSettings } from '../options/operator-options.js'
 
 export default class DoctorCommand extends Command {
   static override summary = 'Diagnose a cluster and suggest fixes.'
@@ -24,19 +23,12 @@ export default class DoctorCommand extends Command {
     address: argument({ description: 'Any server of the cluster: host:port or a local port' }),
   }
 
-  static override flags = { ...flagsFrom(doctorOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(doctorOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(DoctorCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runDoctor } = await import('../doctor/run-doctor.js')
-    const settings = settingsOf(doctorOptions, flags)
-    await runDoctor({
-      ...settings,
-      address: namedServer(args.address, settings),
-      secret: givenSecret(doctorOptions.secret, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    const settings = await operatorSettings(doctorOptions, flags)
+    await runDoctor({ ...settings, address: namedServer(args.address, settings) })
   }
 }

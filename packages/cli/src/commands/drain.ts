@@ -1,12 +1,31 @@
 import { Command } from '@oclif/core/command'
+import { defineOptions, duration, toggle } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { namedServer } from '../options/named-server.js'
-import { drainOptions } from '../options/drain-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const drainOptions = defineOptions({
+  exit: { flag: 'exit', kind: toggle, help: 'Stop the server once it is drained' },
+  undo: { flag: 'undo', kind: toggle, help: 'Cancel the drain and accept clients and children again' },
+  withinMs: {
+    flag: 'within',
+    kind: duration,
+    default: 60_000,
+    min: 1,
+    help: 'Drain timeout; draining continues in the background afterwards',
+  },
+  port: {
+    ...operatorOptions.port,
+    otherwise: 'the argument names the server',
+    help: 'Port of the server to drain',
+  },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+  json: { flag: 'json', kind: toggle, help: 'Print each change as a line of JSON' },
+})
 
 export default class DrainCommand extends Command {
   static override summary = 'Move clients and children off a server before stopping it.'
@@ -31,25 +50,18 @@ export default class DrainCommand extends Command {
     server: argument({ description: 'Server name, host:port or local port' }),
   }
 
-  static override flags = { ...flagsFrom(drainOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(drainOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(DrainCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runDrain } = await import('../drain/run-drain.js')
-    const settings = settingsOf(drainOptions, flags)
+    const settings = await operatorSettings(drainOptions, flags)
     const server = namedServer(args.server, settings)
     if (server === undefined)
       throw new CliFailure('name the server to drain', {
         advice: 'jwp drain -rp 3781',
         exitCode: exitCodes.usage,
       })
-    await runDrain({
-      ...settings,
-      server,
-      token: givenSecret(drainOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runDrain({ ...settings, server })
   }
 }

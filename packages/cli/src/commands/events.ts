@@ -1,9 +1,27 @@
 import { Command } from '@oclif/core/command'
+import { count, defineOptions, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { eventsOptions } from '../options/events-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const eventsOptions = defineOptions({
+  follow: {
+    flag: 'follow',
+    char: 'f',
+    kind: toggle,
+    help: 'Follow new events until Ctrl-C',
+  },
+  last: {
+    flag: 'last',
+    kind: count('events'),
+    default: 20,
+    help: 'Number of past events to print first; each server keeps the last 1000',
+  },
+  port: { ...operatorOptions.port, help: 'Port of the server used to discover the others' },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+  json: { flag: 'json', kind: toggle, help: 'Print JSON lines even on a terminal' },
+})
 
 export default class EventsCommand extends Command {
   static override summary = 'Show cluster events: joins, failures, failovers and logins.'
@@ -30,18 +48,11 @@ export default class EventsCommand extends Command {
     server: argument({ description: 'Show one server only: name, host:port or local port' }),
   }
 
-  static override flags = { ...flagsFrom(eventsOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(eventsOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(EventsCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runEvents } = await import('../events/run-events.js')
-    await runEvents({
-      ...settingsOf(eventsOptions, flags),
-      server: args.server,
-      token: givenSecret(eventsOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runEvents({ ...(await operatorSettings(eventsOptions, flags)), server: args.server })
   }
 }

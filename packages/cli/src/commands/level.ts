@@ -1,9 +1,16 @@
 import { Command } from '@oclif/core/command'
+import { defineOptions, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { levelOptions } from '../options/level-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const levelOptions = defineOptions({
+  port: { ...operatorOptions.port, help: 'Port of any server in the cluster' },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+  as: operatorOptions.as,
+  json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+})
 
 export default class LevelCommand extends Command {
   static override summary = "Show or raise the cluster's feature level."
@@ -21,18 +28,11 @@ export default class LevelCommand extends Command {
 
   static override args = { level: argument({ description: 'The feature level to raise the cluster to' }) }
 
-  static override flags = { ...flagsFrom(levelOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(levelOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LevelCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runLevel } = await import('../level/run-level.js')
-    await runLevel({
-      ...settingsOf(levelOptions, flags),
-      level: args.level,
-      token: givenSecret(levelOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runLevel({ ...(await operatorSettings(levelOptions, flags)), level: args.level })
   }
 }

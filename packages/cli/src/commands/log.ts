@@ -1,8 +1,29 @@
 import { Command } from '@oclif/core/command'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
+import { count, defineOptions, toggle } from '@jwp/protocol/options'
 import { prose } from '../flags/prose.js'
-import { logOptions } from '../options/log-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const logOptions = defineOptions({
+  port: { ...operatorOptions.port, help: 'Port of the server whose log to read' },
+  host: operatorOptions.host,
+  admin: { flag: 'admin', kind: toggle, help: 'Show the audit log: operator changes and who made them' },
+  from: {
+    flag: 'from',
+    kind: count('entries', '<place>'),
+    otherwise: 'the last 100 entries',
+    help: 'Start at this log index',
+    excludes: ['admin'],
+  },
+  follow: {
+    flag: 'follow',
+    char: 'f',
+    kind: toggle,
+    excludes: ['admin'],
+    help: 'Follow new entries until Ctrl-C',
+  },
+  operatorToken: operatorOptions.operatorToken,
+  json: { flag: 'json', kind: toggle, help: 'Print each entry as a line of JSON' },
+})
 
 export default class LogCommand extends Command {
   static override summary = 'Print the replicated log or the audit log.'
@@ -18,17 +39,11 @@ export default class LogCommand extends Command {
     { description: 'Follow new entries', command: 'jwp log --follow' },
   ]
 
-  static override flags = { ...flagsFrom(logOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(logOptions)
 
   async run(): Promise<void> {
     const { flags } = await this.parse(LogCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runLog } = await import('../log/run-log.js')
-    await runLog({
-      ...settingsOf(logOptions, flags),
-      token: givenSecret(logOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runLog(await operatorSettings(logOptions, flags))
   }
 }

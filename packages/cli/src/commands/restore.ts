@@ -1,8 +1,18 @@
 import { Command } from '@oclif/core/command'
+import { defineOptions } from '@jwp/protocol/options'
+import { dataOptions } from '@jwp/server/options'
 import { argument } from '../flags/argument.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { restoreOptions } from '../options/backup-options.js'
+
+const restoreOptions = defineOptions({
+  data: {
+    flag: dataOptions.path.flag,
+    kind: dataOptions.path.kind,
+    required: true,
+    help: 'Data directory to create; must be empty or missing',
+  },
+})
 
 export default class RestoreCommand extends Command {
   static override summary = 'Restore a backup into a new data directory.'

@@ -1,8 +1,29 @@
 import { Command } from '@oclif/core/command'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
+import { count, defineOptions, duration, toggle } from '@jwp/protocol/options'
 import { prose } from '../flags/prose.js'
-import { tlsOptions } from '../options/tls-options.js'
-import { topOptions } from '../options/top-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const topOptions = defineOptions({
+  port: { ...operatorOptions.port, help: 'Port of the server used to discover the others' },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+  every: {
+    flag: 'every',
+    char: 'd',
+    kind: duration,
+    default: 1_000,
+    min: 100,
+    help: 'Refresh interval',
+  },
+  count: {
+    flag: 'count',
+    char: 'n',
+    kind: count('pictures'),
+    otherwise: 'until q or Ctrl-C',
+    help: 'Exit after this many samples',
+  },
+  json: { flag: 'json', kind: toggle, help: 'Print each sample as a line of JSON' },
+})
 
 export default class TopCommand extends Command {
   static override summary = 'Monitor message rates, slow subscribers and log retention.'
@@ -21,19 +42,12 @@ export default class TopCommand extends Command {
     },
   ]
 
-  static override flags = { ...flagsFrom(topOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(topOptions)
 
   async run(): Promise<void> {
     const { flags } = await this.parse(TopCommand)
-    const { every, ...settings } = settingsOf(topOptions, flags)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runTop } = await import('../top/run-top.js')
-    await runTop({
-      ...settings,
-      everyMs: every,
-      token: givenSecret(topOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    const { every, ...settings } = await operatorSettings(topOptions, flags)
+    await runTop({ ...settings, everyMs: every })
   }
 }

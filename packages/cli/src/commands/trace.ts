@@ -1,12 +1,33 @@
 import { Command } from '@oclif/core/command'
+import { count, defineOptions, toggle } from '@jwp/protocol/options'
 import { whyNoRuleFilter } from '@jwp/protocol'
 import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { tlsOptions } from '../options/tls-options.js'
-import { traceOptions } from '../options/trace-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const traceOptions = defineOptions({
+  port: { ...operatorOptions.port, help: 'Port of the server used to discover the others' },
+  host: operatorOptions.host,
+  operatorToken: operatorOptions.operatorToken,
+  rate: {
+    flag: 'rate',
+    kind: count('messages per second'),
+    default: 5,
+    max: 50,
+    help: 'Maximum messages traced per second',
+  },
+  bodies: { flag: 'bodies', kind: toggle, help: 'Also print message payloads' },
+  count: {
+    flag: 'count',
+    char: 'n',
+    kind: count('messages'),
+    otherwise: 'until Ctrl-C',
+    help: 'Exit after this many messages',
+  },
+  json: { flag: 'json', kind: toggle, help: 'Print each message as a line of JSON' },
+})
 
 export default class TraceCommand extends Command {
   static override summary = 'Trace messages through the cluster with per-hop timings.'
@@ -30,7 +51,7 @@ export default class TraceCommand extends Command {
     filter: argument({ description: 'Topic filter, such as team/#, or $broadcast (default: all messages)' }),
   }
 
-  static override flags = { ...flagsFrom(traceOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(traceOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TraceCommand)
@@ -40,14 +61,7 @@ export default class TraceCommand extends Command {
         advice: `jwp trace 'team/#'`,
         exitCode: exitCodes.usage,
       })
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runTrace } = await import('../trace/run-trace.js')
-    await runTrace({
-      ...settingsOf(traceOptions, flags),
-      filter: args.filter,
-      token: givenSecret(traceOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runTrace({ ...(await operatorSettings(traceOptions, flags)), filter: args.filter })
   }
 }

@@ -1,10 +1,9 @@
 import { Command } from '@oclif/core/command'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
 import { namedServer } from '../options/named-server.js'
-import { tlsOptions } from '../options/tls-options.js'
 import { treeOptions } from '../options/tree-options.js'
+import { operatorFlags, operatorSettings } from '../options/operator-options.js'
 
 export default class TreeCommand extends Command {
   static override summary = "Show the cluster topology and each server's status."
@@ -26,19 +25,12 @@ export default class TreeCommand extends Command {
     address: argument({ description: 'Any server of the cluster: host:port or a local port' }),
   }
 
-  static override flags = { ...flagsFrom(treeOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(treeOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TreeCommand)
-    const { host, port, ...settings } = settingsOf(treeOptions, flags)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runTree } = await import('../tree/run-tree.js')
-    await runTree({
-      ...settings,
-      address: namedServer(args.address, { host, port }),
-      secret: givenSecret(treeOptions.secret, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    const settings = await operatorSettings(treeOptions, flags)
+    await runTree({ ...settings, address: namedServer(args.address, settings) })
   }
 }

@@ -1,9 +1,31 @@
 import { Command } from '@oclif/core/command'
+import { defineOptions, secretText, text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { prose } from '../flags/prose.js'
-import { tlsOptions } from '../options/tls-options.js'
-import { usersOptions } from '../options/users-options.js'
+import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+
+const usersOptions = defineOptions({
+  port: operatorOptions.port,
+  host: operatorOptions.host,
+  reason: {
+    flag: 'reason',
+    kind: text('<text>'),
+    otherwise: 'none',
+    help: 'With ban and kick: the reason shown to the user',
+  },
+  newSecret: {
+    flag: 'new-secret',
+    kind: secretText('<secret>'),
+    env: 'JWP_NEW_SECRET',
+    file: 'new-secret-file',
+    otherwise: 'generated and printed',
+    help: 'With passwd: the new password',
+  },
+  all: { flag: 'all', kind: toggle, help: 'With list: include offline users' },
+  operatorToken: operatorOptions.operatorToken,
+  as: operatorOptions.as,
+  json: { flag: 'json', kind: toggle, help: 'With list and show: print one JSON object' },
+})
 
 export default class UsersCommand extends Command {
   static override summary = 'List online users; kick, ban or delete them; reset passwords.'
@@ -25,20 +47,11 @@ export default class UsersCommand extends Command {
     name: argument({ description: 'User name' }),
   }
 
-  static override flags = { ...flagsFrom(usersOptions), ...flagsFrom(tlsOptions) }
+  static override flags = operatorFlags(usersOptions)
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UsersCommand)
-    const { givenSecret } = await import('../secrets/given-secret.js')
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runUsers } = await import('../users/run-users.js')
-    await runUsers({
-      ...settingsOf(usersOptions, flags),
-      action: args.action,
-      name: args.name,
-      newSecret: givenSecret(usersOptions.newSecret, flags),
-      token: givenSecret(usersOptions.operatorToken, flags),
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-    })
+    await runUsers({ ...(await operatorSettings(usersOptions, flags)), action: args.action, name: args.name })
   }
 }

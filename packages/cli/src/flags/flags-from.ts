@@ -29,7 +29,7 @@ export type FlagsFrom<Defined extends Options> = {
 }
 
 /** What oclif has read, by the names that the command line has. */
-type FlagValues<Defined extends Options> = Readonly<Record<Defined[keyof Defined]['flag'], unknown>>
+export type FlagValues<Defined extends Options> = Readonly<Record<Defined[keyof Defined]['flag'], unknown>>
 
 export function flagsFrom<const Defined extends Options>(options: Defined): FlagsFrom<Defined> {
   const flags = Object.values<Option>(options)

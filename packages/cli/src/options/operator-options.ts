@@ -1,7 +1,35 @@
-/** Who changes something. Where it is told, and by which token, stands in `access-options.ts`. */
-import { defineOptions, text } from '@jwp/protocol/options'
+/** What the commands that query or change a running cluster share: the server, the credentials and TLS. */
+import type { TlsIdentity } from '@jwp/lines'
+import {
+  defineOptions,
+  secretText,
+  text,
+  type Option,
+  type Options,
+  type Settings,
+} from '@jwp/protocol/options'
+import { remoteOptions } from '@jwp/server/options'
+import { flagsFrom, settingsOf, type FlagsFrom, type FlagValues } from '../flags/flags-from.js'
+import type { SecretOption } from '../secrets/given-secret.js'
+import { tlsOptions } from './tls-options.js'
 
 export const operatorOptions = defineOptions({
+  port: {
+    flag: remoteOptions.port.flag,
+    singleDash: true,
+    kind: remoteOptions.port.kind,
+    otherwise: 'the first local server in the keyring',
+    help: 'Port of any server; changes apply cluster-wide',
+  },
+  host: { ...remoteOptions.host, help: 'Host of that server' },
+  operatorToken: {
+    flag: 'operator-token',
+    kind: secretText('<token>'),
+    env: 'JWP_OPERATOR_TOKEN',
+    file: 'operator-token-file',
+    otherwise: 'from the local keyring',
+    help: 'Operator token of the server',
+  },
   as: {
     flag: 'as',
     kind: text('<name>'),
@@ -10,3 +38,26 @@ export const operatorOptions = defineOptions({
     help: 'Name to record in the audit log ("jwp log --admin"); not verified',
   },
 })
+
+export function operatorFlags<const Defined extends Options>(
+  options: Defined,
+): FlagsFrom<Defined> & FlagsFrom<typeof tlsOptions> {
+  return { ...flagsFrom(options), ...flagsFrom(tlsOptions) }
+}
+
+/** The settings, with secrets and TLS files read. @throws CliFailure when a file cannot be used */
+export async function operatorSettings<const Defined extends Options>(
+  options: Defined,
+  flags: FlagValues<Defined> & FlagValues<typeof tlsOptions>,
+): Promise<
+  Settings<Defined> & { readonly token: string | undefined; readonly tls: TlsIdentity | undefined }
+> {
+  const { givenSecret } = await import('../secrets/given-secret.js')
+  const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
+  const settings = settingsOf(options, flags)
+  const secrets: Record<string, string | undefined> = {}
+  for (const [name, option] of Object.entries<Option>(options))
+    if (option.file !== undefined) secrets[name] = givenSecret(option as SecretOption, flags)
+  const tls = tlsIdentityFrom(settingsOf(tlsOptions, flags))
+  return { ...settings, ...secrets, token: secrets['operatorToken'], tls }
+}
