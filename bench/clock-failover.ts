@@ -23,7 +23,7 @@ export async function measureFailover(rounds: number): Promise<Spread[]> {
       await pause(1_000 + Math.random() * 250)
       const port = asker.servedBy!
       const at = clocks.findIndex((clock) => clock.port === port)
-      clocks[at]!.child.kill('SIGKILL')
+      network.kill(clocks[at]!)
       await until(() => asker.servedBy !== port, 'another clock serves')
       gapsMs.push(asker.servedSinceMs - asker.lastOf(port))
       asker.close()

@@ -1,14 +1,10 @@
 /** Real `jwp` processes for the figures: started, asked, measured and ended by their own id. */
 import { freePort } from '@jwp/transport'
-import { spawn, type ChildProcess } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { cpuSecondsOf, PeerProcesses, type PeerProcess } from './peers/peer-processes.js'
 
-const jwp = fileURLToPath(new URL('../../packages/cli/bin/jwp.js', import.meta.url))
-/** The kernel counts processor time in hundredths of a second. */
-const ticksPerSecond = 100
+export const jwpFile = fileURLToPath(new URL('../../packages/cli/bin/jwp.js', import.meta.url))
 
 /** Where a server listens, and under which address others know it. */
 export interface Place {
@@ -20,12 +16,12 @@ export interface Place {
 export interface ServerProcess {
   readonly port: number
   readonly place: Place | undefined
-  readonly child: ChildProcess
+  readonly child: PeerProcess
 }
 
 export interface PeerClockProcess {
   readonly port: number
-  readonly child: ChildProcess
+  readonly child: PeerProcess
 }
 
 interface Status {
@@ -35,16 +31,14 @@ interface Status {
 
 export class BenchNetwork {
   readonly servers: ServerProcess[] = []
-  readonly #children: ChildProcess[] = []
-  readonly folder = mkdtempSync(join(tmpdir(), 'jwp-bench-'))
+  readonly #processes = new PeerProcesses('bench', [])
+  readonly folder = this.#processes.folder
   clockPort = 0
   readonly #patienceMs: number
 
   /** @param patienceMs how long a server may take until it is attached: on a busy machine, longer */
   constructor(patienceMs = 15_000) {
     this.#patienceMs = patienceMs
-    // An error in a callback ends a bench without passing any `finally`.
-    process.once('exit', this.#killAll)
   }
 
   async startClock(): Promise<void> {
@@ -56,14 +50,14 @@ export class BenchNetwork {
       '--file',
       join(this.folder, `clock-${this.clockPort}.json`),
     ])
-    await until(() => answers(this.clockPort), 'the clock answers')
+    await until(() => isHealthy(this.clockPort), 'the clock answers')
   }
 
   /** One of several clocks; `port`: where it was before. Resolves when it leads or knows who does. */
   async startPeerClock(etcdUrl: string, port?: number): Promise<PeerClockProcess> {
     const at = port ?? (await freePort())
     const child = this.#spawn(['clock', '-lp', String(at), '--peers', etcdUrl])
-    await until(() => answers(at), 'one of several clocks answers')
+    await until(() => isHealthy(at), 'one of several clocks answers')
     return { port: at, child }
   }
 
@@ -104,47 +98,23 @@ export class BenchNetwork {
     return server
   }
 
-  kill(server: ServerProcess): void {
-    server.child.kill('SIGKILL')
+  kill({ child }: ServerProcess | PeerClockProcess): void {
+    this.#processes.kill(child)
   }
 
-  /** Processor seconds that these servers have used so far, user and system. */
+  /** CPU seconds that the servers have used so far, user and system. */
   cpuSeconds(): number {
-    let ticks = 0
-    for (const { child } of this.servers) {
-      if (child.exitCode !== null || child.signalCode !== null || child.pid === undefined) continue
-      const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
-      ticks += Number(fields[11]) + Number(fields[12])
-    }
-    return ticks / ticksPerSecond
+    return this.servers.reduce((sum, { child }) => sum + cpuSecondsOf(child.pid), 0)
   }
 
-  async end(): Promise<void> {
-    process.off('exit', this.#killAll)
-    this.#killAll()
-    await Promise.all(this.#children.map((child) => gone(child)))
-    rmSync(this.folder, { recursive: true, force: true })
+  end(): Promise<void> {
+    this.#processes.killAll()
+    return this.#processes.end()
   }
 
-  readonly #killAll = (): void => {
-    for (const child of this.#children) child.kill('SIGKILL')
-  }
-
-  #spawn(argv: readonly string[], nodeFlags: readonly string[] = []): ChildProcess {
-    const child = spawn(process.execPath, [...nodeFlags, jwp, ...argv], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      env: { ...process.env, JWP_RUNTIME_DIR: this.folder },
-    })
-    // Shown only if it ends by itself: a bench that fails silently measures nothing.
-    let said = ''
-    child.stderr.on('data', (chunk: Buffer) => {
-      said = (said + chunk.toString()).slice(-2_000)
-    })
-    child.once('exit', (code, signal) => {
-      if (signal === null) process.stderr.write(`jwp ${argv.join(' ')} ended with ${code}\n${said}\n`)
-    })
-    this.#children.push(child)
-    return child
+  #spawn(argv: readonly string[], nodeFlags: readonly string[] = []): PeerProcess {
+    const env = { ...process.env, JWP_RUNTIME_DIR: this.folder }
+    return this.#processes.start(undefined, process.execPath, [...nodeFlags, jwpFile, ...argv], env)
   }
 }
 
@@ -182,15 +152,10 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms))
 }
 
-async function answers(port: number): Promise<boolean> {
+export async function isHealthy(port: number): Promise<boolean> {
   try {
     return (await fetch(`http://127.0.0.1:${port}/healthz`)).ok
   } catch {
     return false
   }
-}
-
-function gone(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
-  return new Promise((resolve) => child.once('exit', () => resolve()))
 }

@@ -1,11 +1,11 @@
-/** The servers that one cell has started: what they use, and their end. */
+/** The servers that one cell or benchmark has started: what they use, and their end. */
+import { Subprocess } from '@jwp/cli/dist/network/subprocess.js'
 import { freePorts } from '@jwp/transport'
-import { spawn, type ChildProcess } from 'node:child_process'
-import { createWriteStream, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pause } from '../processes.js'
+import { setTimeout as pause } from 'node:timers/promises'
 
 export const host = '127.0.0.1'
 /** The kernel counts processor time in hundredths of a second. */
@@ -16,7 +16,7 @@ const goodbyeMs = 1_500
 export interface PeerProcess {
   /** Of the server that clients connect to; undefined: a helper, which counts but is never killed. */
   readonly server: number | undefined
-  readonly child: ChildProcess
+  readonly running: Subprocess
   readonly pid: number
   hasEnded: boolean
   /** Of one that was killed. */
@@ -29,11 +29,13 @@ export class PeerProcesses {
   #isEnding = false
 
   /** @param ports of the servers, by their number */
-  private constructor(
+  constructor(
     name: string,
     readonly ports: readonly number[],
   ) {
     this.folder = mkdtempSync(join(tmpdir(), `jwp-peers-${name}-`))
+    // An error in a callback ends a benchmark without passing any `finally`.
+    process.once('exit', this.killAll)
   }
 
   static async of(name: string, servers: number): Promise<PeerProcesses> {
@@ -54,18 +56,15 @@ export class PeerProcesses {
     argv: readonly string[],
     env = process.env,
   ): PeerProcess {
-    const child = spawn(command, argv, { stdio: ['ignore', 'pipe', 'pipe'], env })
-    const said = createWriteStream(join(this.folder, `said-${this.all.length}.txt`))
-    child.stdout.pipe(said, { end: false })
-    child.stderr.pipe(said, { end: false })
-    // Without an id it has not started: the error says why, and whoever waits for its port waits in vain.
-    const started: PeerProcess = { server, child, pid: child.pid ?? 0, hasEnded: false, cpuAtEnd: 0 }
-    child.on('exit', (code, signal) => {
+    const running = new Subprocess([command, ...argv], { env })
+    const started: PeerProcess = { server, running, pid: running.pid ?? 0, hasEnded: false, cpuAtEnd: 0 }
+    void running.ended.then((code) => {
       if (!started.hasEnded && !this.#isEnding && code !== 0)
-        process.stderr.write(`${command} (server ${server ?? '-'}) ended by itself: ${code ?? signal}\n`)
+        process.stderr.write(
+          `${command} (server ${server ?? '-'}) ended by itself: ${code ?? running.child.signalCode}\n${running.printed}\n`,
+        )
       started.hasEnded = true
     })
-    child.on('error', (error) => process.stderr.write(`${command}: ${error.message}\n`))
     this.all.push(started)
     return started
   }
@@ -80,18 +79,24 @@ export class PeerProcesses {
   }
 
   /** kill -9. */
-  kill(server: number): void {
+  kill(victim: number | PeerProcess): void {
     for (const one of this.all) {
-      if (one.server !== server || one.hasEnded) continue
+      if ((one !== victim && one.server !== victim) || one.hasEnded) continue
       one.cpuAtEnd = cpuSecondsOf(one.pid)
       one.hasEnded = true
-      one.child.kill('SIGKILL')
+      one.running.kill()
     }
+  }
+
+  readonly killAll = (): void => {
+    this.#isEnding = true
+    for (const { running } of this.all) running.kill()
   }
 
   async end(): Promise<void> {
     this.#isEnding = true
-    await Promise.all(this.all.map(({ child }) => ended(child)))
+    await Promise.all(this.all.map(({ running }) => running.leave(goodbyeMs)))
+    process.off('exit', this.killAll)
     rmSync(this.folder, { recursive: true, force: true })
   }
 }
@@ -141,17 +146,4 @@ export async function untilOpen(port: number, pollMs = 30): Promise<void> {
     if (performance.now() > end) throw new Error(`nobody listens at port ${port} after ${patienceMs} ms`)
     await pause(pollMs)
   }
-}
-
-function ended(child: ChildProcess): Promise<void> {
-  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null)
-    return Promise.resolve()
-  return new Promise((resolve) => {
-    const impatience = setTimeout(() => child.kill('SIGKILL'), goodbyeMs)
-    child.once('exit', () => {
-      clearTimeout(impatience)
-      resolve()
-    })
-    child.kill('SIGTERM')
-  })
 }

@@ -1,9 +1,10 @@
 /** A network of real `jwp` processes for one test: named by letters, on free ports, gone at the end however it ends. */
-import { spawn, type ChildProcess } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { Subprocess } from '@jwp/cli/dist/network/subprocess.js'
 import type { ServerStatus } from '@jwp/protocol'
 import { eventually, freePort } from '@jwp/transport'
 import type { CertificateFiles } from '#certificates'
@@ -156,15 +157,13 @@ export class RealNetwork {
     environment: Record<string, string> = {},
     argv = command,
   ): JwpProcess {
-    const child = spawn(command[0]!, command.slice(1), {
-      stdio: ['pipe', 'pipe', 'pipe'],
+    const running = new Subprocess(command, {
+      stdio: 'pipe',
+      keptCharacters: Infinity,
       env: { ...process.env, JWP_RUNTIME_DIR: this.folder, ...environment },
     })
-    let printed = ''
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (chunk: Buffer) => (printed += chunk.toString()))
-    const ended = new Promise<number | null>((resolve) => child.once('close', resolve))
-    const started: JwpProcess = { letter, port, child, argv, printed: () => printed, ended }
+    const { child, ended } = running
+    const started: JwpProcess = { letter, port, child, argv, printed: () => running.printed, ended }
     this.#all.push(started)
     return started
   }

@@ -3,9 +3,8 @@ import { connect as connectClient } from '@jwp/client'
 import { freePort } from '@jwp/transport'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { ask, dial, startOf } from '../../clock-link.js'
-import { until } from '../../processes.js'
+import { isHealthy, jwpFile, until } from '../../processes.js'
 import { host, parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
 import type { ClockSystem, Connection, System, Take } from '../system.js'
@@ -13,7 +12,6 @@ import { webSocketWire } from '../web-socket-wire.js'
 import { complain, jwpTopicsWire, jwpWire } from '../wires.js'
 
 const patienceMs = 60_000
-export const jwpFile = fileURLToPath(new URL('../../../../packages/cli/bin/jwp.js', import.meta.url))
 
 /** Its files and what it remembers stay in the folder of the cell. */
 export function jwpEnvironment(folder: string): NodeJS.ProcessEnv {
@@ -111,14 +109,6 @@ const profileFlags = (folder: string, server: number): string[] => [
   ...['--cpu-prof', '--cpu-prof-interval', '500'],
   ...['--cpu-prof-dir', folder, '--cpu-prof-name', `server-${server}.cpuprofile`],
 ]
-
-async function isHealthy(port: number): Promise<boolean> {
-  try {
-    return (await fetch(`http://${host}:${port}/healthz`)).ok
-  } catch {
-    return false
-  }
-}
 
 /** What is found in a payload, as this client's readers see it. */
 interface SentActivity {

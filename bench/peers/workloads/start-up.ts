@@ -1,11 +1,11 @@
 /** From starting a process to its listening, or to the first line that it prints. */
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { pause } from '../../processes.js'
+import { jwpFile, pause } from '../../processes.js'
 import { quantile } from '../../spread.js'
 import { host, PeerProcesses, untilOpen } from '../peer-processes.js'
 import { whyNotOnPath, type Measured } from '../system.js'
-import { jwpEnvironment, jwpFile } from '../systems/jwp.js'
+import { jwpEnvironment } from '../systems/jwp.js'
 import { named } from '../systems/index.js'
 import { redisFlags } from '../systems/redis.js'
 import type { CellOptions, Outcome } from './workload.js'
@@ -71,7 +71,7 @@ export async function startUp(options: CellOptions): Promise<Outcome> {
       const [program, ...argv] = command(port, processes.folder)
       const startMs = performance.now()
       const started = processes.start(k, program, argv, env)
-      if (prints) await once(started.child.stdout!, 'data')
+      if (prints) await once(started.running.child.stdout!, 'data')
       else await untilOpen(port, pollMs)
       times.push(performance.now() - startMs)
       processes.kill(k)

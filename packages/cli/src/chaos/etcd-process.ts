@@ -1,19 +1,16 @@
 /** An etcd of one's own: the real one, on free ports of this machine, in a folder that goes with it. */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
-
-/** What it said last is shown when it does not answer. */
-const keptCharacters = 4_000
+import { Subprocess } from '../network/subprocess.js'
 
 export class EtcdProcess {
   readonly #folder = mkdtempSync(join(tmpdir(), 'jwp-etcd-'))
   readonly #argv: readonly string[]
   readonly port: number
-  #child: ChildProcess | undefined
-  #printed = ''
+  #child: Subprocess | undefined
 
   static isInstalled(): boolean {
     return spawnSync('etcd', ['--version']).error === undefined
@@ -54,15 +51,10 @@ export class EtcdProcess {
 
   /** Resolves when it answers. After `kill` it goes on with its data. */
   async start(): Promise<void> {
-    const child = spawn('etcd', this.#argv, { stdio: ['ignore', 'pipe', 'pipe'] })
-    for (const stream of [child.stdout, child.stderr])
-      stream.on(
-        'data',
-        (chunk: Buffer) => (this.#printed = (this.#printed + chunk.toString()).slice(-keptCharacters)),
-      )
+    const child = new Subprocess(['etcd', ...this.#argv])
     this.#child = child
     await eventually(
-      () => `etcd answers\n${this.#printed}`,
+      () => `etcd answers\n${child.printed}`,
       async () => (await this.#answers()) || undefined,
     )
   }
@@ -71,18 +63,16 @@ export class EtcdProcess {
   async kill(): Promise<void> {
     const child = this.#child
     this.#child = undefined
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    const gone = new Promise((resolve) => child.once('close', resolve))
-    child.kill('SIGKILL')
-    await gone
+    child?.kill()
+    await child?.ended
   }
 
   pause(): void {
-    this.#child?.kill('SIGSTOP')
+    this.#child?.pause()
   }
 
   resume(): void {
-    this.#child?.kill('SIGCONT')
+    this.#child?.resume()
   }
 
   async end(): Promise<void> {
@@ -92,7 +82,7 @@ export class EtcdProcess {
 
   /** Without waiting: when this program ends. */
   endAtOnce(): void {
-    this.#child?.kill('SIGKILL')
+    this.#child?.kill()
     this.#removeData()
   }
 

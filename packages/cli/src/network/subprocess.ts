@@ -1,0 +1,64 @@
+/** A child process with its output and its end. The CLI, the tests and the benchmarks start theirs with this. */
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
+
+export interface SubprocessOptions extends SpawnOptions {
+  /** How much of the end of its output is kept. */
+  readonly keptCharacters?: number
+}
+
+export class Subprocess {
+  readonly child: ChildProcess
+  /** Resolves with the exit code when the process is gone, or could not be started. */
+  readonly ended: Promise<number | null>
+  /** Both streams. */
+  printed = ''
+  isGone = false
+
+  constructor(command: readonly string[], { keptCharacters = 4_000, ...options }: SubprocessOptions = {}) {
+    this.child = spawn(command[0]!, command.slice(1), { stdio: ['ignore', 'pipe', 'pipe'], ...options })
+    const keep = (chunk: Buffer | Error): void => {
+      this.printed = (this.printed + chunk.toString()).slice(-keptCharacters)
+    }
+    for (const stream of [this.child.stdout, this.child.stderr]) stream?.on('data', keep)
+    // A failure to start is followed by `close`.
+    this.child.on('error', keep)
+    this.ended = new Promise((resolve) => {
+      this.child.once('close', (code) => {
+        this.isGone = true
+        resolve(code)
+      })
+    })
+  }
+
+  get pid(): number | undefined {
+    return this.child.pid
+  }
+
+  /** Shuts it down gracefully, and resolves when it is gone. After `limitMs` it is killed. */
+  async leave(limitMs: number): Promise<void> {
+    this.#signal('SIGTERM')
+    // A stopped process handles no signal.
+    this.resume()
+    const killTimer = setTimeout(() => this.kill(), limitMs)
+    await this.ended
+    clearTimeout(killTimer)
+  }
+
+  /** As in a crash. */
+  kill(): void {
+    this.#signal('SIGKILL')
+  }
+
+  /** It stalls, with its sockets open, until `resume`. */
+  pause(): void {
+    this.#signal('SIGSTOP')
+  }
+
+  resume(): void {
+    this.#signal('SIGCONT')
+  }
+
+  #signal(signal: NodeJS.Signals): void {
+    if (this.pid !== undefined) this.child.kill(signal)
+  }
+}
