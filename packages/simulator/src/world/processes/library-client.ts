@@ -4,24 +4,14 @@
  * it has handled differ. It may be one visit of a user who comes and goes: a new process, which gets what the last one
  * had not handled.
  */
-import {
-  ClientCore,
-  defaultClientLimits,
-  type ClientEffect,
-  type ClientEvent,
-  type ClientInput,
-  type ClientStopError,
-} from '@jwp/client/core'
+import type { ClientCore, ClientEffect, ClientEvent, ClientStopError } from '@jwp/client/core'
 import {
   anonymous,
-  MachineDriver,
   positionAtEnd,
   type ClientCommand,
-  type Endpoint,
   type LogIndex,
   type ServerCommand,
 } from '@jwp/protocol'
-import type { ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
 import type { WorldParts } from '../world-parts.js'
 import { Account } from './account.js'
@@ -29,7 +19,8 @@ import { ClientProcess, type ClientProcessOptions } from './client-process.js'
 import type { Delivery } from './delivery.js'
 import { DurableLoops } from './durable-loops.js'
 import { Handling } from './handling.js'
-import { LineSocket } from './line-socket.js'
+import { LibraryShell } from './library-shell.js'
+import type { LineSocket } from './line-socket.js'
 import { Registration } from './registration.js'
 import { TokenIssuer } from './token-issuer.js'
 
@@ -61,13 +52,23 @@ export class LibraryClient extends ClientProcess<Observers> {
   #isBeingWelcomed = false
   #isPassingOver = false
   #isReplaying = false
-  #core: ClientCore | undefined
   #settled = 0
   /** Broadcasts on this connection that were not returned. */
   #unreturned = 0
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
-  #driver: MachineDriver<ClientInput, ClientEffect> | undefined
+  readonly #shell = new LibraryShell(this.parts, this.host, {
+    execute: (effect) => this.#execute(effect),
+    read: (text, endpoint) => {
+      this.#checkWindow(text)
+      if (this.#isTooLong(text)) this.#cannotTake(text)
+      else this.#heard(JSON.parse(text) as ServerCommand, endpoint)
+    },
+    complete: (command) => this.#withToken(command),
+    connected: () => (this.#unreturned = 0),
+    disconnected: () => {
+      if (this.isLoggedIn) this.lostAtMs = this.parts.queue.nowMs
+      this.endpoint = undefined
+    },
+  })
 
   /**
    * @param account of the user whose visit this is. Default: the name in the options, if any, which no other client
@@ -87,7 +88,7 @@ export class LibraryClient extends ClientProcess<Observers> {
 
   /** The connected users, as the server sent them; undefined: the list was too long, or it did not ask. */
   get online(): ReadonlySet<string> | undefined {
-    const core = this.#core
+    const { core } = this.#shell
     return !this.#isVisit || core === undefined || core.onlineMore ? undefined : core.online
   }
 
@@ -100,12 +101,12 @@ export class LibraryClient extends ClientProcess<Observers> {
   }
 
   protected override get socket(): LineSocket | undefined {
-    return this.#socket
+    return this.#shell.socket
   }
 
   /** Logs out in order, if it is logged in; else it is as if it were killed. */
   logOut(): void {
-    if (this.isLoggedIn) this.#handle({ type: 'close', gracefully: true })
+    if (this.isLoggedIn) this.#shell.handle({ type: 'close', gracefully: true })
     this.crash()
   }
 
@@ -137,16 +138,11 @@ export class LibraryClient extends ClientProcess<Observers> {
 
   #run(): void {
     const { servers, ackLevel } = this.options
-    const seeds = servers.map((text): Endpoint => {
-      const colon = text.lastIndexOf(':')
-      return { hostname: text.slice(0, colon), port: Number(text.slice(colon + 1)) }
-    })
     const seed = this.parts.random.below(2 ** 32)
     const { durable } = this.options
     const cursors = durable !== undefined && seed % 4 !== 0
-    this.#core = new ClientCore({
+    const core = this.#shell.open(servers, {
       cursors,
-      seeds,
       username: this.account?.username ?? anonymous,
       secret: this.#issuer === undefined ? this.account?.secret : undefined,
       hasTokenFunction: this.#issuer !== undefined,
@@ -157,30 +153,27 @@ export class LibraryClient extends ClientProcess<Observers> {
       window: this.options.window,
       holder: `holder ${seed}`,
       seed,
-      limits: defaultClientLimits,
     })
-    const core = this.#core
-    this.#driver = this.#driverOf(core)
     this.#handling =
       this.account === undefined ? undefined : new Handling(this.parts, (what) => this.#handled(core, what))
     const { topics } = this.options
-    if (topics !== undefined) this.#handle({ type: 'subscribe', filters: topics.subscribe })
+    if (topics !== undefined) this.#shell.handle({ type: 'subscribe', filters: topics.subscribe })
     this.loops = cursors
       ? new DurableLoops(
           this.parts,
-          (input) => this.#handle(input),
-          () => core === this.#core,
+          (input) => this.#shell.handle(input),
+          () => core === this.#shell.core,
         )
       : undefined
     if (durable !== undefined && !cursors)
-      this.#handle({ type: 'subscribe', filters: [...durable], durable: true })
-    this.#handle({ type: 'start' })
+      this.#shell.handle({ type: 'subscribe', filters: [...durable], durable: true })
+    this.#shell.handle({ type: 'start' })
   }
 
   /** Its device does not want this any more. */
   unsubscribe(filter: string): void {
     if (this.loops !== undefined) return this.loops.end(filter)
-    this.#handle({ type: 'unsubscribe', filters: [filter] })
+    this.#shell.handle({ type: 'unsubscribe', filters: [filter] })
   }
 
   /** The program holds each filter once. */
@@ -188,78 +181,34 @@ export class LibraryClient extends ClientProcess<Observers> {
     if (this.chosen.has(filter) === (does === 'subscribe')) return
     if (does === 'subscribe') this.chosen.add(filter)
     else this.chosen.delete(filter)
-    this.#handle({ type: does, filters: [filter] })
+    this.#shell.handle({ type: does, filters: [filter] })
   }
 
   override stopReading(): () => void {
     const goOn = this.options.window === undefined ? super.stopReading() : (): void => undefined
-    this.#handle({ type: 'reading', paused: true })
+    this.#shell.handle({ type: 'reading', paused: true })
     return () => {
-      this.#handle({ type: 'reading', paused: false })
+      this.#shell.handle({ type: 'reading', paused: false })
       goOn()
     }
   }
 
   protected override end(): void {
     this.#registration?.crash()
-    this.#core = undefined
-    this.#driver?.stop()
-    this.#driver = undefined
-    this.#cancelDialling?.()
-    this.#socket?.connection.crashFrom('dialler')
-    this.#socket = undefined
+    this.#shell.crash()
   }
 
   protected override say(n: number, text: string): void {
-    this.#handle({ type: 'publish', ticket: n, activity: { text }, topic: this.topicOf(n) })
-  }
-
-  #handle(input: ClientInput): void {
-    this.#driver?.handle(input)
-  }
-
-  #driverOf(core: ClientCore): MachineDriver<ClientInput, ClientEffect> {
-    const { queue } = this.parts
-    const driver = new MachineDriver<ClientInput, ClientEffect>(core, {
-      clock: {
-        nowMs: () => Math.floor(queue.nowMs),
-        at: (atMs, call) => queue.cancellableAt(atMs, call),
-      },
-      alarms: 'anew',
-      execute: (effects) => {
-        for (const effect of effects) this.#execute(effect)
-        this.#socket?.flush()
-      },
-      due: () => {
-        driver.handle({ type: 'tick' })
-      },
-    })
-    return driver
+    this.#shell.handle({ type: 'publish', ticket: n, activity: { text }, topic: this.topicOf(n) })
   }
 
   #execute(effect: ClientEffect): void {
     switch (effect.type) {
-      case 'dial':
-        return this.#dial(`${effect.endpoint.hostname}:${effect.endpoint.port}`)
       case 'send':
-        this.#socket?.writeLine(JSON.stringify(this.#withToken(effect.command)))
         this.parts.observers.clientSays(this, effect.command)
         if (effect.command.command === 'RECEIVED') this.#unreturned -= effect.command.count
         if (effect.command.command === 'DELIVERED')
           this.confirmed.push({ ...effect.command, atMs: this.parts.queue.nowMs })
-        return
-      case 'disconnect':
-        this.#cancelDialling?.()
-        this.#cancelDialling = undefined
-        this.#socket?.close()
-        this.#socket = undefined
-        this.#isAway()
-        return
-      case 'pause':
-        this.#socket?.pause()
-        return
-      case 'resume':
-        this.#socket?.resume()
         return
       case 'deliver': {
         this.loops?.deliver(effect.broadcast, effect.subscription)
@@ -269,24 +218,18 @@ export class LibraryClient extends ClientProcess<Observers> {
         const delivery = { publisher, n, epoch, index, timestamp, text, topic }
         this.delivered(delivery)
         if (this.#handling !== undefined) return this.#handling.begin(delivery)
-        return this.#handle({ type: 'handled', epoch, index })
+        return this.#shell.handle({ type: 'handled', epoch, index })
       }
       case 'durable': {
         // What the device has from before, and does not want any more.
         const filters = effect.filters.filter(
           (filter) => this.loops === undefined || !this.options.durable?.has(filter),
         )
-        this.#handle({ type: 'subscribe', filters, durable: true })
-        return this.#handle({ type: 'unsubscribe', filters })
+        this.#shell.handle({ type: 'subscribe', filters, durable: true })
+        return this.#shell.handle({ type: 'unsubscribe', filters })
       }
       case 'began':
         return this.loops?.began(effect.subscription)
-      case 'subscribed':
-      case 'ready':
-      case 'answer':
-      case 'secret-answered':
-      case 'denied':
-        return
       case 'settled':
         if (effect.id !== effect.ticket) this.complain(`message ${effect.ticket} was numbered ${effect.id}`)
         this.#settled++
@@ -311,6 +254,8 @@ export class LibraryClient extends ClientProcess<Observers> {
         return
       case 'stop':
         return this.#stopped(effect.error)
+      default:
+        return
     }
   }
 
@@ -325,9 +270,9 @@ export class LibraryClient extends ClientProcess<Observers> {
   }
 
   #handled(core: ClientCore, { publisher, n, epoch, index }: Delivery): void {
-    if (core !== this.#core) return
+    if (core !== this.#shell.core) return
     this.had.push({ key: `${publisher}:${n}`, index })
-    this.#handle({ type: 'handled', epoch, index })
+    this.#shell.handle({ type: 'handled', epoch, index })
   }
 
   #stopped(error: ClientStopError | undefined): void {
@@ -342,9 +287,7 @@ export class LibraryClient extends ClientProcess<Observers> {
       this.parts.observers.accountLost(this, error.info)
       return this.crash()
     }
-    this.#core = undefined
-    this.#driver?.stop()
-    this.#driver = undefined
+    this.#shell.stop()
     this.#register(account)
   }
 
@@ -354,47 +297,6 @@ export class LibraryClient extends ClientProcess<Observers> {
    */
   #hasLostName(info: string): boolean {
     return this.account !== undefined && info.startsWith(`REGISTER_FAILED: ${this.account.username} `)
-  }
-
-  #isAway(): void {
-    if (this.isLoggedIn) this.lostAtMs = this.parts.queue.nowMs
-    this.endpoint = undefined
-  }
-
-  #dial(endpoint: string): void {
-    let isCurrent = true
-    const cancel = this.parts.network.dial(this.host, endpoint, 'client', {
-      opened: (connection): ConnectionEnd => {
-        const socket: LineSocket = new LineSocket(connection, 'dialler', this.parts.platform, {
-          line: (text) => {
-            if (this.#socket !== socket) return
-            this.#checkWindow(text)
-            if (this.#isTooLong(text)) this.#cannotTake(text)
-            else this.#heard(JSON.parse(text) as ServerCommand, endpoint)
-          },
-          closed: () => {
-            if (this.#socket !== socket) return
-            this.#socket = undefined
-            this.#isAway()
-            this.#handle({ type: 'disconnected' })
-          },
-        })
-        this.#socket = socket
-        this.#unreturned = 0
-        this.#cancelDialling = undefined
-        this.#handle({ type: 'connected' })
-        return socket
-      },
-      failed: (_why, info) => {
-        if (!isCurrent) return
-        this.#cancelDialling = undefined
-        this.#handle({ type: 'connect-failed', info })
-      },
-    })
-    this.#cancelDialling = () => {
-      isCurrent = false
-      cancel()
-    }
   }
 
   #checkWindow(text: string): void {
@@ -416,7 +318,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     const place = positionAtEnd(text)
     if (place !== undefined) this.parts.observers.clientCannotTake(this, place)
     this.#isPassingOver = true
-    this.#handle({ type: 'unreadable', place, info: 'too long' })
+    this.#shell.handle({ type: 'unreadable', place, info: 'too long' })
     this.#isPassingOver = false
     if (this.isLoggedIn && place !== undefined) this.position = place.index
   }
@@ -436,7 +338,7 @@ export class LibraryClient extends ClientProcess<Observers> {
       this.position = command.index ?? this.position
     this.#isBeingWelcomed = command.command === 'LOGIN_SUCCESS'
     this.#isReplaying = this.loops !== undefined && ['SUBSCRIBED', 'REPLAYED'].includes(command.command)
-    this.#handle({ type: 'command', value: command })
+    this.#shell.handle({ type: 'command', value: command })
     this.#isReplaying = false
     this.#isBeingWelcomed = false
   }

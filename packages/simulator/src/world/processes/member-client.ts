@@ -3,18 +3,11 @@
  * it changes its secret itself. It uses `@jwp/client`, and does what people do: who is put out comes back after a while
  * with each secret that it was ever told, and registers the name again when that is free.
  */
-import {
-  ClientCore,
-  defaultClientLimits,
-  type ClientEffect,
-  type ClientInput,
-  type ClientStopError,
-} from '@jwp/client/core'
-import { MachineDriver, type ServerCommand } from '@jwp/protocol'
-import type { ConnectionEnd } from '../network/connection.js'
+import type { ClientEffect, ClientStopError } from '@jwp/client/core'
+import type { ServerCommand } from '@jwp/protocol'
 import type { WorldParts } from '../world-parts.js'
 import type { Account } from './account.js'
-import { LineSocket } from './line-socket.js'
+import { LibraryShell } from './library-shell.js'
 import { Registration } from './registration.js'
 
 /** Nobody listens there. */
@@ -44,16 +37,13 @@ export class MemberClient {
   /** Programs that it has run, each of which may have had a session. */
   runs = 0
   readonly #parts: WorldParts
-  #dialled = ''
+  readonly #shell: LibraryShell
   /** The newest is last, and is tried first. */
   readonly #secrets: string[] = []
   #secretCount = 0
   #secret = ''
   /** It wants this one instead. */
   #wanted: string | undefined
-  #driver: MachineDriver<ClientInput, ClientEffect> | undefined
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
   #isPublishing = true
   #hasGivenUp = false
   #ticket = 0
@@ -61,6 +51,11 @@ export class MemberClient {
   constructor(parts: WorldParts, options: MemberClientOptions) {
     this.options = options
     this.#parts = parts
+    this.#shell = new LibraryShell(parts, options.name, {
+      execute: (effect) => this.#execute(effect),
+      read: (text, endpoint) => this.#read(JSON.parse(text) as ServerCommand, endpoint),
+      disconnected: () => (this.endpoint = this.trying = undefined),
+    })
     this.#register()
     this.#publishLater()
   }
@@ -88,7 +83,7 @@ export class MemberClient {
   changeSecret(): void {
     if (this.endpoint === undefined || this.#wanted !== undefined) return
     this.#wanted = this.#newSecret()
-    this.#driver?.handle({ type: 'change-secret', secret: this.#secret, newSecret: this.#wanted })
+    this.#shell.handle({ type: 'change-secret', secret: this.#secret, newSecret: this.#wanted })
   }
 
   #newSecret(): string {
@@ -108,71 +103,31 @@ export class MemberClient {
   #run(secret: string): void {
     this.runs++
     this.#secret = secret
-    const { queue, random } = this.#parts
-    const core = new ClientCore({
-      seeds: this.options.servers.map((text) => {
-        const colon = text.lastIndexOf(':')
-        return { hostname: text.slice(0, colon), port: Number(text.slice(colon + 1)) }
-      }),
+    this.#shell.open(this.options.servers, {
       ...{ username: this.username, secret, ackLevel: 'logged', presence: false, broadcasts: false },
       ...{ device: undefined, window: undefined },
       holder: `${this.username} ${this.runs}`,
-      seed: random.below(2 ** 32),
-      limits: defaultClientLimits,
+      seed: this.#parts.random.below(2 ** 32),
     })
-    const driver = new MachineDriver<ClientInput, ClientEffect>(core, {
-      clock: { nowMs: () => Math.floor(queue.nowMs), at: (atMs, call) => queue.cancellableAt(atMs, call) },
-      alarms: 'anew',
-      execute: (effects) => {
-        for (const effect of effects) this.#execute(effect)
-        this.#socket?.flush()
-      },
-      due: () => {
-        driver.handle({ type: 'tick' })
-      },
-    })
-    this.#driver = driver
-    driver.handle({ type: 'start' })
+    this.#shell.handle({ type: 'start' })
   }
 
   #execute(effect: ClientEffect): void {
-    switch (effect.type) {
-      case 'dial':
-        return this.#dial(`${effect.endpoint.hostname}:${effect.endpoint.port}`)
-      case 'send':
-        if (effect.command.command === 'LOGIN') this.#tries(effect.command.secret ?? '')
-        return this.#socket?.writeLine(JSON.stringify(effect.command))
-      case 'disconnect':
-        this.#cancelDialling?.()
-        this.#socket?.close()
-        this.#socket = undefined
-        this.endpoint = this.trying = undefined
-        return
-      case 'pause':
-        return this.#socket?.pause()
-      case 'resume':
-        return this.#socket?.resume()
-      case 'secret-answered':
-        if (effect.failure === undefined) this.#secret = this.#wanted!
-        this.#wanted = undefined
-        return
-      case 'stop':
-        return this.#stopped(effect.error)
-      default:
-        return
+    if (effect.type === 'stop') this.#stopped(effect.error)
+    else if (effect.type === 'send' && effect.command.command === 'LOGIN') {
+      const secret = effect.command.secret ?? ''
+      this.trying = { secret, endpoint: this.#shell.dialled, sinceMs: this.#parts.queue.nowMs }
+    } else if (effect.type === 'secret-answered') {
+      if (effect.failure === undefined) this.#secret = this.#wanted!
+      this.#wanted = undefined
     }
-  }
-
-  #tries(secret: string): void {
-    this.trying = { secret, endpoint: this.#dialled, sinceMs: this.#parts.queue.nowMs }
   }
 
   #stopped(error: ClientStopError | undefined): void {
     const { queue, random } = this.#parts
     const info = error?.info ?? ''
     this.putOut.push(info)
-    this.#driver?.stop()
-    this.#driver = undefined
+    this.#shell.stop()
     this.#wanted = undefined
     this.#hasGivenUp = !this.#isPublishing && info.endsWith(' is banned')
     if (this.#hasGivenUp) return this.#awaitEndOfBan()
@@ -201,32 +156,9 @@ export class MemberClient {
       if (this.endpoint !== undefined) {
         const ticket = ++this.#ticket
         const activity = { text: `${this.username} says ${ticket}` }
-        this.#driver?.handle({ type: 'publish', ticket, activity, topic })
+        this.#shell.handle({ type: 'publish', ticket, activity, topic })
       }
       this.#publishLater()
-    })
-  }
-
-  #dial(endpoint: string): void {
-    this.#dialled = endpoint
-    this.#cancelDialling = this.#parts.network.dial(this.username, endpoint, 'client', {
-      opened: (connection): ConnectionEnd => {
-        const socket: LineSocket = new LineSocket(connection, 'dialler', this.#parts.platform, {
-          line: (text) => {
-            if (this.#socket === socket) this.#read(JSON.parse(text) as ServerCommand, endpoint)
-          },
-          closed: () => {
-            if (this.#socket !== socket) return
-            this.#socket = undefined
-            this.endpoint = this.trying = undefined
-            this.#driver?.handle({ type: 'disconnected' })
-          },
-        })
-        this.#socket = socket
-        this.#driver?.handle({ type: 'connected' })
-        return socket
-      },
-      failed: (_why, info) => this.#driver?.handle({ type: 'connect-failed', info }),
     })
   }
 
@@ -235,6 +167,6 @@ export class MemberClient {
       this.endpoint = endpoint
       this.trying = undefined
     }
-    this.#driver?.handle({ type: 'command', value: command })
+    this.#shell.handle({ type: 'command', value: command })
   }
 }

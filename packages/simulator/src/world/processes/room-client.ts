@@ -2,18 +2,11 @@
  * A program that uses `@jwp/client` for topics alone: it takes all rooms, publishes to one after the other, and notes what
  * it gets. Operators change who may read them meanwhile; whether it got what it should is judged elsewhere.
  */
-import {
-  ClientCore,
-  defaultClientLimits,
-  type ClientEffect,
-  type ClientEvent,
-  type ClientInput,
-} from '@jwp/client/core'
-import { anonymous, MachineDriver, type LogIndex, type ServerCommand } from '@jwp/protocol'
-import type { ConnectionEnd } from '../network/connection.js'
+import type { ClientEffect, ClientEvent } from '@jwp/client/core'
+import { anonymous, type LogIndex, type ServerCommand } from '@jwp/protocol'
 import type { Surroundings } from '../surroundings.js'
 import { LateSubscriptions } from './late-subscriptions.js'
-import { LineSocket } from './line-socket.js'
+import { LibraryShell } from './library-shell.js'
 
 export const roomCount = 3
 
@@ -69,9 +62,7 @@ export class RoomClient {
   /** What no program should have to hear. */
   readonly complaints: string[] = []
   readonly #parts: Surroundings
-  readonly #driver: MachineDriver<ClientInput, ClientEffect>
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
+  readonly #shell: LibraryShell
   #position: LogIndex = 0
   /** Rising: each position that it reached, and the end of the longest log at that moment. */
   readonly #progress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
@@ -87,41 +78,25 @@ export class RoomClient {
   constructor(parts: Surroundings, options: RoomClientOptions) {
     this.options = options
     this.#parts = parts
-    const { queue, random } = parts
-    const core = new ClientCore({
-      seeds: options.servers.map((text) => {
-        const colon = text.lastIndexOf(':')
-        return { hostname: text.slice(0, colon), port: Number(text.slice(colon + 1)) }
-      }),
-      ...{
-        username: anonymous,
-        secret: undefined,
-        ackLevel: 'logged',
-        presence: false,
-        broadcasts: false,
-        device: undefined,
-      },
+    const { random } = parts
+    this.#shell = new LibraryShell(parts, options.name, {
+      execute: (effect) => this.#execute(effect),
+      read: (text) => this.#read(JSON.parse(text) as ServerCommand),
+    })
+    this.#shell.open(options.servers, {
+      username: anonymous,
+      secret: undefined,
+      ackLevel: 'logged',
+      presence: false,
+      broadcasts: false,
+      device: undefined,
       window: random.chance(0.5) ? undefined : 8,
       holder: options.name,
       seed: random.below(2 ** 32),
-      limits: defaultClientLimits,
     })
-    this.#driver = new MachineDriver<ClientInput, ClientEffect>(core, {
-      clock: { nowMs: () => Math.floor(queue.nowMs), at: (atMs, call) => queue.cancellableAt(atMs, call) },
-      alarms: 'anew',
-      execute: (effects) => {
-        for (const effect of effects) this.#execute(effect)
-        this.#socket?.flush()
-      },
-      due: () => {
-        this.#driver.handle({ type: 'tick' })
-      },
-    })
-    this.late = new LateSubscriptions(parts, options.lastOrdered, (input) => {
-      this.#driver.handle(input)
-    })
-    this.#driver.handle({ type: 'subscribe', filters: ['room/+'] })
-    this.#driver.handle({ type: 'start' })
+    this.late = new LateSubscriptions(parts, options.lastOrdered, (input) => this.#shell.handle(input))
+    this.#shell.handle({ type: 'subscribe', filters: ['room/+'] })
+    this.#shell.handle({ type: 'start' })
     this.#publishLater()
     if (options.asksForPast) this.#changeLater()
   }
@@ -161,7 +136,7 @@ export class RoomClient {
       const retain = this.options.asksForPast && random.chance(0.3)
       const activity = retain && random.chance(0.2) ? {} : { text: says }
       this.#says.set(ticket, says)
-      this.#driver.handle({ type: 'publish', ticket, activity, topic, retain })
+      this.#shell.handle({ type: 'publish', ticket, activity, topic, retain })
       this.#publishLater()
     })
   }
@@ -172,34 +147,22 @@ export class RoomClient {
     const { session } = others[ticket % Math.max(1, others.length)] ?? {}
     if (session === undefined) return undefined
     if (session !== this.session && this.session !== undefined)
-      this.#driver.handle({ type: 'subscribe', filters: [inboxFilter(session)] })
+      this.#shell.handle({ type: 'subscribe', filters: [inboxFilter(session)] })
     return `$session/${session}/from/${this.options.name}`
   }
 
   #execute(effect: ClientEffect): void {
     switch (effect.type) {
-      case 'dial':
-        return this.#dial(`${effect.endpoint.hostname}:${effect.endpoint.port}`)
       case 'send':
         if (effect.command.command === 'WITHDRAW') this.#withdraws(effect.command.id)
-        this.late.say(effect.command)
-        return this.#socket?.writeLine(JSON.stringify(effect.command))
-      case 'disconnect':
-        this.#cancelDialling?.()
-        this.#socket?.close()
-        this.#socket = undefined
-        return
-      case 'pause':
-        return this.#socket?.pause()
-      case 'resume':
-        return this.#socket?.resume()
+        return this.late.say(effect.command)
       case 'deliver': {
         const { publisher, n, epoch, index, activity } = effect.broadcast
         if (typeof activity['text'] === 'string') this.heard.add(activity['text'])
         this.late.deliver(effect)
         if (effect.subscription !== undefined) return
         this.got.push({ key: `${publisher}:${n}`, epoch, index })
-        return this.#driver.handle({ type: 'handled', epoch, index })
+        return this.#shell.handle({ type: 'handled', epoch, index })
       }
       case 'settled':
         this.#settled++
@@ -221,11 +184,7 @@ export class RoomClient {
         return
       case 'began':
         return this.late.began(effect.subscription)
-      case 'answer':
-      case 'secret-answered':
-      case 'ready':
-      case 'subscribed':
-      case 'durable':
+      default:
         return
     }
   }
@@ -247,27 +206,6 @@ export class RoomClient {
     } else this.complaints.push(event.info)
   }
 
-  #dial(endpoint: string): void {
-    this.#cancelDialling = this.#parts.network.dial(this.options.name, endpoint, 'client', {
-      opened: (connection): ConnectionEnd => {
-        const socket: LineSocket = new LineSocket(connection, 'dialler', this.#parts.platform, {
-          line: (text) => {
-            if (this.#socket === socket) this.#read(JSON.parse(text) as ServerCommand)
-          },
-          closed: () => {
-            if (this.#socket !== socket) return
-            this.#socket = undefined
-            this.#driver.handle({ type: 'disconnected' })
-          },
-        })
-        this.#socket = socket
-        this.#driver.handle({ type: 'connected' })
-        return socket
-      },
-      failed: (_why, info) => this.#driver.handle({ type: 'connect-failed', info }),
-    })
-  }
-
   #read(command: ServerCommand): void {
     if (command.command === 'ACTIVITY_ACK' && command.level !== 'held')
       this.#numbers.logged = Math.max(this.#numbers.logged, command.id)
@@ -283,7 +221,7 @@ export class RoomClient {
     if (this.#position > (this.#progress.at(-1)?.[0] ?? 0))
       this.#progress.push([this.#position, this.options.lastOrdered()])
     this.late.hear(command)
-    this.#driver.handle({ type: 'command', value: command })
+    this.#shell.handle({ type: 'command', value: command })
     if (command.command === 'LOGIN_SUCCESS' && this.session === undefined) this.#openInbox(command.publisher!)
     if (command.command === 'SUBSCRIBED' && command.filters.includes(inboxFilter(this.session!)))
       this.inboxSince ??= { index: command.index, epoch: command.epoch }
@@ -292,6 +230,6 @@ export class RoomClient {
   #openInbox(publisher: string): void {
     this.session = publisher.slice(0, 32)
     if (this.options.others !== undefined)
-      this.#driver.handle({ type: 'subscribe', filters: [inboxFilter(this.session)] })
+      this.#shell.handle({ type: 'subscribe', filters: [inboxFilter(this.session)] })
   }
 }
