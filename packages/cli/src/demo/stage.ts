@@ -1,0 +1,63 @@
+/** The output of `jwp demo` and `jwp chaos`: live on a terminal, plain lines in a pipe, only the report with `--json`. */
+import { visibleJson } from '@jwp/protocol'
+import type { NetworkWatch } from '../network/network-watch.js'
+import { keepDrawing } from '../terminal/keep-drawing.js'
+import { openLiveRegion } from '../terminal/live-region.js'
+import { paletteFor, type Palette } from '../terminal/palette.js'
+import { grouped } from '../terminal/readable-numbers.js'
+import { drawNetwork } from '../tree/draw-network.js'
+import type { AudienceMember } from './audience-member.js'
+
+export interface Stage {
+  readonly palette: Palette
+  readonly time: (ms: number) => string
+  readonly write: (line: string) => void
+  /** Writes the line behind the elapsed time. */
+  readonly say: (line: string) => void
+  /** Keeps a live picture below everything else, if there is a terminal. */
+  watch(watch: Pick<NetworkWatch, 'look'>, audience: readonly AudienceMember[]): void
+  /** Closes, and prints the report in one of its forms. */
+  finish(value: object, lines: readonly string[]): void
+  close(): void
+}
+
+export async function openStage(json: boolean, timeWidth: number, redrawEveryMs: number): Promise<Stage> {
+  const palette = paletteFor(process.stdout, process.env)
+  let region = json ? undefined : await openLiveRegion(process.stdout)
+  let drawing: NodeJS.Timeout | undefined
+  const startedMs = performance.now()
+  const time = (ms: number): string => palette('dim', `${(ms / 1_000).toFixed(1).padStart(timeWidth)} s`)
+  const write = (line: string): void => region?.say(line)
+  const close = (): void => {
+    clearInterval(drawing)
+    region?.end('clear')
+    region = undefined
+  }
+  return {
+    palette,
+    time,
+    write,
+    say: (line) => write(`${time(performance.now() - startedMs)}  ${line}`),
+    watch(watch, audience) {
+      if (region?.isLive !== true) return
+      drawing = keepDrawing(
+        redrawEveryMs,
+        () => watch.look(),
+        (view) => region?.show(['', ...drawNetwork(view, palette), '', trafficLine(audience)]),
+      )
+    },
+    finish(value, lines) {
+      close()
+      for (const line of json ? [visibleJson(JSON.stringify(value))] : ['', ...lines])
+        process.stdout.write(`${line}\n`)
+    },
+    close,
+  }
+}
+
+function trafficLine(audience: readonly AudienceMember[]): string {
+  const sent = audience.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
+  const waiting = audience.reduce((sum, { publisher }) => sum + publisher.unacknowledged, 0)
+  const received = audience.reduce((sum, member) => sum + member.receivedCount, 0)
+  return `${grouped(sent)} sent · ${grouped(sent - waiting)} acknowledged · ${grouped(received)} delivered`
+}
