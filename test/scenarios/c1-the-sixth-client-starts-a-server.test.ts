@@ -83,6 +83,7 @@ test('C1: a command that fails: clear words, and nothing is lost', async (t) => 
     t.deepEqual(await client.ask(login), {
       command: 'LOGIN_FAILED',
       info: 'not decided: all servers are full, and starting another failed (the command: it exited with code 7), try again later',
+      code: 'unavailable',
     })
     await client.untilClosed()
   }

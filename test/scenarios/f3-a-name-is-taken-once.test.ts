@@ -15,7 +15,11 @@ test('F3: a name is registered once in the whole network', async (t) => {
 
   const second = new LineClient(t, b.port)
   const answer = await second.ask({ command: 'REGISTER', username: 'aaron', secret: 'y' })
-  t.deepEqual(answer, { command: 'REGISTER_FAILED', info: 'aaron is already registered with the system' })
+  t.deepEqual(answer, {
+    command: 'REGISTER_FAILED',
+    info: 'aaron is already registered with the system',
+    code: 'name-taken',
+  })
   await second.untilClosed()
 })
 
@@ -68,6 +72,7 @@ test('F3: of two registrations while the tree is apart, exactly one succeeds, an
       t.deepEqual(await logIn(loser?.secret), {
         command: 'LOGIN_FAILED',
         info: `wrong secret for ${username}`,
+        code: 'bad-credentials',
       })
     }
   }

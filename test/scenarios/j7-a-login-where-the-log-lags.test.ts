@@ -30,7 +30,7 @@ test('J7: a user who has just registered can log in at every server, and never w
       ]),
     )
     const right = { command: 'LOGIN_SUCCESS', info: `logged in as user ${username}` }
-    const wrong = { command: 'LOGIN_FAILED', info: `wrong secret for ${username}` }
+    const wrong = { command: 'LOGIN_FAILED', info: `wrong secret for ${username}`, code: 'bad-credentials' }
     t.deepEqual(
       answers,
       letters.flatMap(() => [right, wrong]),
@@ -66,7 +66,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   const [right, wrong] = await Promise.all([logIn('sesame'), logIn('guess')])
   t.false(await hasHeard(), 'it has asked its parent')
   t.like(right, { command: 'LOGIN_SUCCESS', info: 'logged in as user aaron' })
-  t.deepEqual(wrong, { command: 'LOGIN_FAILED', info: 'wrong secret for aaron' })
+  t.deepEqual(wrong, { command: 'LOGIN_FAILED', info: 'wrong secret for aaron', code: 'bad-credentials' })
 
   line.hurry()
   await eventually('b has heard of aaron', async () => ((await hasHeard()) ? true : undefined))
@@ -95,7 +95,7 @@ test('J7: an unknown name is denied only when every branch has denied; one that 
     t.deepEqual(client.lines, [], 'd has not answered')
     return client
   }
-  const denied = { command: 'LOGIN_FAILED', info: 'stranger is not registered' }
+  const denied = { command: 'LOGIN_FAILED', info: 'stranger is not registered', code: 'not-registered' }
 
   d.child.kill('SIGSTOP')
   const first = await askAt()

@@ -25,6 +25,7 @@ test('more connections than one address may have: told why, others stay', async 
   t.deepEqual(await sixth.ask(anonymous), {
     command: 'LOGIN_FAILED',
     info: 'not decided: too many connections from your address: 5 at most',
+    code: 'unavailable',
   })
   await sixth.untilClosed()
   held[0]!.say({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n: 1 } })
@@ -41,6 +42,7 @@ test('more clients than a server takes: servers and HTTP still come through', as
   t.deepEqual(await new LineClient(t, port).ask(anonymous), {
     command: 'LOGIN_FAILED',
     info: 'not decided: this server has reached its client limit (2): try another one',
+    code: 'unavailable',
   })
   const { port: other } = await network.startServer('b', 'a')
   await network.untilShape('a b<a')

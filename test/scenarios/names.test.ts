@@ -24,6 +24,7 @@ test('a name of 10 MB is refused before all of it has come, and costs others not
     t.deepEqual(JSON.parse(heard), {
       command: 'INVALID_MESSAGE',
       info: 'a line is longer than 1048576 bytes',
+      code: 'malformed',
     })
     await eventually('it is hung up on', () => (socket.closed ? true : undefined))
   }

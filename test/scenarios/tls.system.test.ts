@@ -79,6 +79,7 @@ test('who speaks no TLS is told in words, in each protocol', async (t) => {
   t.deepEqual(await plain.ask({ command: 'LOGIN', username: 'anonymous' }), {
     command: 'INVALID_MESSAGE',
     info,
+    code: 'tls-required',
   })
   await plain.untilClosed()
   t.deepEqual(await ask({ port, path: '/healthz', tls: false }), { ok: false, text: `${info}\n` })

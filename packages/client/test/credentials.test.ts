@@ -8,6 +8,7 @@ import { SignJWT, type JWTPayload } from 'jose'
 import { connect, LoginFailed, NotAllowed, register, type Connection } from '@jwp/client'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { until } from '@jwp/transport'
+import { refusalCodeOf } from '#dist/core/refusal-code.js'
 import { TokenRetries } from '#dist/core/token-retries.js'
 import { addressOf, join, notes, start, startTree } from './support/real-tree.js'
 
@@ -141,11 +142,11 @@ test('a connection that has worked outlasts any number of expired tokens, with b
   const retries = new TokenRetries()
   retries.loggedIn()
   const pauses = Array.from({ length: 2_000 }, () =>
-    retries.pauseMsAfter('the token is not good: it has expired'),
+    retries.pauseMsAfter(refusalCodeOf({ info: 'the token is not good: it has expired' })),
   )
   t.deepEqual([...new Set(pauses)], [100, 200, 400, 800, 1_600, 3_200, 5_000])
   retries.loggedIn()
-  t.is(retries.pauseMsAfter('ann is banned: spam'), undefined)
+  t.is(retries.pauseMsAfter(refusalCodeOf({ info: 'ann is banned: spam' })), undefined)
 })
 
 test('a token with 1,000 group ids works in the library, in a header and in a URL', async (t) => {

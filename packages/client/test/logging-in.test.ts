@@ -107,6 +107,18 @@ test('a refused login ends the client with the words of the server', (t) => {
   t.is(bench.core.nextDeadlineMs(), undefined)
 })
 
+test('the code of a refusal decides, whatever its text says', (t) => {
+  const stopsAfter = (code: string, info: string): unknown[] => {
+    const bench = new CoreBench()
+    bench.give({ type: 'start' })
+    bench.give({ type: 'connected' })
+    bench.say({ command: 'LOGIN_FAILED', info, code })
+    return bench.takeAll('stop').map(({ error }) => error?.code)
+  }
+  t.deepEqual(stopsAfter('unavailable', 'busy'), [])
+  t.deepEqual(stopsAfter('banned', 'not decided is banned'), ['banned'])
+})
+
 test('an undecided login is tried again', (t) => {
   const bench = new CoreBench()
   bench.give({ type: 'start' })
@@ -129,6 +141,7 @@ test('a server that speaks no version that we know, or names none, is no server 
     t.deepEqual(stop?.error, {
       kind: 'login-failed',
       info: `no protocol version in common: this client speaks version 1, ${words}`,
+      code: 'unsupported-version',
     })
   }
 })

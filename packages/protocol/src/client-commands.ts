@@ -5,6 +5,7 @@
 import type { Endpoint } from './address.js'
 import type { Epoch, LogIndex, PublisherId, SessionToken, Timestamp } from './ids.js'
 import type { Lineage } from './lineage.js'
+import type { RefusalCode } from './refusal-codes.js'
 import type { VersionRange } from './versions.js'
 
 export const features = [
@@ -164,7 +165,7 @@ export type ClientCommand =
   | { readonly command: 'PONG'; readonly nonce?: number }
   | { readonly command: 'INVALID_MESSAGE'; readonly info?: string }
 
-/** What a server may say to a client. */
+/** What a server sends to a client. Refusals of releases up to cc1a9ffd have no `code`. */
 export type ServerCommand =
   | {
       readonly command: 'LOGIN_SUCCESS'
@@ -203,19 +204,19 @@ export type ServerCommand =
       /** With `cursors`: durable filters with a position of their own. What lies between it and `at` needs a replay. */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
     }
-  | { readonly command: 'LOGIN_FAILED'; readonly info: string }
+  | { readonly command: 'LOGIN_FAILED'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }
   | { readonly command: 'REGISTER_SUCCESS'; readonly info: string }
-  | { readonly command: 'REGISTER_FAILED'; readonly info: string }
+  | { readonly command: 'REGISTER_FAILED'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'RENEW_SUCCESS'; readonly expiresInMs?: number }
   /** The login continues until it expires. */
-  | { readonly command: 'RENEW_FAILED'; readonly info: string }
+  | { readonly command: 'RENEW_FAILED'; readonly info: string; readonly code?: RefusalCode }
   /** With `tickets`: the ticket of the new secret. */
   | { readonly command: 'PASSWD_SUCCESS'; readonly info: string; readonly ticket?: string }
-  /** Without `not decided`, the old secret counts. */
-  | { readonly command: 'PASSWD_FAILED'; readonly info: string }
-  | { readonly command: 'AUTHENTICATION_FAIL'; readonly info: string }
-  | { readonly command: 'INVALID_MESSAGE'; readonly info: string }
+  /** Unless the code is `outcome-unknown`, the old password stays valid. */
+  | { readonly command: 'PASSWD_FAILED'; readonly info: string; readonly code?: RefusalCode }
+  | { readonly command: 'AUTHENTICATION_FAIL'; readonly info: string; readonly code?: RefusalCode }
+  | { readonly command: 'INVALID_MESSAGE'; readonly info: string; readonly code?: RefusalCode }
   | ActivityBroadcast
   /** With `ack`, cumulative: every id up to this one has reached `level`. */
   | {

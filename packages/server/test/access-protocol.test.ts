@@ -86,7 +86,7 @@ test('who may not publish is told so, with and without numbers, and nothing of i
       activity: {},
     })
     const info = 'the activity was not published: anonymous may not publish to "news/now"'
-    t.deepEqual(answer, { command: 'INVALID_MESSAGE', info })
+    t.deepEqual(answer, { command: 'INVALID_MESSAGE', info, code: 'forbidden' })
   }
   const other = await logIn(t, server)
   say(other, 'end', 'other')

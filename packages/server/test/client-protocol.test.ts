@@ -53,23 +53,27 @@ for (const writeUtf of [false, true]) {
     for (const [command, expected] of [
       [
         { command: 'REGISTER', username: 'aaron', secret: 'other' },
-        { command: 'REGISTER_FAILED', info: 'aaron is already registered with the system' },
+        {
+          command: 'REGISTER_FAILED',
+          info: 'aaron is already registered with the system',
+          code: 'name-taken',
+        },
       ],
       [
         { command: 'REGISTER', username: 'anonymous', secret: 'x' },
-        { command: 'REGISTER_FAILED', info: 'anonymous cannot be registered' },
+        { command: 'REGISTER_FAILED', info: 'anonymous cannot be registered', code: 'bad-name' },
       ],
       [
         { command: 'LOGIN', username: 'aaron', secret: 'wrong' },
-        { command: 'LOGIN_FAILED', info: 'wrong secret for aaron' },
+        { command: 'LOGIN_FAILED', info: 'wrong secret for aaron', code: 'bad-credentials' },
       ],
       [
         { command: 'LOGIN', username: 'aaron' },
-        { command: 'LOGIN_FAILED', info: 'aaron needs a secret to log in' },
+        { command: 'LOGIN_FAILED', info: 'aaron needs a secret to log in', code: 'bad-credentials' },
       ],
       [
         { command: 'LOGIN', username: 'nobody', secret: 'x' },
-        { command: 'LOGIN_FAILED', info: 'nobody is not registered' },
+        { command: 'LOGIN_FAILED', info: 'nobody is not registered', code: 'not-registered' },
       ],
     ] as const) {
       const other = new Talker(t, server, { writeUtf })
@@ -242,7 +246,7 @@ test('resume: the session goes on at another server where it stopped', async (t)
 
   const thief = new Talker(t, child)
   const stolen = await thief.ask({ ...login, resume: { ...resume, session: '0'.repeat(32) } })
-  t.deepEqual(stolen, { command: 'LOGIN_FAILED', info: 'that session is not yours' })
+  t.deepEqual(stolen, { command: 'LOGIN_FAILED', info: 'that session is not yours', code: 'bad-session' })
 })
 
 test('resume: a client that kept only its session goes on after what it confirmed', async (t) => {
@@ -293,6 +297,7 @@ test('a line that belongs to server links is refused in words, in whatever shape
     t.deepEqual(await client.ask({ command: 'AUTHENTICATE', ...fields }), {
       command: 'AUTHENTICATION_FAIL',
       info: 'AUTHENTICATE is for servers, which speak net-ipc: log in with LOGIN',
+      code: 'forbidden',
     })
     await client.untilClosed()
   }
@@ -308,7 +313,11 @@ test('a line that belongs to server links is refused in words, in whatever shape
   ]) {
     const client = new Talker(t, server)
     const answer = await client.ask({ command, secret: {}, nonce: 'x' })
-    t.deepEqual(answer, { command: 'INVALID_MESSAGE', info: `unknown command "${command}"` })
+    t.deepEqual(answer, {
+      command: 'INVALID_MESSAGE',
+      info: `unknown command "${command}"`,
+      code: 'unknown-command',
+    })
     await client.untilClosed()
   }
 })
@@ -350,6 +359,7 @@ test('versions: told to who asks for features, refused in words when there is no
   t.deepEqual(await ask({ features: ['ack'], versions: [2, 3] }), {
     command: 'LOGIN_FAILED',
     info: 'no protocol version in common: this server speaks version 1, you versions 2 to 3',
+    code: 'unsupported-version',
   })
   t.is((await ask({ features: ['ack'], versions: 'one' }))['command'], 'INVALID_MESSAGE')
   t.deepEqual(await ask({ versions: [2, 3] }), {

@@ -82,7 +82,7 @@ test('who is nobody, or no device, is told so, and stays connected', async (t) =
   })
   t.like(await answerOf(unnamed, { command: 'SUBSCRIBE', filters: ['a'] }, 'SUBSCRIBED'), { filters: ['a'] })
   t.like(await unnamed.ask({ command: 'SUBSCRIBE', filters: ['a'], durable: 'yes' }), {
-    ...{ command: 'INVALID_MESSAGE', info: 'durable must be true or false' },
+    ...{ command: 'INVALID_MESSAGE', info: 'durable must be true or false', code: 'malformed' },
   })
 })
 

@@ -94,6 +94,7 @@ test('what is only heard keeps nobody out, and the log has the last word', (t) =
   t.deepEqual(server.answers.at(-1), {
     command: 'REGISTER_FAILED',
     info: 'ann is already registered with the system',
+    code: 'name-taken',
   })
   server.forgetSent()
   server.hears(left, { type: 'LOGIN_REQUEST', nonce: 7, ...ann })

@@ -9,7 +9,7 @@ import { MemberRights } from '#dist/core/broker/accounts/member-rights.js'
 import { NumberedSessions } from '#dist/core/broker/accounts/numbered-sessions.js'
 import { Welcome } from '#dist/core/broker/accounts/welcome.js'
 import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
-import { InvalidCommand } from '#dist/core/protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '#dist/core/broker/invalid-command.js'
 import { Decisions } from '#dist/core/broker/sessions/decisions.js'
 import { queueLimitEntries } from '#dist/core/broker/publishing/publishing.js'
 import type { PlaceRequest } from '#dist/core/broker/placement/capacity.js'
@@ -176,8 +176,8 @@ test('a wrong secret is told, counted against who tried, and the connection clos
   const bench = new Bench()
   const client = bench.begin(ann)
   bench.credentials!.failed(true)
-  bench.credentials!.refused('wrong secret')
-  t.deepEqual(bench.answers(), [{ command: 'LOGIN_FAILED', info: 'wrong secret' }])
+  bench.credentials!.refused({ code: 'bad-credentials', info: 'wrong secret' })
+  t.deepEqual(bench.answers(), [{ command: 'LOGIN_FAILED', info: 'wrong secret', code: 'bad-credentials' }])
   t.deepEqual(bench.told, ['failed at a known name, ann', 'close 1'])
   t.is(client.member, undefined)
 })
@@ -187,7 +187,11 @@ test('what nobody can decide is said so, and counted against nobody', (t) => {
   bench.begin(ann)
   bench.credentials!.undecided('the network is just healing')
   t.deepEqual(bench.answers(), [
-    { command: 'LOGIN_FAILED', info: 'not decided: the network is just healing, try again' },
+    {
+      command: 'LOGIN_FAILED',
+      info: 'not decided: the network is just healing, try again',
+      code: 'unavailable',
+    },
   ])
   t.deepEqual(bench.told, ['close 1'])
 })
@@ -202,6 +206,7 @@ test('a login that the network does not decide in time fails with words, and a l
   t.deepEqual(answer, {
     command: 'LOGIN_FAILED',
     info: 'not decided: the network did not answer within 10000 ms, try again',
+    code: 'unavailable',
   })
   // The connection that closes takes its decision with it.
   bench.decisions.clientLeft(client)
@@ -215,8 +220,8 @@ test('a name without a secret, and one that is guarded, cost no check of a secre
   bench.begin(ann)
   t.is(bench.credentials, undefined)
   t.deepEqual(bench.answers(), [
-    { command: 'LOGIN_FAILED', info: 'ann needs a secret to log in' },
-    { command: 'LOGIN_FAILED', info: 'not decided: too many failed logins' },
+    { command: 'LOGIN_FAILED', info: 'ann needs a secret to log in', code: 'bad-credentials' },
+    { command: 'LOGIN_FAILED', info: 'not decided: too many failed logins', code: 'unavailable' },
   ])
 })
 
@@ -235,7 +240,9 @@ test('without a place anywhere nobody is logged in', (t) => {
   const client = bench.begin(ann)
   bench.credentials!.right(proof)
   bench.place!.refuse('all servers are full')
-  t.deepEqual(bench.answers(), [{ command: 'LOGIN_FAILED', info: 'not decided: all servers are full' }])
+  t.deepEqual(bench.answers(), [
+    { command: 'LOGIN_FAILED', info: 'not decided: all servers are full', code: 'unavailable' },
+  ])
   t.is(client.member, undefined)
 })
 
@@ -261,7 +268,11 @@ test('a network that is too slow takes nobody in', (t) => {
   bench.begin(ann)
   bench.credentials!.right(proof)
   t.deepEqual(bench.answers(), [
-    { command: 'LOGIN_FAILED', info: 'not decided: the network is too slow now, try again' },
+    {
+      command: 'LOGIN_FAILED',
+      info: 'not decided: the network is too slow now, try again',
+      code: 'unavailable',
+    },
   ])
 })
 
@@ -272,7 +283,11 @@ test('a name that the log gave to somebody else meanwhile is refused when the lo
   bench.owner = account('of another')
   bench.whenLogged!({ after: 3, skippedRanges: [] })
   t.deepEqual(bench.answers(), [
-    { command: 'LOGIN_FAILED', info: 'not decided: the account ann has just changed, try again' },
+    {
+      command: 'LOGIN_FAILED',
+      info: 'not decided: the account ann has just changed, try again',
+      code: 'unavailable',
+    },
   ])
 })
 
@@ -402,7 +417,9 @@ test('a session that was given to another user is refused', (t) => {
     const bench = withLog()
     const client = bench.begin({ ...ann, features: ['resume'], resume: { ...resume('ann'), publisher } })
     bench.credentials!.right(proof)
-    t.deepEqual(bench.answers(), [{ command: 'LOGIN_FAILED', info: 'that session is not yours' }])
+    t.deepEqual(bench.answers(), [
+      { command: 'LOGIN_FAILED', info: 'that session is not yours', code: 'bad-session' },
+    ])
     t.deepEqual(bench.told, ['close 1'], 'nobody is told that ann comes')
     t.deepEqual([client.member, client.session], [undefined, undefined])
   }

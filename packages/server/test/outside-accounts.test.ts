@@ -38,7 +38,11 @@ test('who is not registered here is asked for outside, and nobody registers any 
   })
   t.is(lastInfo(hop), 'logged in as user ann')
   logIn(hop, { ok: false, info: 'your account is locked' })
-  t.deepEqual(hop.answers.at(-1), { command: 'LOGIN_FAILED', info: 'your account is locked' })
+  t.deepEqual(hop.answers.at(-1), {
+    command: 'LOGIN_FAILED',
+    info: 'your account is locked',
+    code: 'bad-credentials',
+  })
   logIn(hop, 'nothing')
   t.is(lastInfo(hop), 'not decided: they are away, try again')
   const client = hop.logIn('anonymous', '')
@@ -74,7 +78,11 @@ test('a token tells the name, which must be one', (t) => {
   own.logIn('', '', token)
   t.regex(String(lastInfo(own)), /knows no tokens/)
   own.logIn('', '', { ...token, token: 'x'.repeat(65_537) })
-  t.deepEqual(own.answers.at(-1), { command: 'INVALID_MESSAGE', info: 'a token has at most 65536 bytes' })
+  t.deepEqual(own.answers.at(-1), {
+    command: 'INVALID_MESSAGE',
+    info: 'a token has at most 65536 bytes',
+    code: 'malformed',
+  })
 })
 
 test('rules that come with the login are about this session alone', (t) => {

@@ -88,7 +88,7 @@ test('a position from the future, or from another network, decides only where de
 
   const stolen = { session: 'f'.repeat(32), publisher: id, lineage: [] }
   const [, refused] = await logIn(t, server, { ...ann, features, resume: stolen })
-  t.like(refused, { command: 'LOGIN_FAILED', info: 'that session is not yours' })
+  t.like(refused, { command: 'LOGIN_FAILED', info: 'that session is not yours', code: 'bad-session' })
 })
 
 test('two clients of one name are both served, and the user is online until the last has gone', async (t) => {
@@ -123,7 +123,11 @@ test('who did not ask for it hears nothing of presence, and nobody can say it', 
   plain.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' } })
   t.is((await plain.next())['command'], 'ACTIVITY_BROADCAST', 'the first line that it gets')
   plain.say({ command: 'PRESENCE', username: 'bob', online: true })
-  t.like(await plain.next(), { command: 'INVALID_MESSAGE', info: 'unknown command "PRESENCE"' })
+  t.like(await plain.next(), {
+    command: 'INVALID_MESSAGE',
+    info: 'unknown command "PRESENCE"',
+    code: 'unknown-command',
+  })
 })
 
 test('a plain client that is reset is owed again what was written last', async (t) => {

@@ -6,7 +6,11 @@ import { PassThrough } from 'node:stream'
 import { serve, Talker, type Line } from './support/server-under-test.js'
 
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'] }
-const takenOver: Line = { command: 'AUTHENTICATION_FAIL', info: 'this session was taken over' }
+const takenOver: Line = {
+  command: 'AUTHENTICATION_FAIL',
+  info: 'this session was taken over',
+  code: 'session-taken-over',
+}
 
 /** Two servers that reach each other by relays only, so that they can be parted while their clients stay. */
 class Pair {

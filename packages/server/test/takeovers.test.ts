@@ -4,7 +4,11 @@ import test, { type ExecutionContext } from 'ava'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
 
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'] }
-const takenOver: Line = { command: 'AUTHENTICATION_FAIL', info: 'this session was taken over' }
+const takenOver: Line = {
+  command: 'AUTHENTICATION_FAIL',
+  info: 'this session was taken over',
+  code: 'session-taken-over',
+}
 
 async function begin(t: ExecutionContext, server: RunningServer, holder?: string) {
   const client = new Talker(t, server)

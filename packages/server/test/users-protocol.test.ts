@@ -37,8 +37,8 @@ async function logIn(
 const tryTo = (t: ExecutionContext, server: RunningServer, secret: string): Promise<Line> =>
   new Talker(t, server).ask(login(secret))
 
-async function isPutOut(t: ExecutionContext, talker: Talker, info: string): Promise<void> {
-  t.deepEqual(await talker.next(), { command: 'LOGIN_FAILED', info })
+async function isPutOut(t: ExecutionContext, talker: Talker, info: string, code: string): Promise<void> {
+  t.deepEqual(await talker.next(), { command: 'LOGIN_FAILED', info, code })
   await talker.untilClosed()
 }
 
@@ -56,9 +56,13 @@ test('who is banned is put out everywhere and told why, and comes in again when 
     await logIn(t, root, 'horse', { features: ['ack', 'resume'] }),
   ]
   t.is((await change(root, 'ban', { why: 'spam' })).code, 200)
-  for (const talker of there) await isPutOut(t, talker, 'ann is banned: spam')
+  for (const talker of there) await isPutOut(t, talker, 'ann is banned: spam', 'banned')
   for (const server of [root, below])
-    t.deepEqual(await tryTo(t, server, 'horse'), { command: 'LOGIN_FAILED', info: 'ann is banned: spam' })
+    t.deepEqual(await tryTo(t, server, 'horse'), {
+      command: 'LOGIN_FAILED',
+      info: 'ann is banned: spam',
+      code: 'banned',
+    })
   t.is((await tryTo(t, below, 'guess'))['info'], 'wrong secret for ann', 'others are told nothing')
   t.is((await change(below, 'unban')).code, 200)
   t.deepEqual(await change(below, 'unban'), { code: 409, body: { error: 'ann is not banned' } })
@@ -70,7 +74,7 @@ test('with another secret the old one opens nothing, at no server, and the new o
   const before = await logIn(t, below, 'horse')
   t.is((await change(root, 'passwd', { secret: 'battery' })).code, 200)
   await logIn(t, below, 'battery')
-  await isPutOut(t, before, 'the secret of ann was changed')
+  await isPutOut(t, before, 'the secret of ann was changed', 'password-changed')
   for (const server of [root, below]) t.is((await tryTo(t, server, 'horse'))['info'], 'wrong secret for ann')
 })
 
@@ -81,12 +85,13 @@ test('users change their secret themselves, go on, and put their other programs 
   t.deepEqual(wrong, {
     command: 'PASSWD_FAILED',
     info: 'the secret was not changed: the old one is wrong',
+    code: 'bad-credentials',
   })
   own.say({ command: 'PASSWD', secret: 'horse', newSecret: 'battery' })
   own.say({ command: 'ACTIVITY_MESSAGE', username: 'ann', secret: 'battery', activity: { text: 'on' } })
   t.is((await own.next())['command'], 'PASSWD_SUCCESS')
   t.like((await own.next())['activity'], { text: 'on', authenticated_user: 'ann' })
-  await isPutOut(t, other, 'the secret of ann was changed')
+  await isPutOut(t, other, 'the secret of ann was changed', 'password-changed')
   await logIn(t, root, 'battery')
   const anonymous = await new Talker(t, root).loginAnonymously()
   t.is(
@@ -100,7 +105,7 @@ test('a deleted name is free, and whoever takes it gets nothing of what was mean
   const talks = { features: ['topics', 'resume'], subscribe: ['$user/ann'], device: 'phone' }
   const before = await logIn(t, below, 'horse', talks)
   t.is((await change(below, 'kick')).code, 200)
-  await isPutOut(t, before, 'an operator has ended this session of ann')
+  await isPutOut(t, before, 'an operator has ended this session of ann', 'kicked')
   const friend = new Talker(t, root)
   await friend.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'ack'] })
   const letter = {

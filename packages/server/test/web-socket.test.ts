@@ -72,7 +72,11 @@ test('a line that is too long is refused by this door, too', async (t) => {
   const server = await serve(t)
   const web = new WebTalker(t, `ws://localhost:${server.port}`)
   const answer = await web.ask({ command: 'ACTIVITY_MESSAGE', activity: 'x'.repeat(1_048_576) })
-  t.deepEqual(answer, { command: 'INVALID_MESSAGE', info: 'a line is longer than 1048576 bytes' })
+  t.deepEqual(answer, {
+    command: 'INVALID_MESSAGE',
+    info: 'a line is longer than 1048576 bytes',
+    code: 'malformed',
+  })
   t.is(await eventually('the server closes', () => web.closeCode), 1009)
 })
 

@@ -70,5 +70,9 @@ for (const window of [0, 1.5, -1, '7', 1e300])
   test(`a window of ${JSON.stringify(window)} lines is none`, async (t) => {
     const talker = new Talker(t, await serve(t))
     const answer = await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], window })
-    t.deepEqual(answer, { command: 'INVALID_MESSAGE', info: 'window must be a number of lines: 1 or more' })
+    t.deepEqual(answer, {
+      command: 'INVALID_MESSAGE',
+      info: 'window must be a number of lines: 1 or more',
+      code: 'malformed',
+    })
   })

@@ -1,4 +1,5 @@
 /** Applies a port's connection limits to its sockets: lets them in, delays them, or rejects them with a reason. */
+import { unavailable } from '@jwp/protocol'
 import type { Socket } from 'node:net'
 import { hostOf, nameOf } from '@jwp/lines'
 import { Admission, type AdmissionLimits } from './admission.js'
@@ -23,11 +24,10 @@ const mostInLobby = 64
 /** They have to say something within this time, and to take our answer in, in milliseconds. */
 const turnAwayWithinMs = 1_000
 
-/** The client library takes `not decided` for what it is: no judgement on the client. */
 const busy = (info: string): Refusal => ({
   command: 'LOGIN_FAILED',
   status: '503 Service Unavailable',
-  info: `not decided: ${info}`,
+  ...unavailable(info),
 })
 
 export class PortAdmission {

@@ -1,7 +1,7 @@
 /** Finds out what a new connection speaks, through the PROXY protocol and TLS, and puts its first bytes back. */
 import type { Socket } from 'node:net'
 import { hostOf, type TlsIdentity } from '@jwp/lines'
-import { firstByteTimeoutMs } from '@jwp/protocol'
+import { firstByteTimeoutMs, type RefusalCode } from '@jwp/protocol'
 import { awaitFirstBytes } from './await-first-bytes.js'
 import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
 import type { PortAdmission } from './port-admission.js'
@@ -17,7 +17,7 @@ export interface ProtocolDetectionNeeds {
   readonly admission: Pick<PortAdmission, 'admit' | 'isTrusted' | 'report'>
   /** @param flaw why the peer's certificate is not one of this cluster */
   readonly handOver: (socket: Socket, dialect: Dialect, flaw: string | undefined) => void
-  readonly refuse: (socket: Socket, dialect: Dialect, info: string) => void
+  readonly refuse: (socket: Socket, dialect: Dialect, info: string, code?: RefusalCode) => void
   /** Closes the socket if `handle` throws. */
   readonly contain: (socket: Socket, handle: () => void) => void
 }
@@ -84,7 +84,8 @@ export class ProtocolDetection {
         (told) => {
           if (told === 'proxied') this.#refuseProxy(socket)
           else if (told === 'tls') tls.take(socket, this.#needs.admission.isTrusted(socket))
-          else this.#needs.refuse(socket, told, 'this server speaks TLS only: connect with TLS')
+          else
+            this.#needs.refuse(socket, told, 'this server speaks TLS only: connect with TLS', 'tls-required')
         },
       )
     }

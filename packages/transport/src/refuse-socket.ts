@@ -1,7 +1,7 @@
 /** A connection that is refused gets the reason, in its own protocol. */
 import type { Socket } from 'node:net'
 import { endSoon } from '@jwp/lines'
-import { commandLine } from '@jwp/protocol'
+import { commandLine, type RefusalCode } from '@jwp/protocol'
 import type { Dialect } from './first-bytes.js'
 
 /** A peer that does not read the answer for so long is cut off, in milliseconds. */
@@ -17,18 +17,21 @@ export interface Refusal {
   readonly status:
     '400 Bad Request' | '403 Forbidden' | '404 Not Found' | '426 Upgrade Required' | '503 Service Unavailable'
   readonly info: string
+  /** Default: `malformed`. */
+  readonly code?: RefusalCode | undefined
 }
 
 export function refuseSocket(
   socket: Socket,
   dialect: Exclude<Dialect, 'net-ipc'>,
-  { command, status, info }: Refusal,
+  { command, status, info, code = 'malformed' }: Refusal,
 ): void {
-  if (dialect !== 'http') return sayAndEnd(socket, commandLine({ command, info }))
+  if (dialect !== 'http') return sayAndEnd(socket, commandLine({ command, info, code }))
   const body = `${info}\n`
   const head = [
     `HTTP/1.1 ${status}`,
     'Content-Type: text/plain; charset=utf-8',
+    `JWP-Error-Code: ${code}`,
     `Content-Length: ${Buffer.byteLength(body)}`,
     ...(status.startsWith('426')
       ? ['Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Connection: Upgrade, close']

@@ -15,7 +15,7 @@ import {
   type TlsIdentity,
   TurnShare,
 } from '@jwp/lines'
-import { maxTokenBytes } from '@jwp/protocol'
+import { maxTokenBytes, type RefusalCode } from '@jwp/protocol'
 import { acceptLink } from './accept-link.js'
 import type { AddressRanges } from './address-ranges.js'
 import type { AdmissionLimits } from './admission.js'
@@ -130,7 +130,7 @@ export class SharedPort {
       ...options,
       admission: this.#admission,
       handOver: (socket, dialect, flaw) => this.#handOver(socket, dialect, flaw),
-      refuse: (socket, dialect, info) => this.#refuse(socket, dialect, info),
+      refuse: (socket, dialect, info, code) => this.#refuse(socket, dialect, info, code),
       contain: (socket, handle) => this.#contain(socket, handle),
     })
     // Without a listener for 'upgrade', every version of Node treats an Upgrade header as part of an ordinary request. So
@@ -329,7 +329,7 @@ export class SharedPort {
         ? answer
         : info === undefined
           ? this.#admission.whyNoClient(socket)
-          : { status: '403 Forbidden' as const, info }
+          : { status: '403 Forbidden' as const, info, code: 'forbidden' as const }
     if (refusal !== undefined) return refuseSocket(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
     socket.write(answer as string)
     pingOften(socket, this.#options.pingEveryMs)
@@ -341,9 +341,14 @@ export class SharedPort {
     )
   }
 
-  #refuse(socket: Socket, dialect: Dialect, info: string): void {
+  #refuse(socket: Socket, dialect: Dialect, info: string, code?: RefusalCode): void {
     if (dialect !== 'net-ipc')
-      return refuseSocket(socket, dialect, { command: 'INVALID_MESSAGE', status: '400 Bad Request', info })
+      return refuseSocket(socket, dialect, {
+        command: 'INVALID_MESSAGE',
+        status: '400 Bad Request',
+        info,
+        code,
+      })
     acceptLink(socket, this.#options.linkLimits ?? defaultLinkLimits, (link) => {
       this.#handlers.onRefusedLink?.(link, info)
       link.close()

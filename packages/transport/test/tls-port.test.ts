@@ -64,7 +64,7 @@ test('plain lines, plain HTTP and plain links are refused in their own words', a
   for (const words of ['{"command":"LOGIN"}\n', '\x00\x04[1]\n', 'Hello\n']) {
     const client = new RawClient(t, port)
     await client.write(words)
-    t.is(await client.ended(), `{"command":"INVALID_MESSAGE","info":"${info}"}\n`)
+    t.is(await client.ended(), `{"command":"INVALID_MESSAGE","info":"${info}","code":"tls-required"}\n`)
   }
   const web = new RawClient(t, port)
   await web.write('GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n')

@@ -1,5 +1,5 @@
-/** Why a login or a registration failed, and what to do about it. The words are the servers'. */
-import { LoginFailed, Refused, RegisterFailed } from '@jwp/client'
+/** Why a login or a registration failed, and what to do about it. */
+import { LoginFailed, Refused, RegisterFailed, type RefusalCode } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 
@@ -14,14 +14,14 @@ export interface Who {
 export function explainLogin(error: unknown, who: Who): unknown {
   const isOurs = error instanceof RegisterFailed || error instanceof LoginFailed || error instanceof Refused
   if (!isOurs) return error
-  const { message } = error
-  if (message.includes('speaks TLS only')) {
+  const { message, code } = error
+  if (code === 'tls-required') {
     return new CliFailure(message.replace(/^[A-Z_]+: /, ''), {
       advice: "pass the cluster's CA as --tls-ca <file>, or --tls if the system trusts it",
       exitCode: exitCodes.refused,
     })
   }
-  if (message.includes('no protocol version in common')) {
+  if (code === 'unsupported-version') {
     return new CliFailure(message, {
       advice: "upgrade the servers, or use a client of the server's JWP version",
       exitCode: exitCodes.refused,
@@ -33,32 +33,31 @@ export function explainLogin(error: unknown, who: Who): unknown {
       exitCode: exitCodes.refused,
     })
   }
-  const advice = error instanceof RegisterFailed ? afterRegister(message, who) : afterLogin(message, who)
+  const advice = error instanceof RegisterFailed ? afterRegister(code, who) : afterLogin(code, who)
   return new CliFailure(message, { advice, exitCode: exitCodes.refused })
 }
 
-function afterRegister(message: string, { username, newSecret }: Who): string {
-  if (message.includes('is already registered'))
+function afterRegister(code: RefusalCode | undefined, { username, newSecret }: Who): string {
+  if (code === 'name-taken')
     return `log in with -u ${username} -s <password> if you are ${username}, or choose another name (-u)`
   // No one else knows the secret that was made up.
-  if (/may (have been|still become) registered/.test(message))
+  if (code === 'outcome-unknown')
     return `-u ${username} -s ${newSecret}; if that user is not registered, retry with only -u ${username}`
-  if (message.includes('cannot be registered')) return 'choose another name (-u)'
-  if (message.includes('kept elsewhere'))
+  if (code === 'bad-name') return 'choose another name (-u)'
+  if (code === 'external-accounts')
     return `-u ${username} -s <password> with your external password, or --token-file <file>`
-  if (message.includes('try again')) return 'retry later'
+  if (code === 'unavailable') return 'retry later'
   return 'retry; jwp tree shows the state of the cluster'
 }
 
-function afterLogin(message: string, { username }: Who): string {
-  if (message.includes(' is banned')) return "contact the cluster's operator"
-  if (message.includes('cannot be registered')) return 'pass the name exactly as registered (-u)'
-  if (message.includes('is not registered'))
+function afterLogin(code: RefusalCode | undefined, { username }: Who): string {
+  if (code === 'banned') return "contact the cluster's operator"
+  if (code === 'bad-name') return 'pass the name exactly as registered (-u)'
+  if (code === 'not-registered')
     return `check the spelling, or register with jwp client -u ${username} and no password`
-  if (message.includes('try again')) return 'retry later'
-  if (message.includes('is banned')) return "contact the cluster's operator"
+  if (code === 'unavailable') return 'retry later'
   // Without a name it was a token, whatever words its issuer has for it.
-  if (username === undefined || message.includes('token is not good'))
+  if (username === undefined || code === 'bad-token')
     return 'get a new token (--token-file, JWP_CLIENT_TOKEN)'
   return `pass the password shown when ${username} was registered (-s), or choose another name (-u)`
 }

@@ -5,7 +5,7 @@
  *
  * This file hands each input to the piece that it concerns, and each line of a server.
  */
-import type { Machine } from '@jwp/protocol'
+import type { Machine, RefusalCode } from '@jwp/protocol'
 import type { ClientEffect, ClientStopError } from './effects.js'
 import type { ClientInput, Ticket } from './inputs.js'
 import { Liveness } from './liveness.js'
@@ -19,6 +19,7 @@ import { Presence } from './presence.js'
 import { Publishing } from './publishing.js'
 import { ReadFlow } from './read-flow.js'
 import { Receiving } from './receiving.js'
+import { refusalCodeOf } from './refusal-code.js'
 import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
 import { ReturnedLines } from './returned-lines.js'
@@ -34,9 +35,6 @@ import {
 } from './server-lines.js'
 import { ServerSearch } from './server-search.js'
 import { Subscribing } from './subscribing.js'
-
-/** Another program continues this session. To take it back would begin a fight. */
-const takenOver = 'this session was taken over'
 
 export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #time = { nowMs: 0 }
@@ -239,7 +237,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'LOGIN_SUCCESS':
         return this.#login.succeeded(fields)
       case 'LOGIN_FAILED':
-        return this.#login.failed(infoOf(fields))
+        return this.#login.failed(infoOf(fields), refusalCodeOf(fields))
       case 'RENEW_SUCCESS':
         return this.#renewal.granted(fields)
       case 'RENEW_FAILED':
@@ -247,7 +245,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'PASSWD_SUCCESS':
         return this.#ownSecret.changed(fields)
       case 'PASSWD_FAILED':
-        return this.#ownSecret.refused(infoOf(fields))
+        return this.#ownSecret.refused(infoOf(fields), refusalCodeOf(fields))
       case 'SERVERS':
         return this.#search.learned(endpointsOf(fields['servers']))
       case 'REDIRECT':
@@ -255,7 +253,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'INVALID_MESSAGE':
       case 'AUTHENTICATION_FAIL':
       case 'REGISTER_FAILED':
-        return this.#refused(name, infoOf(fields))
+        return this.#refused(name, infoOf(fields), refusalCodeOf(fields))
       default:
         return
     }
@@ -281,11 +279,12 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   /** Once may be an accident of healing; again and again, with nothing logged between, it is about us. */
-  #refused(name: string, info: string): void {
-    this.#ownSecret.wasInvalid(info)
-    if (info === takenOver) this.#stop({ kind: 'taken-over', info })
+  #refused(name: string, info: string, code: RefusalCode | undefined): void {
+    if (code === 'unknown-command') this.#ownSecret.unsupported(info)
+    // Taking the session back would start a fight with the other program.
+    if (code === 'session-taken-over') this.#stop({ kind: 'taken-over', info, code })
     else if (name === 'REGISTER_FAILED' || !this.#retryBudget.spendOnRefusal())
-      this.#stop({ kind: 'refused', info: `${name}: ${info}` })
+      this.#stop({ kind: 'refused', info: `${name}: ${info}`, code })
     else this.#search.leave(`${name}: ${info}`)
   }
 
@@ -330,7 +329,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     }
     this.#search.stop()
     this.#ownSecret.stop(error?.info ?? 'the connection was closed')
-    this.#publishing.fail(this.#own.abandon(), error?.info ?? 'the connection was closed')
+    this.#publishing.fail(this.#own.abandon(), error?.info ?? 'the connection was closed', error?.code)
     this.#outbox.push({ type: 'stop', error })
   }
 }

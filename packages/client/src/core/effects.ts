@@ -10,6 +10,7 @@ import type {
   PastMark,
   PublisherId,
   Timestamp,
+  RefusalCode,
 } from '@jwp/protocol'
 import type { Ticket } from './inputs.js'
 
@@ -93,6 +94,8 @@ export type ClientEffect =
       readonly ticket: Ticket
       readonly mayHaveHappened: boolean
       readonly info: string
+      /** Of the refusal that stopped the client. */
+      readonly code?: RefusalCode
       readonly reason?: NotPublishedReason
     }
   /** To `change-secret`. `failure` undefined: the new one counts. `mayHaveHappened`: or it may count later. */
@@ -128,4 +131,5 @@ export type ClientEvent =
 export interface ClientStopError {
   readonly kind: 'login-failed' | 'refused' | 'taken-over'
   readonly info: string
+  readonly code?: RefusalCode | undefined
 }

@@ -1,5 +1,12 @@
 /** Logging in: the session is begun or gone on with, and everything is brought to where the server is. */
-import { anonymous, clientProtocolVersions, highestInCommon, noVersionInCommon } from '@jwp/protocol'
+import {
+  anonymous,
+  clientProtocolVersions,
+  highestInCommon,
+  noVersionInCommon,
+  isTemporary,
+  type RefusalCode,
+} from '@jwp/protocol'
 import type { ClientStopError } from './effects.js'
 import type { Liveness } from './liveness.js'
 import type { LogProgress } from './log-progress.js'
@@ -20,9 +27,6 @@ import type { Session } from './saved-session.js'
 import { loginCommand } from './session.js'
 import type { Subscribing } from './subscribing.js'
 import { TokenRetries } from './token-retries.js'
-
-/** Words of a server that could not decide: worth another try elsewhere. */
-const undecided = 'not decided'
 
 export interface LoginNeeds {
   readonly options: ClientOptions
@@ -79,13 +83,13 @@ export class Login {
     )
   }
 
-  failed(info: string): void {
+  failed(info: string, code: RefusalCode | undefined): void {
     const { options, search, ownSecret, stop } = this.#needs
-    if (info.startsWith(undecided)) return search.leave(info)
+    if (isTemporary(code)) return search.leave(info)
     if (ownSecret.hasAnother()) return search.comeBack(info)
     const mayRetry = options.hasTokenFunction === true && !search.isOnline
-    const pauseMs = mayRetry ? this.#tokenRetries.pauseMsAfter(info) : undefined
-    if (pauseMs === undefined) stop({ kind: 'login-failed', info })
+    const pauseMs = mayRetry ? this.#tokenRetries.pauseMsAfter(code) : undefined
+    if (pauseMs === undefined) stop({ kind: 'login-failed', info, code })
     else search.leave(info, pauseMs)
   }
 
@@ -98,7 +102,7 @@ export class Login {
     const { version } = welcome
     if (version === undefined || highestInCommon(clientProtocolVersions, version) === undefined) {
       const info = noVersionInCommon('this client', clientProtocolVersions, 'the server', version)
-      return stop({ kind: 'login-failed', info })
+      return stop({ kind: 'login-failed', info, code: 'unsupported-version' })
     }
     this.#tokenRetries.loggedIn()
     this.#needs.ownSecret.takeTicket(fields)

@@ -1,5 +1,5 @@
 /** Collects what the core wants done while it handles one input. */
-import type { ClientCommand } from '@jwp/protocol'
+import type { ClientCommand, RefusalCode } from '@jwp/protocol'
 import type { ClientEffect, ClientEvent } from './effects.js'
 import type { Ticket } from './inputs.js'
 
@@ -18,8 +18,8 @@ export class Outbox {
     this.#effects.push({ type: 'report', event })
   }
 
-  failed(ticket: Ticket, mayHaveHappened: boolean, info: string): void {
-    this.#effects.push({ type: 'failed', ticket, mayHaveHappened, info })
+  failed(ticket: Ticket, mayHaveHappened: boolean, info: string, code?: RefusalCode): void {
+    this.#effects.push({ type: 'failed', ticket, mayHaveHappened, info, ...(code && { code }) })
   }
 
   take(): readonly ClientEffect[] {

@@ -2,13 +2,10 @@
  * The secret that we log in with. While another one is asked for (PASSWD) and its answer is lost with a server, either may
  * count: the next logins tell.
  */
-import { anonymous } from '@jwp/protocol'
+import { anonymous, type RefusalCode } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
 import type { Fields } from './server-lines.js'
-
-/** What a server that does not know PASSWD says of it. */
-const unknownCommand = 'unknown command "PASSWD"'
 
 export interface OwnSecretNeeds {
   readonly options: Pick<ClientOptions, 'secret' | 'username'>
@@ -67,17 +64,16 @@ export class OwnSecret {
     this.#end(undefined)
   }
 
-  refused(info: string): void {
+  refused(info: string, code?: RefusalCode): void {
     if (this.#asked === undefined) return
-    const isUndecided = info.startsWith('not decided')
+    const isUndecided = code === 'outcome-unknown'
     if (isUndecided) this.#spare = this.#asked.new
     this.#end({ info, mayHaveHappened: isUndecided })
   }
 
-  /** The server has not understood us. */
-  wasInvalid(info: string): void {
-    if (info.includes(unknownCommand))
-      this.refused(`the secret was not changed: this server does not support PASSWD (${info})`)
+  /** The server does not know a command. PASSWD is the only one that no feature announces. */
+  unsupported(info: string): void {
+    this.refused(`the secret was not changed: this server does not support PASSWD (${info})`)
   }
 
   /** We may not log in, or no longer. True: with another secret we may. */

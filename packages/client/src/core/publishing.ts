@@ -1,5 +1,5 @@
 /** Our own messages on their way: from the program into the server's window, and back as settled or failed. */
-import { ackLevels, whyNoTopic, type AckLevel, type MessagePlace } from '@jwp/protocol'
+import { ackLevels, whyNoTopic, type AckLevel, type MessagePlace, type RefusalCode } from '@jwp/protocol'
 import { copyActivity } from './activity-copy.js'
 import type { Broadcast, LogPlace } from './effects.js'
 import type { ClientInput, Ticket } from './inputs.js'
@@ -119,10 +119,10 @@ export class Publishing {
     liveness.progressed(own.isInFlight, time.nowMs)
   }
 
-  fail({ sent, unsent }: Abandoned, info: string): void {
+  fail({ sent, unsent }: Abandoned, info: string, code?: RefusalCode): void {
     const { outbox } = this.#needs
-    for (const { ticket } of sent) outbox.failed(ticket, true, info)
-    for (const { ticket } of unsent) outbox.failed(ticket, false, info)
+    for (const { ticket } of sent) outbox.failed(ticket, true, info, code)
+    for (const { ticket } of unsent) outbox.failed(ticket, false, info, code)
   }
 
   #whyNotTo(topic: string): string | undefined {

@@ -528,10 +528,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
           error === undefined
             ? undefined
             : error.kind === 'login-failed'
-              ? new LoginFailed(error.info)
+              ? new LoginFailed(error.info, { code: error.code })
               : error.kind === 'taken-over'
                 ? new SessionTakenOver(error.info)
-                : new Refused(error.info)
+                : new Refused(error.info, { code: error.code })
         return this.#end(failure)
       }
       default:

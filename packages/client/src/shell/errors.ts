@@ -1,11 +1,21 @@
 /** What can go wrong, and whether a message may have been published all the same. */
 
-import { visibleText, type NotPublishedReason } from '@jwp/protocol'
+import { visibleText, type NotPublishedReason, type RefusalCode } from '@jwp/protocol'
 
 /** Messages quote topics, names and server text, and end up in logs: control characters are escaped. */
 class ClientError extends Error {
   constructor(message?: string, options?: ErrorOptions) {
     super(message && visibleText(String(message)), options)
+  }
+}
+
+class RefusalError extends ClientError {
+  /** The reason, for programs. Undefined: no server gave one. */
+  readonly code: RefusalCode | undefined
+
+  constructor(message?: string, options?: ErrorOptions & { readonly code?: RefusalCode | undefined }) {
+    super(message, options)
+    this.code = options?.code
   }
 }
 
@@ -19,7 +29,7 @@ export class BadOption extends TypeError {
 }
 
 /** The network refused the name or the secret. Trying again does not help. */
-export class LoginFailed extends ClientError {
+export class LoginFailed extends RefusalError {
   override readonly name = 'LoginFailed'
 }
 
@@ -31,7 +41,7 @@ export class NotConnected extends ClientError {
 }
 
 /** The name was not registered; the message tells why. */
-export class RegisterFailed extends ClientError {
+export class RegisterFailed extends RefusalError {
   override readonly name = 'RegisterFailed'
 }
 
@@ -93,6 +103,6 @@ export class NotAllowed extends ClientError {
 }
 
 /** The servers refused what this client says, again and again. */
-export class Refused extends ClientError {
+export class Refused extends RefusalError {
   override readonly name = 'Refused'
 }

@@ -1,5 +1,5 @@
 /** @jwp/client: publish and receive activities over a network of JWP servers. */
-export type { AckLevel, Activity, Endpoint, NotPublishedReason } from '@jwp/protocol'
+export type { AckLevel, Activity, Endpoint, NotPublishedReason, RefusalCode } from '@jwp/protocol'
 export { inboxOf } from '@jwp/protocol'
 export type { ClientTls } from '@jwp/lines'
 export type { ClientLimits } from '@jwp/client/core'

@@ -1,4 +1,5 @@
 /** Registering a user: once in the whole network. */
+import { refusalCodeOf } from '@jwp/client/core'
 import type { DialTls } from '@jwp/lines'
 import type { Endpoint } from '@jwp/protocol'
 import { checkRegisterOptions } from './check-options.js'
@@ -62,7 +63,7 @@ function ask(
   return new Promise((resolve, reject) => {
     const unknown = `${username} may have been registered: try to log in`
     const timer = setTimeout(() => {
-      finish(new RegisterFailed(`no answer within ${withinMs} ms: ${unknown}`))
+      finish(new RegisterFailed(`no answer within ${withinMs} ms: ${unknown}`, { code: 'outcome-unknown' }))
     }, withinMs)
     const finish = (error?: RegisterFailed): void => {
       clearTimeout(timer)
@@ -72,15 +73,20 @@ function ask(
       else reject(error)
     }
     connection.onValue = (value) => {
-      const { command, info } = (value ?? {}) as { command?: unknown; info?: unknown }
+      const { command, info, code } = (value ?? {}) as Record<string, unknown>
       if (command === 'REGISTER_SUCCESS') finish()
-      else finish(new RegisterFailed(typeof info === 'string' ? info : 'the server refused'))
+      else
+        finish(
+          new RegisterFailed(typeof info === 'string' ? info : 'the server refused', {
+            code: refusalCodeOf({ code, info }),
+          }),
+        )
     }
     connection.onUnreadable = (info) => {
       finish(new RegisterFailed(`not a JWP server: ${info}`))
     }
     connection.onClosed = () => {
-      finish(new RegisterFailed(`the connection was lost: ${unknown}`))
+      finish(new RegisterFailed(`the connection was lost: ${unknown}`, { code: 'outcome-unknown' }))
     }
     connection.send(`${JSON.stringify({ command: 'REGISTER', username, secret })}\n`)
   })

@@ -6,8 +6,13 @@ import {
   type LinkId,
   type ServerCommand,
   type ServerMessage,
+  type Refusal,
 } from '@jwp/protocol'
 import type { ServerEffect, ServerEvent } from './effects.js'
+
+type RefusalCommand = Extract<ServerCommand, { command: `${string}_FAIL${string}` | 'INVALID_MESSAGE' }>
+/** Every refusal has a code. */
+type CodedCommand = Exclude<ServerCommand, RefusalCommand> | (RefusalCommand & Refusal)
 
 export class Outbox {
   #effects: ServerEffect[] = []
@@ -30,7 +35,7 @@ export class Outbox {
     this.#effects.push({ type: 'dial', link, address })
   }
 
-  sendToClient(client: ClientId, command: ServerCommand): void {
+  sendToClient(client: ClientId, command: CodedCommand): void {
     this.#effects.push({
       type: 'send-to-client',
       client,

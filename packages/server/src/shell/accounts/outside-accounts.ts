@@ -129,5 +129,9 @@ export class OutsideAccounts {
 /** A client that says its name means this name, and no other. */
 function forName(username: string | undefined, answer: AccountAnswer): AccountAnswer {
   if (!answer.ok || username === undefined || answer.username === username) return answer
-  return { ok: false, info: `the token is not good: it is for another user than ${username}` }
+  return {
+    ok: false,
+    info: `the token is not good: it is for another user than ${username}`,
+    code: 'bad-token',
+  }
 }

@@ -106,7 +106,11 @@ export class TokenReader {
   }
 }
 
-const rejection = (why: string): AccountAnswer => ({ ok: false, info: `the token is not good: ${why}` })
+const rejection = (why: string): AccountAnswer => ({
+  ok: false,
+  info: `the token is not good: ${why}`,
+  code: 'bad-token',
+})
 
 interface TokenError extends Error {
   readonly code?: string

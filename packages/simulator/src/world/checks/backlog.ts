@@ -87,7 +87,7 @@ export class Backlog implements Observer {
     const isLoss =
       (command.command === 'LOGIN_SUCCESS' && command.info.includes(', missed ')) ||
       (command.command === 'GAP' && command.missed > 0) ||
-      (command.command === 'INVALID_MESSAGE' && command.info.startsWith('missed '))
+      (command.command === 'INVALID_MESSAGE' && command.code === 'messages-missed')
     if (isLoss) this.#told.push(visit)
   }
 

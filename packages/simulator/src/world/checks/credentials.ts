@@ -13,7 +13,6 @@ import type { Accuse } from './violation.js'
 
 /** The library waits at least 400 ms between renewals. */
 const shortestRenewedMs = 500
-const expiredLogin = 'not decided: your login has ended, log in again'
 
 interface Grant {
   readonly username: string
@@ -66,8 +65,8 @@ export class Credentials implements Observer {
       grant.expiresMs = this.#expiry(server, command)
     }
     if (command.command !== 'LOGIN_FAILED') return
-    if (command.info.endsWith('it has expired')) this.judged.expiredTokens++
-    if (command.info === expiredLogin && grant !== undefined && server.nowMs < grant.expiresMs)
+    if (command.code === 'bad-token') this.judged.expiredTokens++
+    if (command.code === 'login-expired' && grant !== undefined && server.nowMs < grant.expiresMs)
       this.#accuse('a renewed login stays open', `${server.id} ends that of ${grant.username} early`)
   }
 

@@ -3,7 +3,7 @@
  * off, the network heals); it never says that a right secret is wrong, and it says that a registered user is not
  * registered only while nothing connects it to a root that knows the user.
  */
-import type { ServerCommand } from '@jwp/protocol'
+import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Visit, VisitorClient } from '../processes/visitor-client.js'
@@ -38,12 +38,12 @@ export class Visits implements Observer {
       return
     }
     if (answer.command !== 'LOGIN_FAILED') return this.#accuse('J7 a login is answered', said)
-    if (answer.info.startsWith('not decided')) return
+    if (isTemporary(answer.code)) return
     const root = this.#rootThatKnows(visit)
     const isKnownAbove = root !== undefined && root === this.#knewAtFirst.get(client)
-    if (kind === 'right' && (isKnownAbove || answer.info.startsWith('wrong secret')))
+    if (kind === 'right' && (isKnownAbove || answer.code === 'bad-credentials'))
       this.#accuse('J7 who is registered gets in', said)
-    if (kind === 'wrong' && isKnownAbove && !answer.info.startsWith('wrong secret'))
+    if (kind === 'wrong' && isKnownAbove && answer.code !== 'bad-credentials')
       this.#accuse('J7 a wrong secret is called wrong', said)
   }
 

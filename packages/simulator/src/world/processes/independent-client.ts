@@ -4,7 +4,15 @@
  * falls silent, and drops what it has had before. It shares no code with `@jwp/client`, so that neither hides the
  * other's mistakes.
  */
-import type { ClientCommand, Epoch, LogIndex, PublisherId, ServerCommand, SessionToken } from '@jwp/protocol'
+import {
+  isTemporary,
+  type ClientCommand,
+  type Epoch,
+  type LogIndex,
+  type PublisherId,
+  type ServerCommand,
+  type SessionToken,
+} from '@jwp/protocol'
 import { cutLineage, extendLineage, type Lineage } from '@jwp/protocol'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
@@ -205,10 +213,10 @@ export class IndependentClient extends ClientProcess<Observers> {
         return this.missed(message.from, message.to)
       case 'LOGIN_FAILED':
         // All servers are full, or it ends: tried again as after any other end.
-        if (message.info.startsWith('not decided')) return
+        if (isTemporary(message.code)) return
         return this.complain(JSON.stringify(message))
       case 'AUTHENTICATION_FAIL':
-        if (this.isShared && message.info === 'this session was taken over') return this.crash()
+        if (this.isShared && message.code === 'session-taken-over') return this.crash()
         return this.complain(JSON.stringify(message))
       case 'PRESENCE':
       case 'ONLINE':

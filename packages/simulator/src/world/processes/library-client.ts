@@ -237,9 +237,9 @@ export class LibraryClient extends ClientProcess<Observers> {
         return
       case 'failed':
         // Its account is lost; whether it may be is judged elsewhere.
-        if (this.account !== undefined && effect.info === `${this.account.username} is not registered`) return
-        if (this.#hasLostName(effect.info)) return
-        if (this.isShared && effect.info === 'this session was taken over') return
+        if (this.account !== undefined && effect.code === 'not-registered') return
+        if (this.#hasLostName(effect.code)) return
+        if (this.isShared && effect.code === 'session-taken-over') return
         return this.complain(`message ${effect.ticket} failed: ${effect.info}`)
       case 'report':
         // What was not kept for a user who was away is in the answer to its login; that is judged where backlogs are.
@@ -279,10 +279,10 @@ export class LibraryClient extends ClientProcess<Observers> {
     if (error === undefined) return
     if (error.kind === 'taken-over' && this.isShared) return this.crash()
     const { account } = this
-    if (account === undefined || (error.kind !== 'login-failed' && !this.#hasLostName(error.info)))
+    if (account === undefined || (error.kind !== 'login-failed' && !this.#hasLostName(error.code)))
       return this.complain(`the library gave up: ${error.info}`)
     // The name was registered where no server survived, or this server has not heard of it yet.
-    if (error.info.includes('not registered')) account.state = 'wanted'
+    if (error.code === 'not-registered') account.state = 'wanted'
     if (this.publisher !== undefined) {
       this.parts.observers.accountLost(this, error.info)
       return this.crash()
@@ -295,8 +295,8 @@ export class LibraryClient extends ClientProcess<Observers> {
    * The user had registered the name in two trees, and the registration of this login has lost. The name still belongs
    * to the user.
    */
-  #hasLostName(info: string): boolean {
-    return this.account !== undefined && info.startsWith(`REGISTER_FAILED: ${this.account.username} `)
+  #hasLostName(code: ClientStopError['code']): boolean {
+    return this.account !== undefined && code === 'name-taken'
   }
 
   #checkWindow(text: string): void {

@@ -125,14 +125,14 @@ export class MemberClient {
 
   #stopped(error: ClientStopError | undefined): void {
     const { queue, random } = this.#parts
-    const info = error?.info ?? ''
+    const { info = '', code } = error ?? {}
     this.putOut.push(info)
     this.#shell.stop()
     this.#wanted = undefined
-    this.#hasGivenUp = !this.#isPublishing && info.endsWith(' is banned')
+    this.#hasGivenUp = !this.#isPublishing && code === 'banned'
     if (this.#hasGivenUp) return this.#awaitEndOfBan()
     queue.after(random.between(200, 900), () => {
-      if (/ is not registered$| was deleted$/.test(info)) return this.#register()
+      if (code === 'not-registered' || code === 'account-deleted') return this.#register()
       // The one that was just tried is the last to be tried again.
       const next = this.#secrets.pop()!
       this.#secrets.unshift(next)

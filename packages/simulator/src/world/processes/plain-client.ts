@@ -2,7 +2,7 @@
  * A client of the public protocol as it was before JWP: no features, no numbers, no resuming. It may register a name
  * of its own; several may try the same one.
  */
-import type { ServerCommand } from '@jwp/protocol'
+import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { AccountHolder } from './account-holder.js'
 import { ClientProcess, type ClientWatch } from './client-process.js'
@@ -141,11 +141,11 @@ export class PlainClient extends ClientProcess<PlainClientWatch> {
         return this.#connectLater()
       case 'REGISTER_FAILED':
       case 'LOGIN_FAILED':
-        return this.#denied(message.info)
+        return this.#denied(message)
       case 'INVALID_MESSAGE':
         // It reads so slowly that the retention has passed it by. The server closes; the client returns and gets what
         // comes then.
-        if (message.info.startsWith('missed ')) return
+        if (message.code === 'messages-missed') return
         return this.complain(JSON.stringify(message))
       default:
         return this.complain(JSON.stringify(message))
@@ -153,8 +153,12 @@ export class PlainClient extends ClientProcess<PlainClientWatch> {
   }
 
   /** The server closes; the client returns with what it then knows. */
-  #denied(info: string): void {
-    if (info.startsWith('not decided')) return
+  #denied({
+    command,
+    info,
+    code,
+  }: Extract<ServerCommand, { command: 'LOGIN_FAILED' | 'REGISTER_FAILED' }>): void {
+    if (command === 'REGISTER_FAILED' ? code === 'outcome-unknown' : isTemporary(code)) return
     if (this.account === 'owned') this.parts.observers.accountLost(this, info)
     // If an earlier attempt got no answer, this client itself may have taken the name: a login will tell.
     const isPerhapsOurs = this.account === 'wanted' && this.#triedToRegister

@@ -82,7 +82,7 @@ export class Registration {
     const socket = this.#socket
     const isAnswered =
       answer.command === 'REGISTER_SUCCESS' ||
-      (answer.command === 'REGISTER_FAILED' && !answer.info.startsWith('not decided'))
+      (answer.command === 'REGISTER_FAILED' && answer.code !== 'outcome-unknown')
     if (!isAnswered) {
       this.#askLater()
       return socket?.close()

@@ -39,6 +39,6 @@ export class TokenIssuer {
 export function verifyToken(token: string, nowMs: number): ServerInputOf<'accounts-answered'>['answer'] {
   const [username, expiresMs] = JSON.parse(token) as [string, number]
   const validMs = Math.floor(expiresMs + tokenGraceMs - nowMs)
-  if (validMs <= 0) return { ok: false, info: 'the token is not good: it has expired' }
+  if (validMs <= 0) return { ok: false, info: 'the token is not good: it has expired', code: 'bad-token' }
   return { ok: true, username, rules: [], validMs, graceMs: tokenGraceMs }
 }

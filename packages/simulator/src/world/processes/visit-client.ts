@@ -3,7 +3,14 @@
  * `careful` asks for log positions and presence, and confirms what it has received. Neither remembers a session: after
  * a login it gets the backlog that the network holds for the user.
  */
-import type { ClientCommand, Epoch, LogIndex, PublisherId, ServerCommand } from '@jwp/protocol'
+import {
+  isTemporary,
+  type ClientCommand,
+  type Epoch,
+  type LogIndex,
+  type PublisherId,
+  type ServerCommand,
+} from '@jwp/protocol'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
 import type { WorldParts } from '../world-parts.js'
@@ -231,7 +238,7 @@ export class VisitClient extends ClientProcess<Observers> {
       case 'LOGIN_FAILED':
         return this.#denied(message)
       case 'INVALID_MESSAGE':
-        if (message.info.startsWith('missed ')) return
+        if (message.code === 'messages-missed') return
         return this.complain(JSON.stringify(message))
       default:
         return this.complain(JSON.stringify(message))
@@ -289,15 +296,15 @@ export class VisitClient extends ClientProcess<Observers> {
   }
 
   /** The server closes, and the client returns. */
-  #denied({ command, info }: Heard<'LOGIN_FAILED' | 'REGISTER_FAILED'>): void {
-    if (info.startsWith('not decided')) return
+  #denied({ command, info, code }: Heard<'LOGIN_FAILED' | 'REGISTER_FAILED'>): void {
+    if (command === 'REGISTER_FAILED' ? code === 'outcome-unknown' : isTemporary(code)) return
     // No other client wants this name: if it is taken, an earlier attempt of this one has succeeded.
     if (command === 'REGISTER_FAILED') this.account.state = 'owned'
     // The name was registered where no server survived, or this server has not heard of it yet.
-    else if (info.includes('not registered')) this.account.state = 'wanted'
+    else if (code === 'not-registered') this.account.state = 'wanted'
     // Registered in two trees, with a salt of each: while the trees become one, the login may be checked against the
     // other one. A user who is refused for good never logs in, and a checker notices that.
-    else if (!info.startsWith('wrong secret')) this.complain(info)
+    else if (code !== 'bad-credentials') this.complain(info)
   }
 
   #say(command: object): void {

@@ -118,11 +118,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   #registered(answer: ServerCommand): void {
     if (answer.command === 'REGISTER_SUCCESS') this.#isRegistered = true
     // No other client wants this name: this one has taken it, on a connection that broke before the answer.
-    else if (
-      answer.command === 'REGISTER_FAILED' &&
-      answer.info.endsWith('is already registered with the system')
-    )
-      this.#isRegistered = true
+    else if (answer.command === 'REGISTER_FAILED' && answer.code === 'name-taken') this.#isRegistered = true
   }
 
   #wantAnotherName(): void {

@@ -23,4 +23,4 @@ export type AccountAnswer =
       readonly graceMs?: number
     }
   /** `info`: why not, for the client. */
-  | { readonly ok: false; readonly info: string }
+  | { readonly ok: false; readonly info: string; readonly code?: 'bad-token' }

@@ -3,13 +3,13 @@
  * branches of the tree are asked. So a registration that was made anywhere a moment ago counts, and a server that
  * lags or is cut off accepts users that its neighbours know.
  */
-import { accountOf, type RegisterBody } from '@jwp/protocol'
+import { accountOf, refusal, type RegisterBody, type Refusal } from '@jwp/protocol'
 import type { LevelGate } from '../../replication/log/level-gate.js'
 import type { User } from './directory.js'
 import { LoginInquiry, type Finding, type LoginInquiryNeeds } from './login-inquiry.js'
 import { whyNoName } from './name-rules.js'
 import type { JobResult, Jobs } from './jobs.js'
-import { bannedInfo } from './member-rights.js'
+import { banned } from './member-rights.js'
 import type { ProvisionalAccounts } from './provisional-accounts.js'
 
 export interface AuthenticationNeeds extends LoginInquiryNeeds {
@@ -36,8 +36,8 @@ export interface Credentials {
   readonly right: (proof: Proof) => void
   /** It is not, as far as this server knows, and whether there is such a name. Said once, before any answer. */
   readonly failed: (isThere: boolean) => void
-  /** The user may not come in: in words. */
-  readonly refused: (info: string) => void
+  /** The user may not log in. */
+  readonly refused: (reason: Refusal) => void
   /** No answer can be given now; `info` says why. */
   readonly undecided: (info: string) => void
 }
@@ -50,10 +50,12 @@ export class Authentication {
   }
 
   /** What can be said of a name at once; undefined: the secret must be looked at. */
-  whyNot(username: string): string | undefined {
+  whyNot(username: string): Refusal | undefined {
     // Names that were registered before there were rules stay good.
     const whyNot = this.#needs.directory.find(username) === undefined ? whyNoName(username) : undefined
-    return whyNot === undefined ? undefined : `${username} is not registered, and ${whyNot}`
+    return whyNot === undefined
+      ? undefined
+      : refusal('bad-name', `${username} is not registered, and ${whyNot}`)
   }
 
   check(asked: Credentials): void {
@@ -73,9 +75,9 @@ export class Authentication {
       if (result.type === 'job-failed') return undecided(result.info)
       const isRight = result.type === 'secret-checked' && result.ok
       if (!isRight && !isLast) asked.failed(true)
-      if (!isRight && (isLast || !this.#maySecretsChange)) refused(`wrong secret for ${username}`)
+      if (!isRight && (isLast || !this.#maySecretsChange)) refused(wrongPassword(username))
       else if (!isRight) this.#askLog(asked, user)
-      else if (user.ban !== undefined) refused(bannedInfo(user))
+      else if (user.ban !== undefined) refused(banned(user))
       else right({ verifier: user.verifier, account: user.account, ticket: ticketIn(result) })
     })
   }
@@ -90,7 +92,7 @@ export class Authentication {
     const passed = (): void => {
       const user = directory.find(asked.username)
       if (user === undefined) this.#inquire(asked)
-      else if (user.verifier === before.verifier) asked.refused(`wrong secret for ${asked.username}`)
+      else if (user.verifier === before.verifier) asked.refused(wrongPassword(asked.username))
       else this.#checkRegistered(asked, user, true)
     }
     barrier.ask({ isAlive: asked.isAlive, passed })
@@ -129,17 +131,20 @@ export class Authentication {
         return right({ ...proofOf(finding.account), ticket: finding.ticket })
       case 'other-secret':
         failed(true)
-        return refused(`wrong secret for ${username}`)
+        return refused(wrongPassword(username))
       case 'no-answer':
         return undecided(finding.info)
       case 'in-log':
       case 'unknown':
         this.#needs.provisional.drop(username)
         failed(false)
-        return refused(`${username} is not registered`)
+        return refused(refusal('not-registered', `${username} is not registered`))
     }
   }
 }
+
+const wrongPassword = (username: string): Refusal =>
+  refusal('bad-credentials', `wrong secret for ${username}`)
 
 const ticketIn = (result: JobResult): string | undefined => ('ticket' in result ? result.ticket : undefined)
 

@@ -2,7 +2,14 @@
  * Ends the sessions of users who may not be there any more: their account was banned, deleted or has another secret, it
  * has lost its name, or an operator sends them away. Each server does so at the same place of the log.
  */
-import type { AccountBody, ClientId, LogEntry, LogIndex } from '@jwp/protocol'
+import {
+  refusal,
+  type AccountBody,
+  type ClientId,
+  type LogEntry,
+  type LogIndex,
+  type Refusal,
+} from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Outbox } from '../../outbox.js'
@@ -10,7 +17,7 @@ import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { Amendments } from './amendments.js'
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import type { Self } from '../../self.js'
-import { takenInfo, type MemberRights } from './member-rights.js'
+import type { MemberRights } from './member-rights.js'
 
 export interface DismissalsNeeds {
   readonly self: Pick<Self, 'publisher'>
@@ -85,7 +92,7 @@ export class Dismissals implements LogProjection {
       for (const member of [client.member, client.registered]) {
         const whyNot = member && isMeant(member) ? memberRights.whyNot(member) : undefined
         if (whyNot === undefined || this.#hasNewSecret(client)) continue
-        this.#end(client, member!.username, whyNot)
+        this.#end(client, whyNot)
         break
       }
   }
@@ -107,13 +114,13 @@ export class Dismissals implements LogProjection {
       const id = home === self.publisher ? tracker.clientAt(number) : undefined
       const client = id === undefined ? undefined : sessions.get(id)
       if (client?.member?.username === username)
-        this.#end(client, username, `an operator has ended this session of ${username}${reason}`)
+        this.#end(client, refusal('kicked', `an operator has ended this session of ${username}${reason}`))
     }
   }
 
-  #end(client: ClientState, username: string, info: string): void {
-    const command = info === takenInfo(username) ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
-    this.#needs.outbox.sendToClient(client.id, { command, info })
+  #end(client: ClientState, reason: Refusal): void {
+    const command = reason.code === 'name-taken' ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
+    this.#needs.outbox.sendToClient(client.id, { command, ...reason })
     this.#needs.sessions.close(client)
   }
 }

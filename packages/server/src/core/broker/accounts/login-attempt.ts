@@ -2,7 +2,16 @@
  * One login, from its line to its answer: a small state machine. Each step may wait for something outside (a hash,
  * room, the log) and continues when that is there, unless the client is gone by then.
  */
-import { anonymous, maxDevicesPerUser, recipientOf, restoredApart, type Feature } from '@jwp/protocol'
+import {
+  anonymous,
+  maxDevicesPerUser,
+  recipientOf,
+  restoredApart,
+  refusal,
+  unavailable,
+  type Feature,
+  type Refusal,
+} from '@jwp/protocol'
 import type { CatchingUp } from '../sessions/catching-up.js'
 import type { ClientState, Member } from '../sessions/client-state.js'
 import type { Decision, Decisions } from '../sessions/decisions.js'
@@ -103,10 +112,10 @@ export class LoginAttempt {
     const { username, secret, token } = this.#request
     if (username === anonymous) return this.#place({ username, secret: undefined, verifier: undefined })
     if (secret === undefined && token === undefined)
-      return this.#refuse(`${username} needs a secret to log in`)
+      return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
     const { loginGuard, authentication } = this.#needs
     const wait = loginGuard.whyNot(this.#client, username)
-    if (wait !== undefined) return this.#refuse(`not decided: ${wait}`)
+    if (wait !== undefined) return this.#refuse(unavailable(wait))
     const whyNot = authentication.whyNot(username)
     if (whyNot !== undefined && username !== '') return this.#refuse(whyNot)
     if (this.#needs.outsideAccounts.decide(this.#request)) this.#askOutside()
@@ -123,18 +132,18 @@ export class LoginAttempt {
       isAlive: () => decisions.of(client) === decision,
       right: (member) => {
         if (client.session !== undefined && client.member?.username !== member.username)
-          return this.#refuse('a numbered session belongs to one user: log out first')
+          return this.#refuse(refusal('bad-session', 'a numbered session belongs to one user: log out first'))
         // Its session is that of the name that it has here, whatever it has said.
         this.#request = this.#needs.numbered.renamed(this.#request, member.username)
         this.#place(member)
       },
-      wrong: (info) => {
+      wrong: (reason) => {
         // It does not tell whether the name is there, so each guess at a secret counts for it.
         const { username, token } = this.#request
         loginGuard.failed(client, username, token === undefined)
-        this.#refuse(info)
+        this.#refuse(reason)
       },
-      undecided: (info) => this.#refuse(`not decided: ${info}, try again`),
+      undecided: (info) => this.#refuse(unavailable(`${info}, try again`)),
     })
   }
 
@@ -152,8 +161,8 @@ export class LoginAttempt {
         this.#place({ username, secret, verifier, account })
       },
       failed: (isThere) => loginGuard.failed(this.#client, username, isThere),
-      refused: (info) => this.#refuse(info),
-      undecided: (info) => this.#refuse(`not decided: ${info}, try again`),
+      refused: (reason) => this.#refuse(reason),
+      undecided: (info) => this.#refuse(unavailable(`${info}, try again`)),
     })
   }
 
@@ -177,7 +186,7 @@ export class LoginAttempt {
         const info = `logged in as user ${member.username}`
         outbox.sendToClient(this.#client.id, { command: 'LOGIN_SUCCESS', info })
       },
-      refuse: (info) => this.#refuse(`not decided: ${info}`),
+      refuse: (info) => this.#refuse(unavailable(info)),
     })
   }
 
@@ -189,7 +198,8 @@ export class LoginAttempt {
     const isKnown = client.member?.username === member.username && client.member.device === member.device
     client.features = this.#features
     if (resume !== undefined && isNumbered(this.#features)) {
-      if (!numbered.isOwn(resume, member.username)) return this.#refuse('that session is not yours')
+      if (!numbered.isOwn(resume, member.username))
+        return this.#refuse(refusal('bad-session', 'that session is not yours'))
       numbered.takeOver(client, resume, this.#request)
     }
     if (client.isVisitor) return this.#enter(member, undefined)
@@ -205,7 +215,7 @@ export class LoginAttempt {
     const { decisions, tracker, queue } = this.#needs
     const client = this.#client
     if (queue.size >= queueLimitEntries)
-      return this.#refuse('not decided: the network is too slow now, try again')
+      return this.#refuse(unavailable('the network is too slow now, try again'))
     this.#move('announcing')
     const decision = decisions.of(client)
     tracker.leave(client.id)
@@ -234,7 +244,10 @@ export class LoginAttempt {
   #mayHave({ username, device }: Member): boolean {
     if (this.#needs.presence.hasRoomFor(recipientOf(username, device))) return true
     this.#refuse(
-      `${username} has ${maxDevicesPerUser} devices already: use the name of one of them, or wait until one is forgotten`,
+      refusal(
+        'no-room',
+        `${username} has ${maxDevicesPerUser} devices already: use the name of one of them, or wait until one is forgotten`,
+      ),
     )
     return false
   }
@@ -253,7 +266,10 @@ export class LoginAttempt {
         const made = lineage && restoredApart(lineage, log.lineage)
         if (made !== undefined)
           return this.#refuse(
-            `this network was restored from a backup of ${made}, and your session is of the network before it: begin a new one`,
+            refusal(
+              'bad-session',
+              `this network was restored from a backup of ${made}, and your session is of the network before it: begin a new one`,
+            ),
           )
         tracker.leave(client.id)
         // It continues where it was, so for its backlog it was never away.
@@ -267,7 +283,7 @@ export class LoginAttempt {
     const { decisions, welcome, memberRights } = this.#needs
     // By now the log may say that the name is somebody else's, or that the account has changed. The next try is told what.
     if (memberRights.whyNot(member) !== undefined)
-      return this.#refuse(`not decided: the account ${member.username} has just changed, try again`)
+      return this.#refuse(unavailable(`the account ${member.username} has just changed, try again`))
     this.#move('in')
     decisions.end(this.#client)
     welcome.say(this.#client, member, this.#request, start)
@@ -280,17 +296,17 @@ export class LoginAttempt {
     const decision: Decision = {
       deadlineMs: time.nowMs + decideWithinMs,
       onDeadline: () =>
-        this.#refuse(`not decided: the network did not answer within ${decideWithinMs} ms, try again`),
+        this.#refuse(unavailable(`the network did not answer within ${decideWithinMs} ms, try again`)),
     }
     decisions.begin(this.#client, decision)
     return decision
   }
 
   /** The client is surely not logged in. */
-  #refuse(info: string): void {
+  #refuse(reason: Refusal): void {
     const { outbox, sessions } = this.#needs
     this.#move('refused')
-    outbox.sendToClient(this.#client.id, { command: 'LOGIN_FAILED', info })
+    outbox.sendToClient(this.#client.id, { command: 'LOGIN_FAILED', ...reason })
     sessions.close(this.#client)
   }
 

@@ -2,8 +2,10 @@
  * RENEW: a user of an external provider extends a login on the open connection, with a fresh token or its password. The
  * client is served meanwhile, and a failed renewal leaves the login as it is until it expires.
  */
+import { refusal, unavailable, type Refusal } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
-import { InvalidCommand, type Fields } from '../../protocols/json-lines/command-shapes.js'
+import { type Fields } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { LoginEnds } from '../sessions/login-ends.js'
 import type { OwnRules } from '../acl/own-rules.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -36,13 +38,14 @@ export class LoginRenewal {
 
   begin(client: ClientState, fields: Fields): void {
     const { member } = client
-    if (member?.account !== outsideAccount) return this.#refuse(client, 'this login does not expire')
-    if (this.#pending.has(client)) return this.#refuse(client, 'not decided: a renewal is in progress')
+    if (member?.account !== outsideAccount)
+      return this.#refuse(client, refusal('forbidden', 'this login does not expire'))
+    if (this.#pending.has(client)) return this.#refuse(client, unavailable('a renewal is in progress'))
     try {
       this.#check(client, member, credentialsOf(fields))
     } catch (error) {
       if (!(error instanceof InvalidCommand)) throw error
-      this.#refuse(client, error.message)
+      this.#refuse(client, refusal(error.code, error.message))
     }
   }
 
@@ -50,9 +53,9 @@ export class LoginRenewal {
     const { outsideAccounts, loginGuard, sessions } = this.#needs
     const { username, secret, token } = credentials
     if (secret === undefined && token === undefined)
-      return this.#refuse(client, 'RENEW needs a token or a secret')
+      return this.#refuse(client, refusal('bad-credentials', 'RENEW needs a token or a secret'))
     const wait = loginGuard.whyNot(client, username)
-    if (wait !== undefined) return this.#refuse(client, `not decided: ${wait}`)
+    if (wait !== undefined) return this.#refuse(client, unavailable(wait))
     this.#pending.add(client)
     outsideAccounts.check(credentials, client, {
       isRenewal: true,
@@ -61,18 +64,21 @@ export class LoginRenewal {
         return sessions.get(client.id)?.member === member
       },
       right: (renewed) => this.#apply(client, member, renewed),
-      wrong: (info) => {
+      wrong: (reason) => {
         loginGuard.failed(client, username, token === undefined)
-        this.#refuse(client, info)
+        this.#refuse(client, reason)
       },
-      undecided: (info) => this.#refuse(client, `not decided: ${info}, try again`),
+      undecided: (info) => this.#refuse(client, unavailable(`${info}, try again`)),
     })
   }
 
   #apply(client: ClientState, { username, device, rules }: Member, renewed: Member): void {
     const { ownRules, loginEnds, subscribing, outbox } = this.#needs
     if (renewed.username !== username)
-      return this.#refuse(client, `these credentials are for another user than ${username}`)
+      return this.#refuse(
+        client,
+        refusal('bad-credentials', `these credentials are for another user than ${username}`),
+      )
     client.member = device === undefined ? renewed : { ...renewed, device }
     ownRules.begin(client)
     loginEnds.begin(client)
@@ -81,8 +87,8 @@ export class LoginRenewal {
   }
 
   /** Answers must not pile up for a client that does not read them. */
-  #refuse({ id }: ClientState, info: string): void {
+  #refuse({ id }: ClientState, reason: Refusal): void {
     const { streams, outbox } = this.#needs
-    if (!streams.isBlocked(id)) outbox.sendToClient(id, { command: 'RENEW_FAILED', info })
+    if (!streams.isBlocked(id)) outbox.sendToClient(id, { command: 'RENEW_FAILED', ...reason })
   }
 }

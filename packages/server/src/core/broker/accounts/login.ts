@@ -1,7 +1,8 @@
 /** LOGIN: what is wrong with the line is said at once; what is right begins an attempt. */
 import { noVersionInCommon, clientProtocolVersions } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
-import { InvalidCommand, type Fields } from '../../protocols/json-lines/command-shapes.js'
+import { type Fields } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Outbox } from '../../outbox.js'
@@ -27,7 +28,7 @@ export class Login {
     const { outbox, sessions, streams } = this.#needs
     if (request.version === undefined) {
       const info = noVersionInCommon('this server', clientProtocolVersions, 'you', request.versions)
-      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info })
+      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info, code: 'unsupported-version' })
       sessions.close(client)
       return
     }

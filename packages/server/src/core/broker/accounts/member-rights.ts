@@ -1,5 +1,5 @@
 /** Whether who was let in under a name may still be there: the account may have changed since, here or elsewhere. */
-import { anonymous } from '@jwp/protocol'
+import { anonymous, refusal, type Refusal } from '@jwp/protocol'
 import type { Member } from '../sessions/client-state.js'
 import type { Amendments } from './amendments.js'
 import type { Directory, User } from './directory.js'
@@ -18,27 +18,31 @@ export class MemberRights {
   }
 
   /** Why not, for the user; undefined: nothing speaks against it. */
-  whyNot({ username, account, verifier }: Member): string | undefined {
+  whyNot({ username, account, verifier }: Member): Refusal | undefined {
     if (username === anonymous || account === undefined) return undefined
     const { directory, amendments } = this.#needs
     const owner = directory.find(username)
     if (account === outsideAccount && (owner === undefined || owner.account === account)) {
       const user = outsideUser(username, amendments)
-      return user.ban === undefined ? undefined : bannedInfo(user)
+      return user.ban === undefined ? undefined : banned(user)
     }
     if (owner?.account !== account) {
-      if (amendments.rowOf({ username, account })?.isDeleted === true) return `${username} was deleted`
+      if (amendments.rowOf({ username, account })?.isDeleted === true)
+        return refusal('account-deleted', `${username} was deleted`)
       // Without an owner: other servers know of the registration, and this one does not yet.
-      return owner === undefined ? undefined : takenInfo(username)
+      return owner === undefined ? undefined : nameTaken(username)
     }
-    if (owner.ban !== undefined) return bannedInfo(owner)
-    return owner.verifier === verifier ? undefined : `the secret of ${username} was changed`
+    if (owner.ban !== undefined) return banned(owner)
+    return owner.verifier === verifier
+      ? undefined
+      : refusal('password-changed', `the secret of ${username} was changed`)
   }
 }
 
-export const takenInfo = (username: string): string => `${username} is already registered with the system`
+export const nameTaken = (username: string): Refusal =>
+  refusal('name-taken', `${username} is already registered with the system`)
 
-export function bannedInfo({ username, ban }: Pick<User, 'username' | 'ban'>): string {
+export function banned({ username, ban }: Pick<User, 'username' | 'ban'>): Refusal {
   const why = ban?.why
-  return `${username} is banned${why === undefined ? '' : `: ${why}`}`
+  return refusal('banned', `${username} is banned${why === undefined ? '' : `: ${why}`}`)
 }

@@ -2,6 +2,7 @@
  * Accounts that are kept outside of the network (docs/operate/authentication.md): the shell asks whoever keeps them. A
  * name has one owner: one that is registered in the log stays with its secret, and the outside is asked for all others.
  */
+import { refusal, type Refusal } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
 import type { ServerOptions } from '../../options.js'
 import type { Directory } from './directory.js'
@@ -28,7 +29,7 @@ export interface Applicant {
   /** Whether the client still waits for the answer. */
   readonly isAlive: () => boolean
   readonly right: (member: Member) => void
-  readonly wrong: (info: string) => void
+  readonly wrong: (reason: Refusal) => void
   /** No answer can be given now; `info` says why. */
   readonly undecided: (info: string) => void
 }
@@ -53,7 +54,9 @@ export class OutsideAccounts {
   ): void {
     const { options, jobs } = this.#needs
     if (options.outsideAccounts !== true)
-      return asked.wrong('this network knows no tokens: log in with a name and its secret')
+      return asked.wrong(
+        refusal('bad-credentials', 'this network knows no tokens: log in with a name and its secret'),
+      )
     const question = {
       username: username === '' ? undefined : username,
       // Wrong tokens do not count as guesses at a name, so no guess may ride along with one.
@@ -66,7 +69,7 @@ export class OutsideAccounts {
       if (result.type !== 'accounts-answered')
         return asked.undecided(result.type === 'job-failed' ? result.info : 'no answer')
       const member = this.#memberFrom(result.answer, secret)
-      if (typeof member === 'string') asked.wrong(member)
+      if ('code' in member) asked.wrong(member)
       else this.#letIn(member, asked)
     })
   }
@@ -91,16 +94,18 @@ export class OutsideAccounts {
     return owner !== undefined && owner.account !== outsideAccount
   }
 
-  /** A text: why not. */
-  #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | string {
+  #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | Refusal {
     const { memberRights, time } = this.#needs
-    if (!answer.ok) return answer.info
+    if (!answer.ok) return refusal(answer.code ?? 'bad-credentials', answer.info)
     const { username, rules, validMs, graceMs = 0 } = answer
     // It was registered here before accounts were kept elsewhere, and that may be somebody else.
     if (this.#isRegistered(username))
-      return `${username} is registered in this network: log in with the secret that it has here`
+      return refusal(
+        'bad-credentials',
+        `${username} is registered in this network: log in with the secret that it has here`,
+      )
     const whyNot = whyNoName(username)
-    if (whyNot !== undefined) return `${username} ${whyNot}`
+    if (whyNot !== undefined) return refusal('bad-name', `${username} ${whyNot}`)
     const member = {
       ...{ username, secret, verifier: undefined, account: outsideAccount, rules },
       ...(validMs === undefined ? {} : { untilMs: time.nowMs + validMs, graceMs }),

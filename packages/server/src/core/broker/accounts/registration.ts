@@ -2,15 +2,11 @@
  * REGISTER: the secret is hashed outside, the name and its verifier become an entry of the log, and the log decides:
  * the first entry has the name. No locks, no votes, and after a partition the answer is the same everywhere.
  */
-import { anonymous, type RegisterBody, type Platform } from '@jwp/protocol'
+import { anonymous, refusal, type RegisterBody, type Platform, type Refusal } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
 import { queueLimitEntries } from '../publishing/publishing.js'
-import {
-  InvalidCommand,
-  secretOf,
-  usernameOf,
-  type Fields,
-} from '../../protocols/json-lines/command-shapes.js'
+import { secretOf, usernameOf, type Fields } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { RegisterOutcome, Directory } from './directory.js'
 import type { Jobs } from './jobs.js'
 import { whyNoName, whyNoSecret } from './name-rules.js'
@@ -18,7 +14,7 @@ import type { LogProjection } from '../../replication/log/log-projection.js'
 import type { Amendments } from './amendments.js'
 import type { Dismissals } from './dismissals.js'
 import type { LoginGuard } from './login-guard.js'
-import { takenInfo } from './member-rights.js'
+import { nameTaken } from './member-rights.js'
 import type { Decisions } from '../sessions/decisions.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { ServerOptions } from '../../options.js'
@@ -61,24 +57,32 @@ export class Registration implements LogProjection {
     if (this.#needs.options.outsideAccounts === true)
       return this.#fail(
         client,
-        `${username} was not registered: the accounts of this network are kept elsewhere`,
+        refusal(
+          'external-accounts',
+          `${username} was not registered: the accounts of this network are kept elsewhere`,
+        ),
       )
     const whyNot = whyNoName(username)
-    if (whyNot !== undefined) return this.#fail(client, `${username} ${whyNot}`)
-    if (secret === undefined) return this.#fail(client, `${username} needs a secret to be registered`)
+    if (whyNot !== undefined) return this.#fail(client, refusal('bad-name', `${username} ${whyNot}`))
+    if (secret === undefined)
+      return this.#fail(client, refusal('bad-password', `${username} needs a secret to be registered`))
     const whyNotSecret = whyNoSecret(secret)
     if (whyNotSecret !== undefined)
-      return this.#fail(client, `${username} was not registered: ${whyNotSecret}`)
-    if (this.#needs.directory.find(username) !== undefined) return this.#fail(client, takenInfo(username))
+      return this.#fail(client, refusal('bad-password', `${username} was not registered: ${whyNotSecret}`))
+    if (this.#needs.directory.find(username) !== undefined) return this.#fail(client, nameTaken(username))
     const wait = this.#needs.loginGuard.whyNot(client, username)
-    if (wait !== undefined) return this.#fail(client, `${username} was not registered: ${wait}`)
+    if (wait !== undefined)
+      return this.#fail(client, refusal('unavailable', `${username} was not registered: ${wait}`))
     const { decisions, time, options } = this.#needs
     decisions.begin(client, {
       deadlineMs: time.nowMs + options.timing.decideWithinMs,
       onDeadline: () =>
         this.#fail(
           client,
-          `not decided within ${options.timing.decideWithinMs} ms: ${username} may still become registered, try to log in`,
+          refusal(
+            'outcome-unknown',
+            `not decided within ${options.timing.decideWithinMs} ms: ${username} may still become registered, try to log in`,
+          ),
         ),
     })
     this.#needs.jobs.hashSecret(secret, undefined, (result) => {
@@ -86,7 +90,10 @@ export class Registration implements LogProjection {
       if (result.type !== 'secret-hashed') {
         this.#fail(
           client,
-          `${username} was not registered: ${result.type === 'job-failed' ? result.info : 'no hash'}`,
+          refusal(
+            'unavailable',
+            `${username} was not registered: ${result.type === 'job-failed' ? result.info : 'no hash'}`,
+          ),
         )
         return
       }
@@ -141,7 +148,10 @@ export class Registration implements LogProjection {
     if (queue.size >= queueLimitEntries)
       return this.#fail(
         client,
-        `${account.username} was not registered: the network is too slow now, try again`,
+        refusal(
+          'unavailable',
+          `${account.username} was not registered: the network is too slow now, try again`,
+        ),
       )
     this.#publish(account, () => {
       if (this.#needs.decisions.of(client) === undefined) return
@@ -149,7 +159,7 @@ export class Registration implements LogProjection {
       // Its entry was dropped with a history that only others had: the name is still free.
       if (owner === undefined) return this.#enter(client, secret, account)
       if (owner.verifier !== account.verifier) {
-        this.#fail(client, takenInfo(account.username))
+        this.#fail(client, nameTaken(account.username))
         return
       }
       this.#needs.decisions.end(client)
@@ -163,8 +173,8 @@ export class Registration implements LogProjection {
     })
   }
 
-  #fail(client: ClientState, info: string): void {
-    this.#needs.outbox.sendToClient(client.id, { command: 'REGISTER_FAILED', info })
+  #fail(client: ClientState, reason: Refusal): void {
+    this.#needs.outbox.sendToClient(client.id, { command: 'REGISTER_FAILED', ...reason })
     this.#needs.sessions.close(client)
   }
 }

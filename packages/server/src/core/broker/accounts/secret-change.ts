@@ -2,14 +2,10 @@
  * PASSWD: a user changes its own secret. The change is an entry of the log. Where that is, all sessions end that have come
  * with the old secret, but for the one that has asked for the new one.
  */
-import { anonymous, type AccountBody, type Platform } from '@jwp/protocol'
+import { anonymous, type AccountBody, type Platform, type RefusalCode } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
-import {
-  InvalidCommand,
-  newSecretOf,
-  secretOf,
-  type Fields,
-} from '../../protocols/json-lines/command-shapes.js'
+import { newSecretOf, secretOf, type Fields } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { Decisions } from '../sessions/decisions.js'
 import { equalInConstantTime } from '../../equal-in-constant-time.js'
 import type { ServerInputOf } from '../../inputs.js'
@@ -51,16 +47,14 @@ export class SecretChange {
       throw new InvalidCommand('PASSWD is for users with a secret: log in first')
     const newSecret = newSecretOf(fields)
     const whyNot = this.#whyNot(client, member, secretOf(fields), newSecret)
-    if (whyNot !== undefined) return this.#answer(client, 'PASSWD_FAILED', whyNot)
+    if (whyNot !== undefined) return this.#answer(client, whyNot)
     const { decisions, time, options, jobs } = this.#needs
     const { decideWithinMs } = options.timing
     const decision = {
       deadlineMs: time.nowMs + decideWithinMs,
       onDeadline: () => {
-        decisions.end(client)
         const info = `not decided within ${decideWithinMs} ms: the new secret may still come into force`
-        this.#answer(client, 'PASSWD_FAILED', info)
-        decisions.nextLines(client)
+        this.#decided(client, { command: 'PASSWD_FAILED', info, code: 'outcome-unknown' })
       },
     }
     decisions.begin(client, decision)
@@ -68,7 +62,7 @@ export class SecretChange {
       if (decisions.of(client) !== decision) return
       if (result.type === 'secret-hashed') return this.#enter(client, newSecret, result)
       const why = result.type === 'job-failed' ? result.info : 'no hash'
-      this.#decided(client, 'PASSWD_FAILED', `the secret was not changed: ${why}`)
+      this.#decided(client, notChanged('unavailable', why))
     })
   }
 
@@ -77,16 +71,19 @@ export class SecretChange {
     member: Member,
     given: string | undefined,
     newSecret: string,
-  ): string | undefined {
+  ): Answer | undefined {
     const { loginGuard, levelGate } = this.#needs
     const { username, secret = '', verifier } = member
-    if (verifier === undefined) return `the secret was not changed: ${keptElsewhere(username)}`
-    const whyNot =
-      loginGuard.whyNot(client, username) ?? whyNoSecret(newSecret) ?? levelGate.whyNot('account')
-    if (whyNot !== undefined) return `the secret was not changed: ${whyNot}`
+    if (verifier === undefined) return notChanged('external-accounts', keptElsewhere(username))
+    const wait = loginGuard.whyNot(client, username)
+    if (wait !== undefined) return notChanged('unavailable', wait)
+    const flaw = whyNoSecret(newSecret)
+    if (flaw !== undefined) return notChanged('bad-password', flaw)
+    const levelTooLow = levelGate.whyNot('account')
+    if (levelTooLow !== undefined) return notChanged('unavailable', levelTooLow)
     if (given !== undefined && equalInConstantTime(given, secret)) return undefined
     loginGuard.failed(client, username, true)
-    return 'the secret was not changed: the old one is wrong'
+    return notChanged('bad-credentials', 'the old one is wrong')
   }
 
   #enter(
@@ -96,8 +93,7 @@ export class SecretChange {
   ): void {
     const { levelGate, ownEntries, platform, amendments, decisions } = this.#needs
     const whyNot = levelGate.open('account')
-    if (whyNot !== undefined)
-      return this.#decided(client, 'PASSWD_FAILED', `the secret was not changed: ${whyNot}`)
+    if (whyNot !== undefined) return this.#decided(client, notChanged('unavailable', whyNot))
     const member = client.member!
     const { username } = member
     const account = member.account!
@@ -109,36 +105,35 @@ export class SecretChange {
     client.renewed = renewed
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(body)), () => {
       if (decisions.of(client) !== decision) return
-      // Else another secret was set at the same time, and counts.
-      if (client.member === renewed)
-        this.#decided(client, 'PASSWD_SUCCESS', `${username} has another secret now`, ticket)
-      else
-        this.#decided(
+      if (client.member !== renewed)
+        return this.#decided(
           client,
-          'PASSWD_FAILED',
-          'the secret was not changed: it was changed elsewhere at the same time',
+          notChanged('password-changed', 'it was changed elsewhere at the same time'),
         )
+      this.#decided(client, {
+        command: 'PASSWD_SUCCESS',
+        info: `${username} has another secret now`,
+        ...(ticket !== undefined && client.features.has('tickets') && { ticket }),
+      })
     })
   }
 
-  #decided(
-    client: ClientState,
-    command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED',
-    info: string,
-    ticket?: string,
-  ): void {
+  #decided(client: ClientState, answer: Answer): void {
     const { decisions } = this.#needs
     decisions.end(client)
-    this.#answer(client, command, info, client.features.has('tickets') ? ticket : undefined)
+    this.#answer(client, answer)
     decisions.nextLines(client)
   }
 
-  #answer(
-    client: ClientState,
-    command: 'PASSWD_SUCCESS' | 'PASSWD_FAILED',
-    info: string,
-    ticket?: string,
-  ): void {
-    this.#needs.outbox.sendToClient(client.id, { command, info, ...(ticket === undefined ? {} : { ticket }) })
+  #answer(client: ClientState, answer: Answer): void {
+    this.#needs.outbox.sendToClient(client.id, answer)
   }
 }
+
+type Answer = Parameters<Outbox['sendToClient']>[1]
+
+const notChanged = (code: RefusalCode, why: string): Answer => ({
+  command: 'PASSWD_FAILED',
+  info: `the secret was not changed: ${why}`,
+  code,
+})

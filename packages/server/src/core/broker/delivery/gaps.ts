@@ -72,7 +72,11 @@ export class Gaps {
         continue
       }
       if (missed === 0) continue
-      outbox.sendToClient(client, { command: 'INVALID_MESSAGE', info: `missed ${missed} activities` })
+      outbox.sendToClient(client, {
+        command: 'INVALID_MESSAGE',
+        info: `missed ${missed} activities`,
+        code: 'messages-missed',
+      })
       const state = sessions.get(client)
       if (state !== undefined) sessions.close(state)
     }

@@ -5,7 +5,7 @@
 import type { ClientId, LogIndex, LogRun } from '@jwp/protocol'
 import { maxFilters } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
-import { InvalidCommand } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'

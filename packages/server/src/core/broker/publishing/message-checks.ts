@@ -3,7 +3,7 @@ import type { ServerOptions } from '../../options.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { Retained } from '../subscriptions/retained.js'
 import type { FinishedMessage, Member } from '../sessions/client-state.js'
-import { RefusedMessage } from '../../protocols/json-lines/command-shapes.js'
+import { RefusedMessage } from '../invalid-command.js'
 
 export interface MessageChecksNeeds {
   readonly permissions: Pick<Permissions, 'now'>

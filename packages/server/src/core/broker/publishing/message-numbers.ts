@@ -16,7 +16,7 @@ import type { StabilityDemand } from '../../replication/log/stability-demand.js'
 import type { Uplink } from '../../replication/log/uplink.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import type { FinishedMessage, NumberedSession } from '../sessions/client-state.js'
-import { InvalidCommand } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 
 export interface MessageNumbersNeeds {
   readonly log: Pick<Log, 'has'>

@@ -7,24 +7,25 @@ import {
   readClientLine,
   whyNoTopic,
   whyTooLong,
+  refusal,
   type Activity,
   type ActivityLines,
   type Platform,
   type RetainMark,
   type TopicStretch,
+  type Refusal,
 } from '@jwp/protocol'
 import { equalInConstantTime } from '../../equal-in-constant-time.js'
 import type { ClientState, FinishedMessage, Member } from '../sessions/client-state.js'
 import {
   activityOf,
   idOf,
-  InvalidCommand,
-  RefusedMessage,
   retainOf,
   secretOf,
   topicOf,
   type Fields,
 } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand, RefusedMessage } from '../invalid-command.js'
 import type { Outbox } from '../../outbox.js'
 import type { MessageChecks } from './message-checks.js'
 import type { MessageNumbers } from './message-numbers.js'
@@ -90,7 +91,7 @@ export class Publishing {
   /** @throws InvalidCommand */
   #publishAsMember(client: ClientState, fields: Fields, activity: Uint8Array | undefined): void {
     if (client.member === undefined || !this.#isSameUser(client, fields)) {
-      this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info: whyNot(client) })
+      this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', ...whyNot(client) })
       this.#needs.sessions.close(client)
       return
     }
@@ -229,6 +230,7 @@ export class Publishing {
         outbox.sendToClient(client.id, {
           command: 'AUTHENTICATION_FAIL',
           info: `${info}; the message was not sent`,
+          code: 'unavailable',
         })
         sessions.close(client)
       },
@@ -295,7 +297,10 @@ function isRegisteredPair({ registered }: ClientState, fields: Fields): boolean 
   )
 }
 
-function whyNot(client: ClientState): string {
-  if (client.member === undefined) return 'log in before sending activities'
-  return `the username and secret do not match the logged in user ${client.member.username}`
+function whyNot(client: ClientState): Refusal {
+  if (client.member === undefined) return refusal('not-logged-in', 'log in before sending activities')
+  return refusal(
+    'bad-credentials',
+    `the username and secret do not match the logged in user ${client.member.username}`,
+  )
 }

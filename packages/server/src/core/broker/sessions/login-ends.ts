@@ -48,9 +48,9 @@ export class LoginEnds implements SessionListener {
     if (time.nowMs < this.#nextMs) return
     for (const [client, untilMs] of [...this.#ends]) {
       if (time.nowMs < untilMs) continue
-      // In these words the library takes it for no judgement, and logs in again.
+      // Released clients log in again after this prefix.
       const info = 'not decided: your login has ended, log in again'
-      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info })
+      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info, code: 'login-expired' })
       sessions.close(client)
     }
     this.#nextMs = Infinity

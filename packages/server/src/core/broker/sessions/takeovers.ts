@@ -79,7 +79,11 @@ export class Takeovers implements LogProjection, TreeListener {
   end(before: ClientState, mark: string): void {
     if (before.session?.mark !== mark) {
       const info = 'this session was taken over'
-      this.#needs.outbox.sendToClient(before.id, { command: 'AUTHENTICATION_FAIL', info })
+      this.#needs.outbox.sendToClient(before.id, {
+        command: 'AUTHENTICATION_FAIL',
+        info,
+        code: 'session-taken-over',
+      })
     }
     // Its user is where the session is.
     this.#needs.sessions.close(before, { isMoving: true })

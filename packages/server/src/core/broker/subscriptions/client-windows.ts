@@ -4,7 +4,7 @@
  */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
-import { InvalidCommand } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 
 interface Window {

@@ -20,12 +20,12 @@ import type { Permissions } from '../acl/permissions.js'
 import type { ClientState } from '../sessions/client-state.js'
 import {
   filtersOf,
-  InvalidCommand,
   isDurable,
   replayStartOf,
   subscribeIdOf,
   type Fields,
 } from '../../protocols/json-lines/command-shapes.js'
+import { InvalidCommand } from '../invalid-command.js'
 import type { DurableSubscriptions } from './durable-subscriptions.js'
 import { beginningOf, type ReplayBeginning } from '../delivery/replay-start.js'
 import type { ReplayRequest } from '../delivery/replay.js'

@@ -2,7 +2,13 @@
  * Entry point for the lines of clients: chooses the piece that handles a command, and keeps commands in order while a
  * decision is under way.
  */
-import { isLoopbackHost, linesOneByOne, type ClientId, type ClientLine } from '@jwp/protocol'
+import {
+  isLoopbackHost,
+  linesOneByOne,
+  type ClientId,
+  type ClientLine,
+  type RefusalCode,
+} from '@jwp/protocol'
 import type { ServerInputOf } from '../../inputs.js'
 import type { Jobs, JobResult } from '../../broker/accounts/jobs.js'
 import type { Login } from '../../broker/accounts/login.js'
@@ -18,7 +24,8 @@ import type { SessionCursors } from '../../broker/sessions/session-cursors.js'
 import type { TurnNews } from '../../turn-news.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
-import { commandOf, cursorsOf, InvalidCommand, type Fields } from './command-shapes.js'
+import { InvalidCommand } from '../../broker/invalid-command.js'
+import { commandOf, cursorsOf, type Fields } from './command-shapes.js'
 import type { Decisions } from '../../broker/sessions/decisions.js'
 import type { Streams } from '../../broker/delivery/streams.js'
 import type { Publishing } from '../../broker/publishing/publishing.js'
@@ -150,7 +157,7 @@ export class ClientRouter {
       else this.#dispatch(client, name, fields)
     } catch (error) {
       if (!(error instanceof InvalidCommand)) throw error
-      this.#invalid(client, error.message)
+      this.#invalid(client, error.message, error.code)
     }
   }
 
@@ -194,7 +201,7 @@ export class ClientRouter {
           return this.#needs.clientWindows.returned(client.id, fields['count'])
         break
     }
-    throw new InvalidCommand(`unknown command ${JSON.stringify(name.slice(0, 64))}`)
+    throw new InvalidCommand(`unknown command ${JSON.stringify(name.slice(0, 64))}`, 'unknown-command')
   }
 
   #pong(client: ClientState, fields: Fields): void {
@@ -231,14 +238,14 @@ export class ClientRouter {
     if (client.session !== undefined) this.#needs.cursors.confirmed(client.session.publisher, confirmed)
   }
 
-  #invalid(client: ClientState, info: string): void {
-    this.#needs.outbox.sendToClient(client.id, { command: 'INVALID_MESSAGE', info })
+  #invalid(client: ClientState, info: string, code: RefusalCode = 'malformed'): void {
+    this.#needs.outbox.sendToClient(client.id, { command: 'INVALID_MESSAGE', info, code })
     this.#needs.sessions.close(client)
   }
 
   /** It asks for what only servers may ask, in whatever shape. */
   #deny(client: ClientState, info: string): void {
-    this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info })
+    this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info, code: 'forbidden' })
     this.#needs.sessions.close(client)
   }
 }

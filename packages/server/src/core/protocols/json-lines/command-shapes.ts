@@ -1,13 +1,5 @@
 /** What a client's line says, or what is wrong with it in the protocol's words. Nothing is trusted before this. */
-import type {
-  AckLevel,
-  Activity,
-  Feature,
-  Lineage,
-  NotPublishedReason,
-  Resume,
-  SessionToken,
-} from '@jwp/protocol'
+import type { AckLevel, Activity, Feature, Lineage, Resume, SessionToken } from '@jwp/protocol'
 import {
   ackLevels,
   asPublisherId,
@@ -26,18 +18,7 @@ import {
   type VersionRange,
 } from '@jwp/protocol'
 import type { Epoch, ReplayStart } from '@jwp/protocol'
-
-export class InvalidCommand extends Error {}
-
-/** One message is not published, and nothing is wrong with the rest of what the client says. */
-export class RefusedMessage extends InvalidCommand {
-  constructor(
-    info: string,
-    readonly reason: NotPublishedReason,
-  ) {
-    super(info)
-  }
-}
+import { InvalidCommand, RefusedMessage } from '../../broker/invalid-command.js'
 
 /** The furthest that a date can be from 1970. */
 const maxUnixMs = 8.64e15

@@ -19,13 +19,13 @@ import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
 import { isSameMessage, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
-import { badAddress, refusalOf, type Told } from './refusals.js'
+import { badAddress, httpError, refusalOf, type Told } from './refusals.js'
 
 /** For the message to be logged, in milliseconds. A tree that heals needs less. */
 const answerWithinMs = 30_000
 
 const unknownFate =
-  'the message may or may not have been published: retrying with the same Idempotency-Key is safe\n'
+  'the message may or may not have been published: retrying with the same Idempotency-Key is safe'
 
 const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
 
@@ -95,7 +95,8 @@ export class Publisher {
     // Only this server knows this session, and it has nothing under that number.
     if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
     // The server moves its clients when it leaves, also those that wait for an answer.
-    if (told === undefined || told.command === 'REDIRECT') return { code: 503, text: unknownFate }
+    if (told === undefined || told.command === 'REDIRECT')
+      return httpError(503, 'outcome-unknown', unknownFate)
     const rejection = refusalOf(told)
     if (rejection !== undefined) return rejection
     const place = placeOf(told)

@@ -1,10 +1,12 @@
 /** What the server says to a client that it refuses, as an answer over HTTP: the same words, and a number. */
-import type { NotPublishedReason } from '@jwp/protocol'
+import { isTemporary, type NotPublishedReason, type RefusalCode } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
+import { errorCodeHeader } from './respond.js'
 
 export interface Told {
   readonly command: string
   readonly info?: string
+  readonly code?: RefusalCode
   readonly hostname?: string
   readonly port?: number | string
   readonly filters?: readonly string[]
@@ -20,10 +22,17 @@ export const badAddress: HttpAnswer = {
   text: 'the URL is not valid UTF-8: percent-encode special characters, such as %23 (#) and %C3%A9 (é)\n',
 }
 
+export const httpError = (status: number, code: RefusalCode | undefined, info: string): HttpAnswer => ({
+  code: status,
+  text: `${info}\n`,
+  ...(code !== undefined && { headers: { [errorCodeHeader]: code } }),
+})
+
 /** Undefined: it is no refusal. */
 export function refusalOf({
   command,
   info = '',
+  code,
   hostname,
   port,
   filters = [],
@@ -33,21 +42,21 @@ export function refusalOf({
 }: Told): HttpAnswer | undefined {
   switch (command) {
     case 'LOGIN_FAILED':
-      return { code: info.startsWith('not decided') ? 503 : 401, text: `${info}\n` }
+      return httpError(isTemporary(code) ? 503 : 401, code, info)
     case 'INVALID_MESSAGE':
-      return { code: 400, text: `${info}\n` }
+      return httpError(400, code, info)
     case 'NOT_PUBLISHED':
-      return { code: codes[reason], text: `${info}\n` }
+      return httpError(codes[reason], reason, info)
     case 'SUBSCRIBED':
       return denied === undefined
         ? undefined
-        : { code: 403, text: `${denied.join(', ')}: no permission to read this\n` }
+        : httpError(403, 'forbidden', `${denied.join(', ')}: no permission to read this`)
     case 'UNSUBSCRIBED':
-      return { code: 403, text: `${filters.join(', ')}: ${why}\n` }
+      return httpError(403, 'forbidden', `${filters.join(', ')}: ${why}`)
     case 'AUTHENTICATION_FAIL':
-      return { code: 409, text: `${info}\n` }
+      return httpError(409, code, info)
     case 'REDIRECT':
-      return { code: 503, text: `this server is not accepting clients: use ${hostname}:${port}\n` }
+      return httpError(503, 'unavailable', `this server is not accepting clients: use ${hostname}:${port}`)
     default:
       return undefined
   }

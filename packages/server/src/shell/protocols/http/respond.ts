@@ -1,6 +1,16 @@
 /** Ends a response of `/publish` or `/events`, with the headers that RFC 9110 asks for with its status. */
 import type { ServerResponse } from 'node:http'
+import type { RefusalCode } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
+
+export const errorCodeHeader = 'jwp-error-code'
+
+/** For errors that name no code of their own. */
+const defaultCodes: Readonly<Record<number, RefusalCode>> = {
+  401: 'bad-credentials',
+  403: 'forbidden',
+  503: 'unavailable',
+}
 
 export function respond(
   response: ServerResponse,
@@ -16,6 +26,7 @@ export function respond(
     'cache-control': 'no-store',
     ...(code === 401 && { 'www-authenticate': challenges }),
     ...(code === 503 && { 'retry-after': '1' }),
+    ...(code >= 400 && { [errorCodeHeader]: defaultCodes[code] ?? 'malformed' }),
     ...headers,
   })
   response.end(text)
