@@ -19,7 +19,7 @@ const sources = readPackages()
   .flatMap((each) => each.sources)
   .filter(({ path }) => path.startsWith(core))
 
-for (const [height, layer] of layers.slice(0, 1).entries())
+for (const [height, layer] of layers.entries())
   test(`${layer} imports nothing from above`, (t) => {
     const files = sources.filter(({ path }) => heightOf(path) === height)
     t.true(files.length > 0)

@@ -10,8 +10,9 @@ import { NumberedSessions } from '#dist/core/broker/accounts/numbered-sessions.j
 import { Welcome } from '#dist/core/broker/accounts/welcome.js'
 import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
 import { InvalidCommand } from '#dist/core/broker/invalid-command.js'
+import { loginRequestOf } from '#dist/core/protocols/json-lines/login-shape.js'
 import { Decisions } from '#dist/core/broker/sessions/decisions.js'
-import { queueLimitEntries } from '#dist/core/broker/publishing/publishing.js'
+import { queueLimitEntries } from '#dist/core/broker/publishing/backpressure.js'
 import type { PlaceRequest } from '#dist/core/broker/placement/capacity.js'
 import type { User } from '#dist/core/broker/accounts/directory.js'
 import type { Backlog } from '#dist/core/broker/presence/backlog.js'
@@ -46,7 +47,6 @@ class Bench extends Ground {
   readonly decisions = new Decisions({
     time: this.time,
     readFlow: { pause: () => undefined, resume: () => undefined },
-    onLine: () => undefined,
   })
   readonly numbered = new NumberedSessions({
     platform: hashing,
@@ -129,7 +129,7 @@ class Bench extends Ground {
 
   /** A client asks to log in. */
   begin(fields: Readonly<Record<string, unknown>>, client: ClientState = clientState(1)): ClientState {
-    this.login.begin(client, { command: 'LOGIN', ...fields })
+    this.login.begin(client, loginRequestOf(fields))
     return client
   }
 

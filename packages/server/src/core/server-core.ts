@@ -21,9 +21,11 @@ import type { TurnNews } from './turn-news.js'
 import type { Users } from './broker/accounts/users.js'
 import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
 import { createLayers, type Layers } from './layers.js'
+import { JsonLines } from './protocols/json-lines/json-lines.js'
 
 export class ServerCore implements Machine<ServerInput, ServerEffect> {
   readonly #pieces: Layers
+  readonly #jsonLines: JsonLines
   /** When we had asked to be woken: were we asleep? */
   #promisedMs: number | undefined
   /** As of the end of the last turn; to look for it costs more than most inputs. */
@@ -32,6 +34,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   constructor(options: ServerOptions, platform: Platform) {
     this.#pieces = createLayers(options, platform)
+    this.#jsonLines = new JsonLines(this.#pieces.clients, this.#pieces.news, platform)
   }
 
   handle(input: ServerInput, nowMs: number): readonly ServerEffect[] {
@@ -146,30 +149,30 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return pieces.sequencer.elsewhere(input)
       case 'client-opened':
         if (pieces.role.isLeaving) return pieces.outbox.push({ type: 'close-client', client: input.client })
-        return pieces.clientRouter.opened(input)
+        return this.#jsonLines.opened(input)
       case 'client-line':
-        return pieces.clientRouter.line(input)
+        return this.#jsonLines.line(input)
       case 'client-activities':
-        return pieces.clientRouter.activities(input)
+        return this.#jsonLines.activities(input)
       case 'client-garbled':
-        return pieces.clientRouter.garbled(input)
+        return pieces.clients.reject(input.client, input.info)
       case 'client-closed':
-        return pieces.clientRouter.closed(input)
+        return pieces.clients.closed(input.client, input.isReset)
       case 'client-ended':
-        return pieces.clientRouter.ended(input.client)
+        return pieces.clients.ended(input.client)
       case 'record-publisher':
         return pieces.messageNumbers.recordPublisher(input.publisher)
       case 'client-blocked':
         return pieces.streams.blocked(input.client)
       case 'client-drained':
         pieces.streams.drained(input.client)
-        pieces.clientRouter.drained(input.client)
+        pieces.clients.drained(input.client)
         return pieces.serverList.drained(input.client)
       case 'secret-hashed':
       case 'secret-checked':
       case 'accounts-answered':
       case 'job-failed':
-        return pieces.clientRouter.jobFinished(input)
+        return pieces.jobs.finished(input)
       case 'start-failed':
         return pieces.provisioning.failed(input)
       case 'stored':

@@ -6,7 +6,7 @@ import type { Housekeeping } from './broker/housekeeping.js'
 import type { Acknowledgements } from './broker/publishing/acknowledgements.js'
 import type { CatchingUp } from './broker/sessions/catching-up.js'
 import type { FanOut } from './broker/delivery/fan-out.js'
-import type { Publishing } from './broker/publishing/publishing.js'
+import type { Backpressure } from './broker/publishing/backpressure.js'
 import type { Commit } from './replication/log/commit.js'
 import type { Downlink } from './replication/log/downlink.js'
 import type { LogIntake } from './replication/log/log-intake.js'
@@ -58,7 +58,7 @@ export interface TurnNeeds {
   readonly leaving: Pick<Leaving, 'advance'>
   readonly fanOut: Pick<FanOut, 'flush' | 'hasMore'>
   readonly acknowledgements: Pick<Acknowledgements, 'flush'>
-  readonly publishing: Pick<Publishing, 'flush'>
+  readonly backpressure: Pick<Backpressure, 'flush'>
   readonly catchingUp: Pick<CatchingUp, 'advance' | 'isWaiting'>
   readonly tracing: Pick<Tracing, 'look'>
 }
@@ -158,7 +158,7 @@ export class Turn {
   /** @returns whether anything but activities was applied */
   #carryTraffic(): boolean {
     const { sequencer, commit, uplink, intake, downlink, persistence } = this.#needs
-    const { fanOut, acknowledgements, publishing, tracing } = this.#needs
+    const { fanOut, acknowledgements, backpressure, tracing } = this.#needs
     // What our clients have published becomes runs: at a root it is ready for its places then, elsewhere to go up.
     uplink.takePublished()
     // A root gives indexes to all that came in, before anything of this turn leaves: one request to the clock for all.
@@ -177,7 +177,7 @@ export class Turn {
     acknowledgements.flush()
     tracing.look()
     // Paused clients may continue now that entries have left the queue.
-    publishing.flush()
+    backpressure.flush()
     return hasAppliedNews
   }
 

@@ -104,7 +104,7 @@ export function effectsOf<Type extends ServerEffect['type']>(
 export const clientState = (id: number, ...features: Feature[]): ClientState => ({
   id: asClientId(id),
   freshToken: asSessionToken(id.toString(16).padStart(32, '0')),
-  dialect: 'lines',
+  capabilities: { receivesMessages: true, followsRedirects: true, readsNumericPorts: true },
   addressGroup: undefined,
   reachedAt: undefined,
   heardMs: 0,

@@ -444,7 +444,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'what is owed to a device belongs to the name of its user',
-    file: 'server/dist/core/broker/accounts/login-request.js',
+    file: 'server/dist/core/protocols/json-lines/login-shape.js',
     from: 'deviceOf(fields)',
     to: "''",
     in: 'people',
@@ -585,8 +585,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'the old secret of a user still holds a session',
     file: 'server/dist/core/broker/accounts/member-rights.js',
-    from: 'owner.verifier === verifier ?',
-    to: 'true ?',
+    from: 'return owner.verifier === verifier',
+    to: 'return true',
     in: 'people',
   },
   {

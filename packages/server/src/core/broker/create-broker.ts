@@ -1,6 +1,6 @@
 /** Builds sessions, accounts, ACLs, delivery, presence and placement on top of replication. */
 import type { ServerStatus } from '@jwp/protocol'
-import { ClientRouter } from '../protocols/json-lines/client-router.js'
+import { Clients } from './clients.js'
 import type { Replication } from '../replication/create-replication.js'
 import type { ReplicationHost } from '../replication/host.js'
 import type { Shared } from '../shared.js'
@@ -57,6 +57,7 @@ import { Moves } from './presence/moves.js'
 import { PresenceTracker } from './presence/presence-tracker.js'
 import { Presence } from './presence/presence.js'
 import { Acknowledgements } from './publishing/acknowledgements.js'
+import { Backpressure } from './publishing/backpressure.js'
 import { EventsTopic } from './publishing/events-topic.js'
 import { MessageChecks } from './publishing/message-checks.js'
 import { MessageNumbers } from './publishing/message-numbers.js'
@@ -120,7 +121,6 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const decisions: Decisions = new Decisions({
     time,
     readFlow,
-    onLine: (client, line) => clientRouter.handle(client, line),
   })
   const topicReaders = new TopicReaders()
   const clientWindows = new ClientWindows()
@@ -246,21 +246,13 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   // Publishing and operators
   const messageChecks = new MessageChecks(base)
   const numbers = new MessageNumbers({ ...base, acknowledgements })
-  const publishing = new Publishing({
-    ...base,
-    numbers,
-    messageChecks,
-    decisions,
-    readFlow,
-    streams,
-    tracker,
-    capacity,
-  })
+  const backpressure = new Backpressure({ ...base, readFlow })
+  const publishing = new Publishing({ ...base, numbers, messageChecks, readFlow, streams, backpressure })
   const eventsTopic: EventsTopic = new EventsTopic(base)
   const accessChanges = new AccessChanges(base)
   const accountChanges = new AccountChanges({ ...base, jobs })
   const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs })
-  const clientRouter = new ClientRouter({
+  const clients = new Clients({
     ...base,
     durableCursors,
     decisions,
@@ -268,7 +260,6 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     capacity,
     login,
     registration,
-    jobs,
     publishing,
     streams,
     loginRenewal,
@@ -380,7 +371,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     parts: {
       ...tables,
       sessions,
-      clientRouter,
+      clients,
+      jobs,
       accessChanges,
       accountChanges,
       users,
@@ -399,7 +391,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       tracker,
       fanOut,
       acknowledgements,
-      publishing,
+      backpressure,
       catchingUp,
       eventsTopic,
       messageNumbers: numbers,

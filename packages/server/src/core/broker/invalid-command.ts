@@ -20,3 +20,12 @@ export class RefusedMessage extends InvalidCommand {
     super(info, reason)
   }
 }
+
+/** Part of a command, or its decoding error. The broker decides when to report that, such as after authentication. */
+export type Decoded<Value> = Value | InvalidCommand
+
+/** @throws InvalidCommand */
+export function valid<Value>(decoded: Decoded<Value>): Value {
+  if (decoded instanceof InvalidCommand) throw decoded
+  return decoded
+}

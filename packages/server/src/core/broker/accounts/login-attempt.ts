@@ -15,7 +15,7 @@ import {
 import type { CatchingUp } from '../sessions/catching-up.js'
 import type { ClientState, Member } from '../sessions/client-state.js'
 import type { Decision, Decisions } from '../sessions/decisions.js'
-import { queueLimitEntries } from '../publishing/publishing.js'
+import { queueLimitEntries } from '../publishing/backpressure.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
@@ -202,7 +202,7 @@ export class LoginAttempt {
         return this.#refuse(refusal('bad-session', 'that session is not yours'))
       numbered.takeOver(client, resume, this.#request)
     }
-    if (client.isVisitor) return this.#enter(member, undefined)
+    if (!client.capabilities.receivesMessages) return this.#enter(member, undefined)
     const lineage = this.#features.has('resume') ? resume?.lineage : undefined
     const isNamed = member.username !== anonymous
     // "Connected when it was sent" is exact only so. A client that shows what it has seen need not wait for that.

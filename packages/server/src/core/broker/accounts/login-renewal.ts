@@ -4,8 +4,7 @@
  */
 import { refusal, unavailable, type Refusal } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
-import { type Fields } from '../../protocols/json-lines/command-shapes.js'
-import { InvalidCommand } from '../invalid-command.js'
+import { InvalidCommand, type Decoded } from '../invalid-command.js'
 import type { LoginEnds } from '../sessions/login-ends.js'
 import type { OwnRules } from '../acl/own-rules.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -13,7 +12,7 @@ import type { Subscribing } from '../subscriptions/subscribing.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Outbox } from '../../outbox.js'
 import type { LoginGuard } from './login-guard.js'
-import { credentialsOf, type LoginCredentials } from './login-request.js'
+import type { LoginCredentials } from './login-request.js'
 import type { OutsideAccounts } from './outside-accounts.js'
 import { outsideAccount } from './outside-user.js'
 
@@ -36,17 +35,14 @@ export class LoginRenewal {
     this.#needs = needs
   }
 
-  begin(client: ClientState, fields: Fields): void {
+  begin(client: ClientState, credentials: Decoded<LoginCredentials>): void {
     const { member } = client
     if (member?.account !== outsideAccount)
       return this.#refuse(client, refusal('forbidden', 'this login does not expire'))
     if (this.#pending.has(client)) return this.#refuse(client, unavailable('a renewal is in progress'))
-    try {
-      this.#check(client, member, credentialsOf(fields))
-    } catch (error) {
-      if (!(error instanceof InvalidCommand)) throw error
-      this.#refuse(client, refusal(error.code, error.message))
-    }
+    if (credentials instanceof InvalidCommand)
+      return this.#refuse(client, refusal(credentials.code, credentials.message))
+    this.#check(client, member, credentials)
   }
 
   #check(client: ClientState, member: Member, credentials: LoginCredentials): void {

@@ -1,28 +1,14 @@
-/** A LOGIN line, parsed once: what all steps of the login go by. */
-import {
-  anonymous,
-  highestInCommon,
-  clientProtocolVersions,
-  type AckLevel,
-  type Feature,
-  type Resume,
-  type VersionRange,
-} from '@jwp/protocol'
-import {
-  ackLevelOf,
-  choiceOf,
-  deviceOf,
-  featuresOf,
-  holderOf,
-  placedUpToOf,
-  resumeOf,
-  secretOf,
-  tokenOf,
-  usernameOf,
-  versionsOf,
-  type Fields,
-  type TopicChoice,
-} from '../../protocols/json-lines/command-shapes.js'
+/** A login request, as a protocol adapter has decoded it. */
+import type { AckLevel, Feature, Resume, VersionRange } from '@jwp/protocol'
+
+/** Which activities a client takes. */
+export interface TopicChoice {
+  readonly filters: readonly string[]
+  /** Also those without a topic. */
+  readonly broadcasts: boolean
+  /** So many lines of them may be on their way; undefined: it stops its socket when it wants no more. */
+  readonly window: number | undefined
+}
 
 export interface LoginCredentials {
   /** Empty: the token tells. */
@@ -52,41 +38,6 @@ export interface LoginRequest extends LoginCredentials {
   readonly versions: VersionRange
   readonly version: number | undefined
 }
-
-/** @throws InvalidCommand */
-export function credentialsOf(fields: Fields): LoginCredentials {
-  const given = tokenOf(fields)
-  const username = given !== undefined && isAbsent(fields['username']) ? '' : usernameOf(fields)
-  const [secret, token] = username === anonymous ? [undefined, undefined] : [secretOf(fields), given]
-  return { username, secret, token }
-}
-
-/** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
-export function loginRequestOf(fields: Fields): LoginRequest {
-  const { username, secret, token } = credentialsOf(fields)
-  const features = featuresOf(fields)
-  const ackLevel = ackLevelOf(fields)
-  const resume = resumeOf(fields)
-  const holder = holderOf(fields)
-  const placedUpTo = features.has('places') ? placedUpToOf(fields) : undefined
-  const choice = features.has('topics') ? choiceOf(fields) : undefined
-  // A name that belongs to nobody is owed nothing.
-  const device = features.has('topics') && username !== anonymous ? deviceOf(fields) : ''
-  const versions = features.size > 0 ? versionsOf(fields) : clientProtocolVersions
-  return {
-    ...{ username, secret, token, features, ackLevel, resume, holder, placedUpTo, choice, device, versions },
-    ticket: ticketOf(fields),
-    version: highestInCommon(clientProtocolVersions, versions),
-  }
-}
-
-const maxTicketLength = 2_048
-
-/** A malformed ticket is treated like a stale one: the secret is hashed. */
-const ticketOf = ({ ticket }: Fields): string | undefined =>
-  typeof ticket === 'string' && ticket.length <= maxTicketLength ? ticket : undefined
-
-const isAbsent = (value: unknown): boolean => value === undefined || value === null || value === ''
 
 /** The client numbers its messages, or confirms what it has handled: it has a session. */
 export function isNumbered(features: ReadonlySet<Feature>): boolean {

@@ -1,13 +1,12 @@
-/** LOGIN: what is wrong with the line is said at once; what is right begins an attempt. */
+/** Rejects a login that the connection's state rules out, and begins an attempt otherwise. */
 import { noVersionInCommon, clientProtocolVersions } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
-import { type Fields } from '../../protocols/json-lines/command-shapes.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Outbox } from '../../outbox.js'
 import { LoginAttempt, type LoginAttemptNeeds } from './login-attempt.js'
-import { loginRequestOf } from './login-request.js'
+import type { LoginRequest } from './login-request.js'
 
 export interface LoginNeeds extends LoginAttemptNeeds {
   readonly streams: Pick<Streams, 'isBlocked'>
@@ -23,8 +22,7 @@ export class Login {
   }
 
   /** @throws InvalidCommand */
-  begin(client: ClientState, fields: Fields): void {
-    const request = loginRequestOf(fields)
+  begin(client: ClientState, request: LoginRequest): void {
     const { outbox, sessions, streams } = this.#needs
     if (request.version === undefined) {
       const info = noVersionInCommon('this server', clientProtocolVersions, 'you', request.versions)

@@ -4,9 +4,9 @@
  */
 import { anonymous, refusal, type RegisterBody, type Platform, type Refusal } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
-import { queueLimitEntries } from '../publishing/publishing.js'
-import { secretOf, usernameOf, type Fields } from '../../protocols/json-lines/command-shapes.js'
-import { InvalidCommand } from '../invalid-command.js'
+import { queueLimitEntries } from '../publishing/backpressure.js'
+import type { CommandOf } from '../commands.js'
+import { InvalidCommand, valid } from '../invalid-command.js'
 import type { RegisterOutcome, Directory } from './directory.js'
 import type { Jobs } from './jobs.js'
 import { whyNoName, whyNoSecret } from './name-rules.js'
@@ -49,11 +49,10 @@ export class Registration implements LogProjection {
   }
 
   /** @throws InvalidCommand */
-  begin(client: ClientState, fields: Fields): void {
+  begin(client: ClientState, { credentials }: CommandOf<'register'>): void {
     if (client.member !== undefined && client.member.username !== anonymous)
       throw new InvalidCommand('REGISTER after login: log out first')
-    const username = usernameOf(fields)
-    const secret = secretOf(fields)
+    const { username, secret } = valid(credentials)
     if (this.#needs.options.outsideAccounts === true)
       return this.#fail(
         client,

@@ -4,8 +4,8 @@
  */
 import { anonymous, type AccountBody, type Platform, type RefusalCode } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
-import { newSecretOf, secretOf, type Fields } from '../../protocols/json-lines/command-shapes.js'
-import { InvalidCommand } from '../invalid-command.js'
+import type { CommandOf } from '../commands.js'
+import { InvalidCommand, valid } from '../invalid-command.js'
 import type { Decisions } from '../sessions/decisions.js'
 import { equalInConstantTime } from '../../equal-in-constant-time.js'
 import type { ServerInputOf } from '../../inputs.js'
@@ -41,12 +41,12 @@ export class SecretChange {
   }
 
   /** @throws InvalidCommand */
-  begin(client: ClientState, fields: Fields): void {
+  begin(client: ClientState, { passwords }: CommandOf<'change-password'>): void {
     const { member } = client
     if (member === undefined || member.username === anonymous)
       throw new InvalidCommand('PASSWD is for users with a secret: log in first')
-    const newSecret = newSecretOf(fields)
-    const whyNot = this.#whyNot(client, member, secretOf(fields), newSecret)
+    const { current, next: newSecret } = valid(passwords)
+    const whyNot = this.#whyNot(client, member, current, newSecret)
     if (whyNot !== undefined) return this.#answer(client, whyNot)
     const { decisions, time, options, jobs } = this.#needs
     const { decideWithinMs } = options.timing

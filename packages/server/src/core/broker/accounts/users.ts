@@ -70,8 +70,8 @@ export class Users {
 
   *here(): Generator<UserSession> {
     const { sessions, streams } = this.#needs
-    for (const { id, member, openedMs, isVisitor = false } of sessions.all()) {
-      if (member === undefined || member.username === anonymous || isVisitor) continue
+    for (const { id, member, openedMs, capabilities } of sessions.all()) {
+      if (member === undefined || member.username === anonymous || !capabilities.receivesMessages) continue
       const { username, device } = member
       const behind = this.#countAfter(streams.writtenUpTo(id))
       yield { client: id, username, device, sinceMs: openedMs, behind }

@@ -102,7 +102,7 @@ export class Balance implements LinkOwner {
    */
   arrived(client: ClientState, { goesOn }: { readonly goesOn: boolean }): void {
     const wasSent = goesOn && this.#expected.wentOn()
-    if (!this.#came.delete(client) && !wasSent && this.#isActive && client.isPinned !== true)
+    if (!this.#came.delete(client) && !wasSent && this.#isActive && client.capabilities.followsRedirects)
       this.#newcomers.add(client)
   }
 
@@ -256,7 +256,7 @@ export class Balance implements LinkOwner {
     const { sessions, time } = this.#needs
     const ranks: ClientState[][] = [[], [], []]
     for (const client of sessions.all()) {
-      if (client.isPinned === true) continue
+      if (!client.capabilities.followsRedirects) continue
       if (time.nowMs - client.openedMs < leastStayMs || !this.#needs.movable.mayGo(client)) continue
       const rank = client.features.has('resume') ? 0 : client.member?.username === anonymous ? 2 : 1
       ranks[rank]!.push(client)

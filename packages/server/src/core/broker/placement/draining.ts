@@ -159,7 +159,9 @@ export class Draining {
 
   /** Visitors know of no other server: they end by themselves, or when they are idle. */
   #ready(): ClientState[] {
-    return this.#members().filter((client) => client.isVisitor !== true && this.#needs.movable.mayGo(client))
+    return this.#members().filter(
+      (client) => client.capabilities.receivesMessages && this.#needs.movable.mayGo(client),
+    )
   }
 
   #members(): ClientState[] {

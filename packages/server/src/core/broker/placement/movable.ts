@@ -40,8 +40,8 @@ export class Movable {
    * Nobody waits for an answer to a request that it stands for. A visitor knows of no other server: who asks would be
    * told that nobody knows what has become of the message.
    */
-  isIdleVisitor({ isVisitor = false, session }: ClientState): boolean {
-    if (!isVisitor || session === undefined) return false
+  isIdleVisitor({ capabilities, session }: ClientState): boolean {
+    if (capabilities.receivesMessages || session === undefined) return false
     const { publisher, receivedUpTo } = session
     return receivedUpTo > 0 && this.#needs.sessions.appliedNumber(publisher) >= receivedUpTo
   }

@@ -15,7 +15,7 @@ export function redirect({ outbox, sessions }: RedirectingNeeds, client: ClientS
   outbox.sendToClient(client.id, {
     command: 'REDIRECT',
     hostname,
-    port: client.dialect === 'write-utf' ? String(port) : port,
+    port: client.capabilities.readsNumericPorts ? port : String(port),
   })
   sessions.close(client, { isMoving: true })
 }

@@ -1,76 +1,42 @@
-/** ACTIVITY_MESSAGE: its sender is checked, `authenticated_user` is set, and from here on the activity is bytes. */
+/** Checks a message and its publisher, adds `authenticated_user`, and hands it to replication. */
 import {
   anonymous,
   endingFor,
   finishLine,
   finishLines,
-  readClientLine,
+  refusal,
   whyNoTopic,
   whyTooLong,
-  refusal,
-  type Activity,
   type ActivityLines,
   type Platform,
+  type Refusal,
   type RetainMark,
   type TopicStretch,
-  type Refusal,
 } from '@jwp/protocol'
 import { equalInConstantTime } from '../../equal-in-constant-time.js'
-import type { ClientState, FinishedMessage, Member } from '../sessions/client-state.js'
-import {
-  activityOf,
-  idOf,
-  retainOf,
-  secretOf,
-  topicOf,
-  type Fields,
-} from '../../protocols/json-lines/command-shapes.js'
-import { InvalidCommand, RefusedMessage } from '../invalid-command.js'
 import type { Outbox } from '../../outbox.js'
+import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { CommandOf } from '../commands.js'
+import type { Streams } from '../delivery/streams.js'
+import { InvalidCommand, RefusedMessage, valid } from '../invalid-command.js'
+import type { ClientState, FinishedMessage, Member } from '../sessions/client-state.js'
+import type { ReadFlow } from '../sessions/read-flow.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Backpressure } from './backpressure.js'
 import type { MessageChecks } from './message-checks.js'
 import type { MessageNumbers } from './message-numbers.js'
-import type { Sessions } from '../sessions/sessions.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
-import type { ReadFlow } from '../sessions/read-flow.js'
-import type { Persistence } from '../../replication/storage/persistence.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Capacity } from '../placement/capacity.js'
-import type { Decisions } from '../sessions/decisions.js'
-import type { Streams } from '../delivery/streams.js'
-import type { PresenceTracker } from '../presence/presence-tracker.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { ServerOptions } from '../../options.js'
 
 export interface PublishingNeeds {
   readonly outbox: Pick<Outbox, 'sendToClient'>
   readonly sessions: Pick<Sessions, 'close'>
   readonly ownEntries: Pick<OwnEntries, 'publishActivity' | 'publishLines'>
-  readonly queue: Pick<OutboundQueue, 'bytes' | 'size'>
-  readonly readFlow: Pick<ReadFlow, 'countOf' | 'pause' | 'resumeAll'>
-  readonly persistence: Pick<Persistence, 'isBehind'>
-  readonly log: Pick<Log, 'bytes'>
+  readonly readFlow: Pick<ReadFlow, 'pause'>
+  readonly backpressure: Pick<Backpressure, 'apply'>
   readonly numbers: Pick<MessageNumbers, 'isNew' | 'take' | 'takeLines' | 'withdraw'>
   readonly platform: Platform
-  readonly capacity: Pick<Capacity, 'ask'>
-  readonly decisions: Pick<Decisions, 'end' | 'nextLines'>
-  readonly streams: Pick<Streams, 'isBlocked' | 'join'>
-  readonly tracker: Pick<PresenceTracker, 'arrive'>
-  readonly commit: Pick<Commit, 'applied'>
+  readonly streams: Pick<Streams, 'isBlocked'>
   readonly messageChecks: Pick<MessageChecks, 'areNeededFor' | 'mustBeAllowed'>
-  readonly options: Pick<ServerOptions, 'limits'>
 }
-
-/** Above this the network is slower than its publishers: we stop reading their sockets until half of it has left. */
-export const queueLimitEntries = 16_384
-const queueLimitBytes = 33_554_432
-
-/**
- * The log may grow to this many times the retention, and by this many bytes, while some server has not got it yet. Beyond
- * that the publishers are slowed to what that server takes in.
- */
-const heldUpFactor = 2
-const heldUpBytes = 33_554_432
 
 export class Publishing {
   readonly #needs: PublishingNeeds
@@ -82,43 +48,37 @@ export class Publishing {
   }
 
   /** @throws InvalidCommand */
-  publish(client: ClientState, fields: Fields, activity: Uint8Array | undefined): void {
-    if (client.member === undefined && isRegisteredPair(client, fields))
-      return this.#loginByMessage(client, client.registered!, fields, activity)
-    this.#publishAsMember(client, fields, activity)
-  }
-
-  /** @throws InvalidCommand */
-  #publishAsMember(client: ClientState, fields: Fields, activity: Uint8Array | undefined): void {
-    if (client.member === undefined || !this.#isSameUser(client, fields)) {
-      this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', ...whyNot(client) })
-      this.#needs.sessions.close(client)
-      return
+  publish(client: ClientState, command: CommandOf<'publish'>): void {
+    const { outbox, sessions, messageChecks, ownEntries, backpressure } = this.#needs
+    const { member } = client
+    if (member === undefined || !isSameUser(member, command)) {
+      outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', ...whyNot(client) })
+      return sessions.close(client)
     }
     try {
-      this.#publishOne(client, client.member, fields, activity)
+      const message = this.finish(member, command)
+      if (isNumbering(client)) this.#publishNumbered(client, required(command.id), message)
+      else {
+        messageChecks.mustBeAllowed(member, message)
+        ownEntries.publishActivity(message)
+      }
     } catch (error) {
       if (!(error instanceof RefusedMessage) || !client.features.has('refusals')) throw error
-      this.#refuse(client, fields, error)
+      this.#refuse(client, isNumbering(client) ? required(command.id) : undefined, error)
     }
-    this.#slowDown(client)
+    backpressure.apply(client)
   }
 
-  /** @throws InvalidCommand */
-  #publishOne(client: ClientState, member: Member, fields: Fields, activity: Uint8Array | undefined): void {
-    // Without the feature it is a field that we do not know.
-    const topic = client.features.has('topics') ? topicOf(fields) : undefined
-    const isRetained = client.features.has('topics') && retainOf(fields)
-    const members = this.#membersOf(member, fields, activity)
-    const message = {
-      line: this.#lineOf(member, members),
+  /** The message as the log stores it. @throws InvalidCommand */
+  finish(member: Member, { message }: CommandOf<'publish'>): FinishedMessage {
+    const { payload, topic, isRetained } = valid(message)
+    const ending = this.#endingOf(member)
+    const tooLong = whyTooLong(payload.length, ending.length)
+    if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
+    return {
+      line: finishLine(payload, ending),
       topic,
-      retain: isRetained ? retainMarkOf(members) : undefined,
-    }
-    if (isNumbering(client)) this.#publishNumbered(client, idOf(fields), message)
-    else {
-      this.#needs.messageChecks.mustBeAllowed(member, message)
-      this.#needs.ownEntries.publishActivity(message)
+      retain: isRetained ? retainMarkOf(payload) : undefined,
     }
   }
 
@@ -127,9 +87,8 @@ export class Publishing {
    * the number back (`withdraw`), and what comes after it waits until then.
    * @throws InvalidCommand
    */
-  #refuse(client: ClientState, fields: Fields, { message: info, reason }: RefusedMessage): void {
+  #refuse(client: ClientState, id: number | undefined, { message: info, reason }: RefusedMessage): void {
     const { numbers, outbox, streams, readFlow } = this.#needs
-    const id = isNumbering(client) ? idOf(fields) : undefined
     if (id !== undefined && !numbers.isNew(client.session!, id)) return
     const about = id === undefined ? {} : { id }
     outbox.sendToClient(client.id, { command: 'NOT_PUBLISHED', ...about, reason, info })
@@ -138,11 +97,10 @@ export class Publishing {
   }
 
   /** WITHDRAW: no message will come under this number. @throws InvalidCommand */
-  withdraw(client: ClientState, fields: Fields): void {
+  withdraw(client: ClientState, id: number | undefined): void {
     if (!isNumbering(client)) throw new InvalidCommand('WITHDRAW needs the feature ack')
-    const id = idOf(fields)
-    this.#needs.numbers.withdraw(client.session!, id)
-    this.#slowDown(client)
+    this.#needs.numbers.withdraw(client.session!, required(id))
+    this.#needs.backpressure.apply(client)
   }
 
   /**
@@ -161,18 +119,8 @@ export class Publishing {
     if (session !== undefined && client.features.has('ack'))
       isPublished = numbers.takeLines(session, lines, ending, topics)
     else ownEntries.publishLines(finishLines(lines, ending), topics)
-    if (isPublished) this.#slowDown(client)
+    if (isPublished) this.#needs.backpressure.apply(client)
     return isPublished
-  }
-
-  /** End of a turn: publishers may go on when the queue has emptied. */
-  flush(): void {
-    const { queue, readFlow, persistence } = this.#needs
-    if (readFlow.countOf('too-fast') === 0) return
-    if (queue.size > queueLimitEntries / 2 || queue.bytes > queueLimitBytes / 2 || persistence.isBehind)
-      return
-    if (this.#isHeldUp(heldUpBytes / 2)) return
-    readFlow.resumeAll('too-fast')
   }
 
   #publishNumbered(client: ClientState, id: number, message: FinishedMessage): void {
@@ -183,18 +131,6 @@ export class Publishing {
     numbers.take(client.session!, id, message)
   }
 
-  #lineOf(member: Member, members: Uint8Array): Uint8Array {
-    return finishLine(members, this.#endingOf(member))
-  }
-
-  /** What is between the braces of the activity. @throws InvalidCommand if there is none, or it would be too long */
-  #membersOf(member: Member, fields: Fields, activity: Uint8Array | undefined): Uint8Array {
-    const members = activity ?? membersOf(activityOf(fields), this.#needs.platform)
-    const whyNot = whyTooLong(members.length, this.#endingOf(member).length)
-    if (whyNot !== undefined) throw new RefusedMessage(whyNot, 'malformed')
-    return members
-  }
-
   #endingOf(member: Member): Uint8Array {
     let ending = this.#endings.get(member)
     if (ending === undefined) {
@@ -202,67 +138,6 @@ export class Publishing {
       this.#endings.set(member, ending)
     }
     return ending
-  }
-
-  /** A client that has just registered may speak at once with the pair that it registered. @throws InvalidCommand */
-  #loginByMessage(client: ClientState, pair: Member, fields: Fields, activity: Uint8Array | undefined): void {
-    const { capacity, decisions, streams, tracker, commit, outbox, sessions } = this.#needs
-    // It may have to wait for a place: what is wrong is said now, and what is right will be published.
-    this.#membersOf(pair, fields, activity)
-    capacity.ask({
-      client,
-      replaces: undefined,
-      admit: () => {
-        decisions.end(client)
-        client.member = pair
-        client.registered = undefined
-        streams.join(client.id, { format: 'plain', after: commit.applied })
-        tracker.arrive(client, pair.username)
-        this.#publishAsMember(client, fields, activity)
-        decisions.nextLines(client)
-      },
-      // A plain client has authenticated this message, and will not send it again elsewhere.
-      sendOn: () => {
-        client.member = pair
-        this.#publishAsMember(client, fields, activity)
-      },
-      refuse: (info) => {
-        outbox.sendToClient(client.id, {
-          command: 'AUTHENTICATION_FAIL',
-          info: `${info}; the message was not sent`,
-          code: 'unavailable',
-        })
-        sessions.close(client)
-      },
-    })
-  }
-
-  #isSameUser(client: ClientState, fields: Fields): boolean {
-    const { username } = fields
-    const member = client.member!
-    if (username !== undefined && username !== null && username !== member.username) return false
-    // As at LOGIN: anonymous has no secret.
-    if (member.username === anonymous) return true
-    const secret = secretOf(fields)
-    return secret === undefined || equalInConstantTime(secret, member.secret ?? '')
-  }
-
-  /** Some server is so slow that all servers keep far more of the log than the retention asks for. */
-  #isHeldUp(slackBytes: number): boolean {
-    const { log, options } = this.#needs
-    return log.bytes > heldUpFactor * options.limits.retentionBytes + slackBytes
-  }
-
-  #slowDown(client: ClientState): void {
-    const { queue, readFlow, persistence } = this.#needs
-    if (
-      queue.size < queueLimitEntries &&
-      queue.bytes < queueLimitBytes &&
-      !persistence.isBehind &&
-      !this.#isHeldUp(heldUpBytes)
-    )
-      return
-    readFlow.pause(client, 'too-fast')
   }
 }
 
@@ -283,18 +158,17 @@ function topicsOf({ features }: ClientState, lines: ActivityLines): readonly Top
     : topics
 }
 
-/** Of an activity that came without its bytes. */
-function membersOf(activity: Activity, platform: Platform): Uint8Array {
-  const read = readClientLine(platform.encodeUtf8(JSON.stringify({ activity })), platform)
-  return read.ok && read.line.activity !== undefined ? read.line.activity : new Uint8Array()
+function required(id: number | undefined): number {
+  if (id !== undefined) return id
+  throw new InvalidCommand('with the feature ack, each ACTIVITY_MESSAGE carries an id: 1, 2, 3…')
 }
 
-function isRegisteredPair({ registered }: ClientState, fields: Fields): boolean {
-  return (
-    registered !== undefined &&
-    fields['username'] === registered.username &&
-    fields['secret'] === registered.secret
-  )
+/** @throws InvalidCommand */
+function isSameUser(member: Member, { username, secret }: CommandOf<'publish'>): boolean {
+  if (username !== undefined && username !== member.username) return false
+  if (member.username === anonymous) return true
+  const password = valid(secret)
+  return password === undefined || equalInConstantTime(password, member.secret ?? '')
 }
 
 function whyNot(client: ClientState): Refusal {

@@ -62,20 +62,26 @@ export interface NumberedSession {
   earlyBytes: number
 }
 
+/** What an adapter declares of a connection. The rest is negotiated at login, as `features`. */
+export interface Capabilities {
+  /** False: it only publishes, and its user does not count as present. */
+  readonly receivesMessages: boolean
+  /** False: it is never moved for balance. */
+  readonly followsRedirects: boolean
+  /** False: the port of a redirect is sent as a string. */
+  readonly readsNumericPorts: boolean
+}
+
 export interface ClientState {
   readonly id: ClientId
   readonly freshToken: SessionToken
-  readonly dialect: 'lines' | 'write-utf'
+  readonly capabilities: Capabilities
   /** The address that limits count it by; undefined: it is not counted. */
   readonly addressGroup: string | undefined
   /** Many users are behind that address: its failures count for each name alone. */
   readonly isTrusted?: boolean
   /** It is on another machine, and has reached us by this address of ours; undefined: it is on this one. */
   readonly reachedAt: string | undefined
-  /** It only publishes: it is no reader, and its user does not count as present. */
-  readonly isVisitor?: boolean
-  /** It cannot follow a redirect, so it is never moved for balance. */
-  readonly isPinned?: boolean
   /** When it said something last, or we began to read it again. */
   heardMs: number
   /** It was asked since whether it is there. */

@@ -2,7 +2,6 @@
  * Logins and registrations that are being decided. Until one is, the client's further lines wait; each has a deadline,
  * by which the client hears that the network has not decided.
  */
-import type { ClientLine } from '@jwp/protocol'
 import type { TurnTime } from '../../turn-time.js'
 import type { ClientState } from './client-state.js'
 import type { ReadFlow } from './read-flow.js'
@@ -20,14 +19,12 @@ export interface Decision {
 export interface DecisionsNeeds {
   readonly time: TurnTime
   readonly readFlow: Pick<ReadFlow, 'pause' | 'resume'>
-  /** A line that waited has its turn now. */
-  readonly onLine: (client: ClientState, line: ClientLine) => void
 }
 
 export class Decisions implements SessionListener {
   readonly #needs: DecisionsNeeds
   readonly #open = new Map<ClientState, Decision>()
-  readonly #waitingLines = new Map<ClientState, ClientLine[]>()
+  readonly #waitingLines = new Map<ClientState, (() => void)[]>()
 
   constructor(needs: DecisionsNeeds) {
     this.#needs = needs
@@ -61,24 +58,24 @@ export class Decisions implements SessionListener {
   }
 
   /** @returns false: too many wait already */
-  keepLine(client: ClientState, line: ClientLine): boolean {
+  keepLine(client: ClientState, run: () => void): boolean {
     const lines = this.#waitingLines.get(client) ?? []
     if (lines.length >= maxWaitingLines) return false
     this.#waitingLines.set(client, lines)
-    lines.push(line)
+    lines.push(run)
     return true
   }
 
   /** The answer is out: what came in meanwhile is handled, and the client is read again. */
   nextLines(client: ClientState): void {
-    const { readFlow, onLine } = this.#needs
+    const { readFlow } = this.#needs
     for (;;) {
       if (this.#open.has(client)) return
       const lines = this.#waitingLines.get(client)
-      const line = lines?.shift()
+      const run = lines?.shift()
       if (lines?.length === 0) this.#waitingLines.delete(client)
-      if (line === undefined) break
-      onLine(client, line)
+      if (run === undefined) break
+      run()
     }
     readFlow.resume(client, 'deciding')
   }

@@ -40,10 +40,10 @@ export class ClientWindows implements SessionListener {
   }
 
   /** @throws InvalidCommand */
-  returned(client: ClientId, count: unknown): void {
+  returned(client: ClientId, count: number): void {
     const window = this.#windows.get(client)
     if (window === undefined) throw new InvalidCommand('RECEIVED requires a window, requested in LOGIN')
-    if (typeof count !== 'number' || !Number.isSafeInteger(count) || count < 1 || count > window.open)
+    if (count < 1 || count > window.open)
       throw new InvalidCommand('RECEIVED must carry a count of delivered lines, 1 or more')
     window.open -= count
   }

@@ -18,13 +18,7 @@ import type { Outbox } from '../../outbox.js'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { ClientState } from '../sessions/client-state.js'
-import {
-  filtersOf,
-  isDurable,
-  replayStartOf,
-  subscribeIdOf,
-  type Fields,
-} from '../../protocols/json-lines/command-shapes.js'
+import type { CommandOf } from '../commands.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { DurableSubscriptions } from './durable-subscriptions.js'
 import { beginningOf, type ReplayBeginning } from '../delivery/replay-start.js'
@@ -116,21 +110,20 @@ export class Subscribing implements SessionListener {
   }
 
   /** @throws InvalidCommand */
-  subscribe(client: ClientState, fields: Fields): void {
+  subscribe(client: ClientState, command: CommandOf<'subscribe'>): void {
     const { topicReaders, replays, durableSubscriptions } = this.#needs
-    const filters = filtersOf(fields['filters'], 'filters')
-    const from = replayStartOf(fields)
-    const id = subscribeIdOf(fields)
+    const { filters, from, isDurable = false, replaysBroadcasts = false } = command
+    const id = command.id === undefined ? {} : { id: command.id }
     const all = new Set([...topicReaders.filtersOf(client.id), ...filters])
-    const count = durableSubscriptions.countAfter(client, all, isDurable(fields) ? filters : [])
+    const count = durableSubscriptions.countAfter(client, all, isDurable ? filters : [])
     if (count > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
     const denied = this.#deniedOf(client, filters)
     const allowed = denied.length === 0 ? filters : filters.filter((filter) => !denied.includes(filter))
-    if (isDurable(fields) && filters.some((filter) => inboxKindOf(filter) === 'session'))
+    if (isDurable && filters.some((filter) => inboxKindOf(filter) === 'session'))
       throw new InvalidCommand('a session inbox cannot be durable')
-    const broadcasts = from !== undefined && fields['broadcasts'] === true
+    const broadcasts = from !== undefined && replaysBroadcasts
     const past = this.#pastFor(client, allowed, broadcasts, from)
-    if (isDurable(fields)) return this.#subscribeForGood(client, allowed, denied, id, past)
+    if (isDurable) return this.#subscribeForGood(client, allowed, denied, id, past)
     topicReaders.add(client.id, allowed)
     this.#answer(client, 'SUBSCRIBED', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
     if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
@@ -192,10 +185,9 @@ export class Subscribing implements SessionListener {
     })
   }
 
-  /** Filters that it does not have are no error: they do not hold afterwards. @throws InvalidCommand */
-  unsubscribe(client: ClientState, fields: Fields): void {
+  /** Filters that it does not have are no error: they do not hold afterwards. */
+  unsubscribe(client: ClientState, filters: readonly string[]): void {
     const { topicReaders, durableSubscriptions, replays } = this.#needs
-    const filters = filtersOf(fields['filters'], 'filters')
     topicReaders.remove(client.id, filters)
     replays.withdraw(client.id, filters)
     const answer = (): void => this.#answer(client, 'UNSUBSCRIBED', { filters })

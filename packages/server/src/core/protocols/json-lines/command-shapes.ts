@@ -18,29 +18,16 @@ import {
   type VersionRange,
 } from '@jwp/protocol'
 import type { Epoch, ReplayStart } from '@jwp/protocol'
+import type { TopicChoice } from '../../broker/accounts/login-request.js'
 import { InvalidCommand, RefusedMessage } from '../../broker/invalid-command.js'
 
 /** The furthest that a date can be from 1970. */
 const maxUnixMs = 8.64e15
 
-/** Which activities a client takes. */
-export interface TopicChoice {
-  readonly filters: readonly string[]
-  /** Also those without a topic. */
-  readonly broadcasts: boolean
-  /** So many lines of them may be on their way; undefined: it stops its socket when it wants no more. */
-  readonly window: number | undefined
-}
-
 export type Fields = Readonly<Record<string, unknown>>
 
-/** @throws InvalidCommand if it is no JSON object with a command. */
-export function commandOf(value: unknown): { name: string; fields: Fields } {
-  if (!isObject(value) || typeof value['command'] !== 'string') {
-    throw new InvalidCommand('the received message did not contain a command')
-  }
-  return { name: value['command'], fields: value }
-}
+export const hasCommand = (value: unknown): value is Fields & { readonly command: string } =>
+  isObject(value) && typeof value['command'] === 'string'
 
 /** @throws InvalidCommand */
 export function usernameOf(fields: Fields): string {
@@ -193,10 +180,10 @@ export function cursorsOf({
 }
 
 /** What the client calls its SUBSCRIBE, if it calls it anything. @throws InvalidCommand */
-export function subscribeIdOf({ id }: Fields): { id?: number } {
-  if (id === undefined || id === null) return {}
+export function subscribeIdOf({ id }: Fields): number | undefined {
+  if (id === undefined || id === null) return undefined
   if (!isCount(id)) throw new InvalidCommand('the id of SUBSCRIBE must be a whole number, 0 or more')
-  return { id }
+  return id
 }
 
 /** The device of the user that logs in; empty: the client does not say. @throws InvalidCommand */
@@ -246,14 +233,7 @@ export function activityOf(fields: Fields): Activity {
   return activity
 }
 
-/** @throws InvalidCommand */
-export function idOf(fields: Fields): number {
-  const { id } = fields
-  if (typeof id !== 'number' || !Number.isSafeInteger(id) || id < 1) {
-    throw new InvalidCommand('with the feature ack, each ACTIVITY_MESSAGE carries an id: 1, 2, 3…')
-  }
-  return id
-}
+export const idOf = ({ id }: Fields): number | undefined => (isCount(id) && id > 0 ? id : undefined)
 
 function lineageOf(value: unknown): Lineage | undefined {
   if (value === undefined || value === null) return undefined
@@ -279,7 +259,8 @@ function isLongerThan(text: string, bytes: number): boolean {
   return text.length > bytes || utf8Length(text) > bytes
 }
 
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0
+export const isCount = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && (value as number) >= 0
 
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -1,0 +1,57 @@
+/** What a protocol adapter asks of the broker for a client. */
+import type { LogIndex, ReplayStart } from '@jwp/protocol'
+import type { LoginCredentials, LoginRequest } from './accounts/login-request.js'
+import type { Decoded } from './invalid-command.js'
+
+export interface Message {
+  /** The members of a JSON object in UTF-8, without its braces. */
+  readonly payload: Uint8Array
+  /** Undefined: a broadcast. */
+  readonly topic: string | undefined
+  readonly isRetained: boolean
+}
+
+export type Command =
+  | { readonly type: 'login'; readonly request: LoginRequest }
+  | { readonly type: 'renew'; readonly credentials: Decoded<LoginCredentials> }
+  | { readonly type: 'register'; readonly credentials: Decoded<Omit<LoginCredentials, 'token'>> }
+  | {
+      readonly type: 'change-password'
+      readonly passwords: Decoded<{ readonly next: string; readonly current: string | undefined }>
+    }
+  | {
+      readonly type: 'publish'
+      /** The publisher's sequence number, required with the feature `ack`. */
+      readonly id: number | undefined
+      readonly message: Decoded<Message>
+      /** Credentials that the client repeats with the message. */
+      readonly username?: string | undefined
+      readonly secret?: Decoded<string | undefined>
+    }
+  /** No message will come under this sequence number. */
+  | { readonly type: 'withdraw'; readonly id: number | undefined }
+  | {
+      readonly type: 'subscribe'
+      readonly filters: readonly string[]
+      readonly from?: ReplayStart | undefined
+      /** Repeated in the answers. */
+      readonly id?: number | undefined
+      readonly isDurable?: boolean
+      readonly replaysBroadcasts?: boolean
+    }
+  | { readonly type: 'unsubscribe'; readonly filters: readonly string[] }
+  /** The client has handled everything up to this position. */
+  | {
+      readonly type: 'confirm'
+      readonly index: LogIndex
+      readonly epoch: string | undefined
+      /** Durable filters that are at another position. */
+      readonly cursors?: Decoded<readonly (readonly [filter: string, index: LogIndex, epoch?: unknown])[]>
+    }
+  /** Returns credit to the client's flow-control window. */
+  | { readonly type: 'credit'; readonly count: number }
+  | { readonly type: 'ping'; readonly nonce?: number }
+  /** `impersonate`: the client tries to authenticate as a server. */
+  | { readonly type: 'pong' | 'logout' | 'impersonate' }
+
+export type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type: Type }>

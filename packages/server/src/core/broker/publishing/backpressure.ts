@@ -1,0 +1,51 @@
+/** Stops reading from publishers while replication or storage is slower than they are. */
+import type { ServerOptions } from '../../options.js'
+import type { Log } from '../../replication/log/log.js'
+import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
+import type { Persistence } from '../../replication/storage/persistence.js'
+import type { ClientState } from '../sessions/client-state.js'
+import type { ReadFlow } from '../sessions/read-flow.js'
+
+export interface BackpressureNeeds {
+  readonly queue: Pick<OutboundQueue, 'bytes' | 'size'>
+  readonly readFlow: Pick<ReadFlow, 'countOf' | 'pause' | 'resumeAll'>
+  readonly persistence: Pick<Persistence, 'isBehind'>
+  readonly log: Pick<Log, 'bytes'>
+  readonly options: Pick<ServerOptions, 'limits'>
+}
+
+/** Publishers pause at these sizes of the outbound queue, and resume at half of them. */
+export const queueLimitEntries = 16_384
+const queueLimitBytes = 33_554_432
+
+/** While a server lags, the log may grow to this multiple of the retention, plus this many bytes. */
+const lagFactor = 2
+const lagBytes = 33_554_432
+
+export class Backpressure {
+  readonly #needs: BackpressureNeeds
+
+  constructor(needs: BackpressureNeeds) {
+    this.#needs = needs
+  }
+
+  /** The client has published. */
+  apply(client: ClientState): void {
+    const { queue, readFlow } = this.#needs
+    if (queue.size >= queueLimitEntries || queue.bytes >= queueLimitBytes || this.#isLagging(lagBytes))
+      readFlow.pause(client, 'too-fast')
+  }
+
+  /** End of a turn. */
+  flush(): void {
+    const { queue, readFlow } = this.#needs
+    if (readFlow.countOf('too-fast') === 0) return
+    if (queue.size > queueLimitEntries / 2 || queue.bytes > queueLimitBytes / 2) return
+    if (!this.#isLagging(lagBytes / 2)) readFlow.resumeAll('too-fast')
+  }
+
+  #isLagging(slackBytes: number): boolean {
+    const { persistence, log, options } = this.#needs
+    return persistence.isBehind || log.bytes > lagFactor * options.limits.retentionBytes + slackBytes
+  }
+}

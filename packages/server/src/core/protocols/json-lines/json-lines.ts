@@ -1,0 +1,200 @@
+/** The adapter for JSON lines over TCP, WebSocket and writeUTF: decodes them into the broker's commands. */
+import {
+  isLoopbackHost,
+  linesOneByOne,
+  readClientLine,
+  type ClientLine,
+  type Feature,
+  type Platform,
+} from '@jwp/protocol'
+import type { Clients, Decoder } from '../../broker/clients.js'
+import type { Command, Message } from '../../broker/commands.js'
+import { InvalidCommand, type Decoded } from '../../broker/invalid-command.js'
+import type { ServerInputOf } from '../../inputs.js'
+import type { TurnNews } from '../../turn-news.js'
+import {
+  activityOf,
+  cursorsOf,
+  filtersOf,
+  hasCommand,
+  idOf,
+  isCount,
+  isDurable,
+  newSecretOf,
+  replayStartOf,
+  retainOf,
+  secretOf,
+  subscribeIdOf,
+  topicOf,
+  usernameOf,
+  type Fields,
+} from './command-shapes.js'
+import { credentialsOf, loginRequestOf } from './login-shape.js'
+
+export class JsonLines {
+  readonly #clients: Clients
+  readonly #news: Pick<TurnNews, 'note'>
+  readonly #decode: Decoder<ClientLine>
+
+  constructor(clients: Clients, news: Pick<TurnNews, 'note'>, platform: Platform) {
+    this.#clients = clients
+    this.#news = news
+    this.#decode = (line, features) => decodeLine(line, features, platform)
+  }
+
+  opened(input: ServerInputOf<'client-opened'>): void {
+    const { client, freshToken, remoteHost, addressGroup, isTrusted = false, reachedAt } = input
+    this.#clients.opened({
+      id: client,
+      freshToken,
+      capabilities: {
+        receivesMessages: input.isVisitor !== true,
+        followsRedirects: input.isPinned !== true,
+        readsNumericPorts: input.dialect !== 'write-utf',
+      },
+      addressGroup,
+      isTrusted,
+      reachedAt: remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : reachedAt,
+    })
+  }
+
+  line(input: ServerInputOf<'client-line'>): void {
+    this.#clients.receive(input.client, input, this.#decode)
+  }
+
+  activities({ client, lines }: ServerInputOf<'client-activities'>): void {
+    if (this.#clients.publishBatch(client, lines)) return
+    this.#news.note()
+    for (const line of linesOneByOne(lines)) this.#clients.receive(client, line, this.#decode)
+  }
+}
+
+/** Commands that exist only for clients with a feature. */
+const requiredFeatures = new Map<string, Feature>([
+  ['RENEW', 'renewal'],
+  ['DELIVERED', 'resume'],
+  ['WITHDRAW', 'refusals'],
+  ['SUBSCRIBE', 'topics'],
+  ['UNSUBSCRIBE', 'topics'],
+  ['RECEIVED', 'topics'],
+])
+
+/** @throws InvalidCommand */
+function decodeLine(
+  { value, activity }: ClientLine,
+  features: ReadonlySet<Feature>,
+  platform: Platform,
+): Command {
+  if (!hasCommand(value)) throw new InvalidCommand('the received message did not contain a command')
+  const name = value.command
+  if (name === 'ACTIVITY_MESSAGE') {
+    const message = messageOf(value, activity, features.has('topics'), platform)
+    return {
+      type: 'publish',
+      id: idOf(value),
+      message,
+      username: senderOf(value),
+      secret: attempt(secretOf, value),
+    }
+  }
+  const feature = requiredFeatures.get(name)
+  const command =
+    feature === undefined || features.has(feature) ? controlOf(name, value, features) : undefined
+  if (command !== undefined) return command
+  throw new InvalidCommand(`unknown command ${JSON.stringify(name.slice(0, 64))}`, 'unknown-command')
+}
+
+function controlOf(name: string, fields: Fields, features: ReadonlySet<Feature>): Command | undefined {
+  const { index, epoch, count, nonce } = fields
+  switch (name) {
+    case 'LOGIN':
+      return { type: 'login', request: loginRequestOf(fields) }
+    case 'RENEW':
+      return { type: 'renew', credentials: attempt(credentialsOf, fields) }
+    case 'REGISTER':
+      return { type: 'register', credentials: attempt(accountOf, fields) }
+    case 'PASSWD':
+      return { type: 'change-password', passwords: attempt(passwordsOf, fields) }
+    case 'AUTHENTICATE':
+      return { type: 'impersonate' }
+    case 'LOGOUT':
+    case 'INVALID_MESSAGE':
+      return { type: 'logout' }
+    case 'PING':
+      return features.size > 0 ? { type: 'ping', ...(typeof nonce === 'number' && { nonce }) } : undefined
+    case 'PONG':
+      return features.size > 0 ? { type: 'pong' } : undefined
+    case 'DELIVERED':
+      return {
+        type: 'confirm',
+        index: isCount(index) ? index : Infinity,
+        epoch: typeof epoch === 'string' ? epoch : undefined,
+        cursors: features.has('cursors') ? attempt(cursorsOf, fields) : [],
+      }
+    case 'WITHDRAW':
+      return { type: 'withdraw', id: idOf(fields) }
+    case 'SUBSCRIBE':
+      return {
+        type: 'subscribe',
+        filters: filtersOf(fields['filters'], 'filters'),
+        from: replayStartOf(fields),
+        id: subscribeIdOf(fields),
+        isDurable: isDurable(fields),
+        replaysBroadcasts: fields['broadcasts'] === true,
+      }
+    case 'UNSUBSCRIBE':
+      return { type: 'unsubscribe', filters: filtersOf(fields['filters'], 'filters') }
+    case 'RECEIVED':
+      return { type: 'credit', count: isCount(count) ? count : 0 }
+    default:
+      return undefined
+  }
+}
+
+/** Without the feature `topics`, the fields `topic` and `retain` are ignored. */
+function messageOf(
+  fields: Fields,
+  activity: Uint8Array | undefined,
+  hasTopics: boolean,
+  platform: Platform,
+): Decoded<Message> {
+  try {
+    const topic = hasTopics ? topicOf(fields) : undefined
+    const isRetained = hasTopics && retainOf(fields)
+    return { payload: activity ?? payloadOf(fields, platform), topic, isRetained }
+  } catch (error) {
+    return asInvalid(error)
+  }
+}
+
+/** Of an activity that came without its bytes. */
+function payloadOf(fields: Fields, platform: Platform): Uint8Array {
+  const read = readClientLine(platform.encodeUtf8(JSON.stringify({ activity: activityOf(fields) })), platform)
+  return read.ok && read.line.activity !== undefined ? read.line.activity : new Uint8Array()
+}
+
+/** A name of another type becomes the empty one, which no user has. */
+const senderOf = ({ username }: Fields): string | undefined =>
+  username === undefined || username === null ? undefined : typeof username === 'string' ? username : ''
+
+const accountOf = (fields: Fields): { username: string; secret: string | undefined } => ({
+  username: usernameOf(fields),
+  secret: secretOf(fields),
+})
+const passwordsOf = (fields: Fields): { next: string; current: string | undefined } => ({
+  next: newSecretOf(fields),
+  current: secretOf(fields),
+})
+
+function attempt<Value>(decode: (fields: Fields) => Value, fields: Fields): Decoded<Value> {
+  try {
+    return decode(fields)
+  } catch (error) {
+    return asInvalid(error)
+  }
+}
+
+function asInvalid(error: unknown): InvalidCommand {
+  if (error instanceof InvalidCommand) return error
+  throw error
+}
