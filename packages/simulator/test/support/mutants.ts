@@ -605,8 +605,8 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'changes of accounts that a snapshot lacks are not said again',
-    file: 'server/dist/core/replication/log/snapshot-install.js',
-    from: 'onMissing(change);',
+    file: 'server/dist/core/broker/tables.js',
+    from: 'accountChanges.sayAgain(change);',
     to: '{}',
     in: 'people',
   },
