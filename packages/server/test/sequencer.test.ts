@@ -9,7 +9,7 @@ import {
   type LogRun,
   type PendingEntry,
 } from '@jwp/protocol'
-import { Calendar } from '#dist/core/replication/log/wall-clock.js'
+import { WallClock } from '#dist/core/replication/log/wall-clock.js'
 import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
 import { Sequencer } from '#dist/core/replication/log/sequencer.js'
 import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
@@ -38,7 +38,7 @@ class Bench extends Ground {
   /** Up to where what a client waits for may have been placed, and whether all of it was. */
   readonly placed: (readonly [number, boolean])[] = []
   readonly clocks = new ClockChoice(clock)
-  readonly calendar = new Calendar({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })
+  readonly calendar = new WallClock({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })
   readonly sequencer = new Sequencer({
     ...{ time: this.time, timers: this.timers, role: this.role, log: this.log, queue: this.queue },
     ...{ calendar: this.calendar, clocks: this.clocks, persistence: this.persistence, outbox: this.outbox },

@@ -1,4 +1,4 @@
-/** What operators watch beside the status of a server: what waits, which peers are slow, what was missed. */
+/** Metrics that complement a server's status: queues, slow peers and missed messages. */
 import type { Gaps } from './broker/delivery/gaps.js'
 import type { StreamWriter } from './broker/delivery/stream-writer.js'
 import type { Streams } from './broker/delivery/streams.js'
@@ -28,38 +28,38 @@ export interface FiguresNeeds {
 }
 
 export interface ServerFigures {
-  /** Messages of clients since the start: in from them… */
+  /** Messages received from clients since startup. */
   readonly activitiesIn: number
-  /** …and out to them, one for each client that gets it. */
+  /** Messages delivered since startup, counted per recipient. */
   readonly activitiesOut: number
   /** Clients whose sockets or windows are full: they read the log at their own pace. */
   readonly blockedClients: number
-  /** Clients that are not read, since the network is slower than its publishers. */
+  /** Publishers under backpressure, because the cluster cannot keep up. */
   readonly slowedPublishers: number
   /** Links to other servers whose send buffers are full. */
   readonly blockedLinks: number
-  /** Entries without a log position, of this server and of all servers below. */
+  /** Entries without a log index, from this server and its subtree. */
   readonly queueEntries: number
   readonly queueBytes: number
-  /** Given to the disk and not yet confirmed, in bytes. */
+  /** Submitted to the disk and not yet confirmed. */
   readonly unstoredBytes: number
-  /** Clients that got a GAP since the start because the retention has passed them by. */
+  /** GAP notices sent since startup, to clients that fell behind the retention. */
   readonly gapsSent: number
   /** @deprecated Use `gapsSent`. */
   readonly gapsTold: number
-  /** What those clients missed, all together. */
+  /** Total messages that those clients missed. */
   readonly activitiesMissed: number
-  /** Clients sent on to a server with fewer: at their login… */
+  /** Clients redirected to a less loaded server at login. */
   readonly redirectedClients: number
-  /** …and later, when servers came or went. */
+  /** Clients moved later, when servers joined or left. */
   readonly movedClients: number
-  /** Clients that may log in and wait until there is a place for them, here or elsewhere. */
+  /** Authenticated clients waiting for a connection slot, here or elsewhere. */
   readonly waitingClients: number
-  /** Servers that we are starting now. */
+  /** Servers that this one is starting. */
   readonly startingServers: number
-  /** Users and devices of which the log remembers how far they have received it. */
+  /** Users and devices whose delivery position is recorded in the log. */
   readonly presenceRows: number
-  /** Topics with a retained activity, and what these take. */
+  /** Topics with a retained activity, and their total size. */
   readonly retainedTopics: number
   readonly retainedBytes: number
 }

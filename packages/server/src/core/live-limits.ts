@@ -1,6 +1,6 @@
 /**
- * Limits that may change while the server runs: those that are looked at each time that they matter. All others hold
- * from one start to the next; some must be the same at all servers.
+ * Limits that can change at runtime, because they are read on each use. All others are fixed until a restart, and some
+ * must be the same on all servers.
  */
 import type { GrowthOptions, Limits, ServerOptions } from './options.js'
 
@@ -12,7 +12,7 @@ type Mutable<Type> = { -readonly [Name in keyof Type]: Type[Name] }
 export class LimitsInForce {
   readonly #limits: Mutable<Limits>
   readonly #growth: Mutable<GrowthOptions>
-  /** With limits that follow `change`. */
+  /** Its limits reflect `change`. */
   readonly options: ServerOptions
 
   constructor(given: ServerOptions) {

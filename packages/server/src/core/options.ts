@@ -1,4 +1,4 @@
-/** What a server's core is given at its start. */
+/** The startup options of a server's core. */
 import type { Address, ClockAddresses } from '@jwp/protocol'
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection, type CoreSection } from '@jwp/protocol/options'
@@ -6,20 +6,20 @@ import type { StoredState } from './replication/storage/store-change.js'
 import { serverOptions, type ServerOptionValues } from './server-options.js'
 
 export interface ServerOptions {
-  /** This server, and where others reach it. */
+  /** This server's name and advertised address. */
   readonly self: Address
-  /** A new text for every start of this server. */
+  /** Unique to each start of this server. */
   readonly incarnation: string
-  /** The server to join (`-rh`, `-rp`, `-s`). Undefined: found a tree at once. */
+  /** The server to join (`-rh`, `-rp`, `-s`). Undefined: become root at once. */
   readonly remote: Address | undefined
   /**
-   * Remembered from the run before, newest first. With `disk` they are the same network; without, they are asked only
-   * when `remote` is gone.
+   * Contacts from the previous run, newest first. With `disk` they belong to the same cluster; without it, they are
+   * polled only when `remote` is gone.
    */
   readonly contacts: readonly Address[]
   /**
-   * What the run before has stored (`--data`); `{}` at the first start. Undefined: nothing outlives the process, and
-   * no `store` effects are made.
+   * State stored by the previous run (`--data`); `{}` at the first start. Undefined: no persistence, and no `store`
+   * effects.
    */
   readonly disk?: { readonly restored?: StoredState } | undefined
   /** Used while we are root; a child learns its root's. */
@@ -27,134 +27,125 @@ export interface ServerOptions {
   /** Seeds jitter, so that a simulated run can be replayed. */
   readonly seed: number
   /**
-   * Sends clients to servers that have fewer: at their login, and when servers join or leave (default: true). False:
-   * this server moves no client; it still announces how many it has, and others may send theirs here.
+   * Redirects clients to less loaded servers at login, and when servers join or leave (default: true). If false, this
+   * server moves no clients, but still announces its load and may receive clients from others.
    */
   readonly balance?: boolean | undefined
   /**
-   * Accounts are kept outside of the network: who is not registered in the log is asked for there, and nobody registers any
-   * more. The same for all servers. Default: the network keeps its own.
+   * External authentication: users not registered in the log are checked externally, and registration is disabled. Must
+   * be the same on all servers. Default: built-in accounts.
    */
   readonly outsideAccounts?: boolean | undefined
   readonly timing: Timing
   readonly limits: Limits
-  /** How many clients are served here, and what happens when all servers are full. Default: any number. */
+  /** Client limit and autoscaling. Default: unlimited. */
   readonly growth?: GrowthOptions | undefined
-  /** As if this software spoke no newer level than this (`levels.ts`): for simulated upgrades. */
+  /** Caps the supported feature level (`levels.ts`), for simulated upgrades. */
   readonly newestLevel?: number | undefined
 }
 
 export interface GrowthOptions {
   /**
-   * Most clients that are logged in here at once (`--max-clients`); others are sent to servers that have room. Undefined:
-   * any number. Raise: fewer servers, each with more to do. Lower: more servers, each with a copy of the log.
+   * Maximum clients logged in here (`--max-clients`); further ones are redirected. Undefined: unlimited. Raise: fewer,
+   * busier servers. Lower: more servers, each with a copy of the log.
    */
   readonly maxClients?: number | undefined
   /**
-   * When all servers are full, start another one (`--autoscale`), as long as the whole network has fewer servers than
-   * this (`--autoscale-max`). Undefined: none is started. Raise: more clients get in. Lower: less to pay for.
+   * When all servers are full, start another (`--autoscale`) while the cluster has fewer than this (`--autoscale-max`).
+   * Undefined: no autoscaling. Raise: more capacity. Lower: less cost.
    */
   readonly maxServers?: number | undefined
   /**
-   * We were started by such a server, and leave in order when we have not been needed for so long (`--end-when-idle`).
-   * Undefined: we stay. Raise: less coming and going. Lower: idle servers cost less.
+   * An autoscaled server shuts down gracefully after being idle for this long (`--end-when-idle`). Undefined: never.
+   * Raise: less churn. Lower: idle servers cost less.
    */
   readonly endWhenIdleMs?: number | undefined
 }
 
-/** Of these, `server-options.ts` has what users may say; the rest is below. */
+/** The user-configurable timings are in `server-options.ts`; these are internal. */
 export interface Timing extends CoreSection<ServerOptionValues, 'timing'> {
   /**
-   * Least time to wait for the answer to one attach or poll; grows with measured latency and depth. Raise: one order
-   * holds through longer partitions. Lower: a silently lost root is replaced sooner, after the silence limit and two of
-   * these: 1.8 s by default.
+   * Minimum timeout for a join or poll; grows with measured latency and depth. Raise: one order survives longer
+   * partitions. Lower: a silently failed root is replaced sooner, after the heartbeat timeout plus twice this: 1.8 s by
+   * default.
    */
   readonly attachTimeoutMs: number
-  /** A core orphan waits at least this long for contacts whose connection does not open. */
+  /** An orphaned heir waits at least this long for contacts whose connection does not open. */
   readonly pollMinMs: number
   /**
-   * After the first server that would take us, how long a nearer ancestor that is connected may still answer. Its
-   * answer walks further up than that of the root, so a busy machine needs more than the network. Raise: the tree
-   * keeps its shape under load. Lower: an ancestor that hangs costs less.
+   * How long to wait for a nearer, connected ancestor after the first `rooted` answer. Its check takes more hops than
+   * the root's, so on a busy machine this must exceed the network latency. Raise: the tree keeps its shape under load.
+   * Lower: a hung ancestor delays healing less.
    */
   readonly nearerAncestorMs: number
-  /** Between two polls, times 0.5 to 1.5. Lower: heals sooner, asks more. */
+  /** Pause between polls, ±50%. Lower: faster healing, more requests. */
   readonly retryMs: number
-  /**
-   * Before an orphan that cannot account for all known servers founds its own tree; grows with latency up to five
-   * times this.
-   */
+  /** How long an orphan that cannot account for all known servers waits to become root; up to 5× with latency. */
   readonly graceMs: number
-  /** A server with an empty log and a configured parent founds a tree only after this and `graceMs`. */
+  /** A server with an empty log and a configured parent becomes root only after this plus `graceMs`. */
   readonly freshAloneMs: number
   /**
-   * A server without a log asks the servers that it remembers when its configured parent has not answered for this
-   * long. Raise: servers that are started all at once get the parents that they were given. Lower: a server whose
-   * parent is gone for good joins sooner.
+   * A server without a log polls its stored contacts once its configured parent has been silent for this long. Raise:
+   * servers started together get their configured parents. Lower: a server whose parent is permanently gone joins
+   * sooner.
    */
   readonly rememberedAfterMs: number
   /**
-   * A server with a configured parent founds no tree while that address takes connections and what answers there is
-   * in a tree. If nothing that speaks JWP answers for this long, it reports that and continues as if no server were
-   * there. Raise: a parent that hangs is waited for longer. Lower: a parent that is only slow may be left behind.
+   * A server does not become root while its configured parent accepts connections and may be in a tree. After this long
+   * without a JWP response, it reports that and continues as if the parent were down. Raise: a hung parent is waited
+   * for longer. Lower: a merely slow parent may be abandoned.
    */
   readonly configuredParentSilenceMs: number
-  /** A root looks for other trees this often, times 0.5 to 1.5. */
+  /** Interval at which a root probes for other trees, ±50%. */
   readonly probeEveryMs: number
-  /** A clock silent for this long is gone: hybrid time takes over, and we keep asking. */
+  /** After this timeout the root falls back to hybrid time, and keeps retrying the clock. */
   readonly clockTimeoutMs: number
-  /** Reports up and marks down are batched for this long at least; grows with the size of the tree. */
+  /** Minimum batching interval for membership reports and stable index updates; grows with the size of the tree. */
   readonly reportEveryMs: number
   /** An in-sync child whose ACK lags longer leaves the heirs until it has caught up. */
   readonly coreLagLimitMs: number
-  /** A server that leaves waits at most this long for its entries to be held elsewhere. */
+  /** How long a graceful shutdown waits at most for its entries to be replicated. */
   readonly leaveWaitMs: number
   /**
-   * While activities come, a server says in the log how far its users have got it, this often and 5 ms per server later.
-   * Raise: fewer entries. Lower: less comes twice to plain clients when their server is killed.
+   * Under traffic, a server logs its users' delivery positions at this interval plus 5 ms per server. Raise: fewer
+   * entries. Lower: plain clients get fewer duplicates when their server is killed.
    */
   readonly confirmEveryMs: number
   /**
-   * So long after a server was lost the root starts a membership sweep. Raise: servers that only change their parent
-   * are not declared gone. Lower: the users of a dead server are known to be gone sooner.
+   * Delay between the loss of a server and the root's membership sweep. Raise: servers that only change their parent
+   * are not declared gone. Lower: a dead server's users go offline sooner.
    */
   readonly rollCallAfterMs: number
   /**
-   * A user who was sent to another server counts as online on the way there, for so long; then it counts as gone.
-   * Raise: longer lines and slower logins are tolerated. Lower: a user who does not arrive is offline sooner.
+   * How long a redirected user stays online while reconnecting. Raise: tolerates higher latency and slower logins.
+   * Lower: a user who never arrives goes offline sooner.
    */
   readonly movedWithinMs: number
-  /** A login or registration that the network has not decided by then is answered with words. */
+  /** A login or registration that is still undecided after this timeout is rejected with an error. */
   readonly decideWithinMs: number
-  /** A server that was started and is not in the tree after so long is given up. Above what the slowest start takes. */
+  /** Timeout for an autoscaled server to join the tree. Must exceed the slowest startup. */
   readonly startWithinMs: number
-  /** After a server could not be started, askers get the reason for so long, before the next try. */
+  /** Backoff after a server fails to start; meanwhile requesters get the failure's reason. */
   readonly startPauseMs: number
 }
 
-/** Of these, `server-options.ts` has what users may say; the rest is below. */
+/** The user-configurable limits are in `server-options.ts`; these are internal. */
 export interface Limits extends CoreSection<ServerOptionValues, 'limits'> {
-  /**
-   * Entries that one LOG or UP carries, at most 4,096: more than that no peer accepts. Lower: shorter frames, and more
-   * of them for the same load.
-   */
+  /** Entries per LOG or UP; peers reject more than 4,096. Lower: shorter but more frames. */
   readonly batchEntries: number
-  /**
-   * Rows that one part of a SNAPSHOT carries, at most 4,096: no peer accepts more. Lower: shorter turns for the
-   * sender and the receiver, and more of them.
-   */
+  /** Rows per SNAPSHOT part; peers reject more than 4,096. Lower: shorter but more turns on both sides. */
   readonly snapshotRows: number
   /**
-   * Logins and registrations from one address that may be undecided at once. Raise: one address can delay all other
-   * logins more. Lower: a room that logs in together is told to try again.
+   * Concurrent pending logins and registrations per address. Raise: one address can delay other logins more. Lower:
+   * many users behind one address may be told to retry.
    */
   readonly decidingPerAddress: number
 }
 
-/** Reports go with announcements, and never all the time. */
+/** Reports follow the announcement interval, which must not be zero here. */
 export const reportEveryMsFor = (syncEveryMs: number): number => Math.max(1, syncEveryMs)
 
-/** Set for one room or a handful of machines; the simulator brings its own. */
+/** Tuned for a LAN or a few machines; the simulator supplies its own. */
 export const defaultTiming: Timing = {
   ...coreSection(serverOptions, 'timing', {}),
   attachTimeoutMs: 400,
@@ -172,7 +163,7 @@ export const defaultTiming: Timing = {
   leaveWaitMs: 2_000,
   confirmEveryMs: 1_000,
   rollCallAfterMs: 500,
-  // As long as a login may take.
+  // The login timeout.
   movedWithinMs: 10_000,
   decideWithinMs: 10_000,
   startWithinMs: 30_000,
@@ -183,6 +174,6 @@ export const defaultLimits: Limits = {
   ...coreSection(serverOptions, 'limits', {}),
   batchEntries: maxBatchEntries,
   snapshotRows: maxSnapshotRows,
-  // Half of the secrets that may wait to be hashed.
+  // Half of the password hashing queue.
   decidingPerAddress: 128,
 }

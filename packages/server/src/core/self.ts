@@ -3,7 +3,7 @@ import { asPublisherId, type Address, type PublisherId, type ServerId } from '@j
 
 export class Self {
   readonly id: ServerId
-  /** The name under which this server publishes entries of its own. */
+  /** The publisher id of this server's own entries. */
   readonly publisher: PublisherId
   #address: Address
 
@@ -17,7 +17,7 @@ export class Self {
     return this.#address
   }
 
-  /** A parent sees this server under another host than the one it was given. */
+  /** Adopts the host under which the parent sees this server. */
   seenAs(host: string): void {
     this.#address = { ...this.#address, host }
   }

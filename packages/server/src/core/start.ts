@@ -1,4 +1,4 @@
-/** The first thing that a server does: it looks for a network that it belongs to, or founds one. */
+/** Startup: searches for this server's cluster, or starts a new one. */
 import type { Log } from './replication/log/log.js'
 import type { ServerOptions } from './options.js'
 import type { Outbox } from './outbox.js'
@@ -27,12 +27,12 @@ export class Start {
   begin(): void {
     const { options, log, deadpool, search, founding, turn, outbox } = this.#needs
     turn.begin()
-    // A server that has been in a network looks for it, even if it founded it: others may have continued without it.
+    // A former member searches for its cluster even if it was the root: the others may have continued without it.
     const known = deadpool.candidates().length
     const hasNetwork = options.remote === undefined && log.last > 0 && known > 0
     if (hasNetwork) outbox.report({ event: 'asking-remembered', count: known, named: undefined })
     if (hasNetwork || options.remote !== undefined) return search.begin({ left: undefined })
-    // Not even as a root that looks for others: two networks must not become one since their servers met in the past.
+    // Do not even probe them as root: two clusters must not merge just because their servers once met.
     if (deadpool.hasRemembered) {
       outbox.report({ event: 'remembered-left-alone', count: options.contacts.length })
       deadpool.forgetRemembered()

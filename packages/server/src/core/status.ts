@@ -15,7 +15,7 @@ import type {
 import { serverProtocolVersions, softwareVersion } from '@jwp/protocol'
 import type { Member } from './broker/sessions/client-state.js'
 import type { Sessions } from './broker/sessions/sessions.js'
-import type { Calendar } from './replication/log/wall-clock.js'
+import type { WallClock } from './replication/log/wall-clock.js'
 import type { ClockChoice } from './replication/log/clock-choice.js'
 import type { Commit } from './replication/log/commit.js'
 import type { InSyncChildren } from './replication/log/in-sync-children.js'
@@ -41,16 +41,16 @@ import type { SpokenLevels } from './replication/tree/spoken-levels.js'
 import type { Topology } from './replication/tree/topology.js'
 import type { Timed } from './turn.js'
 
-/** Everything a checker needs, and nothing that it could break. */
+/** A read-only view of the state for checkers. */
 export interface Inspection {
   readonly role: ServerStatus['role']
   readonly parent: ServerId | undefined
   readonly childIds: readonly ServerId[]
   /** Links to the root. */
   readonly depth: number
-  /** All that it keeps of other servers: ids and addresses. */
+  /** Every id and address that it holds of other servers. */
   readonly acquaintances: () => unknown
-  /** Servers that it would ask, beyond path, heirs and its configured parent. */
+  /** Servers that it would poll, besides its path, heirs and configured parent. */
   readonly contacts: () => readonly Address[]
   readonly lineage: Lineage
   /** The log is dropped up to here. */
@@ -60,30 +60,30 @@ export interface Inspection {
   readonly applied: LogIndex
   readonly everywhere: LogIndex
   readonly pendingCount: number
-  /** Where the times of new entries come from, as far as this is the root. */
+  /** The source of new timestamps, if this is the root. */
   readonly clockMode: 'clock' | 'hybrid'
-  /** Clients with room here, and those that wait for room. */
+  /** Connection slots in use, and clients waiting for one. */
   readonly places: { readonly taken: number; readonly waiting: number }
   readonly knowsUser: (username: string) => boolean
   readonly user: Directory['find']
-  /** What was changed of accounts. */
+  /** Account changes. */
   readonly accounts: () => readonly AccountRow[]
-  /** Who is logged in here. */
+  /** Clients logged in here. */
   readonly members: () => readonly Member[]
   readonly entryAt: (index: LogIndex) => LogEntry | undefined
-  /** Where users are connected, as of what is applied. */
+  /** Where users are connected, as of the applied index. */
   readonly presence: () => PresenceTable
-  /** The number under which the log knows the connection of this user. */
+  /** The number that identifies this client's connection in the log. */
   readonly numberOf: (client: ClientId) => number | undefined
-  /** Who may publish and read what, as of what is applied. */
+  /** The ACLs, as of the applied index. */
   readonly access: () => readonly AccessRow[]
-  /** Of the network: as it has heard of it, and as of what is applied. */
+  /** The cluster's feature level: the highest seen, and as of the applied index. */
   readonly levels: () => { readonly now: number; readonly inLog: number }
-  /** The pieces that do something when a time has come. */
+  /** The components with timers. */
   readonly timed: readonly Timed[]
-  /** Entries that can still be undone in that table. */
+  /** Undo steps held by the presence table. */
   readonly presenceSteps: number
-  /** What it has heard of others' clients. */
+  /** Known client counts of other servers. */
   readonly loads: () => { readonly totals: LoadTotals; readonly known: readonly ServerLoad[] }
 }
 
@@ -108,7 +108,7 @@ export interface StatusNeeds {
   readonly sessions: Sessions
   readonly sequencer: Sequencer
   readonly clocks: ClockChoice
-  readonly calendar: Calendar
+  readonly calendar: WallClock
   readonly links: LinkTable
   readonly lastSearch: LastSearch
   readonly spokenLevels: SpokenLevels

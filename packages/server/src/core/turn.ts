@@ -1,6 +1,6 @@
 /**
- * One turn: inputs are handled one by one, and then the turn ends. What came in during the turn leaves in one piece per
- * receiver, in the order of the steps below.
+ * One turn: inputs are handled one by one, then `end` runs. The turn's output leaves as one batch per receiver, in the
+ * order of the steps below.
  */
 import type { Housekeeping } from './broker/housekeeping.js'
 import type { Acknowledgements } from './broker/publishing/acknowledgements.js'
@@ -24,24 +24,24 @@ import type { TurnNews } from './turn-news.js'
 import type { TurnTime } from './turn-time.js'
 import type { Tracing } from './broker/monitoring/tracing.js'
 
-/** A turn must stay short, or heartbeats wait behind it and neighbours take a busy server for a dead one. */
+/** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy server for a dead one. */
 const maxAppliedPerTurn = 8_192
 
-/** A piece that does something by itself when a time has come. */
+/** A component with timers. */
 export interface Timed {
   tick?(): void
-  /** When it wants to be called next; undefined: only when something comes in. */
+  /** When to call `tick` next; undefined: no timer is pending. */
   nextDeadlineMs?(): number | undefined
 }
 
 export interface TurnNeeds {
   readonly time: TurnTime
   readonly news: Pick<TurnNews, 'note' | 'has' | 'hasTraffic' | 'clear'>
-  /** Heartbeats and silence: all that happens in an idle network. */
+  /** Heartbeats and their timeouts: the only work in an idle cluster. */
   readonly linkRouter: Pick<LinkRouter, 'tick' | 'nextDeadlineMs'>
-  /** All others, in the order in which they are called. */
+  /** All other timed components, in call order. */
   readonly timed: readonly Timed[]
-  /** Those of them whose deadlines traffic can bring forward. The simulator tells when one is missing. */
+  /** The subset whose deadlines traffic can bring forward. The simulator detects omissions. */
   readonly timedByTraffic: readonly Timed[]
   readonly housekeeping: Pick<Housekeeping, 'beforeTraffic' | 'afterTraffic' | 'hasMore' | 'areAtRest'>
   readonly log: Pick<Log, 'runsBetween'>
@@ -65,19 +65,19 @@ export interface TurnNeeds {
 
 export class Turn {
   readonly #needs: TurnNeeds
-  /** More is ready than one turn may do: another one is wanted at once. */
+  /** Work remains beyond one turn's limits, so another turn is needed at once. */
   #wantsAnother = false
   readonly #timedByNews: readonly Timed[]
-  /** When the first of those wants to be called, as of the last whole turn. */
+  /** The earliest deadline in `#timedByNews`, as of the last full turn. */
   #housekeepingDueMs = Infinity
-  /** The same of the others, as of the last turn that brought anything. */
+  /** The earliest deadline in `timedByTraffic`, as of the last non-idle turn. */
   #trafficDueMs = Infinity
-  /** As of the last whole turn, traffic alone gives the housekeeping nothing to do. */
+  /** As of the last full turn, traffic alone needs no housekeeping. */
   #isAtRest = false
 
   constructor(needs: TurnNeeds) {
     this.#needs = needs
-    this.#timedByNews = needs.timed.filter((piece) => !needs.timedByTraffic.includes(piece))
+    this.#timedByNews = needs.timed.filter((component) => !needs.timedByTraffic.includes(component))
   }
 
   /** For checkers. */
@@ -85,7 +85,7 @@ export class Turn {
     return this.#needs.timed
   }
 
-  /** Before the first turn: what the run before has committed is applied again. */
+  /** Before the first turn: replays the entries that the previous run committed. */
   begin(): void {
     const { commit } = this.#needs
     while (commit.applied < commit.index) this.#applyCommitted()
@@ -96,7 +96,7 @@ export class Turn {
     linkRouter.tick()
     if (!news.has && time.nowMs < this.#othersDeadlineMs()) return
     news.note()
-    for (const piece of timed) piece.tick?.()
+    for (const component of timed) component.tick?.()
   }
 
   nextDeadlineMs(): number | undefined {
@@ -117,62 +117,62 @@ export class Turn {
   end(): void {
     const { time, news, timed, timedByTraffic, retention, housekeeping, catchingUp } = this.#needs
     const { membership, acknowledgements, persistence, leaving } = this.#needs
-    let isWhole = news.has
-    if (!isWhole && retention.isDue) {
-      // Once in a while: what looks at something now and then has no deadline for it.
-      for (const piece of timed) piece.tick?.()
-      isWhole = true
+    let isFull = news.has
+    if (!isFull && retention.isDue) {
+      // Periodic checks have no deadlines of their own, and run here.
+      for (const component of timed) component.tick?.()
+      isFull = true
     }
-    if (!isWhole && !news.hasTraffic && !this.#wantsAnother) {
-      // How long an orphan waits follows the latencies that heartbeats measure.
+    if (!isFull && !news.hasTraffic && !this.#wantsAnother) {
+      // An orphan's timeouts depend on the latencies that heartbeats measure.
       if (!this.#isAtRest) this.#housekeepingDueMs = earliestOf(this.#timedByNews)
       return
     }
-    isWhole ||= !this.#isAtRest || time.nowMs >= this.#housekeepingDueMs
+    isFull ||= !this.#isAtRest || time.nowMs >= this.#housekeepingDueMs
     news.clear()
-    if (isWhole) housekeeping.beforeTraffic()
+    if (isFull) housekeeping.beforeTraffic()
     const hasAppliedNews = this.#carryTraffic()
-    isWhole ||= hasAppliedNews || news.has
-    if (isWhole) {
-      // Clients that waited for the log may come in.
+    isFull ||= hasAppliedNews || news.has
+    if (isFull) {
+      // Admits clients that were waiting for the log to catch up.
       catchingUp.advance()
       retention.tick()
     }
-    // What others are sent describes the state at the end of the turn.
+    // Reports must describe the state at the end of the turn.
     membership.tick()
-    // At a root that may have moved the stable index, and no other turn need follow.
+    // At a root, that may have advanced the stable index, and there may be no further turn.
     acknowledgements.flush()
-    if (isWhole) housekeeping.afterTraffic()
-    // What the steps above have changed is stored with this turn, not with the next.
+    if (isFull) housekeeping.afterTraffic()
+    // Persists the changes from the steps above in this turn rather than the next.
     persistence.collect()
-    if (isWhole) {
-      // Last: gone only if really everything is safe.
+    if (isFull) {
+      // Last, so that a shutdown completes only when everything is safe.
       leaving.advance()
       this.#isAtRest = housekeeping.areAtRest && !catchingUp.isWaiting
       this.#housekeepingDueMs = earliestOf(this.#timedByNews)
     }
     this.#trafficDueMs = earliestOf(timedByTraffic)
-    this.#wantsAnother = this.#hasMoreTraffic() || (isWhole && housekeeping.hasMore)
+    this.#wantsAnother = this.#hasMoreTraffic() || (isFull && housekeeping.hasMore)
   }
 
   /** @returns whether anything but activities was applied */
   #carryTraffic(): boolean {
     const { sequencer, commit, uplink, intake, downlink, persistence } = this.#needs
     const { fanOut, acknowledgements, backpressure, tracing } = this.#needs
-    // What our clients have published becomes runs: at a root it is ready for its places then, elsewhere to go up.
+    // Coalesces local publishes into runs, for sequencing at a root and for forwarding elsewhere.
     uplink.takePublished()
-    // A root gives indexes to all that came in, before anything of this turn leaves: one request to the clock for all.
+    // A root sequences all input before any output leaves, so one clock request covers it all.
     sequencer.order()
     // Before HELD and ACK, which wait for this turn's change to be on the disk.
     persistence.collect()
     uplink.flush()
     intake.acknowledge()
-    // After this turn's acknowledgements of the children have come in, and what is ordered now is in the log.
+    // After this turn's ACKs have been handled and its new entries appended.
     commit.advance()
     const hasAppliedNews = this.#applyCommitted()
-    // With the commit index of this turn, so that children deliver as early as we do.
+    // Carries this turn's commit index, so that children deliver as early as we do.
     downlink.flush()
-    // Clients hear of what is applied first, and then what has become of their own messages.
+    // Clients get deliveries first, then the acknowledgements of their own messages.
     fanOut.flush()
     acknowledgements.flush()
     tracing.look()
@@ -184,7 +184,7 @@ export class Turn {
   #hasMoreTraffic(): boolean {
     const { queue, downlink, fanOut, sequencer, commit } = this.#needs
     return (
-      // What was applied, or a client that left, may have published: too late to be ordered, or to go up, in this turn.
+      // Applying an entry or closing a client may have published too late for this turn.
       queue.hasPublished ||
       downlink.hasMore ||
       fanOut.hasMore ||
@@ -212,11 +212,11 @@ export class Turn {
   }
 }
 
-/** `Infinity`: none of them wants to be called. */
-function earliestOf(pieces: readonly Timed[]): number {
+/** `Infinity` if none has a deadline. */
+function earliestOf(components: readonly Timed[]): number {
   let nextMs = Infinity
-  for (let k = 0; k < pieces.length; k++) {
-    const wantedMs = pieces[k]!.nextDeadlineMs?.()
+  for (let k = 0; k < components.length; k++) {
+    const wantedMs = components[k]!.nextDeadlineMs?.()
     if (wantedMs !== undefined && wantedMs < nextMs) nextMs = wantedMs
   }
   return nextMs

@@ -53,7 +53,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'what is cut from the log does not wait again',
     file: 'server/dist/core/replication/log/truncation.js',
-    from: 'return this.#pendAgain(removed);',
+    from: 'return this.#requeue(removed);',
     to: 'return [];',
     in: 'all',
   },
@@ -95,8 +95,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a clock that says nothing is asked over the same connection for ever',
     file: 'server/dist/core/replication/log/sequencer.js',
-    from: 'clocks.isSilent ? { ...question, anew: true } : question',
-    to: 'question',
+    from: 'clocks.isSilent ? { ...request, anew: true } : request',
+    to: 'request',
     in: 'all',
   },
   {
@@ -529,7 +529,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a server that is being drained keeps its children',
     file: 'server/dist/core/replication/tree/handing-on.js',
-    from: 'this.#sendAway(deadpool.path[0]?.address);',
+    from: 'this.#releaseChildren(deadpool.path[0]?.address);',
     to: '{}',
     in: 'processes',
   },

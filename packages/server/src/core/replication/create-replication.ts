@@ -24,7 +24,7 @@ import { StabilityDemand } from './log/stability-demand.js'
 import { StableIndex } from './log/stable-index.js'
 import { Truncation } from './log/truncation.js'
 import { Uplink } from './log/uplink.js'
-import { Calendar } from './log/wall-clock.js'
+import { WallClock } from './log/wall-clock.js'
 import { Persistence } from './storage/persistence.js'
 import { AloneCheck } from './tree/alone-check.js'
 import { Attachment } from './tree/attachment.js'
@@ -112,7 +112,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const log = new Log(platform)
   const queue = new OutboundQueue()
   const clocks = new ClockChoice(options.clock)
-  const calendar = new Calendar({ ...shared, log })
+  const calendar = new WallClock({ ...shared, log })
   const networkLevel = new NetworkLevel({ platform })
   const spokenLevels = new SpokenLevels({ ...shared, role, children, networkLevel })
   const tree = { role, terms, links, children, deadpool, timers, retry }

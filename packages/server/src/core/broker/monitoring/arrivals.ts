@@ -1,31 +1,31 @@
-/** When messages came to this server, before they had a place in the log: the last few that are traced. */
+/** Arrival times of recent traced messages, recorded before they have a log index. */
 import type { EntryRun, PublisherId } from '@jwp/protocol'
 
-/** Runs that are remembered. Raise: a message that has waited longer for its place is still known to have come. */
-const mostRuns = 8_192
+/** Raise: a message that waits longer for its log index still has a known arrival time. */
+const maxRuns = 8_192
 
 export interface Arrival {
   readonly atMs: number
   readonly from: 'client' | 'server'
 }
 
-interface RunThatCame extends Arrival {
+interface ArrivedRun extends Arrival {
   readonly publisher: PublisherId
   readonly firstN: number
   readonly lastN: number
 }
 
 export class Arrivals {
-  /** From `#next` on the oldest, once it is full. */
-  #runs: RunThatCame[] = []
+  /** A ring buffer; once it is full, `#next` is the oldest slot. */
+  #runs: ArrivedRun[] = []
   #next = 0
 
   came({ publisher, firstN, lastN }: EntryRun, { atMs, from }: Arrival): void {
     this.#runs[this.#next] = { publisher, firstN, lastN, atMs, from }
-    this.#next = (this.#next + 1) % mostRuns
+    this.#next = (this.#next + 1) % maxRuns
   }
 
-  /** Undefined: it came to its place without waiting here, or too long ago. */
+  /** Undefined: the message was never queued here, or its record was evicted. */
   of(publisher: PublisherId, n: number): Arrival | undefined {
     return this.#runs.find((run) => run.publisher === publisher && run.firstN <= n && n <= run.lastN)
   }

@@ -1,4 +1,4 @@
-/** Which clients of this server take a message, and how many of them have been written it. */
+/** Counts a message's local subscribers by delivery state. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Stream } from '../delivery/stream.js'
@@ -13,16 +13,16 @@ export interface AudienceNeeds {
 
 export interface Reach {
   readonly reached: number
-  /** They do not read what they were written before: it waits in the log for them. */
+  /** Subscribers that have not read earlier output; the message waits in the log for them. */
   readonly stuck: number
-  /** A next turn writes it to them. */
+  /** Subscribers that get it in a later turn. */
   readonly due: number
 }
 
 export function reachOf(needs: AudienceNeeds, topic: string | undefined, index: LogIndex): Reach {
   const reach = { reached: 0, stuck: 0, due: 0 }
   for (const stream of needs.streams.all) {
-    const count = takersIn(needs, stream, topic, index)
+    const count = subscribersIn(needs, stream, topic, index)
     if ((stream.blocked ? stream.before : stream.cursor) >= index) reach.reached += count
     else if (needs.streams.isStuck(stream)) reach.stuck += count
     else reach.due += count
@@ -30,7 +30,7 @@ export function reachOf(needs: AudienceNeeds, topic: string | undefined, index: 
   return reach
 }
 
-function takersIn(
+function subscribersIn(
   { topicReaders, readingRights }: AudienceNeeds,
   { taken, clients }: Stream,
   topic: string | undefined,
@@ -38,8 +38,8 @@ function takersIn(
 ): number {
   if (taken === (topic === undefined ? 'topics' : 'broadcasts')) return 0
   readingRights.begin(false)
-  const takers = topic === undefined ? 'all' : topicReaders.of(topic)
-  const allowed = readingRights.among(takers, topic, index, clients)
+  const subscribers = topic === undefined ? 'all' : topicReaders.of(topic)
+  const allowed = readingRights.among(subscribers, topic, index, clients)
   return allowed === 'all' ? clients.size : countAmong(allowed, clients)
 }
 

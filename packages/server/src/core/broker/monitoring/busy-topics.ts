@@ -1,17 +1,15 @@
-/**
- * What the newest messages are about. It is read from the log when somebody asks: nothing is counted before.
- */
+/** The busiest topics among recent messages. Computed from the log on demand, so publishing pays nothing. */
 import { inboxKindOf, type ClientId, type LogIndex } from '@jwp/protocol'
 import type { Streams } from '../delivery/streams.js'
 import type { TopicReaders } from '../delivery/topic-readers.js'
 import type { Commit } from '../../replication/log/commit.js'
 import type { Log } from '../../replication/log/log.js'
 
-/** Runs of the log that one question looks at, the newest first: others wait meanwhile. */
-const mostRuns = 8_192
-const mostTopics = 50
-/** Clients of a topic's filters that are looked at, so that who has several counts once. */
-const mostCompared = 1_000
+/** Runs scanned per query, newest first; the scan blocks other work. */
+const maxRuns = 8_192
+const maxTopics = 50
+/** Subscribers compared to deduplicate those with several matching filters. */
+const maxCompared = 1_000
 
 export interface BusyTopicsNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runUpTo'>
@@ -21,34 +19,34 @@ export interface BusyTopicsNeeds {
 }
 
 export interface BusyTopics {
-  /** Of these places of the log: after the one, up to the other. */
+  /** The log range (`after`, `upTo`]. */
   readonly after: LogIndex
   readonly upTo: LogIndex
-  /** So many messages are there… */
+  /** Messages in the range. */
   readonly messages: number
-  /** …and so many of them, the newest, were looked at. */
+  /** How many of them were scanned, newest first. */
   readonly seen: number
   /** The busiest, most messages first. */
   readonly topics: readonly BusyTopic[]
 }
 
 export interface BusyTopic {
-  /** Undefined: they are for everybody. Inboxes count as one. */
+  /** Undefined for broadcasts. Inboxes count as one topic. */
   readonly topic: string | undefined
-  /** Of those that were looked at. */
+  /** Among the scanned messages. */
   readonly messages: number
-  /** Clients of this server that take it; undefined: each message has readers of its own. */
+  /** Local subscribers; undefined if they differ per message. */
   readonly readers: number | undefined
 }
 
-/** @param after where the last question ended */
+/** @param after the log index at which the previous query ended */
 export function busyTopics(needs: BusyTopicsNeeds, after: LogIndex): BusyTopics {
   const { log, commit } = needs
   const upTo = commit.applied
   const from = Math.min(upTo, Math.max(after, log.base))
   const counts = new Map<string | undefined, number>()
   let seen = 0
-  for (let [index, runs] = [upTo, 0]; index > from && runs < mostRuns; runs++) {
+  for (let [index, runs] = [upTo, 0]; index > from && runs < maxRuns; runs++) {
     const run = log.runUpTo(index)
     const count = Math.min(run.count, index - from)
     index -= count
@@ -57,14 +55,14 @@ export function busyTopics(needs: BusyTopicsNeeds, after: LogIndex): BusyTopics 
     counts.set(topic, (counts.get(topic) ?? 0) + count)
     seen += count
   }
-  const busiest = [...counts].sort(([, a], [, b]) => b - a).slice(0, mostTopics)
+  const busiest = [...counts].sort(([, a], [, b]) => b - a).slice(0, maxTopics)
   return {
     ...{ after: from, upTo, messages: log.activitiesBetween(from, upTo), seen },
     topics: busiest.map(([topic, messages]) => ({ topic, messages, readers: readersOf(topic, needs) })),
   }
 }
 
-/** There are as many inboxes as users, and together they are what an operator looks for. */
+/** Every user has an inbox, so operators need the aggregate. */
 function withoutOwner(topic: string | undefined): string | undefined {
   const kind = topic === undefined ? undefined : inboxKindOf(topic)
   return kind === undefined ? topic : `$${kind}/+`
@@ -86,6 +84,6 @@ function countOnce(filters: readonly ReadonlySet<ClientId>[]): number {
   const sizes = filters.map(({ size }) => size)
   const sum = sizes.reduce((all, size) => all + size, 0)
   if (sizes.length < 2) return sum
-  // Above that the answer is too low by those that only the smaller filters have.
-  return sum > mostCompared ? Math.max(...sizes) : new Set(filters.flatMap((each) => [...each])).size
+  // Above the limit, this omits subscribers that have only the smaller filters.
+  return sum > maxCompared ? Math.max(...sizes) : new Set(filters.flatMap((each) => [...each])).size
 }

@@ -1,4 +1,4 @@
-/** What `jwp top` shows of a server beside its status and figures: made when it is asked for. */
+/** What `jwp top` shows of a server besides its status and metrics. Computed on demand. */
 import type { LogIndex } from '@jwp/protocol'
 import type { LogHold, Retention } from '../../replication/log/retention.js'
 import { busyTopics, type BusyTopics, type BusyTopicsNeeds } from './busy-topics.js'
@@ -18,7 +18,7 @@ export interface LoadReport {
   readonly hold: LogHold | undefined
 }
 
-/** @param after where in the log the last question ended */
+/** @param after the log index at which the previous query ended */
 export const loadReportOf = (needs: LoadReportNeeds, after: LogIndex): LoadReport => ({
   busy: busyTopics(needs, after),
   slowReaders: slowReaders(needs),

@@ -1,16 +1,16 @@
-/** What an operator may want to know of messages on their way, and what one server tells of one. */
+/** The parameters of a trace, and one server's record of a traced message. */
 import type { Epoch, LogIndex, PublisherId, Timestamp } from '@jwp/protocol'
 import type { Arrival } from './arrivals.js'
 
 export interface TraceWish {
   /** `$broadcast` stands for messages without a topic. Undefined: all messages. */
   readonly filter: string | undefined
-  /** At most so many messages are followed. */
+  /** Maximum sampling rate. */
   readonly perSecond: number
   readonly withActivities: boolean
 }
 
-/** All times are those of the server's own watch, as its core is told them. */
+/** All times are by the server's monotonic clock. */
 export interface Passage {
   readonly epoch: Epoch
   readonly index: LogIndex
@@ -20,26 +20,26 @@ export interface Passage {
   readonly username: string
   readonly topic: string | undefined
   readonly bytes: number
-  /** The activity as JSON, or its beginning; undefined: it was not asked for. */
+  /** The activity as JSON, possibly truncated; undefined if not requested. */
   readonly activity: string | undefined
-  /** Others that match, since the one that was followed before. */
+  /** Matching messages skipped since the previous sample. */
   readonly passedOver: number
-  /** It waited here for its place in the log: came from a client of this server, or from one below. */
+  /** When it was queued here, from a local client or a child. */
   readonly arrived: Arrival | undefined
-  /** This server, as the root, gave it its place. */
+  /** This server sequenced it, as the root. */
   readonly isPlacedHere: boolean
   readonly loggedMs: number
-  /** It may be delivered; undefined: it has waited for that for too long to be followed on. */
+  /** Undefined: tracing gave up before it was committed. */
   readonly committedMs: number | undefined
-  /** Written to the clients of this server that take it, and read what they get. */
+  /** When it had been written to all local subscribers that keep up. */
   readonly deliveredMs: number | undefined
-  /** How many those are… */
+  /** The number of those subscribers. */
   readonly clients: number
-  /** …and how many more take it, and do not read. */
+  /** Further subscribers that are not reading. */
   readonly stuck: number
 }
 
-/** What a trace brings. */
+/** An event in a trace's output. */
 export type TraceWord =
-  /** Comes first. Of messages with timestamps from there on, servers that have the same trace choose the same ones. */
+  /** Sent first. From this timestamp on, servers with the same trace sample the same messages. */
   { readonly says: 'begins'; readonly from: Timestamp } | ({ readonly says: 'passage' } & Passage)

@@ -1,11 +1,11 @@
-/** Clients that have not been written all that is applied, because they do not take it. */
+/** Slow subscribers: clients that are behind the applied index because they do not read. */
 import { anonymous, type ClientId } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Commit } from '../../replication/log/commit.js'
 import type { Log } from '../../replication/log/log.js'
 
-const mostTold = 20
+const maxReported = 20
 
 export interface SlowReadersNeeds {
   readonly log: Pick<Log, 'activitiesBetween'>
@@ -15,15 +15,15 @@ export interface SlowReadersNeeds {
 }
 
 export interface SlowReader {
-  /** Of this server, as long as it is connected. */
+  /** Valid on this server, while the client is connected. */
   readonly client: ClientId
   readonly username: string
   readonly device: string | undefined
-  /** Messages that have come since, whether it takes them or not. */
+  /** Messages applied since its cursor, whether or not it subscribes to them. */
   readonly behind: number
 }
 
-/** The furthest behind first. Who is among them at one look only is perhaps just busy. */
+/** Furthest behind first. A client that appears in only one sample may just be busy. */
 export function slowReaders({ log, commit, streams, sessions }: SlowReadersNeeds): SlowReader[] {
   const { applied } = commit
   const slow: { client: ClientId; behind: number }[] = []
@@ -35,7 +35,7 @@ export function slowReaders({ log, commit, streams, sessions }: SlowReadersNeeds
       }
   return slow
     .sort((a, b) => b.behind - a.behind)
-    .slice(0, mostTold)
+    .slice(0, maxReported)
     .map(({ client, behind }) => {
       const { username = anonymous, device } = sessions.get(client)?.member ?? {}
       return { client, username, device, behind }

@@ -1,8 +1,8 @@
 /**
- * One trace: chooses messages and follows each until the clients of this server have it.
+ * One trace: samples messages and follows each until local subscribers have it.
  *
- * All servers follow the same messages without a word about it. The log's time is cut into equal parts, and of each
- * part the first message that matches is chosen: that is a function of the log.
+ * All servers sample the same messages without coordination. Log time is divided into equal intervals, and the first
+ * match in each is chosen, so the sample is a function of the log.
  */
 import {
   activityOfLine,
@@ -19,11 +19,11 @@ import type { Arrivals } from './arrivals.js'
 import type { Reach } from './audience.js'
 import type { Passage, TraceWish } from './passage.js'
 
-/** Messages that are followed at once. Beyond that the oldest is told as far as it has come. */
-const mostFollowed = 1_000
-const mostActivityBytes = 4_096
-/** Topics of which it is remembered whether they match. */
-const mostRemembered = 4_096
+/** Messages followed at once. On overflow the oldest is reported incomplete. */
+const maxFollowed = 1_000
+const maxActivityBytes = 4_096
+/** Size of the cache of topic matches. */
+const maxCachedTopics = 4_096
 
 export interface TraceNeeds {
   readonly arrivals: Pick<Arrivals, 'of'>
@@ -32,21 +32,21 @@ export interface TraceNeeds {
 
 export class Trace {
   readonly #needs: TraceNeeds
-  readonly #wish: TraceWish
-  readonly #partTicks: number
-  /** What has this timestamp or a later one may be chosen next. */
+  readonly #options: TraceWish
+  readonly #intervalTicks: number
+  /** The earliest timestamp of the next sample. */
   #from: Timestamp
   #passedOver = 0
-  /** By index, rising. */
+  /** In ascending index order. */
   #followed: Passage[] = []
   readonly #matching = new Map<string, boolean>()
 
-  /** @param last the log's last timestamp: the part that it lies in is over for us */
-  constructor(needs: TraceNeeds, wish: TraceWish, last: Timestamp) {
+  /** @param last the log's last timestamp; sampling starts with the next interval */
+  constructor(needs: TraceNeeds, options: TraceWish, last: Timestamp) {
     this.#needs = needs
-    this.#wish = wish
-    this.#partTicks = Math.ceil((1_000 * ticksPerMs) / wish.perSecond)
-    this.#from = this.#partAfter(last)
+    this.#options = options
+    this.#intervalTicks = Math.ceil((1_000 * ticksPerMs) / options.perSecond)
+    this.#from = this.#intervalAfter(last)
   }
 
   get from(): Timestamp {
@@ -54,19 +54,19 @@ export class Trace {
   }
 
   matches(topic: string | undefined): boolean {
-    const { filter } = this.#wish
+    const { filter } = this.#options
     if (filter === undefined) return true
     if (topic === undefined || filter === broadcastFilter)
       return topic === undefined && filter === broadcastFilter
     let isMatching = this.#matching.get(topic)
     if (isMatching !== undefined) return isMatching
     isMatching = filterMatches(filter, topic)
-    if (this.#matching.size >= mostRemembered) this.#matching.clear()
+    if (this.#matching.size >= maxCachedTopics) this.#matching.clear()
     this.#matching.set(topic, isMatching)
     return isMatching
   }
 
-  /** Activities have come into the log. @param first the index of the first */
+  /** Activities were appended to the log. @param first the index of the first */
   logged(run: LogRun, first: LogIndex, here: Pick<Passage, 'isPlacedHere' | 'loggedMs'>): void {
     if (!this.matches(run.topic)) return
     let next = 0
@@ -80,7 +80,7 @@ export class Trace {
     this.#passedOver += run.count - next
   }
 
-  /** @returns what is known of those that need not be followed any longer */
+  /** @returns the records of the messages whose tracing has ended */
   advance(commit: LogIndex, applied: LogIndex, nowMs: number, reach: (passage: Passage) => Reach): Passage[] {
     const done: Passage[] = []
     const left: Passage[] = []
@@ -90,7 +90,7 @@ export class Trace {
       if (due === 0) done.push({ ...passage, committedMs, deliveredMs: nowMs, clients: reached, stuck })
       else left.push(committedMs === passage.committedMs ? passage : { ...passage, committedMs })
     }
-    while (left.length > mostFollowed) done.push(left.shift()!)
+    while (left.length > maxFollowed) done.push(left.shift()!)
     this.#followed = left
     return done
   }
@@ -112,19 +112,19 @@ export class Trace {
     this.#followed.push({
       ...{ epoch, index, timestamp, publisher, n, topic, bytes: body.length },
       username: userOfLine(body, platform),
-      activity: this.#wish.withActivities ? activityOfLine(body, mostActivityBytes, platform) : undefined,
+      activity: this.#options.withActivities ? activityOfLine(body, maxActivityBytes, platform) : undefined,
       passedOver: this.#passedOver,
       arrived: arrivals.of(publisher, n),
       ...here,
       ...{ committedMs: undefined, deliveredMs: undefined, clients: 0, stuck: 0 },
     })
     this.#passedOver = 0
-    this.#from = this.#partAfter(timestamp)
+    this.#from = this.#intervalAfter(timestamp)
   }
 
-  /** Where the part of time begins that comes after that of this timestamp. */
-  #partAfter(timestamp: Timestamp): Timestamp {
-    return (Math.floor(timestamp / this.#partTicks) + 1) * this.#partTicks
+  /** The start of the interval after this timestamp's. */
+  #intervalAfter(timestamp: Timestamp): Timestamp {
+    return (Math.floor(timestamp / this.#intervalTicks) + 1) * this.#intervalTicks
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The messages that operators follow. It looks once a turn, when the turn has done all that it does: that is also when
- * what has happened in it leaves this server. Without a trace nothing is remembered, and nothing looked at.
+ * Runs operators' traces. They are evaluated once at the end of each turn, which is also when its output leaves this
+ * server. Without an active trace, nothing is recorded or scanned.
  */
 import type { EntryRun, LogIndex, Platform } from '@jwp/protocol'
 import type { Commit } from '../../replication/log/commit.js'
@@ -27,17 +27,17 @@ export class Tracing implements LogFollower {
   readonly #needs: TracingNeeds
   readonly #traces = new Map<number, Trace>()
   readonly #arrivals = new Arrivals()
-  /** The log was looked through up to here. */
+  /** The last log index scanned. */
   #seen: LogIndex = 0
 
   constructor(needs: TracingNeeds) {
     this.#needs = needs
   }
 
-  begin(id: number, wish: TraceWish): void {
+  begin(id: number, options: TraceWish): void {
     const { log, platform, outbox } = this.#needs
     if (this.#traces.size === 0) this.#seen = log.last
-    const trace = new Trace({ arrivals: this.#arrivals, platform }, wish, log.lastTimestamp)
+    const trace = new Trace({ arrivals: this.#arrivals, platform }, options, log.lastTimestamp)
     this.#traces.set(id, trace)
     outbox.push({ type: 'traced', trace: id, word: { says: 'begins', from: trace.from } })
   }
@@ -47,7 +47,7 @@ export class Tracing implements LogFollower {
     if (this.#traces.size === 0) this.#arrivals.forget()
   }
 
-  /** Entries wait here for their places from now on. */
+  /** Entries were queued here to await their log indexes. */
   arrived(run: EntryRun, from: Arrival['from']): void {
     if (this.#traces.size === 0 || run.kind !== 'activity') return
     for (const trace of this.#traces.values())
@@ -59,17 +59,17 @@ export class Tracing implements LogFollower {
     for (const trace of this.#traces.values()) trace.cutTo(end)
   }
 
-  /** What a snapshot brings was not seen on its way. */
+  /** Entries covered by a snapshot are not traced. */
   restartAt(index: LogIndex): void {
     this.#seen = index
     for (const trace of this.#traces.values()) trace.cutTo(0)
   }
 
-  /** The end of a turn: clients have been written what there is for them. */
+  /** Called at the end of a turn, after delivery to clients. */
   look(): void {
     if (this.#traces.size === 0) return
     const { commit, time, outbox } = this.#needs
-    this.#lookThroughLog()
+    this.#scanLog()
     for (const [id, trace] of this.#traces) {
       if (trace.isIdle) continue
       const reach = ({ topic, index }: { topic: string | undefined; index: LogIndex }) =>
@@ -79,7 +79,7 @@ export class Tracing implements LogFollower {
     }
   }
 
-  #lookThroughLog(): void {
+  #scanLog(): void {
     const { log, role, time } = this.#needs
     if (log.last === this.#seen) return
     const here = { isPlacedHere: role.isRoot, loggedMs: time.nowMs }

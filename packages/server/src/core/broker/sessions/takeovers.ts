@@ -25,7 +25,7 @@ import {
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import type { ParentFound, TreeListener } from '../../replication/tree/tree-listener.js'
 import type { ClientState, NumberedSession } from './client-state.js'
-import type { Calendar } from '../../replication/log/wall-clock.js'
+import type { WallClock } from '../../replication/log/wall-clock.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
 import type { Sessions } from './sessions.js'
@@ -33,7 +33,7 @@ import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { Self } from '../../self.js'
 
 export interface TakeoversNeeds {
-  readonly calendar: Pick<Calendar, 'hybridMs'>
+  readonly calendar: Pick<WallClock, 'hybridMs'>
   readonly log: Pick<Log, 'lastTimestamp' | 'marksOf'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
   readonly sessions: Pick<Sessions, 'close' | 'holderOf' | 'numbered'>

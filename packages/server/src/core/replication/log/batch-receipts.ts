@@ -1,7 +1,7 @@
 /**
- * What each child is told of its batches: that they are kept here (HELD). Where a client waits for that word it leaves at once.
- * Elsewhere it rides on the next LOG to that child, which comes soon, since the batch itself comes back with it: so no frame
- * and no turn of the child's is spent on it. If no LOG comes, it leaves by itself.
+ * Confirms to each child that its batches are held here (HELD). If a client is waiting, the receipt is sent at once.
+ * Otherwise it is piggybacked on the next LOG, which follows soon because it carries the batch itself; that saves the
+ * child a frame and a turn. If no LOG follows, the receipt is sent alone.
  */
 import type { LinkId, ServerMessageOf } from '@jwp/protocol'
 import { earliest } from '../../earliest.js'
@@ -12,24 +12,24 @@ import type { TreeListener } from '../tree/tree-listener.js'
 import type { TurnTime } from '../../turn-time.js'
 
 /**
- * How long a receipt waits for a LOG, in milliseconds. Raise: fewer frames where the log takes long to come back. Lower: a child
- * that leaves, which waits for it, leaves sooner.
+ * How long a receipt waits for a LOG. Raise: fewer frames when the log is slow to return. Lower: a child's graceful
+ * shutdown, which waits for the receipt, ends sooner.
  */
 export const receiptDelayMs = 20
 
-/** Numbers of batches of one child. */
+/** Batch numbers of one child. */
 interface Receipts {
   received: number
-  /** Up to here our disk was asked to keep them… */
+  /** Highest batch submitted to the disk. */
   storing: number
-  /** …and has. */
-  kept: number
-  told: number
-  /** A client waits for the word. */
+  /** Highest batch stored. */
+  stored: number
+  confirmed: number
+  /** A client is waiting for the receipt. */
   isAwaited: boolean
-  /** When it leaves by itself; undefined: nothing waits. */
+  /** When to send the receipt alone; undefined: none is pending. */
   dueMs: number | undefined
-  /** That time has passed, and our disk had nothing to tell yet. */
+  /** The deadline passed before the disk confirmed anything. */
   isLate: boolean
 }
 
@@ -47,15 +47,15 @@ export class BatchReceipts implements TreeListener {
     this.#needs = needs
   }
 
-  /** A batch of this child lies in our queue. */
+  /** A batch from this child has entered our queue. */
   received(link: LinkId, { batch, confirm }: ServerMessageOf<'UP'>): void {
     let receipts = this.#ofChildren.get(link)
     if (receipts === undefined) {
       receipts = {
         received: 0,
         storing: 0,
-        kept: 0,
-        told: 0,
+        stored: 0,
+        confirmed: 0,
         isAwaited: false,
         dueMs: undefined,
         isLate: false,
@@ -70,25 +70,25 @@ export class BatchReceipts implements TreeListener {
     this.#ofChildren.delete(link)
   }
 
-  /** End of a turn, before what is kept in it may be told. */
+  /** Called at the end of a turn, before its writes may be confirmed. */
   flush(): void {
     for (const [link, receipts] of this.#ofChildren) {
       if (receipts.received !== receipts.storing) this.#store(link, receipts)
       if (receipts.dueMs === undefined || receipts.dueMs > this.#needs.time.nowMs) continue
       receipts.dueMs = undefined
-      if (receipts.kept === receipts.told) receipts.isLate = true
-      else this.#tell(link)
+      if (receipts.stored === receipts.confirmed) receipts.isLate = true
+      else this.#sendReceipt(link)
     }
   }
 
-  /** A LOG to this child is about to leave. @returns the receipt that it carries; undefined: there is none */
+  /** @returns the receipt to piggyback on the next LOG to this child, if any */
   take(link: LinkId): number | undefined {
     const receipts = this.#ofChildren.get(link)
-    if (receipts === undefined || receipts.kept === receipts.told) return undefined
-    receipts.told = receipts.kept
+    if (receipts === undefined || receipts.stored === receipts.confirmed) return undefined
+    receipts.confirmed = receipts.stored
     receipts.isLate = false
-    if (receipts.kept === receipts.received) receipts.dueMs = undefined
-    return receipts.told
+    if (receipts.stored === receipts.received) receipts.dueMs = undefined
+    return receipts.confirmed
   }
 
   nextDeadlineMs(): number | undefined {
@@ -102,19 +102,19 @@ export class BatchReceipts implements TreeListener {
     const { received, isAwaited } = receipts
     receipts.storing = received
     receipts.isAwaited = false
-    const kept = (): void => {
+    const stored = (): void => {
       if (this.#ofChildren.get(link) !== receipts) return
-      receipts.kept = received
-      if (isAwaited || receipts.isLate) this.#tell(link)
+      receipts.stored = received
+      if (isAwaited || receipts.isLate) this.#sendReceipt(link)
     }
-    if (isAwaited) persistence.onceStored(kept)
+    if (isAwaited) persistence.onceStored(stored)
     else {
       receipts.dueMs ??= time.nowMs + receiptDelayMs
-      persistence.whenStored(kept)
+      persistence.whenStored(stored)
     }
   }
 
-  #tell(link: LinkId): void {
+  #sendReceipt(link: LinkId): void {
     const batch = this.take(link)
     if (batch !== undefined) this.#needs.links.send(link, { type: 'HELD', batch })
   }

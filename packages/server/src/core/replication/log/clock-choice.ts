@@ -1,30 +1,30 @@
 /**
- * Which of several clocks a root asks, and how long it waits. One of them leads; those that stand by say which. A clock that serves is asked on;
- * one that does not is passed over until each of the others has been asked, or one of them has served.
+ * Chooses the clock that a root asks, and the timeout. One clock leads, and standbys redirect to it. A working clock
+ * stays selected; a failing one is skipped until all others have been tried or one has answered.
  */
 import { isLoopbackHost, type ClockAddress, type ClockAddresses } from '@jwp/protocol'
 import { LatencySamples } from '../tree/latency-samples.js'
 
-/** The longest wait for a clock, in milliseconds: a connection that opens and an answer, a second away. */
+/** Maximum clock timeout: a connection and a response at 1 s of latency. */
 const longestTimeoutMs = 4_000
 
-/** Questions in a row without an answer after which the connection is suspected: one may be lost in a long turn. */
+/** Consecutive timeouts after which the connection is suspect; a single one may be due to a long turn. */
 const silentAfter = 2
 
-/** Clocks whose distance is remembered. */
+/** Cap on clocks whose latency is tracked. */
 const maxDistances = 32
 
 interface Distance {
   readonly latencies: LatencySamples
-  /** Questions in a row that it has not answered in time. */
+  /** Consecutive timeouts. */
   ranOut: number
 }
 
 export class ClockChoice {
   #known: ClockAddresses
   #current: ClockAddress
-  /** Asked since the last grant, or since all had been asked. */
-  readonly #inVain = new Set<string>()
+  /** Clocks tried since the last grant, or since the last full round. */
+  readonly #tried = new Set<string>()
   readonly #distances = new Map<string, Distance>()
 
   constructor(clocks: ClockAddresses) {
@@ -37,39 +37,38 @@ export class ClockChoice {
     return this.#known
   }
 
-  /** The one to ask. */
   get current(): ClockAddress {
     return this.#current
   }
 
-  /** What a parent says. */
+  /** Adopts the parent's list of clocks. */
   learn(clocks: ClockAddresses): void {
     const before = allOf(this.#known)
     this.#known = clocks
     const now = allOf(clocks)
     if (now.length === before.length && now.every((clock, k) => isSame(clock, before[k]!))) return
     this.#current = now[0]!
-    this.#inVain.clear()
+    this.#tried.clear()
   }
 
-  /** The current one has granted what it was asked for so long ago. */
+  /** The current clock granted a request after `afterMs`. */
   served(afterMs: number): void {
-    this.#inVain.clear()
+    this.#tried.clear()
     this.#distance.latencies.add(afterMs)
     this.#distance.ranOut = 0
   }
 
-  /** The current one has not answered in time: next time it gets twice as long, until it serves. */
+  /** The current clock timed out: its timeout doubles until it answers. */
   ranOut(): void {
     this.#distance.ranOut++
   }
 
-  /** The current one says nothing: what leads to it may be dead without a word (a cable, a machine that is gone). */
+  /** The connection may be half-open, for example after a cable or machine failure. */
   get isSilent(): boolean {
     return this.#distance.ranOut >= silentAfter
   }
 
-  /** How long the current one may take. `unknownMs`: before it has answered, when nobody knows how far it is. */
+  /** The current clock's timeout. `unknownMs` applies until its latency has been measured. */
   timeoutMs(leastMs: number, unknownMs = leastMs): number {
     const { latencies, ranOut } = this.#distance
     const oneWayMs = latencies.medianMs()
@@ -78,26 +77,26 @@ export class ClockChoice {
   }
 
   /**
-   * The current one did not answer: from now on another one is the current one.
-   * @param told where it says that the leader is
-   * @returns whether the new one is worth asking at once; false when all have been asked
+   * Fails over to another clock.
+   * @param leader the leader according to the current clock
+   * @returns whether to ask the new clock at once; false when all have been tried
    */
-  pass(told?: ClockAddress): boolean {
+  pass(leader?: ClockAddress): boolean {
     const all = allOf(this.#known)
-    const hint = told && asSeenBeside(this.#current, told)
-    this.#inVain.add(keyOf(this.#current))
+    const hint = leader && asSeenBeside(this.#current, leader)
+    this.#tried.add(keyOf(this.#current))
     const at = all.findIndex((clock) => isSame(clock, this.#current))
     const others = [...all.slice(at + 1), ...all.slice(0, at + 1)]
-    // Clocks that name each other, or ever new ones, must not keep us busy.
-    const isPatient = this.#inVain.size < 2 * all.length
+    // Bounds redirect loops and endless redirect chains.
+    const mayRetry = this.#tried.size < 2 * all.length
     const untried = [...(hint === undefined ? [] : [hint]), ...others].find(
-      (clock) => !this.#inVain.has(keyOf(clock)),
+      (clock) => !this.#tried.has(keyOf(clock)),
     )
-    if (isPatient && untried !== undefined) {
+    if (mayRetry && untried !== undefined) {
       this.#current = untried
       return true
     }
-    this.#inVain.clear()
+    this.#tried.clear()
     this.#current = hint ?? others[0]!
     return false
   }
@@ -106,7 +105,7 @@ export class ClockChoice {
     const key = keyOf(this.#current)
     let distance = this.#distances.get(key)
     if (distance === undefined) {
-      // A standby that names ever new clocks must not fill the memory.
+      // Bounds memory if a standby keeps naming new clocks.
       if (this.#distances.size >= maxDistances) this.#distances.clear()
       this.#distances.set(key, (distance = { latencies: new LatencySamples(), ranOut: 0 }))
     }
@@ -120,7 +119,7 @@ const keyOf = ({ host, port }: ClockAddress): string => `${host}:${port}`
 const isSame = (one: ClockAddress, other: ClockAddress): boolean => keyOf(one) === keyOf(other)
 
 /** `localhost` from a clock on another machine means that machine. */
-function asSeenBeside(teller: ClockAddress, told: ClockAddress): ClockAddress {
-  const isOfTeller = isLoopbackHost(told.host) && !isLoopbackHost(teller.host)
-  return isOfTeller ? { ...told, host: teller.host } : told
+function asSeenBeside(sender: ClockAddress, leader: ClockAddress): ClockAddress {
+  const isLocalToSender = isLoopbackHost(leader.host) && !isLoopbackHost(sender.host)
+  return isLocalToSender ? { ...leader, host: sender.host } : leader
 }

@@ -1,6 +1,6 @@
 /**
- * How far the log is safe to deliver. The root commits what all of its children in sync have acknowledged; every other
- * server learns the commit index with the log.
+ * The commit index: how far the log is safe to deliver. The root commits what all in-sync children have acknowledged;
+ * other servers receive the index with the log.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
 import type { AloneCheck } from '../tree/alone-check.js'
@@ -21,7 +21,7 @@ export interface CommitNeeds {
     'acknowledged' | 'acknowledgedByAll' | 'dropLaggards' | 'isInSync' | 'nextDeadlineMs'
   >
   readonly alone: Pick<AloneCheck, 'mayCommitAlone' | 'certainAtMs'>
-  /** Our own disk has the log up to here. */
+  /** The highest index on our own disk. */
   readonly storedIndex: () => LogIndex
 }
 
@@ -38,17 +38,17 @@ export class Commit implements LogFollower {
     return this.#index
   }
 
-  /** The projections, and clients, have everything up to here. */
+  /** Projections and clients have everything up to this index. */
   get applied(): LogIndex {
     return this.#applied
   }
 
-  /** Entries that may be delivered now become applied, at most so many; the caller does with each what is due. */
+  /** Advances the applied index by at most `most` committed entries, which the caller must then apply. */
   advanceApplied(most: number): LogIndex {
     return (this.#applied = Math.min(this.#index, this.#applied + most))
   }
 
-  /** A parent's commit index: everything up to it is the same here and there. */
+  /** Adopts the parent's commit index; both logs are identical up to it. */
   learned(index: LogIndex): void {
     this.#index = Math.max(this.#index, Math.min(index, this.#needs.log.last))
   }
@@ -58,7 +58,7 @@ export class Commit implements LogFollower {
     this.#applied = Math.min(this.#applied, end)
   }
 
-  /** Another server's baseline was taken over. */
+  /** A snapshot was installed. */
   restartAt(index: LogIndex): void {
     this.#index = index
     this.#applied = index
@@ -74,24 +74,24 @@ export class Commit implements LogFollower {
     else if (this.#committable() > this.#index) news.noteTraffic()
   }
 
-  /** Our own disk has more. */
+  /** Our disk has stored more entries. */
   stored(): void {
     const { role, children, log, news } = this.#needs
     if (!role.isRoot) return
     if (this.#index < (children.count === 0 ? log.last : this.#committable())) news.noteTraffic()
   }
 
-  /** What all children in sync have, and our own disk. */
+  /** The highest index on all in-sync children and on our own disk. */
   #committable(): LogIndex {
     const { inSync, storedIndex } = this.#needs
     return Math.min(inSync.acknowledgedByAll() ?? 0, storedIndex())
   }
 
-  /** End of a turn: the commit index moves as far as the children in sync allow. */
+  /** End of a turn: advances the commit index as far as the in-sync children allow. */
   advance(): void {
     const { role, children, log, inSync, alone, storedIndex } = this.#needs
     if (!role.isRoot) return
-    // What we ourselves have not on disk yet may be gone when all of us end at once.
+    // Entries that are not on our disk could be lost if all servers crash at once.
     const ours = Math.min(log.last, storedIndex())
     if (children.count === 0) {
       if (alone.mayCommitAlone()) this.#index = Math.max(this.#index, ours)

@@ -1,8 +1,8 @@
 /**
- * The log on its way down to the children, and how far each has got it.
+ * Replicates the log to the children and tracks each child's progress.
  *
- * The root sends its children all that it has; every other server only what is committed. So only the root and its
- * children ever hold entries that may still be cut by an election.
+ * The root sends its whole log; other servers send only committed entries. So only the root and its children hold
+ * entries that an election may truncate.
  */
 import type { LinkId, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import { countOf, inBatches, maxBatchBytes } from '@jwp/protocol'
@@ -22,16 +22,16 @@ import type { StableIndex } from './stable-index.js'
 import { SnapshotParts } from './snapshot-parts.js'
 import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 
-/** LOG messages to one child in one turn; a child far behind must not keep the others waiting. */
+/** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
 
 interface Cursor {
   readonly link: LinkId
-  /** What it has not got yet of the snapshot that it starts over from; no log before that. */
+  /** The unsent parts of its snapshot, which must precede any log entries. */
   snapshot: SnapshotParts | undefined
-  /** The log was sent to it up to here. */
+  /** The highest index sent. */
   sent: LogIndex
-  /** The log was truncated below what the child has: it must be told, even with nothing new to send. */
+  /** The log was truncated below the child's end: it must be notified even if there are no new entries. */
   hasStaleTail: boolean
   /** The commit index that the child was last sent. */
   sentCommit: LogIndex
@@ -54,37 +54,37 @@ export class Downlink implements TreeListener, LogFollower {
   readonly #needs: DownlinkNeeds
   readonly #cursors = new Map<LinkId, Cursor>()
   #hasMore = false
-  /** During one flush: children that are up to date all get the same. */
+  /** Cached during one flush, since all up-to-date children get the same batch. */
   #lastBatch: { readonly from: LogIndex; readonly runs: readonly LogRun[] } | undefined
 
   constructor(needs: DownlinkNeeds) {
     this.#needs = needs
   }
 
-  /** How far our log may go down. */
+  /** The highest index that may be sent to children. */
   get end(): LogIndex {
     const { role, log, commit } = this.#needs
     return role.isRoot ? log.last : commit.index
   }
 
-  /** Some child is not blocked and has not got everything: another turn is wanted at once. */
+  /** An unblocked child has unsent data, so another turn is needed at once. */
   get hasMore(): boolean {
     return this.#hasMore
   }
 
-  /** The log was sent to this child up to here. */
+  /** The highest index sent to this child. */
   sentTo(link: LinkId): LogIndex {
     return this.#cursors.get(link)?.sent ?? 0
   }
 
-  /** The log was sent to all children up to here; Infinity: there is none. */
+  /** The highest index sent to all children; Infinity without children. */
   sentToAll(): LogIndex {
     let lowest = Infinity
     for (const { sent } of this.#cursors.values()) lowest = Math.min(lowest, sent)
     return lowest
   }
 
-  /** All children were sent the commit index up to here. */
+  /** Whether all children were sent a commit index of at least `index`. */
   committedAtAll(index: LogIndex): boolean {
     return [...this.#cursors.values()].every(({ sentCommit }) => sentCommit >= index)
   }
@@ -109,10 +109,10 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   restartAt(): void {
-    // The children follow a log that is no more: they are dropped.
+    // The children followed the replaced log, and are dropped.
   }
 
-  /** End of a turn: what the children have not got yet. */
+  /** Called at the end of a turn. */
   flush(): void {
     this.#hasMore = false
     for (const cursor of this.#cursors.values()) {
@@ -124,8 +124,8 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   /**
-   * What we keep begins too late for this child: it starts over from our base. We drop nothing that lies behind, since
-   * that is not sent to it yet.
+   * The child needs entries that we have dropped, so it restarts from our base. Later entries are retained until they
+   * have been sent to it.
    */
   #snapshot(): SnapshotParts {
     const { log, options } = this.#needs
@@ -135,7 +135,7 @@ export class Downlink implements TreeListener, LogFollower {
     return new SnapshotParts(whole, options.limits.snapshotRows)
   }
 
-  /** One part per turn: packing thousands of rows takes long enough. True: it was the last, and the log may follow. */
+  /** Sends one part per turn, since encoding thousands of rows is slow. Returns true after the last part. */
   #sendPart(cursor: Cursor, snapshot: SnapshotParts): boolean {
     this.#needs.links.send(cursor.link, snapshot.next())
     if (snapshot.isDone) cursor.snapshot = undefined
@@ -143,7 +143,7 @@ export class Downlink implements TreeListener, LogFollower {
     return snapshot.isDone
   }
 
-  /** As much as one LOG carries. */
+  /** As many entries as fit in one LOG. */
   #batchBetween(from: LogIndex, to: LogIndex): readonly LogRun[] {
     if (from > to) return []
     if (this.#lastBatch?.from === from) return this.#lastBatch.runs
@@ -162,7 +162,7 @@ export class Downlink implements TreeListener, LogFollower {
       if (!levelGuard.lets(cursor.link, runs)) return
       const from = cursor.sent + 1
       cursor.sent += countOf(runs)
-      // Never beyond what this child has got: the raw index with a part of the log would commit a stale tail.
+      // Capped at what this child was sent: with a partial log, the full index would commit a stale tail.
       const commit = Math.min(committed.index, cursor.sent)
       const cut = cursor.hasStaleTail && runs.length === 0
       cursor.hasStaleTail = false

@@ -1,31 +1,30 @@
 /**
- * How long this server has had the entries of its log, by a monotonic clock that stands while this process does. The
- * calendar counts for nothing here: one that is days ahead must not make a backlog look old.
+ * How long this server has held its log entries, by a monotonic clock that pauses with the process. The wall clock is
+ * ignored: one that is days ahead must not make a backlog look old.
  *
- * The log's own time agrees: continued from the newest entry by the same clock, an entry is never younger by it than
- * its time here. What comes from a disk or in a snapshot counts from then on.
+ * This is consistent with log time: extrapolated from the newest entry by the same clock, it never makes an entry
+ * younger than its age here. Entries loaded from disk or a snapshot age from that moment.
  */
 import type { LogIndex } from '@jwp/protocol'
 
-/** A gap above this, in milliseconds, is no time that went by for us: the machine or the process stood still, or its watch jumped. */
+/** A longer gap is not elapsed time: the machine or process stalled, or the monotonic clock jumped. */
 const longestGapMs = 10_000
-/** Most marks that are kept. */
 const maxMarks = 4_096
 
 interface Mark {
   readonly index: LogIndex
-  /** Entries up to `index` were here by then. */
+  /** Entries up to `index` had arrived by this time. */
   readonly atMs: number
 }
 
 export class EntryAges {
-  /** Both rise. */
+  /** Ascending in both index and time. */
   #marks: Mark[] = []
   #spacingMs = 0
   #seenMs: number | undefined
   #awakeMs = 0
 
-  /** To be called every second or so. @param last where our log ends at present */
+  /** Call about once a second. @param last the log's last index */
   look(last: LogIndex, nowMs: number): void {
     this.#awakeMs += Math.min(longestGapMs, Math.max(0, nowMs - (this.#seenMs ?? nowMs)))
     this.#seenMs = nowMs
@@ -36,18 +35,16 @@ export class EntryAges {
     if (this.#marks.length > maxMarks) this.#thinOut()
   }
 
-  /** What comes after `end` is other entries from now on. */
   cutTo(end: LogIndex): void {
     while (this.#marks.length > 0 && this.#marks.at(-1)!.index > end) this.#marks.pop()
   }
 
-  /** Ages up to here are no longer needed. */
   dropTo(base: LogIndex): void {
     const kept = this.#marks.findIndex(({ index }) => index > base)
     if (kept !== 0) this.#marks.splice(0, kept < 0 ? this.#marks.length : kept)
   }
 
-  /** The last entry that we have had for longer than this; 0: we know of none. */
+  /** The last index held for longer than `ageMs`; 0 if none is known. */
   lastOlderThan(ageMs: number): LogIndex {
     const limitMs = this.#awakeMs - ageMs
     let [from, to] = [0, this.#marks.length]
@@ -59,7 +56,7 @@ export class EntryAges {
     return this.#marks[from - 1]?.index ?? 0
   }
 
-  /** Every other one is enough: an entry seems younger than it is by one step at most. */
+  /** Halves the resolution: an age is underestimated by at most one step. */
   #thinOut(): void {
     this.#marks = this.#marks.filter((_mark, k) => k % 2 === 1)
     this.#spacingMs = 2 * Math.max(1_000, this.#spacingMs)

@@ -1,4 +1,4 @@
-/** What an entry of the log says, in a few words: for people. Never what a secret is checked by. */
+/** Short human-readable summaries of log entries. They never include password hashes. */
 import {
   accessBodyShape,
   accountBodyShape,
@@ -10,20 +10,20 @@ import {
   type Platform,
 } from '@jwp/protocol'
 
-/** Of a body that is told as it stands, in characters. */
+/** Maximum length of a quoted body, in characters. */
 const longest = 200
 
 export interface OperatorDeed {
-  /** The operator, as it called itself. */
+  /** The operator's self-reported name. */
   readonly by: string
   readonly says: string
 }
 
-type Said = Pick<LogEntry, 'kind' | 'body'>
+type EntryContent = Pick<LogEntry, 'kind' | 'body'>
 
-/** Undefined: no operator has said this, or it says nothing. */
+/** Undefined if the entry is not an operator's action, or is malformed. */
 export function operatorDeedIn(
-  entry: Said,
+  entry: EntryContent,
   platform: Pick<Platform, 'decodeUtf8'>,
 ): OperatorDeed | undefined {
   const { kind, body } = entry
@@ -39,7 +39,7 @@ export function operatorDeedIn(
       return { by, says: `level ${level}` }
     }
     const change = accountBodyShape(value, kind)
-    // What is said again was said by an operator before, and users change their own secrets.
+    // Skip republished changes, which an operator made earlier, and users' own password changes.
     if (change.by === undefined || ('first' in change && change.first !== undefined)) return undefined
     return { by: change.by, says: accountWords(change) }
   } catch (error) {
@@ -48,10 +48,10 @@ export function operatorDeedIn(
   }
 }
 
-export function entryWords(entry: Said, platform: Pick<Platform, 'decodeUtf8'>): string {
+export function entryWords(entry: EntryContent, platform: Pick<Platform, 'decodeUtf8'>): string {
   const { kind, body } = entry
-  const deed = operatorDeedIn(entry, platform)
-  if (deed !== undefined) return deed.says
+  const action = operatorDeedIn(entry, platform)
+  if (action !== undefined) return action.says
   const text = platform.decodeUtf8(body)
   if (kind === 'activity') return shortened(activityIn(text))
   if (kind === 'register' || kind === 'account') return nameIn(text)
@@ -61,7 +61,7 @@ export function entryWords(entry: Said, platform: Pick<Platform, 'decodeUtf8'>):
 const shortened = (text: string): string =>
   visibleText(text.length > longest ? `${text.slice(0, longest)}…` : text)
 
-/** Without what servers have put around it. */
+/** Strips the envelope that servers add. */
 function activityIn(line: string): string {
   try {
     const { activity } = JSON.parse(line) as { readonly activity?: unknown }
@@ -86,7 +86,7 @@ function accountWords(change: AccountBody): string {
   }
 }
 
-/** All else in these bodies is about secrets. */
+/** The rest of these bodies concerns passwords. */
 function nameIn(text: string): string {
   try {
     const { username } = JSON.parse(text) as { readonly username?: unknown }

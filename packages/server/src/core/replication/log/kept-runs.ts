@@ -1,15 +1,15 @@
-/** The runs of the log that are kept, each under the index of its first entry; found by index, cut and dropped at any place. */
+/** The log's retained runs, keyed by first index. Supports lookup, truncation and dropping at any index. */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 
 const recentRuns = 16
 
 export class KeptRuns {
-  /** The first `#dead` places are dropped runs, not yet reclaimed. */
+  /** The first `#dead` slots are dropped runs, not yet reclaimed. */
   #runs: (LogRun | undefined)[] = []
   #firsts: LogIndex[] = []
   #dead = 0
   #last: LogIndex
-  /** Where the last search ended: the next one is mostly near. */
+  /** The slot of the last lookup; the next is usually nearby. */
   #near = 0
 
   /** @param base the index before the first entry */
@@ -21,7 +21,7 @@ export class KeptRuns {
     return this.#runs.length === this.#dead
   }
 
-  /** Index of the last entry; without any, of the one before the first that would come. */
+  /** Index of the last entry; the base if there is none. */
   get last(): LogIndex {
     return this.#last
   }
@@ -36,24 +36,24 @@ export class KeptRuns {
     this.#last += run.count
   }
 
-  /** The entry at `index`, which is kept. */
+  /** `index` must be retained. */
   at(index: LogIndex): LogEntry {
-    const place = this.#placeOf(index)
-    return this.#runs[place]!.entryAt(index - this.#firsts[place]!)
+    const slot = this.#slotOf(index)
+    return this.#runs[slot]!.entryAt(index - this.#firsts[slot]!)
   }
 
-  /** The entries from `index` on that lie in one run, up to `to`. Both are kept. */
+  /** The entries from `index` up to `to` or the end of its run. Both indexes must be retained. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
-    const place = this.#placeOf(index)
-    const run = this.#runs[place]!
-    const first = this.#firsts[place]!
+    const slot = this.#slotOf(index)
+    const run = this.#runs[slot]!
+    const first = this.#firsts[slot]!
     return run.slice(index - first, Math.min(run.count, to - first + 1))
   }
 
-  /** The entries up to `index` that lie in one run. It is kept. */
+  /** The run that contains `index`, up to that index, which must be retained. */
   runUpTo(index: LogIndex): LogRun {
-    const place = this.#placeOf(index)
-    return this.#runs[place]!.slice(0, index - this.#firsts[place]! + 1)
+    const slot = this.#slotOf(index)
+    return this.#runs[slot]!.slice(0, index - this.#firsts[slot]! + 1)
   }
 
   /** Removes the entries after `end`, and returns their runs, oldest first. */
@@ -88,7 +88,7 @@ export class KeptRuns {
         this.#firsts[this.#dead] = first + count
       } else this.#runs[this.#dead++] = undefined
     }
-    // Reclaim only now and then: splice moves all that remain.
+    // Reclaim rarely: splice moves all remaining elements.
     if (this.#dead > 1024 && this.#dead > this.#runs.length / 2) {
       this.#runs.splice(0, this.#dead)
       this.#firsts.splice(0, this.#dead)
@@ -97,12 +97,12 @@ export class KeptRuns {
     return dropped
   }
 
-  #placeOf(index: LogIndex): number {
+  #slotOf(index: LogIndex): number {
     const { length } = this.#runs
-    for (let place = this.#near; place < Math.min(this.#near + 2, length); place++)
-      if (place >= this.#dead && this.#firsts[place]! <= index && index <= this.#lastOf(place))
-        return (this.#near = place)
-    // Whoever reads again what another one has just read is a few runs back, and not anywhere in the log.
+    for (let slot = this.#near; slot < Math.min(this.#near + 2, length); slot++)
+      if (slot >= this.#dead && this.#firsts[slot]! <= index && index <= this.#lastOf(slot))
+        return (this.#near = slot)
+    // Readers mostly trail one another by a few runs, so try the recent ones first.
     const recent = Math.max(this.#dead, length - recentRuns)
     let low = this.#firsts[recent]! <= index ? recent : this.#dead
     let high = length - 1
@@ -114,7 +114,7 @@ export class KeptRuns {
     return (this.#near = low)
   }
 
-  #lastOf(place: number): LogIndex {
-    return place + 1 < this.#firsts.length ? this.#firsts[place + 1]! - 1 : this.#last
+  #lastOf(slot: number): LogIndex {
+    return slot + 1 < this.#firsts.length ? this.#firsts[slot + 1]! - 1 : this.#last
   }
 }

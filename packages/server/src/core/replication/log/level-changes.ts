@@ -1,6 +1,6 @@
 /**
- * The network comes to a new level: an entry of the log says so. An operator asks for it at any server. The root says it
- * by itself if it is told to (`--level`), and where a tree of a higher level has joined this one.
+ * Raises the cluster's feature level through a log entry. An operator can request that at any server. The root does it
+ * automatically if `--level` says so, or after a tree with a higher level has merged into this one.
  */
 import { whyTooOld, type LevelBody, type Platform } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
@@ -12,13 +12,9 @@ import type { SpokenLevels } from '../tree/spoken-levels.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { OwnEntries } from './own-entries.js'
 
-/**
- * With `--level auto`, nobody has come or gone for so long, in milliseconds. An old server that is being restarted must not
- * find itself locked out.
- */
+/** How long membership must be stable for `--level auto`, so that a restarting old server is not locked out. */
 const steadyMs = 60_000
-/** How often the root looks at that. */
-const lookEveryMs = 1_000
+const checkEveryMs = 1_000
 
 export interface LevelChangesNeeds {
   readonly time: TurnTime
@@ -35,8 +31,8 @@ export interface LevelChangesNeeds {
 export class LevelChanges {
   readonly #needs: LevelChangesNeeds
   #isUnderWay = false
-  #nextLookMs = 0
-  /** What the tree was like at the last look, and since when. */
+  #nextCheckMs = 0
+  /** The tree's state at the last check, and since when it has held. */
   #seen = ''
   #sinceMs = 0
 
@@ -44,23 +40,23 @@ export class LevelChanges {
     this.#needs = needs
   }
 
-  /** @param request the shell's number of this change, which the answer names */
+  /** @param request the shell's request id, echoed in the answer */
   make(request: number, change: LevelBody): void {
     const { outbox } = this.#needs
     const info = this.#whyNot(change.level)
     if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
-    this.#say(change, (index) => outbox.push({ type: 'answer-operator', request, index }))
+    this.#publish(change, (index) => outbox.push({ type: 'answer-operator', request, index }))
   }
 
   tick(): void {
     const { time, role, networkLevel } = this.#needs
     if (!role.isRoot) this.#seen = ''
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
-    this.#nextLookMs = time.nowMs + lookEveryMs
+    this.#nextCheckMs = time.nowMs + checkEveryMs
     const level = this.#levelDue()
     if (level <= networkLevel.inLog) return
     this.#isUnderWay = true
-    this.#say({ level }, () => {
+    this.#publish({ level }, () => {
       this.#isUnderWay = false
     })
   }
@@ -70,10 +66,10 @@ export class LevelChanges {
     const { level: policy } = options.limits
     const mayRise = (policy === 'auto' || policy === 'newest') && networkLevel.inLog < spokenLevels.newest
     const isAhead = networkLevel.now > networkLevel.inLog
-    return role.isRoot && !this.#isUnderWay && (mayRise || isAhead) ? this.#nextLookMs : undefined
+    return role.isRoot && !this.#isUnderWay && (mayRise || isAhead) ? this.#nextCheckMs : undefined
   }
 
-  /** To what level the network is to come now. */
+  /** The level that the cluster should be at. */
   #levelDue(): number {
     const { time, options, children, networkLevel, spokenLevels } = this.#needs
     const { speaks } = spokenLevels.whole()
@@ -99,7 +95,7 @@ export class LevelChanges {
     return whole.speaks < level ? whyTooOld(level, whole) : undefined
   }
 
-  #say(change: LevelBody, whenApplied: (index: number) => void): void {
+  #publish(change: LevelBody, whenApplied: (index: number) => void): void {
     const { ownEntries, platform } = this.#needs
     ownEntries.publish('level', platform.encodeUtf8(JSON.stringify(change)), whenApplied)
   }

@@ -1,7 +1,6 @@
 /**
- * The net under all questions of levels: no server is sent entries that it cannot read. One that has come in the very
- * moment in which the network rose to a new level is sent away in words. A parent that was found while a new level was on
- * its way up is left.
+ * Safety net for feature levels: no server is sent entries that it cannot read. A child that joined just as the level
+ * rose is rejected with an error. A too-old parent, found while a level change was in flight, is abandoned.
  */
 import {
   levelNeededBy,
@@ -39,27 +38,27 @@ export class LevelGuard implements TreeListener {
     this.#parent = { name: path[0]?.address.name ?? '', speaks: speaks ?? levels?.speaks ?? 1 }
   }
 
-  /** @returns whether the parent can read these; if not, it is our parent no more */
+  /** @returns whether the parent can read these runs; if not, we detach from it */
   letsUp(runs: readonly EntryRun[]): boolean {
     const { networkLevel, leaveParent, platform } = this.#needs
     const { name, speaks } = this.#parent
     if (speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= speaks) return true
-    // They have their numbers and cannot be taken back: from now on only a tree that can read them will do.
+    // The entries are numbered and cannot be withdrawn, so we may only join a tree that can read them.
     networkLevel.saw(needed)
     leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
     return false
   }
 
-  /** @returns whether this child can read these; if not, it is our child no more */
+  /** @returns whether the child can read these runs; if not, it is dropped */
   lets(link: LinkId, runs: readonly LogRun[]): boolean {
     const { children, links, networkLevel, platform } = this.#needs
     const child = children.get(link)
     if (child === undefined || child.speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= child.speaks) return true
-    // A root may apply them only once no child comes any more: until then it would take this one again and again.
+    // A root may not apply them until children stop joining, and would keep readmitting this one until then.
     networkLevel.saw(needed)
     const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })

@@ -1,11 +1,11 @@
 /**
- * When a network comes to a new level (`levels.ts` in the protocol), which older software cannot follow.
+ * When a cluster raises its feature level (`levels.ts` in the protocol), which excludes older software.
  *
- * - `needed`: when a feature first needs it, unless the cluster has ever had a server that does not speak it.
+ * - `needed`: when a feature first needs it, unless the cluster has ever had a server that does not support it.
  *   `auto` and `newest` include this.
- * - `keep`: when an operator says so.
- * - `auto`: by itself, once all servers have spoken it for a while.
- * - `newest`: as soon as all servers speak it. For a network that never has older ones.
+ * - `keep`: only on an operator's command.
+ * - `auto`: once all servers have supported it for a while.
+ * - `newest`: as soon as all servers support it. For clusters that never have older servers.
  */
 export const levelPolicies = ['needed', 'keep', 'auto', 'newest'] as const
 export type LevelPolicy = (typeof levelPolicies)[number]

@@ -1,13 +1,13 @@
 /**
- * What keeps places in the log: when the log is cut, or begins anew from a snapshot, all of them have to follow.
- * `wiring.ts` names them in one ordered list.
+ * A component that holds log indexes, and must adjust them on truncation or snapshot install. Followers are called in
+ * the order of one list.
  */
 import type { LogIndex } from '@jwp/protocol'
 
 export interface LogFollower {
-  /** The log ends here now: what came after was taken out, and other entries may come in its place. */
+  /** The log was truncated after `end`; different entries may reuse the later indexes. */
   cutTo(end: LogIndex): void
-  /** The log begins anew, with another server's baseline that ends here. */
+  /** The log restarts from a snapshot at `index`. */
   restartAt(index: LogIndex): void
 }
 
@@ -15,7 +15,7 @@ export class LogFollowers implements LogFollower {
   readonly #ordered: () => readonly LogFollower[]
   #list: readonly LogFollower[] | undefined
 
-  /** @param ordered is asked once, at the first change: the followers may be made later than this list */
+  /** @param ordered evaluated lazily, once, so that the followers can be constructed after this object */
   constructor(ordered: () => readonly LogFollower[]) {
     this.#ordered = ordered
   }

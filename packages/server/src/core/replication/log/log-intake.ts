@@ -1,4 +1,4 @@
-/** The log as the parent sends it, and what this server acknowledges of it. */
+/** Appends the log received from the parent, and acknowledges it. */
 import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
 import type { Persistence } from '../storage/persistence.js'
@@ -6,7 +6,7 @@ import type { LinkTable } from '../tree/link-table.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { Terms } from '../tree/terms.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { Calendar } from './wall-clock.js'
+import type { WallClock } from './wall-clock.js'
 import type { Commit } from './commit.js'
 import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
@@ -26,13 +26,13 @@ export interface LogIntakeNeeds {
   readonly stable: Pick<StableIndex, 'moveTo'>
   readonly demand: Pick<StabilityDemand, 'learned'>
   readonly expiry: Pick<SessionExpiry, 'appended'>
-  readonly calendar: Pick<Calendar, 'received'>
+  readonly calendar: Pick<WallClock, 'received'>
   readonly terms: Pick<Terms, 'saw'>
   readonly role: Pick<RoleKeeper, 'parentLink'>
   readonly links: Pick<LinkTable, 'send'>
   readonly persistence: Pick<Persistence, 'onceStored'>
   readonly outbox: Pick<Outbox, 'report'>
-  /** The parent's log begins. @throws RangeError when a snapshot has to come first */
+  /** Called when log entries arrive from the parent. @throws RangeError when a snapshot must come first */
   readonly onLogBegins: () => void
 }
 
@@ -42,14 +42,14 @@ export class LogIntake implements TreeListener, LogFollower {
   #dueAck: LogIndex | undefined
   /** Acknowledgements that wait for the disk, oldest first. */
   #unstoredAcks: { index: LogIndex }[] = []
-  /** Messages of the LOG at hand that have taken the place of others. */
+  /** Messages in the current LOG that replaced different ones. */
   #replaced = 0
 
   constructor(needs: LogIntakeNeeds) {
     this.#needs = needs
   }
 
-  /** Not if the common prefix lies below what we have dropped: then a snapshot comes first. */
+  /** No acknowledgement if the common prefix ends below our base: a snapshot comes first. */
   parentFound({ answer, common }: ParentFound): void {
     if (answer.path.length === 1 && common >= this.#needs.log.base) this.acknowledgeAll()
   }
@@ -59,13 +59,13 @@ export class LogIntake implements TreeListener, LogFollower {
     this.#unstoredAcks = []
   }
 
-  /** What waits to be acknowledged is no longer ours beyond this. */
+  /** Pending acknowledgements must not cover truncated entries. */
   cutTo(end: LogIndex): void {
     for (const ack of this.#unstoredAcks) ack.index = Math.min(ack.index, end)
   }
 
   restartAt(): void {
-    // What was acknowledged is in the snapshot as well.
+    // The snapshot includes everything that was acknowledged.
   }
 
   /** @throws RangeError or LogGap when it does not continue our log */
@@ -81,7 +81,7 @@ export class LogIntake implements TreeListener, LogFollower {
       this.#take(index, run, cut)
       index += run.count
     }
-    // New entries of another epoch cut a stale tail by themselves; in a silent network nothing else would.
+    // Entries of another epoch truncate a stale tail implicitly; an idle cluster needs this explicit flag.
     if (message.cut === true && message.runs.length === 0) cut.push(...truncation.cutTo(message.from - 1))
     if (cut.length > 0) uplink.again(cut)
     this.#reportReplaced()
@@ -93,14 +93,14 @@ export class LogIntake implements TreeListener, LogFollower {
   }
 
   /**
-   * Our parent is the root, and our log is a prefix of its: say so at once. Without this a child that joins a quiet
-   * network is no heir before the next message, and a root's death then costs the whole grace.
+   * Acknowledges at once when the parent is the root and our log is a prefix of its log. Otherwise a child in an idle
+   * cluster would not be an heir until the next message, and a root failover would take the whole grace period.
    */
   acknowledgeAll(): void {
     this.#dueAck = this.#needs.log.last
   }
 
-  /** End of a turn: what the parent waits for leaves as soon as our disk has it. */
+  /** End of a turn: sends the due ACK once the entries are on our disk. */
   acknowledge(): void {
     const { role, persistence } = this.#needs
     if (this.#dueAck === undefined || role.parentLink === undefined) return
@@ -108,7 +108,7 @@ export class LogIntake implements TreeListener, LogFollower {
     this.#dueAck = undefined
     this.#unstoredAcks.push(ack)
     persistence.onceStored(() => {
-      // There is another parent since: what this one was sent counts, not what the last one waits for.
+      // The parent has changed, so this acknowledgement is obsolete.
       if (this.#unstoredAcks[0] !== ack) return
       this.#unstoredAcks.shift()
       this.#needs.links.send(this.#needs.role.parentLink!, { type: 'ACK', index: ack.index })

@@ -1,11 +1,10 @@
 /**
- * The ordered log as this server has it: a prefix of some root's log, described by its lineage. It consists of runs as they
- * came: what is kept, sent on or dropped is counted by run, and an entry is made only for who asks for one.
+ * This server's copy of the log: a prefix of some root's log, identified by its lineage. It is stored, sent and dropped
+ * in runs, as received; individual entries are materialised only on demand.
  *
- * Invariant, checked at every append: for each publisher the log holds n = 1, 2, 3… without gaps (but for those that a
- * `skip` entry accounts for). That one rule
- * gives sender order, exactly-once and resend-anywhere. (A "highest n delivered" test would not: m2 may
- * overtake a delayed m1, which would then be dropped although it was acknowledged.)
+ * Invariant, checked on every append: each publisher's numbers are 1, 2, 3… without gaps, except those covered by a
+ * `skip` entry. This gives FIFO order, deduplication and safe resending through any server. (Tracking only the highest
+ * n would not: m2 could overtake a delayed m1, which would then be dropped despite being acknowledged.)
  */
 import type {
   Epoch,
@@ -26,16 +25,16 @@ import { makesNumbersJump, PublisherNumbers } from './publisher-numbers.js'
 
 export class LogGap extends Error {}
 
-/** What an entry costs beside its body: small activities must not make the retention a lie. */
+/** Memory per entry beyond its body, so that small activities cannot exceed the retention limit. */
 export const entryOverheadBytes = 256
 
-/** What remains of the entries up to `index` after they were dropped: enough to go on from there. */
+/** The state that summarises the dropped entries up to `index`: enough to continue the log. */
 export interface LogBase {
   readonly index: LogIndex
   readonly lineage: Lineage
   readonly lastTimestamp: Timestamp
   readonly marks: readonly PublisherMark[]
-  /** Where the dropped entries were no activities, rising; only the newest are remembered. */
+  /** Indexes of the most recent dropped non-activity entries, ascending. */
   readonly others: readonly LogIndex[]
 }
 
@@ -44,7 +43,7 @@ export class Log {
   #runs = new KeptRuns(0)
   #base: LogIndex = 0
   #baseTimestamp: Timestamp = 0
-  /** Among the dropped entries: what a snapshot carries. */
+  /** Publisher numbers as of the base, for snapshots. */
   readonly #baseNumbers: PublisherNumbers
   #lineage: [Epoch, LogIndex][] = []
   readonly #lastNumbers: PublisherNumbers
@@ -65,7 +64,7 @@ export class Log {
     return this.#runs.last
   }
 
-  /** Memory that the kept entries take, in bytes, roughly. */
+  /** Approximate memory use of the retained entries. */
   get bytes(): number {
     return this.#bytes
   }
@@ -104,19 +103,19 @@ export class Log {
     return index > this.#base && index <= this.last ? this.#runs.at(index) : undefined
   }
 
-  /** The entries from `index` on that lie in one run, up to `to`; both must be kept. */
+  /** The entries from `index` up to `to` or the end of its run. Both indexes must be retained. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     if (index <= this.#base || to > this.last) throw new RangeError(`entries ${index} to ${to} are not here`)
     return this.#runs.runFrom(index, to)
   }
 
-  /** The entries up to `index`, which must be kept, that lie in one run. */
+  /** The run that contains `index`, up to that index, which must be retained. */
   runUpTo(index: LogIndex): LogRun {
     if (index <= this.#base || index > this.last) throw new RangeError(`entry ${index} is not here`)
     return this.#runs.runUpTo(index)
   }
 
-  /** The entries from `from` to `to`, which must be kept, as runs; each is looked up when it is asked for. */
+  /** Lazily yields the entries from `from` to `to` as runs. All must be retained. */
   *runsBetween(from: LogIndex, to: LogIndex): Generator<LogRun> {
     for (let index = from; index <= to;) {
       const run = this.runFrom(index, to)
@@ -130,7 +129,7 @@ export class Log {
     return this.#lineage.find(([, end]) => index <= end)?.[0]
   }
 
-  /** The last of our entries up to `within` that belongs to this epoch; undefined: none does. */
+  /** The last index of this epoch up to `within`, if any. */
   lastOf(epoch: Epoch, within: LogIndex): LogIndex | undefined {
     for (let i = this.#lineage.length - 1; i >= 0; i--) {
       if (this.#lineage[i]![0] !== epoch) continue
@@ -148,9 +147,7 @@ export class Log {
     return commonPrefix(this.#lineage, other)
   }
 
-  /**
-   * @throws LogGap if the run would leave a gap in its publisher's numbers: the sender's log is not a log.
-   */
+  /** @throws LogGap if the run would leave a gap in its publisher's numbers, which means the sender's log is invalid */
   append(run: LogRun): void {
     if (run.count > 1 && makesNumbersJump(run)) {
       for (let k = 0; k < run.count; k++) this.append(run.slice(k, k + 1))
@@ -172,7 +169,7 @@ export class Log {
     else this.#lineage.push([epoch, this.last])
   }
 
-  /** Removes the entries after `end` and returns them, oldest first. Dropped entries cannot be cut. */
+  /** Removes the entries after `end` and returns them, oldest first. Never truncates below the base. */
   cutTo(end: LogIndex): LogRun[] {
     const keep = Math.max(end, this.#base)
     if (keep >= this.last) return []
@@ -195,7 +192,7 @@ export class Log {
     return this.#baseNumbers.of(publisher)
   }
 
-  /** Forgets the bodies up to `index`, keeping what `baseline` tells. Returns what it dropped, oldest first. */
+  /** Drops the entries up to `index`, advancing the baseline. Returns them, oldest first. */
   dropTo(index: LogIndex): LogRun[] {
     const dropped = this.#runs.dropTo(Math.min(index, this.last))
     for (const run of dropped) {
@@ -219,17 +216,17 @@ export class Log {
     }
   }
 
-  /** Activities after `after` and up to `upTo`, whether they are still kept or not. */
+  /** Number of activities in (`after`, `upTo`], retained or not. */
   activitiesBetween(after: LogIndex, upTo: LogIndex): number {
     return this.#activities.between(after, upTo)
   }
 
-  /** Where the entries after `after` and up to `upTo` are no activities. */
+  /** Indexes of non-activity entries in (`after`, `upTo`]. */
   othersBetween(after: LogIndex, upTo: LogIndex): LogIndex[] {
     return this.#activities.othersBetween(after, upTo)
   }
 
-  /** Starts over from another baseline. What was here is gone. */
+  /** Discards the log and restarts from another baseline. */
   restart(from: LogBase): void {
     this.#bytes = 0
     this.#base = lineageEnd(from.lineage)
@@ -241,12 +238,12 @@ export class Log {
     this.#lastNumbers.restart(from.marks)
   }
 
-  /** Whose numbers these entries may change. */
+  /** The publishers whose numbers this run may change. */
   publishersOf(run: LogRun): PublisherId[] {
     return this.#lastNumbers.changedBy(run)
   }
 
-  /** What the kept `skip` entry at `index` passes over: [publisher, from, to], both included. */
+  /** The ranges that the retained `skip` entry at `index` covers: [publisher, from, to], inclusive. */
   skippedAt(index: LogIndex): (readonly [PublisherId, number, number])[] {
     const entry = this.at(index)
     return entry?.kind === 'skip' ? this.#lastNumbers.skippedBy(entry, index) : []
@@ -262,13 +259,13 @@ export class Log {
     return this.#lastNumbers.keepsOf(entry)
   }
 
-  /** The last number of each publisher, one after the other. */
+  /** Iterates over each publisher's last number. */
   numbers(): Iterator<PublisherMark> {
     return this.#lastNumbers.each()
   }
 }
 
-/** What a run takes of the retention. */
+/** A run's size as counted against the retention limit. */
 function sizeOf(run: LogRun): number {
   return run.byteLength + run.count * entryOverheadBytes
 }

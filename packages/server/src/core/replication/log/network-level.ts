@@ -1,6 +1,6 @@
 /**
- * The level of this network: which kinds of entries its log may hold. It is the highest that an entry of the log needs,
- * and it never falls.
+ * The cluster's feature level, which determines the entry kinds that its log may hold. It is the highest level that any
+ * entry needs, and never decreases.
  */
 import { EntryRun, levelNeededBy, type LogEntry, type LogIndex, type Platform } from '@jwp/protocol'
 import type { LogProjection, Restart } from './log-projection.js'
@@ -11,9 +11,9 @@ export interface NetworkLevelNeeds {
 
 export class NetworkLevel implements LogProjection {
   readonly #needs: NetworkLevelNeeds
-  /** Where the kept log begins. */
+  /** The level at the log's base. */
   #base = 1
-  /** Where it rose since then. */
+  /** The increases since the base. */
   #steps: (readonly [index: LogIndex, level: number])[] = []
   #highest = 1
 
@@ -21,12 +21,12 @@ export class NetworkLevel implements LogProjection {
     this.#needs = needs
   }
 
-  /** As far as it was heard of here: the log may say so only in a moment, or again after two logs became one. */
+  /** The highest level seen. The log may lag behind it, briefly or after a merge. */
   get now(): number {
     return this.#highest
   }
 
-  /** What the applied log says. */
+  /** The level according to the applied log. */
   get inLog(): number {
     return this.#steps.at(-1)?.[1] ?? this.#base
   }
@@ -35,7 +35,7 @@ export class NetworkLevel implements LogProjection {
     return this.#steps.findLast(([from]) => from <= index)?.[1] ?? this.#base
   }
 
-  /** A server that is attached to this one, or will be, has a log of this level. */
+  /** A current or joining neighbour has a log of this level. */
   saw(level: number): void {
     this.#highest = Math.max(this.#highest, level)
   }
@@ -64,6 +64,6 @@ export class NetworkLevel implements LogProjection {
   }
 
   endRestart(): void {
-    // It is known already.
+    // `restart` has already set the level.
   }
 }

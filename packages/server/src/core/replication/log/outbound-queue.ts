@@ -1,28 +1,28 @@
 /**
- * Entries that have no log position yet: those of this server and of its whole subtree. Each server on the way up
- * keeps them until it sees them in the log, so the crash of one holder loses nothing.
+ * Entries from this server and its subtree that have no log index yet. Each server on the path to the root keeps them
+ * until they appear in its log, so a single crash loses nothing.
  *
- * What our own clients publish within a turn becomes one run per publisher at the turn's end.
+ * Local publishes within a turn are coalesced into one run per publisher at the end of the turn.
  *
- * Invariant: an entry that is in the log is not in the queue.
+ * Invariant: no entry is in both the log and the queue.
  */
 import { EntryRun, RunTable, type PendingEntry, type PublisherId } from '@jwp/protocol'
 import type { QueueJournal } from '../storage/queue-journal.js'
 
-/** Shorter runs are copied into one: it costs less than one more run at every server. */
+/** Shorter runs are concatenated: the copy is cheaper than an extra run at every server. */
 const longRunBytes = 8_192
 
 export class OutboundQueue {
   readonly #runs = new RunTable()
-  /** What each publisher has published in this turn: runs that continue one another. */
+  /** Each publisher's consecutive runs from this turn. */
   readonly #open = new Map<PublisherId, EntryRun[]>()
   #openSize = 0
   #openBytes = 0
-  /** Runs of our own clients that have been closed since they were taken. */
+  /** Local runs closed since the last `takePublished`. */
   #published: EntryRun[] = []
   /** Messages that clients of this server have published since it started. */
   activitiesPublished = 0
-  /** Writes down what changes, if it is to outlive the process. */
+  /** Records changes if the queue is persistent. */
   journal: QueueJournal | undefined
 
   get size(): number {
@@ -49,7 +49,7 @@ export class OutboundQueue {
     return this.#runs.get(publisher, n)
   }
 
-  /** Keeps entries that were published here; false, and nothing is kept, if one of their numbers is here already. */
+  /** Enqueues a local publish. Returns false, and enqueues nothing, if any of its numbers is already queued. */
   publish(run: EntryRun): boolean {
     const { publisher, kind, firstN, topic, retain } = run
     const open = this.#open.get(publisher)
@@ -73,7 +73,7 @@ export class OutboundQueue {
     return published
   }
 
-  /** Keeps what is not here yet, and returns that. */
+  /** Enqueues and returns the parts that are not already queued. */
   add(run: EntryRun): EntryRun[] {
     this.#close(run.publisher)
     const added = this.#runs.add(run)
@@ -81,12 +81,12 @@ export class OutboundQueue {
     return added
   }
 
-  /** Keeps entries that the disk has already. */
+  /** Enqueues entries loaded from disk, without journalling them. */
   restored(run: EntryRun): void {
     this.#runs.add(run)
   }
 
-  /** Removes what is here of these numbers, and returns it. */
+  /** Removes and returns the queued entries in this range. */
   take(publisher: PublisherId, firstN: number, count: number): EntryRun[] {
     this.#close(publisher)
     const taken = this.#runs.take(publisher, firstN, count)
@@ -94,25 +94,25 @@ export class OutboundQueue {
     return taken
   }
 
-  /** The entries from this number on that lie in one run, at most so many; undefined: it is not here. */
+  /** Up to `most` entries of one run, starting at `n`; undefined if `n` is not queued. */
   runFrom(publisher: PublisherId, n: number, most: number): EntryRun | undefined {
     this.#close(publisher)
     return this.#runs.runFrom(publisher, n, most)
   }
 
-  /** The last number up to which all from `n` on are here; `n - 1`: that one is not. */
+  /** The end of the contiguous range that starts at `n`; `n - 1` if `n` is not queued. */
   lastFrom(publisher: PublisherId, n: number): number {
     this.#close(publisher)
     return this.#runs.lastFrom(publisher, n)
   }
 
-  /** The lowest number of this publisher that is here. */
+  /** This publisher's lowest queued number. */
   lowest(publisher: PublisherId): number | undefined {
     this.#close(publisher)
     return this.#runs.lowest(publisher)
   }
 
-  /** Removes what is accounted for in the log. */
+  /** Removes entries that the log already covers. */
   removeUpTo(publisher: PublisherId, n: number): void {
     this.take(publisher, 1, n)
   }
@@ -122,7 +122,7 @@ export class OutboundQueue {
     return this.#runs.publishers()
   }
 
-  /** Everything, each publisher's runs in rising order. */
+  /** All runs, ascending for each publisher. */
   all(): EntryRun[] {
     this.#closeAll()
     return this.#runs.all()
@@ -133,12 +133,12 @@ export class OutboundQueue {
     for (const publisher of [...this.#open.keys()]) this.#close(publisher)
   }
 
-  /** What was published becomes a run like others. */
+  /** Coalesces a publisher's open runs and moves them into the table. */
   #close(publisher: PublisherId): void {
     const open = this.#open.get(publisher)
     if (open === undefined) return
     this.#open.delete(publisher)
-    // Messages to ever other topics are one by one.
+    // A single run is typical when each message has a different topic.
     if (open.length === 1) this.#keep(open[0]!)
     else for (const run of joinedWhereShort(open)) this.#keep(run)
   }
@@ -151,7 +151,7 @@ export class OutboundQueue {
   }
 }
 
-/** @param runs that continue one another */
+/** @param runs must be consecutive */
 function* joinedWhereShort(runs: readonly EntryRun[]): Generator<EntryRun> {
   let short: EntryRun[] = []
   for (const run of runs) {

@@ -1,6 +1,6 @@
 /**
- * Entries that this server publishes under its own name: activities of clients that do not number their messages
- * themselves, registrations, and barriers. The server numbers them, so they keep the order in which they came.
+ * Entries with this server as publisher: plain clients' activities, registrations and barriers. The server numbers
+ * them, which preserves their arrival order.
  */
 import type {
   EntryKind,
@@ -18,7 +18,7 @@ import type { LogProjection } from './log-projection.js'
 import type { Self } from '../../self.js'
 import type { Log } from './log.js'
 
-/** Of about 100 bytes each: an entry is not to be much longer than the longest activity. */
+/** At about 100 bytes per mark, this keeps an entry near the maximum activity size. */
 const maxMarksPerEntry = 1_000
 
 /** Called once, when the entry is applied here for the first time. */
@@ -29,9 +29,9 @@ export interface OwnEntriesNeeds {
   readonly log: Pick<Log, 'lastNumber' | 'marksOf'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly random: Pick<Random, 'below'>
-  /** Gives entries to the outbound queue. False, and nothing is done: one of their numbers is taken. */
+  /** Enqueues a run. Returns false, with no effect, if any of its numbers is taken. */
   readonly publish: (run: EntryRun) => boolean
-  /** What this server said of its users is in no log any more. */
+  /** This server's entries about its users are missing from the log. */
   readonly onForgotten: () => void
 }
 
@@ -44,7 +44,10 @@ export class OwnEntries implements LogProjection {
     this.#needs = needs
   }
 
-  /** @param whenApplied not with activities; @returns the entry's number */
+  /**
+   * @param whenApplied not supported for activities
+   * @returns the entry's number
+   */
   publish(kind: EntryKind, body: Uint8Array, whenApplied?: WhenApplied): number {
     const n = this.#publish({ kind, body })
     if (whenApplied !== undefined) this.#waiting.set(n, whenApplied)
@@ -59,7 +62,7 @@ export class OwnEntries implements LogProjection {
     this.#publish({ kind: 'activity', body, topic, retain })
   }
 
-  /** Many activities at once. @param topics of all of them */
+  /** Publishes a batch of activities. @param topics must cover all lines */
   publishLines({ bytes, ends }: FinishedLines, topics: readonly TopicStretch[]): void {
     const { self, publish } = this.#needs
     let from = 0
@@ -73,7 +76,7 @@ export class OwnEntries implements LogProjection {
     }
   }
 
-  /** Accounts for numbers of others. In a name of its own each time: ours may have a gap, too. */
+  /** Covers gaps in publishers' numbers. Uses a fresh publisher id each time, since ours may have a gap too. */
   skip(marks: readonly PublisherMark[]): void {
     const { self, platform, random, publish } = this.#needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
@@ -83,22 +86,22 @@ export class OwnEntries implements LogProjection {
     }
   }
 
-  /** What is in the snapshot of us will not be applied entry by entry. */
+  /** Our entries that the snapshot covers will not be applied individually. */
   endRestart(index: LogIndex): void {
     const { log, self } = this.#needs
     this.#passed(log.lastNumber(self.publisher), index)
   }
 
   restart(): void {
-    // Callers that wait are answered when the new base is complete.
+    // Waiting callers are answered in `endRestart`.
   }
 
   cutTo(): void {
-    // What was applied once is not reported again.
+    // An entry's callback does not fire again when it is reapplied.
   }
 
   settle(): void {
-    // Nothing is kept to undo entries.
+    // No undo state to release.
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
@@ -109,7 +112,7 @@ export class OwnEntries implements LogProjection {
     whenApplied?.(index)
   }
 
-  /** Another server has dropped entries of this server that this log never had. Their content is published again. */
+  /** Another server dropped entries of ours that this log never had. Their content is republished. */
   #skipped(entry: LogEntry, index: LogIndex): void {
     const { log, self, onForgotten } = this.#needs
     for (const [publisher, last] of log.marksOf(entry)) {
@@ -119,7 +122,7 @@ export class OwnEntries implements LogProjection {
     }
   }
 
-  /** A number that another process has used in this server's name is skipped, not swallowed. */
+  /** Skips numbers that another process used under this server's id, so that the entry is not lost as a duplicate. */
   #publish(entry: Omit<PendingEntry, 'publisher' | 'n'>): number {
     const { self, publish } = this.#needs
     let n = ++this.#count

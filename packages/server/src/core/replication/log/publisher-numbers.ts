@@ -1,6 +1,6 @@
 /**
- * The highest number of each publisher in a prefix of the log. Most entries raise their publisher's number by one;
- * a `skip` entry makes numbers of others jump, an `expire` entry forgets some, and every step can be taken back.
+ * Each publisher's highest number in a log prefix. Most entries increment their publisher's number; `skip` advances
+ * other publishers' numbers, and `expire` removes them. Every step can be undone.
  */
 import type {
   EntryRun,
@@ -17,7 +17,7 @@ import { noPublisher } from '@jwp/protocol'
 export class PublisherNumbers {
   readonly #platform: Pick<Platform, 'decodeUtf8'>
   readonly #numbers = new Map<PublisherId, number>()
-  /** What entries that make numbers jump found before: what to go back to. */
+  /** Undo records for `skip` and `expire` entries. */
   readonly #before = new Map<LogIndex, readonly PublisherMark[]>()
 
   constructor(platform: Pick<Platform, 'decodeUtf8'>) {
@@ -36,26 +36,29 @@ export class PublisherNumbers {
     return [...this.#numbers]
   }
 
-  /** One after the other; what changes meanwhile is seen or not. */
+  /** A live iterator, which may or may not see concurrent changes. */
   each(): Iterator<PublisherMark> {
     return this.#numbers.entries()
   }
 
-  /** @param run of one entry if it makes numbers jump; @param first the index of its first entry */
+  /**
+   * @param run a single entry if its kind is `skip` or `expire`
+   * @param first the index of its first entry
+   */
   append(run: LogRun, first: LogIndex): void {
     if (run.publisher !== noPublisher) this.#numbers.set(run.publisher, run.lastN)
     if (run.kind === 'skip') this.#skip(run.entryAt(0), first)
     if (run.kind === 'expire') this.#expire(run.entryAt(0), first)
   }
 
-  /** The run, the last one, is cut. */
+  /** Undoes the last run. */
   cut({ publisher, firstN }: LogRun, first: LogIndex): void {
     for (const [other, n] of this.#before.get(first) ?? []) this.#set(other, n)
     this.#before.delete(first)
     if (publisher !== noPublisher) this.#set(publisher, firstN - 1)
   }
 
-  /** What lies at or below `index` will never be cut. */
+  /** Entries up to `index` will never be truncated. */
   settle(index: LogIndex): void {
     for (const at of this.#before.keys()) if (at <= index) this.#before.delete(at)
   }
@@ -66,7 +69,7 @@ export class PublisherNumbers {
     for (const [publisher, n] of marks) this.#numbers.set(publisher, n)
   }
 
-  /** What the `skip` entry at `index` passes over: [publisher, from, to], both included. */
+  /** The ranges that the `skip` entry at `index` covers: [publisher, from, to], inclusive. */
   skippedBy(entry: LogEntry, index: LogIndex): (readonly [PublisherId, number, number])[] {
     const before = new Map(this.#before.get(index))
     return this.marksOf(entry).flatMap(([publisher, upTo]) => {
@@ -75,7 +78,7 @@ export class PublisherNumbers {
     })
   }
 
-  /** Whose numbers these entries may change. */
+  /** The publishers whose numbers this run may change. */
   changedBy(run: LogRun): PublisherId[] {
     const publishers = run.publisher === noPublisher ? [] : [run.publisher]
     if (makesNumbersJump(run))
@@ -93,7 +96,7 @@ export class PublisherNumbers {
     return this.#listOf(entry).filter((name) => typeof name === 'string') as PublisherId[]
   }
 
-  /** A body that is something else says nothing, everywhere alike. */
+  /** A malformed body is an empty list, on every server alike. */
   #listOf(entry: PendingEntry): unknown[] {
     try {
       const list = JSON.parse(this.#platform.decodeUtf8(entry.body)) as unknown
@@ -103,7 +106,7 @@ export class PublisherNumbers {
     }
   }
 
-  /** Forgets publishers that have said nothing since the entry was made. */
+  /** Removes the publishers that have not published since the entry was created. */
   #expire(entry: LogEntry, index: LogIndex): void {
     const before = this.marksOf(entry).filter(([publisher, n]) => this.of(publisher) === n)
     for (const [publisher] of before) this.#numbers.delete(publisher)
@@ -126,7 +129,7 @@ export class PublisherNumbers {
   }
 }
 
-/** Such entries are kept in runs of their own, each of one entry. */
+/** Each such entry is stored as a run of its own. */
 export function makesNumbersJump({ kind }: EntryRun): boolean {
   return kind === 'skip' || kind === 'expire'
 }

@@ -1,4 +1,4 @@
-/** How much of the log is kept once every server has it: what is older, or more, than the retention asks for is dropped. */
+/** Drops entries that every server has, once they exceed the retention's age or size limit. */
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { LogProjection } from './log-projection.js'
@@ -12,18 +12,18 @@ import { entryOverheadBytes, type Log } from './log.js'
 import type { StableIndex } from './stable-index.js'
 import type { ReplicationHost } from '../host.js'
 
-/** How often the log's tail is looked at. Retention is minutes long; a second is soon enough. */
+/** Retention lasts minutes, so checking once a second is enough. */
 const dropEveryMs = 1_000
-/** While there is more than the retention asks for, it is memory that counts. */
+/** Used while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
 
-/** What an entry that every other rule would drop is kept for. */
+/** Why an entry is still retained. */
 export type LogHold =
-  /** For whoever comes back: it is young, and there is room. */
+  /** It is within the age and size limits, for clients and servers that reconnect. */
   | { readonly by: 'retention' }
-  /** Some server has not got it, or not applied it. */
+  /** Some server has not received or applied it. */
   | { readonly by: 'server' }
-  /** This user, or device, is away, and is owed what came since. */
+  /** It is in the backlog of this offline user or device. */
   | { readonly by: 'reader'; readonly recipient: string }
 
 export interface RetentionNeeds {
@@ -54,12 +54,11 @@ export class Retention implements LogFollower {
     this.#ages.cutTo(end)
   }
 
-  /** All that the new log has, we have had since now. */
+  /** All entries of the new log age from this moment. */
   restartAt(): void {
     this.#ages.cutTo(-1)
   }
 
-  /** The log's tail has not been looked at for a while. */
   get isDue(): boolean {
     return this.#needs.time.nowMs >= this.#nextDropMs
   }
@@ -68,20 +67,20 @@ export class Retention implements LogFollower {
     if (this.isDue) this.#dropOld()
   }
 
-  /** Publishers may wait for the log to become shorter, and then nothing else need happen. */
+  /** Backpressured publishers may be waiting for the log to shrink, with no other event to trigger a turn. */
   nextDeadlineMs(): number | undefined {
     return this.#needs.host.publishers.backpressured() > 0 ? this.#nextDropMs : undefined
   }
 
-  /** Of the oldest entry; undefined: there is none. */
+  /** Why the oldest entry is retained; undefined if the log is empty. */
   get hold(): LogHold | undefined {
     const { log, options } = this.#needs
     const oldest = log.base + 1
     if (oldest > log.last) return undefined
     if (oldest > this.#droppableUpTo()) return { by: 'server' }
     const backlog = this.#needs.host.tables.oldestNeeded()
-    const isOwed = oldest > backlog.from && oldest <= this.#ages.lastOlderThan(options.limits.retentionMs)
-    return isOwed && backlog.recipient !== undefined
+    const isPending = oldest > backlog.from && oldest <= this.#ages.lastOlderThan(options.limits.retentionMs)
+    return isPending && backlog.recipient !== undefined
       ? { by: 'reader', recipient: backlog.recipient }
       : { by: 'retention' }
   }
@@ -96,7 +95,7 @@ export class Retention implements LogFollower {
     projections.settle(log.base)
   }
 
-  /** What every server has, and is older, or more, than the retention asks for. */
+  /** The last index that every server has and that exceeds the age or size limit. */
   #lastToDrop(): LogIndex {
     const { log, options } = this.#needs
     const droppable = this.#droppableUpTo()
@@ -110,7 +109,7 @@ export class Retention implements LogFollower {
     for (const run of log.runsBetween(next, droppable)) {
       const first = next
       next += run.count
-      // A marker's timestamp only continues the log's: it tells no age, and goes with what follows it.
+      // A marker's timestamp only continues the log's and implies no age, so it is dropped with its successor.
       if (run.kind === 'marker') continue
       for (let k = 0; k < run.count; k++) {
         const at = first + k
@@ -123,7 +122,7 @@ export class Retention implements LogFollower {
     return drop
   }
 
-  /** Every server has it up to here. */
+  /** Every server has the log up to this index. */
   #droppableUpTo(): LogIndex {
     const { commit, stable, downlink } = this.#needs
     return Math.min(stable.index, commit.applied, downlink.sentToAll())

@@ -1,10 +1,10 @@
 /**
- * The only place where an entry gets its index: at the root. (Two servers that may decide it will decide differently.)
+ * Assigns log indexes. Only the root does, since two servers would choose different orders.
  *
- * Ready is, for each publisher, the run of numbers that follows its last one in the log; a gap waits.
+ * A publisher's entries are ready if they directly follow its last number in the log; those behind a gap wait.
  *
- * One clock request is out at a time, for all that is ready when it leaves: batching comes by itself. A clock that
- * does not answer must not stop the network: then hybrid time stamps, and we keep asking.
+ * One clock request is in flight at a time and covers all ready entries, which batches them. An unresponsive clock must
+ * not stop the cluster: the root falls back to hybrid time and keeps retrying.
  */
 import type { ClockAddress, EntryRun, Epoch, PublisherId, Timestamp } from '@jwp/protocol'
 import { isTimestamp, LogRun, timestampAtUnixMs } from '@jwp/protocol'
@@ -15,7 +15,7 @@ import type { RoleKeeper } from '../tree/role.js'
 import type { Timers } from '../tree/timers.js'
 import type { TreeListener } from '../tree/tree-listener.js'
 import type { TurnTime } from '../../turn-time.js'
-import type { Calendar } from './wall-clock.js'
+import type { WallClock } from './wall-clock.js'
 import type { ClockChoice } from './clock-choice.js'
 import type { Log } from './log.js'
 import type { OutboundQueue } from './outbound-queue.js'
@@ -23,25 +23,22 @@ import type { SessionExpiry } from './session-expiry.js'
 import type { StabilityDemand } from './stability-demand.js'
 import { TimestampReserve } from './timestamp-reserve.js'
 
-/**
- * Most entries that get their place in one turn. A turn must stay short, or heartbeats wait behind it and neighbours
- * take a busy root for a dead one.
- */
+/** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy root for a dead one. */
 const maxPerTurn = 8_192
-/** Reasons that are reported while no clock answers, at most. */
+/** Cap on distinct reasons reported during one clock outage. */
 const maxLossesReported = 8
 
 interface ClockRequest {
   readonly nonce: number
   readonly asked: number
   readonly askedMs: number
-  /** How long it may take. */
+  /** The request's timeout. */
   readonly limitMs: number
   deadlineMs: number
-  /** The deadline has passed once: the answer may lie unread behind a long turn of our own. */
+  /** The deadline has passed once; the answer may still be unread after a long local turn. */
   isOverdue: boolean
-  /** Nothing is asked until the deadline. */
-  readonly isBreak: boolean
+  /** A retry delay: no request is sent until the deadline. */
+  readonly isBackoff: boolean
 }
 
 /** Entries of one publisher, from `n` on. */
@@ -57,7 +54,7 @@ export interface SequencerNeeds {
   readonly role: Pick<RoleKeeper, 'now' | 'isRoot'>
   readonly log: Pick<Log, 'append' | 'last' | 'lastNumber' | 'lastTimestamp' | 'marksOf'>
   readonly queue: Pick<OutboundQueue, 'lastFrom' | 'publishers' | 'removeUpTo' | 'runFrom' | 'take'>
-  readonly calendar: Pick<Calendar, 'granted' | 'hybridMs'>
+  readonly calendar: Pick<WallClock, 'granted' | 'hybridMs'>
   readonly clocks: Pick<ClockChoice, 'current' | 'isSilent' | 'pass' | 'ranOut' | 'served' | 'timeoutMs'>
   readonly expiry: Pick<SessionExpiry, 'appended'>
   readonly persistence: Pick<Persistence, 'isBehind'>
@@ -69,15 +66,15 @@ export class Sequencer implements TreeListener {
   readonly #needs: SequencerNeeds
   /** In the order in which they became ready. */
   #ready: ReadyNumbers[] = []
-  /** How many entries they are together. */
+  /** Total number of entries in `#ready`. */
   #readyCount = 0
-  /** Highest n of each publisher that is ready; above its number in the log only while some are. */
+  /** Each publisher's highest ready number; exceeds its number in the log only while it has ready entries. */
   readonly #readyNumbers = new Map<PublisherId, number>()
   #request: ClockRequest | undefined
   readonly #reserve = new TimestampReserve()
   #nextNonce = 1
   #clockAnswers = true
-  /** Why no clock serves, each reason once. */
+  /** The reasons reported during the current clock outage. */
   readonly #lossesReported = new Set<string>()
 
   constructor(needs: SequencerNeeds) {
@@ -97,7 +94,6 @@ export class Sequencer implements TreeListener {
     for (const publisher of this.#needs.queue.publishers()) this.arrived(publisher)
   }
 
-  /** We are no root any more. */
   parentFound(): void {
     this.#clear()
   }
@@ -126,16 +122,16 @@ export class Sequencer implements TreeListener {
     this.#readyNumbers.set(publisher, last)
   }
 
-  /** Hybrid time stamps a part of what is ready per turn: another turn is wanted at once. */
+  /** On hybrid time, ready entries beyond the per-turn limit need another turn at once. */
   get hasMore(): boolean {
     const { role, persistence } = this.#needs
     return role.isRoot && !this.#clockAnswers && this.#readyCount > 0 && !persistence.isBehind
   }
 
-  /** End of a turn: what is ready gets timestamps from the reserve; for the rest, and ahead, the clock is asked. */
+  /** End of a turn: stamps ready entries from the reserve, and asks the clock for the rest plus a prefetch. */
   order(): void {
     const { role, persistence, time, log } = this.#needs
-    // A disk that is behind slows the ordering down, and through the filling queues the publishers.
+    // A lagging disk pauses sequencing, and the growing queues backpressure the publishers.
     if (!role.isRoot || this.#readyCount === 0 || persistence.isBehind) return
     if (!this.#clockAnswers) return this.#stampHybrid()
     const ahead = this.#reserve.wanted(this.#readyCount, time.nowMs)
@@ -153,7 +149,7 @@ export class Sequencer implements TreeListener {
     if (this.#request === undefined || fact.nonce !== this.#request.nonce) return
     const fault = this.#faultOf(fact)
     if (fault !== undefined) {
-      this.#lose(fault)
+      this.#fallBackToHybrid(fault)
       return
     }
     const { askedMs } = this.#request
@@ -170,7 +166,7 @@ export class Sequencer implements TreeListener {
     this.#reserve.put(fact.start + count, fact.count - count, this.#needs.time.nowMs)
   }
 
-  /** If the machine has slept, what the clock granted before is older than our watch can tell. */
+  /** After a suspend, reserved timestamps are older than the monotonic clock shows. */
   calendarMoved(): void {
     this.#reserve.clear()
   }
@@ -179,7 +175,7 @@ export class Sequencer implements TreeListener {
     if (fact.nonce === this.#request?.nonce) this.#askAnother(fact.info, undefined)
   }
 
-  /** The clock that we asked stands by. */
+  /** The clock that we asked is a standby. */
   elsewhere(fact: ServerInputOf<'clock-elsewhere'>): void {
     if (fact.nonce !== this.#request?.nonce) return
     const { host, port } = this.#needs.clocks.current
@@ -190,18 +186,18 @@ export class Sequencer implements TreeListener {
     const { time, clocks } = this.#needs
     if (this.#request === undefined || time.nowMs < this.#request.deadlineMs) return
     if (!this.#request.isOverdue) {
-      // We suspect ourselves first: whatever has arrived meanwhile is read before this comes again.
+      // The delay may be ours: read pending input before treating this as a timeout.
       this.#request.isOverdue = true
       this.#request.deadlineMs = time.nowMs + 1
       return
     }
-    const { limitMs, isBreak } = this.#request
-    if (!isBreak) {
+    const { limitMs, isBackoff } = this.#request
+    if (!isBackoff) {
       clocks.ranOut()
-      // Another one, if there is: this one hangs, or is far away.
+      // This clock is hung or distant: try another, if any.
       clocks.pass()
     }
-    if (this.#clockAnswers) this.#lose(`timed out after ${Math.round(limitMs)} ms`)
+    if (this.#clockAnswers) this.#fallBackToHybrid(`timed out after ${Math.round(limitMs)} ms`)
     else this.#ask(1)
   }
 
@@ -210,8 +206,7 @@ export class Sequencer implements TreeListener {
   }
 
   /**
-   * Why these numbers cannot be used. How far ahead they are is the clock's business: on some machines the local time
-   * is worth nothing.
+   * Why the grant is unusable. Timestamps far ahead are accepted, since the local wall clock may be arbitrarily wrong.
    */
   #faultOf({ start, count }: ServerInputOf<'clock-granted'>): string | undefined {
     const { log } = this.#needs
@@ -223,7 +218,7 @@ export class Sequencer implements TreeListener {
     return undefined
   }
 
-  /** @param untilMs default: as long as this clock may take */
+  /** @param untilMs the deadline; defaults to the current clock's timeout */
   #ask(count: number, untilMs?: number): void {
     const { log, outbox, clocks, time, timers } = this.#needs
     const nonce = this.#nextNonce++
@@ -232,46 +227,46 @@ export class Sequencer implements TreeListener {
     const deadlineMs =
       untilMs ?? askedMs + clocks.timeoutMs(timers.knownClockTimeoutMs(), timers.clockTimeoutMs())
     const limitMs = deadlineMs - askedMs
-    this.#request = { nonce, asked, askedMs, limitMs, deadlineMs, isOverdue: false, isBreak: false }
+    this.#request = { nonce, asked, askedMs, limitMs, deadlineMs, isOverdue: false, isBackoff: false }
     const atLeast = Math.max(log.lastTimestamp, this.#reserve.last)
-    const question = { type: 'ask-clock', clock: clocks.current, nonce, count: asked, atLeast } as const
-    outbox.push(clocks.isSilent ? { ...question, anew: true } : question)
+    const request = { type: 'ask-clock', clock: clocks.current, nonce, count: asked, atLeast } as const
+    outbox.push(clocks.isSilent ? { ...request, anew: true } : request)
   }
 
-  /** Of several clocks another one may serve: while messages wait for it, in what is left of the time. */
-  #askAnother(info: string, told: ClockAddress | undefined): void {
+  /** Tries another clock. While entries are waiting for it, the original deadline still applies. */
+  #askAnother(info: string, leader: ClockAddress | undefined): void {
     const { asked, deadlineMs } = this.#request!
-    if (this.#needs.clocks.pass(told)) this.#ask(asked, this.#clockAnswers ? deadlineMs : undefined)
-    else if (this.#clockAnswers) this.#lose(info)
+    if (this.#needs.clocks.pass(leader)) this.#ask(asked, this.#clockAnswers ? deadlineMs : undefined)
+    else if (this.#clockAnswers) this.#fallBackToHybrid(info)
     else {
       this.#reportLost(info)
-      this.#takeBreak()
+      this.#backOff()
     }
   }
 
-  /** Hybrid time from now on; the question stays open in the background. */
-  #lose(info: string): void {
+  /** Falls back to hybrid time; retries continue in the background. */
+  #fallBackToHybrid(info: string): void {
     this.#reportLost(info)
     this.#clockAnswers = false
     this.#reserve.clear()
-    this.#takeBreak()
+    this.#backOff()
     this.#stampHybrid()
   }
 
-  /** Another reason than before is news, too: a slow clock may turn out to speak another version. */
+  /** Each distinct reason is reported: a slow clock may turn out to have an incompatible version. */
   #reportLost(info: string): void {
     if (this.#lossesReported.has(info) || this.#lossesReported.size >= maxLossesReported) return
     this.#lossesReported.add(info)
     this.#needs.outbox.report({ event: 'clock-lost', info })
   }
 
-  /** Asked again only at the deadline, so that clocks that refuse at once are not asked in a tight loop. */
-  #takeBreak(): void {
+  /** Delays the retry, so that clocks that refuse immediately are not asked in a tight loop. */
+  #backOff(): void {
     const { time, timers } = this.#needs
     const askedMs = time.nowMs
     const limitMs = timers.clockTimeoutMs()
     const deadlineMs = askedMs + limitMs
-    this.#request = { nonce: -1, asked: 0, askedMs, limitMs, deadlineMs, isOverdue: false, isBreak: true }
+    this.#request = { nonce: -1, asked: 0, askedMs, limitMs, deadlineMs, isOverdue: false, isBackoff: true }
   }
 
   #stampHybrid(): void {
@@ -280,7 +275,7 @@ export class Sequencer implements TreeListener {
     this.#append(Math.min(this.#readyCount, maxPerTurn), start)
   }
 
-  /** What waited behind the numbers that are accounted for now is ready. */
+  /** Entries that waited behind the skipped numbers become ready. */
   #skipped(run: LogRun): void {
     const { log, queue } = this.#needs
     for (const [publisher, upTo] of log.marksOf(run.pendingAt(0))) {
@@ -289,13 +284,13 @@ export class Sequencer implements TreeListener {
     }
   }
 
-  /** A skip over numbers that are here all the same comes after them, or it would pass over what can still be had. */
+  /** A skip is sequenced after the ready entries of its publishers, or it would discard entries that still exist. */
   #mustWait(skip: EntryRun): boolean {
     const marks = this.#needs.log.marksOf(skip.pendingAt(0))
     return marks.some(([other]) => this.#readyNumbers.has(other))
   }
 
-  /** The next so many of what is ready get their places, with timestamps from `start` on. */
+  /** Appends the next `count` ready entries, with timestamps from `start`. */
   #append(count: number, start: Timestamp): void {
     const { queue, role } = this.#needs
     if (role.now.name !== 'root') return
@@ -313,13 +308,13 @@ export class Sequencer implements TreeListener {
       if (run.kind === 'skip' && this.#mustWait(run)) this.#ready.push({ publisher, n, count: 1 })
       else {
         this.#readyCount -= run.count
-        this.#place(run, role.now.epoch, timestamp)
+        this.#appendRun(run, role.now.epoch, timestamp)
       }
     }
     this.#needs.demand.placed(this.#needs.log.last, this.isIdle)
   }
 
-  #place(waiting: EntryRun, epoch: Epoch, timestamp: Timestamp): void {
+  #appendRun(waiting: EntryRun, epoch: Epoch, timestamp: Timestamp): void {
     const { log, queue, expiry } = this.#needs
     const { publisher, firstN, lastN, count } = waiting
     queue.take(publisher, firstN, count)

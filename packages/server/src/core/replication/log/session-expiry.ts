@@ -1,9 +1,8 @@
 /**
- * Forgets publishers. Every session leaves a number in every server's tables, which keeps its messages from being
- * taken twice. When a session was quiet for the session lifetime, the root publishes an `expire` entry, and all
- * servers forget it at the same log position.
+ * Expires idle publishers. Every server stores each session's last number for deduplication. Once a session has been
+ * idle for the session lifetime, the root publishes an `expire` entry, and all servers remove it at the same log index.
  *
- * A session that is connected but silent is not forgotten: its server names it now and then in a `keep` entry.
+ * A connected but idle session does not expire: its server periodically lists it in a `keep` entry.
  */
 import type { LogRun, Platform, PublisherId, PublisherMark, Timestamp } from '@jwp/protocol'
 import { lineageEnd, noPublisher, unixMsOfTimestamp } from '@jwp/protocol'
@@ -18,19 +17,19 @@ import type { OutboundQueue } from './outbound-queue.js'
 import type { OwnEntries } from './own-entries.js'
 import type { ReplicationHost } from '../host.js'
 
-/** Named in one entry, at most: about 100 bytes each. */
+/** Publishers per entry, at about 100 bytes each. */
 const maxPerEntry = 1_000
-/** Looked at per second, at most, so that a look stays short. */
-const maxPerLook = 10_000
-/** Above this a session is forgotten after half its lifetime: a snapshot must be able to carry them all. */
+/** Publishers examined per scan, to keep the turn short. */
+const maxPerScan = 10_000
+/** Above this the session lifetime is halved, so that all publishers fit in a snapshot. */
 const manyPublishers = 250_000
-const shortestLookMs = 50
-const longestLookMs = 1_000
+const minScanIntervalMs = 50
+const maxScanIntervalMs = 1_000
 
-interface Heard {
-  /** By the log's own time… */
+interface LastSeen {
+  /** In log time. */
   timestamp: Timestamp
-  /** …and by the time of this server: a clock or a machine that jumps must not make all sessions look old. */
+  /** In local time. Both must have expired, so that a jump in one clock cannot expire all sessions. */
   atMs: number
 }
 
@@ -51,13 +50,13 @@ export interface SessionExpiryNeeds {
 
 export class SessionExpiry implements LogFollower, TreeListener {
   readonly #needs: SessionExpiryNeeds
-  readonly #heard = new Map<PublisherId, Heard>()
-  #nextLookMs = 0
+  readonly #seen = new Map<PublisherId, LastSeen>()
+  #nextScanMs = 0
   #nextKeepMs = 0
-  #look: Iterator<PublisherMark> | undefined
-  /** Our last `expire` entry is on its way until then, at the longest. */
+  #scan: Iterator<PublisherMark> | undefined
+  /** Until when our last `expire` entry counts as in flight. */
   #busyUntilMs = 0
-  /** Whose entries went up to a new parent before we had its root's log, which was so long then. */
+  /** Publishers whose entries went to a new parent before we had the root's log, and that log's end at the time. */
   #sentBlind: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
   constructor(needs: SessionExpiryNeeds) {
@@ -69,54 +68,53 @@ export class SessionExpiry implements LogFollower, TreeListener {
     this.#sentBlind = { publishers, logEnd: lineageEnd(answer.rootLineage) }
   }
 
-  /** These entries came into our log. */
   appended(run: LogRun): void {
-    if (run.publisher !== noPublisher) this.#hear(run.publisher, run.lastTimestamp)
+    if (run.publisher !== noPublisher) this.#touch(run.publisher, run.lastTimestamp)
     if (run.kind !== 'keep' && run.kind !== 'expire') return
     if (this.#needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined
     for (let k = 0; k < run.count; k++) {
       const entry = run.entryAt(k)
       if (run.kind === 'keep')
-        for (const publisher of this.#needs.log.keepsOf(entry)) this.#hear(publisher, entry.timestamp)
+        for (const publisher of this.#needs.log.keepsOf(entry)) this.#touch(publisher, entry.timestamp)
       else for (const [publisher, n] of this.#needs.log.marksOf(entry)) this.#expired(publisher, n)
     }
   }
 
   cutTo(): void {
-    // A publisher that is named in what is truncated was heard of all the same.
+    // A truncated entry still proves that its publisher was active.
   }
 
-  /** Publishers that the new log knows count as heard of just now. */
+  /** The new log's publishers count as just seen. */
   restartAt(): void {
-    this.#heard.clear()
-    this.#look = undefined
+    this.#seen.clear()
+    this.#scan = undefined
   }
 
   tick(): void {
     const { time, role } = this.#needs
     if (time.nowMs >= this.#nextKeepMs) this.#keep()
-    if (time.nowMs < this.#nextLookMs || !role.isRoot) return
-    this.#nextLookMs = time.nowMs + this.#lookEveryMs()
+    if (time.nowMs < this.#nextScanMs || !role.isRoot) return
+    this.#nextScanMs = time.nowMs + this.#scanEveryMs()
     if (time.nowMs >= this.#busyUntilMs) this.#expireSome()
   }
 
-  #lookEveryMs(): number {
+  #scanEveryMs(): number {
     const { sessionLifetimeMs } = this.#needs.options.limits
-    return Math.floor(Math.min(longestLookMs, Math.max(shortestLookMs, sessionLifetimeMs / 20)))
+    return Math.floor(Math.min(maxScanIntervalMs, Math.max(minScanIntervalMs, sessionLifetimeMs / 20)))
   }
 
-  /** Ours that have been silent for a third of the lifetime, ourselves among them. */
+  /** Renews local publishers, including this server, that have been idle for a third of the lifetime. */
   #keep(): void {
     const { self, time, log, host, ownEntries, platform, options } = this.#needs
-    this.#nextKeepMs = time.nowMs + this.#lookEveryMs()
+    this.#nextKeepMs = time.nowMs + this.#scanEveryMs()
     const silent: PublisherId[] = []
     for (const publisher of [self.publisher, ...host.publishers.all()]) {
       if (log.lastNumber(publisher) === 0) continue
-      const heard = this.#lastHeard(publisher)
-      if (time.nowMs - heard.atMs < options.limits.sessionLifetimeMs / 3) continue
+      const seen = this.#lastSeen(publisher)
+      if (time.nowMs - seen.atMs < options.limits.sessionLifetimeMs / 3) continue
       silent.push(publisher)
-      // Asked again only after another third, whatever becomes of the entry.
-      heard.atMs = time.nowMs
+      // The next renewal is another third later, whether or not this entry is logged.
+      seen.atMs = time.nowMs
     }
     for (let from = 0; from < silent.length; from += maxPerEntry) {
       const body = platform.encodeUtf8(JSON.stringify(silent.slice(from, from + maxPerEntry)))
@@ -130,16 +128,16 @@ export class SessionExpiry implements LogFollower, TreeListener {
     const oldestMs = time.nowMs - options.limits.sessionLifetimeMs / share
     const oldestLoggedMs = unixMsOfTimestamp(log.lastTimestamp) - options.limits.sessionLifetimeMs / share
     const old: PublisherMark[] = []
-    this.#look ??= log.numbers()
-    for (let k = 0; k < maxPerLook && old.length < maxPerEntry; k++) {
-      const next = this.#look.next()
+    this.#scan ??= log.numbers()
+    for (let k = 0; k < maxPerScan && old.length < maxPerEntry; k++) {
+      const next = this.#scan.next()
       if (next.done === true) {
-        this.#look = undefined
+        this.#scan = undefined
         break
       }
       const [publisher, n] = next.value
-      const heard = this.#lastHeard(publisher)
-      const isOld = heard.atMs < oldestMs && unixMsOfTimestamp(heard.timestamp) < oldestLoggedMs
+      const seen = this.#lastSeen(publisher)
+      const isOld = seen.atMs < oldestMs && unixMsOfTimestamp(seen.timestamp) < oldestLoggedMs
       if (isOld && queue.lowest(publisher) === undefined) old.push([publisher, n])
     }
     if (old.length === 0) return
@@ -149,35 +147,35 @@ export class SessionExpiry implements LogFollower, TreeListener {
     })
   }
 
-  #hear(publisher: PublisherId, timestamp: Timestamp): void {
-    const heard = this.#heard.get(publisher)
-    if (heard === undefined) this.#heard.set(publisher, { timestamp, atMs: this.#needs.time.nowMs })
+  #touch(publisher: PublisherId, timestamp: Timestamp): void {
+    const seen = this.#seen.get(publisher)
+    if (seen === undefined) this.#seen.set(publisher, { timestamp, atMs: this.#needs.time.nowMs })
     else {
-      heard.timestamp = timestamp
-      heard.atMs = this.#needs.time.nowMs
+      seen.timestamp = timestamp
+      seen.atMs = this.#needs.time.nowMs
     }
   }
 
-  #lastHeard(publisher: PublisherId): Heard {
-    let heard = this.#heard.get(publisher)
-    if (heard === undefined) {
-      heard = { timestamp: this.#needs.log.lastTimestamp, atMs: this.#needs.time.nowMs }
-      this.#heard.set(publisher, heard)
+  #lastSeen(publisher: PublisherId): LastSeen {
+    let seen = this.#seen.get(publisher)
+    if (seen === undefined) {
+      seen = { timestamp: this.#needs.log.lastTimestamp, atMs: this.#needs.time.nowMs }
+      this.#seen.set(publisher, seen)
     }
-    return heard
+    return seen
   }
 
   #expired(publisher: PublisherId, n: number): void {
     const { self, log, queue, ownEntries, host } = this.#needs
-    // It spoke in between: then the entry says nothing about it.
+    // It has published since, so the expiry does not apply.
     if (log.lastNumber(publisher) > 0) return
-    this.#heard.delete(publisher)
+    this.#seen.delete(publisher)
     const isAlive =
       publisher === self.publisher ||
       host.publishers.isLocal(publisher) ||
       queue.lowest(publisher) !== undefined
-    // It was forgotten while we were cut off and could not say that it lives: its numbers go on from where they were.
-    // Or we have sent up again what was logged and forgotten meanwhile: it would wait there behind a gap for ever.
+    // Either it expired while a partition kept us from renewing it, and its numbering continues; or we resent entries
+    // that had been logged and expired meanwhile. Without a skip, its entries would wait behind a gap forever.
     if (isAlive || this.#sentBlind?.publishers.has(publisher) === true) ownEntries.skip([[publisher, n]])
     else host.cursors.forget(publisher)
   }

@@ -1,42 +1,43 @@
 /**
- * Does a client wait until every server has what it published? Then all servers report soon how far they have come. Else these reports
- * ride on heartbeats and on what goes that way anyway: a message alone would cost each server two messages more.
+ * Tracks whether a client is waiting for an `everywhere` acknowledgement. If so, all servers report their applied index
+ * promptly. Otherwise reports ride on heartbeats and other traffic, which saves each server two messages per isolated
+ * publish.
  *
- * The wish goes up with the entries, comes down with the log, and may be lost with a link: then heartbeats tell it later.
+ * The demand travels up with the entries and down with the log. If it is lost with a link, heartbeats catch up later.
  */
 import type { LogIndex } from '@jwp/protocol'
 import type { LogFollower } from './log-follower.js'
 
 export class StabilityDemand implements LogFollower {
-  /** Of entries that have no place yet. */
+  /** There is demand for entries that have no log index yet. */
   #isPending = false
   #upTo: LogIndex = 0
 
-  /** Of entries up to here. */
+  /** There is demand for entries up to this index. */
   get upTo(): LogIndex {
     return this.#upTo
   }
 
-  /** Entries are on their way up that a client wants to know of. */
+  /** A client is waiting for entries that are on their way to the root. */
   ask(): void {
     this.#isPending = true
   }
 
-  /** They go up now. */
+  /** Called when the entries are sent to the parent. */
   takePending(): boolean {
     const isPending = this.#isPending
     this.#isPending = false
     return isPending
   }
 
-  /** They may be among the entries up to here, which have got their places. */
+  /** Entries up to `last` were sequenced, possibly including the awaited ones. */
   placed(last: LogIndex, isAll: boolean): void {
     if (!this.#isPending) return
     this.#upTo = last
     this.#isPending = !isAll
   }
 
-  /** The parent asks for it. */
+  /** Demand received from the parent. */
   learned(index: LogIndex): void {
     this.#upTo = Math.max(this.#upTo, index)
   }

@@ -1,7 +1,7 @@
 /**
- * The stable index: every server in the tree has applied the log up to here. Each server reports to its parent how
- * far its whole subtree has applied it, and the root sends the lowest to all servers. A server that is cut off does
- * not count; otherwise one dead server would make all servers keep the log for ever.
+ * The stable index: every server in the tree has applied the log up to it. Each server reports its subtree's lowest
+ * applied index, and the root broadcasts the minimum. Detached servers do not count; otherwise one dead server would
+ * pin the log forever.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
 import type { Child } from '../tree/child.js'
@@ -11,7 +11,7 @@ import type { LogFollower } from './log-follower.js'
 
 export interface StableIndexNeeds {
   readonly commit: Pick<Commit, 'applied'>
-  /** Of what we have applied the tree has the same up to here, for certain. */
+  /** Up to this index, our applied entries are known to match the tree's. */
   readonly agreedUpTo: () => LogIndex
   readonly onMoved: (index: LogIndex) => void
 }
@@ -19,7 +19,7 @@ export interface StableIndexNeeds {
 export class StableIndex implements TreeListener, LogFollower {
   readonly #needs: StableIndexNeeds
   #index: LogIndex = 0
-  /** How far the subtree of each child has come. */
+  /** The applied index of each child's subtree. */
   readonly #applied = new Map<LinkId, LogIndex>()
 
   constructor(needs: StableIndexNeeds) {
@@ -43,16 +43,15 @@ export class StableIndex implements TreeListener, LogFollower {
     this.moveTo(answer.everywhere)
   }
 
-  /** What comes after `end` will be other entries, which not every server has. */
+  /** Indexes after `end` will hold different entries, which not every server has. */
   cutTo(end: LogIndex): void {
     this.#index = Math.min(this.#index, end)
   }
 
   restartAt(): void {
-    // The parent sends the next one.
+    // The parent sends the new stable index.
   }
 
-  /** A child reports how far its subtree has come. */
   reported(link: LinkId, applied: LogIndex): void {
     if (this.#applied.has(link)) this.#applied.set(link, applied)
   }
@@ -67,7 +66,7 @@ export class StableIndex implements TreeListener, LogFollower {
     this.#needs.onMoved(index)
   }
 
-  /** Our whole subtree has applied up to here. */
+  /** The lowest applied index in our subtree. */
   appliedBelow(): LogIndex {
     const { commit, agreedUpTo } = this.#needs
     let applied = Math.min(commit.applied, agreedUpTo())

@@ -1,15 +1,15 @@
 /**
- * Timestamps that the clock has granted and no entry has got yet. While messages keep coming, some are asked for ahead, so that what
- * comes next gets its place at once instead of waiting for the clock. Alone, a message waits for a timestamp of its own.
+ * Granted but unused timestamps. Under sustained traffic the root prefetches them, so that new entries are sequenced
+ * without waiting for the clock. An isolated message waits for its own timestamp.
  */
 import type { Timestamp } from '@jwp/protocol'
 
 /**
- * How long a granted timestamp may wait for an entry, in milliseconds. Raise: fewer questions to the clock, and timestamps that
- * tell less exactly when something was sent. 0: nothing is asked for ahead.
+ * How long a granted timestamp stays usable. Raise: fewer clock requests, less accurate timestamps. 0 disables
+ * prefetching.
  */
 export const reserveMs = 5
-/** Most that are asked for ahead. A clock has 4,096 for each millisecond. */
+/** Maximum prefetch. A clock has 4,096 timestamps per millisecond. */
 const maxAhead = 4_096
 const minAhead = 64
 
@@ -19,12 +19,12 @@ export class TimestampReserve {
   #untilMs = 0
   #busyUntilMs = 0
 
-  /** The highest one; 0: there is none. Whatever is asked for now must be above it. */
+  /** The highest reserved timestamp, or 0. New grants must be above it. */
   get last(): Timestamp {
     return this.#count === 0 ? 0 : this.#start + this.#count - 1
   }
 
-  /** These many entries are ready. @returns how many timestamps to ask for beyond what they need; 0: there are enough */
+  /** @returns how many timestamps to prefetch beyond those for the `ready` entries; 0 if the reserve suffices */
   wanted(ready: number, nowMs: number): number {
     const isBusy = nowMs < this.#busyUntilMs
     this.#busyUntilMs = nowMs + reserveMs
@@ -33,7 +33,7 @@ export class TimestampReserve {
     return isFresh ? 0 : Math.min(maxAhead, Math.max(minAhead, 4 * ready))
   }
 
-  /** @param after only those above this one are of use. @returns the first of them, and how many there are, at most `most` */
+  /** Takes up to `most` timestamps, which must be above `after`. */
   take(most: number, after: Timestamp, nowMs: number): readonly [start: Timestamp, count: number] {
     if (nowMs >= this.#untilMs || this.#start <= after) this.clear()
     const start = this.#start
@@ -43,7 +43,7 @@ export class TimestampReserve {
     return [start, count]
   }
 
-  /** The clock has granted these; what was left of others is older. */
+  /** Replaces the reserve with a newer grant. */
   put(start: Timestamp, count: number, nowMs: number): void {
     this.#start = start
     this.#count = count

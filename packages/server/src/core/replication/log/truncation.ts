@@ -1,6 +1,6 @@
 /**
- * Cutting the log: what a new root never had goes back into the queue and up again. Every healing is this one
- * operation: attach, cut to the common prefix, send again what was cut.
+ * Truncates the log and requeues the entries that the new root lacks. All healing is this one operation: attach,
+ * truncate to the common prefix, resend.
  */
 import type { LogIndex, LogRun } from '@jwp/protocol'
 import { countOf, EntryRun, noPublisher } from '@jwp/protocol'
@@ -44,24 +44,24 @@ export class Truncation implements TreeListener {
     followers.cutTo(newEnd)
     if (cutApplied.length > 0) projections.cutTo(newEnd, cutApplied)
     outbox.report({ event: 'entries-cut', from: newEnd + 1, count: countOf(removed) })
-    return this.#pendAgain(removed)
+    return this.#requeue(removed)
   }
 
-  #pendAgain(removed: readonly LogRun[]): EntryRun[] {
+  #requeue(removed: readonly LogRun[]): EntryRun[] {
     const pending = removed.filter(({ publisher }) => publisher !== noPublisher)
     for (const run of pending) this.#needs.queue.add(EntryRun.cut(run))
     return pending
   }
 
   /**
-   * These entries have left the queue, since `by` has their numbers in the log. How many of them had their place there before,
-   * and are replaced by other messages now: those are in no log any more.
+   * `waiting` left the queue because `by` has the same numbers in the log. Counts the previously logged entries among
+   * them that `by` replaces with different messages; those are lost.
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
-    // Their own client has withdrawn them, and knows that their fate is open (decision 0034).
+    // Their client has withdrawn them, and knows that their outcome is unknown (decision 0034).
     if (by.kind === 'barrier') return 0
     let count = 0
-    // Nor is anything lost where the empty entry gives way to the message that it stood for.
+    // Nothing is lost either when a barrier is replaced by the message that it stood for.
     for (const run of waiting)
       for (let k = 0; run.hadPlace && run.kind !== 'barrier' && k < run.count; k++)
         if (!isSame(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++
@@ -73,7 +73,7 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, k) => byte === b[k])
 }
 
-/** The first so many entries of these runs. */
+/** The first `count` entries of these runs. */
 function firstOf(runs: readonly LogRun[], count: number): LogRun[] {
   const first: LogRun[] = []
   let left = count

@@ -1,6 +1,6 @@
 /**
- * Entries on their way up. Before an entry is ordered it lies in the queue of every server between its client and
- * the root: each tells the one below that it keeps it (`batch-receipts.ts`).
+ * Forwards entries towards the root. Until an entry is sequenced, it is queued at every server between its client and
+ * the root, and each confirms that to its child (`batch-receipts.ts`).
  */
 import type { EntryRun, LinkId, NumberRange, ServerMessageOf } from '@jwp/protocol'
 import { inBatches, maxBatchBytes } from '@jwp/protocol'
@@ -10,7 +10,7 @@ import type { LinkTable } from '../tree/link-table.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { TreeListener } from '../tree/tree-listener.js'
 import type { BatchReceipts } from './batch-receipts.js'
-import type { Calendar } from './wall-clock.js'
+import type { WallClock } from './wall-clock.js'
 import type { LevelGuard } from './level-guard.js'
 import type { Log } from './log.js'
 import type { OutboundQueue } from './outbound-queue.js'
@@ -18,7 +18,7 @@ import type { Sequencer } from './sequencer.js'
 import type { StabilityDemand } from './stability-demand.js'
 import type { ReplicationHost } from '../host.js'
 
-/** A batch that went up and is not confirmed yet: what it carried of our own clients. */
+/** An unconfirmed batch, with the number ranges of local publishers in it. */
 interface SentBatch {
   readonly batch: number
   readonly own: readonly NumberRange[]
@@ -31,7 +31,7 @@ export interface UplinkNeeds {
     'add' | 'all' | 'hasPublished' | 'publish' | 'runFrom' | 'takePublished'
   >
   readonly log: Pick<Log, 'has' | 'lastNumber'>
-  readonly calendar: Pick<Calendar, 'published'>
+  readonly calendar: Pick<WallClock, 'published'>
   readonly children: Pick<Children, 'get'>
   readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
   readonly links: Pick<LinkTable, 'get' | 'send'>
@@ -48,19 +48,19 @@ export class Uplink implements TreeListener {
   #fresh: EntryRun[] = []
   #nextBatch = 1
   #unconfirmed: SentBatch[] = []
-  /** A client waits until the parent keeps what goes up next. */
+  /** A client is waiting for the parent to confirm the next batch. */
   #isHeldAwaited = false
 
   constructor(needs: UplinkNeeds) {
     this.#needs = needs
   }
 
-  /** Whether everything that is to go up is kept there, too. */
+  /** Whether the parent has confirmed everything that we have to send. */
   get isAllHeld(): boolean {
     return !this.#needs.queue.hasPublished && this.#fresh.length === 0 && this.#unconfirmed.length === 0
   }
 
-  /** New entries of a client of ours. False, and nothing is done: one of them was here already. */
+  /** Enqueues a local client's entries. Returns false, with no effect, if any is a duplicate. */
   publish(run: EntryRun): boolean {
     const { queue, log } = this.#needs
     if (log.has(run.publisher, run.firstN) || !queue.publish(run)) return false
@@ -68,16 +68,16 @@ export class Uplink implements TreeListener {
     return true
   }
 
-  /** The end of a turn begins: what clients published in it is on its way now. */
+  /** First step at the end of a turn: forwards what local clients published during it. */
   takePublished(): void {
     const { queue, host } = this.#needs
     for (const run of queue.takePublished()) {
       host.publishers.arrived(run, 'client')
-      this.#passOn(run)
+      this.#forward(run)
     }
   }
 
-  /** A child passes entries up. */
+  /** UP, from a child. */
   received(link: LinkId, message: ServerMessageOf<'UP'>): void {
     const { queue, log, children, receipts, host } = this.#needs
     if (children.get(link) === undefined) return
@@ -87,40 +87,40 @@ export class Uplink implements TreeListener {
       if (inLog === run.count) continue
       for (const added of queue.add(run.slice(inLog))) {
         host.publishers.arrived(added, 'server')
-        this.#passOn(added)
+        this.#forward(added)
       }
     }
     receipts.received(link, message)
   }
 
-  /** A client waits until what it has published is kept one level above, too. */
+  /** A client is waiting for the parent to hold its entries. */
   awaitHeld(): void {
     this.#isHeldAwaited = true
   }
 
-  /** The parent keeps our batches up to this one. */
+  /** The parent holds our batches up to this one. */
   held(batch: number): void {
     while (this.#unconfirmed.length > 0 && this.#unconfirmed[0]!.batch <= batch) {
       for (const range of this.#unconfirmed.shift()!.own) this.#needs.host.publishers.held(range)
     }
   }
 
-  /** Entries that a LOG cut and did not bring back: they go up again. */
+  /** Resends entries that a LOG truncated and did not restore. */
   again(runs: readonly EntryRun[]): void {
     const { queue } = this.#needs
     for (const { publisher, firstN, lastN } of runs)
       for (let n = firstN; n <= lastN;) {
         const run = queue.runFrom(publisher, n, lastN - n + 1)
-        if (run !== undefined) this.#passOn(run)
+        if (run !== undefined) this.#forward(run)
         n += run?.count ?? 1
       }
   }
 
-  /** A new parent keeps nothing of ours yet. */
+  /** A new parent holds none of our entries yet. */
   parentFound(): void {
     this.parentLost()
     this.#fresh = this.#needs.queue.all()
-    // All of it goes up, and some client may wait for any of it.
+    // The whole queue is resent, and a client may be waiting for any of it.
     this.#needs.queue.takePublished()
     this.#isHeldAwaited = true
   }
@@ -135,13 +135,13 @@ export class Uplink implements TreeListener {
     this.#nextBatch = 1
   }
 
-  /** End of a turn: one UP to the parent, and what the children wait to hear of theirs. */
+  /** End of a turn: sends UP to the parent and due receipts to the children. */
   flush(): void {
     this.#sendUp()
     this.#needs.receipts.flush()
   }
 
-  #passOn(run: EntryRun): void {
+  #forward(run: EntryRun): void {
     const { role, sequencer } = this.#needs
     if (role.isRoot) sequencer.arrived(run.publisher)
     else if (!role.isOrphan) this.#fresh.push(run)
@@ -152,7 +152,7 @@ export class Uplink implements TreeListener {
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
     if (parent === undefined || this.#fresh.length === 0) return
-    // They are in the queue, where they count; in the socket they would lie a second time, and beyond every limit.
+    // Leave them in the queue, which is bounded; the socket buffer would hold a second, unbounded copy.
     if (links.get(parent)?.blockedSinceMs !== undefined) return
     if (!levelGuard.letsUp(this.#fresh)) return
     const prompt = demand.takePending()

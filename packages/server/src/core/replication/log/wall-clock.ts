@@ -1,9 +1,9 @@
 /**
- * Hybrid time: a root orders by it while no clock answers.
+ * Hybrid time, which a root uses for timestamps while no clock answers.
  *
- * `time.nowMs` comes from a monotonic clock. The calendar of the machine may be days off, be set, or move on while
- * the monotonic clock stood (the machine slept). So hybrid time continues from the log's time as the clock's grants
- * show it, or the positions of this server's entries; it follows the calendar forward, and never goes back.
+ * `time.nowMs` is monotonic. The wall clock may be days off, be set, or advance while the monotonic clock is stopped
+ * (during a suspend). So hybrid time continues from log time, as observed in clock grants or in the timestamps of this
+ * server's entries. It follows the wall clock forward, but never back.
  */
 import { unixMsOfTimestamp, type LogRun, type PublisherId, type Timestamp } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
@@ -11,40 +11,40 @@ import type { Self } from '../../self.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Log } from './log.js'
 
-/** A difference above this, in milliseconds, is reported… */
-const worthReportingMs = 60_000
-/** …and reported again only after it has been below this. */
+/** A skew between wall clock and log time above this is reported… */
+const skewThresholdMs = 60_000
+/** …and reported again only after it has fallen below this. */
 const agreesMs = 30_000
-/** A step of the calendar below this, in milliseconds, is not worth a line in the log. */
-const worthLoggingMs = 10_000
+/** Smaller wall clock jumps are not logged. */
+const jumpThresholdMs = 10_000
 
 export interface Times {
-  /** As the machine's calendar has it, in Unix milliseconds. */
+  /** The wall clock, in Unix milliseconds. */
   readonly machineMs: number
-  /** As the log shows it, counted on by our own watch; undefined: it has not shown any yet. */
+  /** Log time, extrapolated by the monotonic clock; undefined: not observed yet. */
   readonly logMs: number | undefined
 }
 
-export interface CalendarNeeds {
+export interface WallClockNeeds {
   readonly self: Pick<Self, 'publisher'>
   readonly time: TurnTime
   readonly log: Pick<Log, 'lastTimestamp'>
   readonly outbox: Pick<Outbox, 'report'>
 }
 
-export class Calendar {
-  readonly #needs: CalendarNeeds
-  /** Ahead of `time.nowMs`, each: the calendar… */
+export class WallClock {
+  readonly #needs: WallClockNeeds
+  /** Offsets from `time.nowMs`: the wall clock… */
   #machineMs = 0
   /** …hybrid time… */
   #hybridMs = 0
-  /** …and the log's time, since we last knew. */
+  /** …and log time, as last observed. */
   #logMs: number | undefined
-  /** An entry of ours that is on its way to its place: when its place is known, so is the log's time. */
+  /** One of our entries in flight; its timestamp will reveal the log time. */
   #probe: { readonly n: number; readonly sentMs: number } | undefined
-  #isTold = false
+  #isSkewReported = false
 
-  constructor(needs: CalendarNeeds) {
+  constructor(needs: WallClockNeeds) {
     this.#needs = needs
   }
 
@@ -61,24 +61,24 @@ export class Calendar {
     return this.#needs.time.nowMs + this.#hybridMs
   }
 
-  /** The calendar has gone another way than our watch. */
+  /** The wall clock has diverged from the monotonic clock. */
   shows(unixMs: number): void {
     const { time, outbox } = this.#needs
     const before = this.#machineMs
     this.#machineMs = unixMs - time.nowMs
     const byMs = this.#machineMs - before
     if (byMs > 0) {
-      // Was it behind before, it may have been put right; else the machine slept, and the log's time went on without us.
+      // If it was behind, it may have been corrected; otherwise the machine was suspended while log time advanced.
       if (this.#hybridMs > before) this.#hybridMs = Math.max(this.#hybridMs, this.#machineMs)
       else this.#hybridMs += byMs
     }
-    // What we knew of the log's time is as old as we slept, if we did.
+    // After a suspend, our estimate of log time would be stale.
     this.#logMs = undefined
     this.#probe = undefined
-    if (Math.abs(byMs) >= worthLoggingMs) outbox.report({ event: 'calendar-jumped', byMs })
+    if (Math.abs(byMs) >= jumpThresholdMs) outbox.report({ event: 'calendar-jumped', byMs })
   }
 
-  /** The clock gives this. Right above our log it says no more than that the log is there. */
+  /** A clock grant. One that directly follows our last timestamp may only reflect the log, not the clock's time. */
   granted(start: Timestamp): void {
     const { log, time } = this.#needs
     this.#logMs = unixMsOfTimestamp(start) - time.nowMs
@@ -86,16 +86,16 @@ export class Calendar {
     this.#compare()
   }
 
-  /** An entry of ours has left for its place. */
+  /** One of our entries was submitted for sequencing. */
   published(publisher: PublisherId, n: number): void {
     const { self, time } = this.#needs
     if (publisher !== self.publisher) return
-    // An answer after so long tells nothing of the time.
+    // A probe this old is too imprecise to use.
     const isLate = this.#probe !== undefined && time.nowMs - this.#probe.sentMs > agreesMs
     if (this.#probe === undefined || isLate) this.#probe = { n, sentMs: time.nowMs }
   }
 
-  /** Entries that others have placed came into our log. */
+  /** Entries sequenced by another server were appended to our log. */
   received(run: LogRun): void {
     if (run.kind === 'marker') return
     const { publisher, firstN, lastN, firstTimestamp, lastTimestamp } = run
@@ -105,7 +105,7 @@ export class Calendar {
     this.#noLessThan(lastTimestamp)
   }
 
-  /** What we sent to learn the log's time has got its place then. */
+  /** The probe was sequenced with this timestamp, at some time between its sending and its return. */
   #answered(timestamp: Timestamp): void {
     const { nowMs } = this.#needs.time
     const unixMs = unixMsOfTimestamp(timestamp)
@@ -117,7 +117,7 @@ export class Calendar {
     this.#compare()
   }
 
-  /** An entry was placed before it came: the log's time is no less. */
+  /** An entry is sequenced before it arrives, so its timestamp is a lower bound on log time. */
   #noLessThan(timestamp: Timestamp): void {
     const leastMs = unixMsOfTimestamp(timestamp) - this.#needs.time.nowMs
     if (leastMs > (this.#logMs ?? this.#machineMs)) {
@@ -129,9 +129,9 @@ export class Calendar {
 
   #compare(): void {
     const aheadMs = this.#machineMs - this.#logMs!
-    if (Math.abs(aheadMs) < agreesMs) this.#isTold = false
-    if (Math.abs(aheadMs) <= worthReportingMs || this.#isTold) return
-    this.#isTold = true
+    if (Math.abs(aheadMs) < agreesMs) this.#isSkewReported = false
+    if (Math.abs(aheadMs) <= skewThresholdMs || this.#isSkewReported) return
+    this.#isSkewReported = true
     this.#needs.outbox.report({ event: 'time-differs', aheadMs })
   }
 }

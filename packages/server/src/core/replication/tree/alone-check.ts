@@ -1,7 +1,6 @@
 /**
- * Whether a root without children is certain to be alone: then, and only then, it may commit by itself. It is certain
- * when its founding says so, when every server that it knows refuses a connection (a liveness probe), or when none
- * has come within the grace.
+ * Whether a childless root is certain to be alone; only then may it commit without acknowledgements. It is certain if
+ * it was founded alone, if every known server refuses a liveness probe, or if none joins within the grace period.
  */
 import type { LinkId } from '@jwp/protocol'
 import type { TurnTime } from '../../turn-time.js'
@@ -26,7 +25,7 @@ export class AloneCheck implements TreeListener, LinkOwner {
   readonly #needs: AloneCheckNeeds
   #isCertain = false
   #aloneSinceMs = 0
-  /** Connections opened to see whether a server is left. */
+  /** Open liveness probes. */
   #probes: Set<LinkId> | undefined
 
   constructor(needs: AloneCheckNeeds) {
@@ -47,7 +46,7 @@ export class AloneCheck implements TreeListener, LinkOwner {
     this.#endProbe()
   }
 
-  /** The root lost its last child. Is a server left? Only refused connections prove that none is. */
+  /** After the last child is lost, only refused connections prove that no other server is left. */
   childLost(): void {
     const { role, children, time, deadpool, links } = this.#needs
     if (!role.isRoot || children.count > 0) return
@@ -79,7 +78,7 @@ export class AloneCheck implements TreeListener, LinkOwner {
     return this.#isCertain || this.#needs.time.nowMs >= this.certainAtMs()
   }
 
-  /** When the grace ends. */
+  /** When the grace period ends. */
   certainAtMs(): number {
     return this.#aloneSinceMs + this.#needs.timers.graceMs()
   }

@@ -1,4 +1,4 @@
-/** Taking a parent, hearing of changes above it, and losing it. */
+/** Attaches to a parent, tracks changes in the path to the root, and handles the parent's loss. */
 import type { Address, Ancestor, LinkId, ServerMessageOf } from '@jwp/protocol'
 import type { ClockChoice } from '../log/clock-choice.js'
 import type { Log } from '../log/log.js'
@@ -32,26 +32,26 @@ export interface AttachmentNeeds {
   readonly spokenLevels: Pick<SpokenLevels, 'whyNotWith'>
   readonly listeners: Required<Pick<TreeListener, 'parentFound' | 'parentLost'>>
   readonly outbox: Pick<Outbox, 'report'>
-  /** A question to merge is over, and not by an answer to it. */
+  /** A merge request ended without success. */
   readonly onMergeLost: (link: LinkId) => void
 }
 
 export class Attachment {
   readonly #needs: AttachmentNeeds
-  /** When the parent took us. */
-  #takenMs = 0
+  /** When the parent accepted us. */
+  #attachedMs = 0
 
   constructor(needs: AttachmentNeeds) {
     this.#needs = needs
   }
 
-  /** AUTHENTICATION_SUCCESS, the answer to the request under way. */
+  /** Handles AUTHENTICATION_SUCCESS for the pending join or merge request. */
   accepted(link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>): void {
     const { self, time, role, terms, log, links, clocks, search, spokenLevels, listeners, outbox } =
       this.#needs
     const peer = links.get(link)
     if (peer === undefined) return
-    // The net under the walk to the root: a ring must never stand, not for a moment. The same for two levels.
+    // Safety net behind the CHECK walk: neither a cycle nor incompatible feature levels may exist, even briefly.
     const whyNot = this.#hasSelf(answer.path)
       ? 'its path to the root leads through this server'
       : spokenLevels.whyNotWith(answer.path[0]?.address.name ?? '', answer.levels)
@@ -62,7 +62,7 @@ export class Attachment {
       return
     }
     peer.purpose = 'parent'
-    this.#takenMs = time.nowMs
+    this.#attachedMs = time.nowMs
     role.attach(link, answer.id)
     search.end(link)
     terms.saw(answer.epochNumber)
@@ -87,7 +87,7 @@ export class Attachment {
     topology.announce()
   }
 
-  /** LEAVE: the parent goes in order, and is as good as dead. */
+  /** LEAVE: the parent is shutting down gracefully, and is treated as dead. */
   parentLeaves(link: LinkId): void {
     const { deadpool, links } = this.#needs
     const address = deadpool.path[0]?.address
@@ -95,18 +95,18 @@ export class Attachment {
     this.lost('it shut down gracefully', address)
   }
 
-  /** @param left the parent, if it said that it leaves */
+  /** @param left the parent's address, if it sent LEAVE */
   lost(why: string, left: Address | undefined): void {
     const { time, role, search, joinRequests, listeners, outbox } = this.#needs
     const parent = role.now.name === 'child' ? role.now.parentId : undefined
     outbox.report({ event: 'orphaned', parent, why })
     listeners.parentLost()
-    if (left === undefined) search.stayed(time.nowMs - this.#takenMs)
+    if (left === undefined) search.stayed(time.nowMs - this.#attachedMs)
     search.begin({ left })
     joinRequests.orphaned()
   }
 
-  /** This server was a root, and its children elect the next one among themselves. */
+  /** This server stepped down as root; its children elect a successor among themselves. */
   steppedDown(): void {
     const { search, joinRequests, listeners } = this.#needs
     listeners.parentLost()
@@ -114,7 +114,7 @@ export class Attachment {
     joinRequests.orphaned()
   }
 
-  /** The parent does not speak as a parent should: better none. */
+  /** Detaches from a parent that violates the protocol. */
   leaveParent(why: string): void {
     const link = this.#needs.role.parentLink
     if (link === undefined) return

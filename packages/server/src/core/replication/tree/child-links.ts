@@ -1,4 +1,4 @@
-/** What comes from children. */
+/** Dispatches messages from children. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { Commit } from '../log/commit.js'
 import type { Uplink } from '../log/uplink.js'
@@ -29,7 +29,7 @@ export class ChildLinks implements LinkOwner {
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
     if (message.type === 'LEAVE') return 'graceful shutdown'
-    return this.#hear(peer, message) ? undefined : `a child does not send ${message.type}`
+    return this.#dispatch(peer, message) ? undefined : `a child does not send ${message.type}`
   }
 
   lost(link: LinkId, _how: HowLost, why: string): void {
@@ -38,8 +38,8 @@ export class ChildLinks implements LinkOwner {
     if (child !== undefined) children.drop(child, why)
   }
 
-  /** @returns whether a child may say that */
-  #hear(peer: PeerLink, message: ServerMessage): boolean {
+  /** @returns whether a child may send this message */
+  #dispatch(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
     const { joinRequests, membership, uplink, commit, neighbours, host } = this.#needs
     switch (message.type) {

@@ -1,13 +1,10 @@
-/**
- * A server below this one, as all pieces know it. What a piece keeps of a child (its log position, say) stays with
- * the piece.
- */
+/** A child's identity, shared by all components. Each component keeps its own per-child state, such as a log index. */
 import type { Address, LinkId, ServerId } from '@jwp/protocol'
 
 export interface Child {
   readonly link: LinkId
   readonly id: ServerId
   readonly address: Address
-  /** The newest level that its software speaks. */
+  /** The highest feature level that it supports. */
   readonly speaks: number
 }

@@ -1,4 +1,4 @@
-/** The children of this server, and what they report of the trees below them. No other piece writes either. */
+/** This server's children and their reported subtrees. No other component modifies either. */
 import type { Address, LinkId, TreeLevels } from '@jwp/protocol'
 import { levelsOf, maxSampledMembers } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
@@ -8,17 +8,16 @@ import type { Child } from './child.js'
 import type { LinkTable } from './link-table.js'
 import type { TreeListener } from './tree-listener.js'
 
-/** What a child reports of its subtree. */
 export interface Subtree {
-  /** Servers in it, the child included. */
+  /** Number of servers, including the child. */
   readonly size: number
   /** A sample of them, the child first. */
   readonly members: readonly Address[]
-  /** Servers outside the tree, as far as the subtree can see, that a server there was configured to join. */
+  /** Configured parents of servers in the subtree that appear to be outside the tree. */
   readonly unknownPeers: readonly Address[]
-  /** The child takes no children: it is being drained. */
+  /** A draining child accepts no children. */
   readonly isDraining: boolean
-  /** What all of them speak. */
+  /** The feature levels that the whole subtree supports. */
   readonly levels: TreeLevels
 }
 
@@ -43,7 +42,7 @@ export class Children {
     return this.#children.size
   }
 
-  /** Where nobody below takes one more, we do, whatever the limit. */
+  /** The limit is ignored while all children are draining, because a join could not be redirected. */
   get isFull(): boolean {
     return (
       this.#children.size >= this.#needs.options.limits.maxChildren &&
@@ -68,16 +67,12 @@ export class Children {
     return this.#subtrees.get(child.link) ?? subtreeAtFirst(child, 1, undefined)
   }
 
-  /**
-   * @param size servers in its subtree, itself included
-   * @param levels as it tells them
-   */
+  /** @param size servers in its subtree, including itself */
   add(child: Child, size: number, levels?: TreeLevels): void {
     this.#children.set(child.link, child)
     this.#subtrees.set(child.link, subtreeAtFirst(child, size, levels))
   }
 
-  /** A child reports what is below it. */
   reported(link: LinkId, subtree: Subtree): void {
     if (this.#children.has(link)) this.#subtrees.set(link, subtree)
   }
@@ -86,7 +81,6 @@ export class Children {
     return this.#subtrees.get(link)?.isDraining === true
   }
 
-  /** A child is gone, or has to go. */
   drop(child: Child, why: string): void {
     const { links, outbox, listeners } = this.#needs
     this.#children.delete(child.link)
@@ -96,14 +90,14 @@ export class Children {
     this.#subtrees.delete(child.link)
   }
 
-  /** Servers in our subtree, ourselves included. */
+  /** Servers in our subtree, including this one. */
   treeSize(): number {
     let size = 1
     for (const child of this.#children.values()) size += this.subtreeOf(child).size
     return size
   }
 
-  /** A sample of our subtree, ourselves first, fairly mixed from all branches. */
+  /** A sample of our subtree: this server first, then round-robin from all branches. */
   sample(): Address[] {
     const sample = [this.#needs.self.address]
     const branches = [...this.#branches()].map(({ members }) => members)
@@ -118,7 +112,7 @@ export class Children {
     return sample
   }
 
-  /** Where one more server is sent when we are full. It counts there at once, or ten askers would all go to one child. */
+  /** Picks the redirect target when we are full. The join counts at once, or a burst would all go to one child. */
   sendOneMoreBelow(): Child | undefined {
     let least: Child | undefined
     for (const child of this.#children.values()) {

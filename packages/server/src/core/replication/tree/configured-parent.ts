@@ -1,6 +1,6 @@
 /**
- * The configured parent (`-rp`), while this server has not been in a tree yet. As long as a server is there that may
- * be in one, this server founds none: that would make two networks, with clients in both.
+ * Tracks the configured parent (`-rp`) until this server first joins a tree. While a server at that address may be in a
+ * tree, this one does not become root: that would create two clusters, each with clients.
  */
 import type { Address } from '@jwp/protocol'
 import { sameEndpoint } from '@jwp/protocol'
@@ -20,15 +20,13 @@ export interface ConfiguredParentNeeds {
 export class ConfiguredParent {
   readonly #needs: ConfiguredParentNeeds
   readonly #address: Address
-  /** When that address took a connection last; undefined: it never has, or refuses them now. */
-  #tookMs: number | undefined
-  /** Since when it takes connections and nothing that speaks JWP has answered. */
+  /** When it last accepted a connection; undefined: never, or it is refusing them. */
+  #acceptedMs: number | undefined
+  /** Since when it has accepted connections without a JWP response. */
   #silentSinceMs: number | undefined
   #isLost = false
-  /**
-   * It has no root above it either, or cannot take this server: the server with the better position founds a tree.
-   */
-  #isNoHelp = false
+  /** It is an orphan too, or cannot accept this server: the one with the better position becomes root. */
+  #cannotAcceptUs = false
 
   constructor(needs: ConfiguredParentNeeds, address: Address) {
     this.#needs = needs
@@ -41,13 +39,13 @@ export class ConfiguredParent {
 
   took(): void {
     const { nowMs } = this.#needs.time
-    this.#tookMs = nowMs
+    this.#acceptedMs = nowMs
     this.#silentSinceMs ??= nowMs
   }
 
-  /** Nothing listens there. */
+  /** The connection was refused. */
   isGone(): void {
-    this.#tookMs = undefined
+    this.#acceptedMs = undefined
     this.#silentSinceMs = undefined
     this.#isLost = false
   }
@@ -56,18 +54,18 @@ export class ConfiguredParent {
     this.took()
     this.#silentSinceMs = undefined
     this.#isLost = false
-    this.#isNoHelp = answer.is === 'orphan' || answer.is === 'useless'
+    this.#cannotAcceptUs = answer.is === 'orphan' || answer.is === 'useless'
   }
 
-  /** Whether we are to wait for it, whatever our age. */
+  /** Whether to keep waiting for it, however long we have been an orphan. */
   isStillExpected(): boolean {
     const { time, options, timers } = this.#needs
-    if (this.#tookMs === undefined || this.#isNoHelp || this.#isLost) return false
-    // Its packets may be lost now and then, and it is no less there for that.
-    return time.nowMs - this.#tookMs <= options.timing.freshAloneMs + timers.graceMs()
+    if (this.#acceptedMs === undefined || this.#cannotAcceptUs || this.#isLost) return false
+    // Tolerates occasional packet loss.
+    return time.nowMs - this.#acceptedMs <= options.timing.freshAloneMs + timers.graceMs()
   }
 
-  /** Called now and then: has it said nothing for too long? That is reported once. */
+  /** Called periodically. Reports once if it has been silent for too long. */
   check(): void {
     const { time, options, outbox } = this.#needs
     const forMs = time.nowMs - (this.#silentSinceMs ?? time.nowMs)

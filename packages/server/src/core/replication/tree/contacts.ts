@@ -1,26 +1,28 @@
 /**
- * Servers that we have heard of, the newest first: where to ask when path and heirs are of no help. They outlive
- * the process.
+ * Known servers, newest first: the fallback when ancestors and heirs fail. Persisted across restarts.
  *
- * Servers move and change their secrets, and old addresses live on in the contacts of others. So what a server is known
- * by first hand (it is in our tree now, or speaks to us) replaces what we had of it; what others merely remember is
- * added, and replaces only a secret that was refused.
+ * Servers change addresses and secrets, and stale ones survive in other servers' contacts. So first-hand information
+ * (the server is in our tree, or contacted us) replaces an existing contact, while second-hand information is added and
+ * replaces only a rejected secret.
  */
 import type { Address } from '@jwp/protocol'
 import { isLoopbackHost, maxContacts, sameEndpoint } from '@jwp/protocol'
 
-/** Refused secrets that are remembered. Beyond it all are forgotten: each costs one more refusal. */
+/** Cap on remembered rejected secrets. On overflow all are cleared, which costs one more rejection each. */
 const maxRefused = 256
 
 export class Contacts {
   #list: Address[]
   readonly #refused = new Set<string>()
 
-  /** @param told the configured parent: newer than what was remembered of the same endpoint. */
-  constructor(remembered: readonly Address[], told: Address | undefined) {
+  /** @param configured the configured parent; overrides a stored contact with the same endpoint */
+  constructor(remembered: readonly Address[], configured: Address | undefined) {
     this.#list = remembered
       .filter(
-        (contact) => told === undefined || !sameEndpoint(contact, told) || contact.secret === told.secret,
+        (contact) =>
+          configured === undefined ||
+          !sameEndpoint(contact, configured) ||
+          contact.secret === configured.secret,
       )
       .slice(0, maxContacts)
   }
@@ -29,7 +31,7 @@ export class Contacts {
     return this.#list
   }
 
-  /** First hand. Returns whether anything is new. */
+  /** Records a first-hand address. Returns whether anything changed. */
   met(address: Address): boolean {
     const others = this.#list.filter((contact) => !isReplacedBy(contact, address))
     const known = this.#list.find((contact) => isSame(contact, address))
@@ -41,7 +43,7 @@ export class Contacts {
     return true
   }
 
-  /** Second hand: another server remembers it. */
+  /** Records a second-hand address, from another server's contacts. */
   heardOf(address: Address): boolean {
     const known = this.#list.find((contact) => sameEndpoint(contact, address))
     if (known === undefined) this.#keep([address, ...this.#list])
@@ -51,16 +53,13 @@ export class Contacts {
     return true
   }
 
-  /** It spoke to us and is no part of our tree (yet): what we had of it is out of date. */
+  /** Updates an existing contact for a server that contacted us from outside the tree. */
   renewed(address: Address): boolean {
     const isKnown = this.#list.some((contact) => isReplacedBy(contact, address))
     return isKnown && this.met(address)
   }
 
-  /**
-   * It does not accept this secret any more. It is kept all the same: the server at that endpoint may be gone
-   * tomorrow.
-   */
+  /** Marks the secret as rejected. The contact stays, because the server at that endpoint may be replaced. */
   refused(address: Address): void {
     if (this.#refused.size >= maxRefused) this.#refused.clear()
     this.#refused.add(keyOf(address))
@@ -70,7 +69,7 @@ export class Contacts {
     return this.#refused.has(keyOf(address))
   }
 
-  /** Which of several addresses of one endpoint to use now. When all were refused, each gets its turn again. */
+  /** Picks one of several addresses for an endpoint. Once all have been rejected, each is tried again. */
   bestOf(variants: readonly Address[]): Address {
     const best = variants.find((address) => !this.isRefused(address))
     if (best !== undefined) return best
@@ -83,11 +82,11 @@ export class Contacts {
   }
 }
 
-/** The same server, or the one at its endpoint now. */
+/** Same server, or same endpoint. */
 function isReplacedBy(old: Address, address: Address): boolean {
   if (sameEndpoint(old, address)) return true
   if (old.name !== address.name) return false
-  // Seen from this machine and from another one: both are right, and perhaps only one of them can be reached.
+  // A loopback and an external address of one server are both valid, and possibly only one is reachable.
   const isOtherView = isLoopbackHost(old.host) !== isLoopbackHost(address.host)
   return !(isOtherView && old.port === address.port && old.secret === address.secret)
 }

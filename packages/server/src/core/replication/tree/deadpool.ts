@@ -1,6 +1,6 @@
 /**
- * Where to go when the parent dies: all ancestors (nearest first), the root's heirs, and other servers we have
- * heard of. The source design kept one entry here; with one, the death of two neighbours strands a subtree.
+ * The servers to contact when the parent fails: all ancestors (nearest first), the root's heirs, and other contacts.
+ * The original design kept a single fallback, with which two adjacent failures strand a subtree.
  */
 import type { Address, Ancestor } from '@jwp/protocol'
 import { sameEndpoint } from '@jwp/protocol'
@@ -26,8 +26,8 @@ export class Deadpool implements TreeListener {
   #members: readonly Address[] = []
   readonly #contacts: Contacts
   /**
-   * Servers that only the run before has met. Without a data folder the run before may have been in another network:
-   * they are asked when the configured parent is gone, and never by a server without a configured parent.
+   * Contacts from the previous run. Without a data folder they may belong to another cluster, so they are polled only
+   * when the configured parent is gone, and never if none is configured.
    */
   #remembered: readonly Address[]
 
@@ -44,12 +44,12 @@ export class Deadpool implements TreeListener {
     return this.#path
   }
 
-  /** The root's children that are in sync, in the order in which they came to be. */
+  /** The root's in-sync children, in order of succession. */
   get heirs(): readonly Ancestor[] {
     return this.#heirs
   }
 
-  /** A sample of the whole tree, from above. */
+  /** A sample of the whole tree, received from the parent. */
   get members(): readonly Address[] {
     return this.#members
   }
@@ -61,7 +61,6 @@ export class Deadpool implements TreeListener {
     this.met(path.map((ancestor) => ancestor.address))
   }
 
-  /** Above us the tree has changed. */
   pathChanged(path: readonly Ancestor[], heirs: readonly Ancestor[]): void {
     this.#path = path
     this.#heirs = heirs
@@ -74,7 +73,6 @@ export class Deadpool implements TreeListener {
     this.#heirs = []
   }
 
-  /** The members of the tree, as far as one sample says. */
   membersAre(members: readonly Address[]): void {
     this.#members = members
   }
@@ -84,32 +82,32 @@ export class Deadpool implements TreeListener {
     return this.#contacts.all()
   }
 
-  /** Servers of the tree as it is now, or that have sent something: what was known of them is replaced. */
+  /** First-hand addresses (tree members or direct senders), which replace existing contacts. */
   met(addresses: readonly Address[]): void {
     this.#note(addresses, (address) => this.#contacts.met(address))
   }
 
-  /** Servers that others remember: perhaps they are there no more. */
+  /** Second-hand addresses, which may be stale. */
   heardOf(addresses: readonly Address[]): void {
     this.#note(addresses, (address) => this.#contacts.heardOf(address))
   }
 
-  /** It speaks to us from outside our tree: if we know it, we know it better now. */
+  /** Updates an existing contact for a server that contacted us from outside the tree. */
   renewed(address: Address): void {
     this.#note([address], (known) => this.#contacts.renewed(known))
   }
 
-  /** It does not accept this secret. */
+  /** The server rejected this secret. */
   refused(address: Address): void {
     this.#contacts.refused(address)
   }
 
-  /** Servers that the run before has met, and that are not asked yet. */
+  /** Whether contacts from the previous run are still held back. */
   get hasRemembered(): boolean {
     return this.#remembered.length > 0
   }
 
-  /** From now on they are contacts like others. Returns how many. */
+  /** Promotes the previous run's contacts to ordinary contacts. Returns their number. */
   recall(): number {
     const { length } = this.#remembered
     const remembered = this.#remembered
@@ -118,12 +116,12 @@ export class Deadpool implements TreeListener {
     return length
   }
 
-  /** We are in a network: what the run before knew is none of its business. */
+  /** Once in a cluster, the previous run's contacts are irrelevant. */
   forgetRemembered(): void {
     this.#remembered = []
   }
 
-  /** All servers worth asking, once each: path, heirs, the configured parent, contacts. */
+  /** All servers to poll, deduplicated: path, heirs, the configured parent, contacts. */
   candidates(): Address[] {
     const remote = this.#needs.options.remote
     const all = [
@@ -146,7 +144,7 @@ export class Deadpool implements TreeListener {
     return [...variants.values()].map((known) => this.#contacts.bestOf(known))
   }
 
-  /** The first of the list is the newest. */
+  /** `addresses` is ordered newest first. */
   #note(addresses: readonly Address[], note: (address: Address) => boolean): void {
     let changed = false
     for (let i = addresses.length - 1; i >= 0; i--) {

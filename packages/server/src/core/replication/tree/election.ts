@@ -1,9 +1,9 @@
 /**
- * What an orphan concludes from a finished poll: wait for an orphan with a better position, take over, or look on.
+ * Evaluates a finished poll: an orphan defers to one with a better position, takes over, or keeps polling.
  *
- * The danger is taking over on stale or partial answers: two roots then order for a moment. So an orphaned heir (a
- * child of the dead root that acknowledged its log) takes over only when every heir answered or is dead and none is
- * connected but silent; all others only after a grace that outlives every takeover of that kind.
+ * Taking over on stale or partial answers would briefly yield two roots. So an heir (an in-sync child of the lost root)
+ * takes over only when every heir has answered or is dead and no server is connected but silent. Other orphans wait for
+ * a grace period that outlasts any such takeover.
  */
 import type { Position } from '@jwp/protocol'
 import { isBetterPosition } from './position.js'
@@ -12,7 +12,7 @@ import { pictureOf, type Candidate } from './parent-poll.js'
 export interface ElectionFacts {
   readonly candidates: readonly Candidate[]
   readonly own: Position
-  /** This server was an heir of the root that is lost. */
+  /** This server was an heir of the lost root. */
   readonly wasHeir: boolean
   /** Endpoint keys of the path at the time of the loss, nearest first. */
   readonly pathKeys: readonly string[]
@@ -21,7 +21,7 @@ export interface ElectionFacts {
   /** How long we have been an orphan. */
   readonly ageMs: number
   readonly graceMs: number
-  /** Extra patience of a server with an empty log. */
+  /** Extra delay for a server with an empty log. */
   readonly freshAloneMs: number
   /** A parent is configured, this server has never been in a tree, and a server is at that address. */
   readonly isExpectedElsewhere: boolean
@@ -29,7 +29,7 @@ export interface ElectionFacts {
 
 export type Verdict =
   | { readonly is: 'wait'; readonly why: string }
-  /** Found a tree, if the next poll gives the same picture. */
+  /** Become root if the next poll has the same result. */
   | { readonly is: 'take-over'; readonly picture: string; readonly allGone: boolean }
 
 export function judgePoll(facts: ElectionFacts): Verdict {
@@ -39,13 +39,15 @@ export function judgePoll(facts: ElectionFacts): Verdict {
       return { is: 'wait', why: `${key} has a better position` }
   }
   const allGone = candidates.every(({ answer }) => answer.is === 'gone')
-  const holdsBack = ({ answer }: Candidate): boolean => answer.is === 'silent' || answer.is === 'busy'
+  const blocksTakeover = ({ answer }: Candidate): boolean => answer.is === 'silent' || answer.is === 'busy'
 
   if (wasHeir) {
     const lostRoot = pathKeys.at(-1)
-    const heirsKnown = candidates.every(({ key, answer }) => !heirKeys.includes(key) || hasSpoken(answer.is))
-    const noneHoldsBack = !candidates.some((candidate) => candidate.key !== lostRoot && holdsBack(candidate))
-    if (heirsKnown && noneHoldsBack) {
+    const heirsKnown = candidates.every(({ key, answer }) => !heirKeys.includes(key) || isResolved(answer.is))
+    const noneBlocks = !candidates.some(
+      (candidate) => candidate.key !== lostRoot && blocksTakeover(candidate),
+    )
+    if (heirsKnown && noneBlocks) {
       const near = candidates.filter(({ key }) => heirKeys.includes(key) || pathKeys.includes(key))
       return { is: 'take-over', picture: `heirs ${pictureOf(near)}`, allGone }
     }
@@ -53,14 +55,14 @@ export function judgePoll(facts: ElectionFacts): Verdict {
 
   if (facts.isExpectedElsewhere) return { is: 'wait', why: 'the server to join (-rp) accepts connections' }
 
-  const othersHoldBack = candidates.some(
-    (candidate) => !pathKeys.includes(candidate.key) && holdsBack(candidate),
+  const othersBlock = candidates.some(
+    (candidate) => !pathKeys.includes(candidate.key) && blocksTakeover(candidate),
   )
-  const waitMs = graceMs * (othersHoldBack ? 3 : 1) + freshAloneMs
+  const waitMs = graceMs * (othersBlock ? 3 : 1) + freshAloneMs
   if (ageMs > waitMs) return { is: 'take-over', picture: `all ${pictureOf(candidates)}`, allGone }
   return { is: 'wait', why: 'some known servers have not answered' }
 }
 
-function hasSpoken(is: Candidate['answer']['is']): boolean {
+function isResolved(is: Candidate['answer']['is']): boolean {
   return is !== 'dialling' && is !== 'silent' && is !== 'unreachable'
 }

@@ -1,4 +1,4 @@
-/** The key of an address in maps: two servers cannot listen at one endpoint. */
+/** Map key for an address; an endpoint identifies at most one server. */
 import type { Endpoint } from '@jwp/protocol'
 
 export function endpointKey({ host, port }: Pick<Endpoint, 'port'> & { readonly host: string }): string {

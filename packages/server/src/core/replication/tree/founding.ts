@@ -1,4 +1,4 @@
-/** Founding a tree: a new term, with this server as its root. */
+/** Makes this server the root of a new term. */
 import { epoch, LogRun, noPublisher } from '@jwp/protocol'
 import type { Log } from '../log/log.js'
 import type { Outbox } from '../../outbox.js'
@@ -30,7 +30,7 @@ export class Founding {
     const number = terms.next()
     const term = epoch(number, self.id)
     role.found(term, time.nowMs)
-    // The marker makes every stale tail in the tree get cut: no other server has this epoch at this index.
+    // The marker forces truncation of every stale tail: no other server has this epoch at this index.
     const marker = { publisher: noPublisher, n: 0, kind: 'marker', body: new Uint8Array(0) } as const
     log.append(LogRun.of({ ...marker, epoch: term, timestamp: log.lastTimestamp + 1 }))
     listeners.becameRoot(how)

@@ -1,7 +1,7 @@
 /**
- * A server that is being drained hands on what hangs below it. Its children go to its parent, which knows by then
- * that it is to send nobody back. A root has no parent: its children elect the next root, as if it had died, and it
- * joins that one itself. It keeps its log and its queue all the while, so nothing depends on the moment.
+ * Hands over the children of a draining server. They move to its parent, once that knows not to redirect them back. A
+ * draining root steps down: its children elect a successor as if it had failed, and it joins the new root. It keeps its
+ * log and queue throughout, so correctness does not depend on timing.
  */
 import type { Commit } from '../log/commit.js'
 import type { InSyncChildren } from '../log/in-sync-children.js'
@@ -35,38 +35,38 @@ export interface HandingOnNeeds {
 
 export class HandingOn {
   readonly #needs: HandingOnNeeds
-  /** Since when this root could hand its tree on. */
+  /** Since when this root has been able to step down. */
   #readySinceMs: number | undefined
 
   constructor(needs: HandingOnNeeds) {
     this.#needs = needs
   }
 
-  /** End of a turn of a server that is being drained. */
+  /** Called at the end of each turn while draining. */
   advance(): void {
     const { role, children, deadpool, membership, merging, inSync } = this.#needs
     const isReady = role.isRoot && inSync.hasSuccessor && !merging.isMerging
     if (!isReady) this.#readySinceMs = undefined
     if (children.count === 0 || role.isOrphan) return
     if (isReady) this.#stepDownSoon()
-    else if (!role.isRoot && membership.hasToldOfDraining) this.#sendAway(deadpool.path[0]?.address)
+    else if (!role.isRoot && membership.hasToldOfDraining) this.#releaseChildren(deadpool.path[0]?.address)
   }
 
-  /** Best when all that has a place is committed: then nothing of it is cut. A busy root finds no such moment. */
+  /** Prefers a fully committed log, so that nothing is truncated. A busy root may never have one. */
   #stepDownSoon(): void {
     const { time, options, log, commit } = this.#needs
     this.#readySinceMs ??= time.nowMs
-    const isPatient = time.nowMs < this.#readySinceMs + options.timing.leaveWaitMs
-    if (commit.index < log.last && isPatient) return
+    const mayWait = time.nowMs < this.#readySinceMs + options.timing.leaveWaitMs
+    if (commit.index < log.last && mayWait) return
     this.#readySinceMs = undefined
     this.#needs.outbox.report({ event: 'stepping-down' })
-    // First: from here on it orders nothing, and says nothing more as a root.
+    // First, so that it stops sequencing and sends nothing more as root.
     this.#needs.role.search()
-    this.#sendAway(undefined)
+    this.#releaseChildren(undefined)
     this.#needs.attachment.steppedDown()
   }
 
-  #sendAway(to: Deadpool['path'][number]['address'] | undefined): void {
+  #releaseChildren(to: Deadpool['path'][number]['address'] | undefined): void {
     const { children, links } = this.#needs
     const all = [...children.all()]
     for (const { link } of all) links.send(link, { type: 'LEAVE', to })

@@ -1,4 +1,4 @@
-/** AUTHENTICATE, the question of a server that looks for a parent, or of a root that looks for a senior one. */
+/** Builds AUTHENTICATE, the join request of an orphan or of a junior root. */
 import type { Address, ServerMessageOf } from '@jwp/protocol'
 import type { Log } from '../log/log.js'
 import type { Self } from '../../self.js'
@@ -22,7 +22,7 @@ export class JoinQuestion {
   }
 
   /**
-   * @param kind.dry "would you take me?": nothing changes
+   * @param kind.dry a poll: asks whether we would be accepted, without side effects
    * @param kind.root we are a root and bring our tree
    */
   to(

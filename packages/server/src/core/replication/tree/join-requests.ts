@@ -1,10 +1,10 @@
 /**
- * Join requests: may this server become a child, may that tree merge with this one?
+ * Handles join and merge requests.
  *
- * Only the root answers. All others send the question up, hop by hop (a CHECK), and a hop that is the asker itself
- * says so. That walk is what makes rings impossible: a check passes a server only while it is attached, and an orphan
- * or a merging root refuses, so "my check passed X before X's own was sent" cannot hold all the way around a ring.
- * (Refusing orphans alone did not do it: 4 to 5 % of single crashes closed a ring.)
+ * Only the root grants them. Other servers forward a CHECK hop by hop, and a hop that is the requester answers `cycle`.
+ * This prevents cycles: a check passes a server only while it is attached, and an orphan or a merging root refuses, so
+ * "my check passed X before X sent its own" cannot hold all the way around a cycle. (Refusing at orphans alone is not
+ * enough: 4 to 5% of single crashes then form a cycle.)
  */
 import type { Address, LinkId, Lineage, LogIndex, RefusalReason, ServerMessageOf } from '@jwp/protocol'
 import { commonPrefix, lineageEnd, restoredApart, sameEndpoint, versionsWithLevels } from '@jwp/protocol'
@@ -33,21 +33,18 @@ import type { TreeListener } from './tree-listener.js'
 type Authenticate = ServerMessageOf<'AUTHENTICATE'>
 type Check = ServerMessageOf<'CHECK'>
 
-/**
- * A question that went up is remembered for so long, in milliseconds: the lines above may be long. The asker gives up
- * sooner, and then its question is void.
- */
+/** How long a forwarded check is kept; allows for high-latency links. The requester times out sooner. */
 const checkLifetimeMs = 30_000
-/** More than this is hostile; the oldest is forgotten first. */
+/** Bounds memory under abuse; the oldest check is evicted first. */
 const maxOpenChecks = 4_096
 
-/** A question that went up and has not come back. */
+/** A forwarded check that awaits its result. */
 interface OpenCheck {
   readonly expiresMs: number
   answer(result: ServerMessageOf<'CHECK_RESULT'>): void
 }
 
-type Ruling =
+type Decision =
   | { readonly ok: true; readonly rootLineage: Lineage }
   | { readonly ok: false; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'>; readonly apart?: string }
 
@@ -73,12 +70,12 @@ export interface JoinRequestsNeeds {
   readonly networkLevel: Pick<NetworkLevel, 'saw'>
   readonly listeners: Required<Pick<TreeListener, 'childJoined'>>
   readonly outbox: Pick<Outbox, 'report'>
-  /** What a child has to know of resumed sessions. */
+  /** The session resumption stamp that a child needs. */
   readonly resumedStamp: () => { readonly resumedStamp?: number }
-  /** How far our log may go down. */
+  /** The highest log index that may be sent to children. */
   readonly logEnd: () => LogIndex
   readonly stableIndex: () => LogIndex
-  /** Our log is about to become another one. */
+  /** A snapshot is about to replace our log. */
   readonly isSnapshotDue: () => boolean
 }
 
@@ -92,20 +89,20 @@ export class JoinRequests {
   }
 
   asked(link: LinkId, message: Authenticate): void {
-    const ruling = this.#ruleAlone(message)
-    if (ruling === undefined)
-      this.#checkAbove(message, (result) => this.#rule(link, message, rulingOf(result)))
-    else this.#rule(link, message, ruling)
+    const decision = this.#decideLocally(message)
+    if (decision === undefined)
+      this.#checkAbove(message, (result) => this.#respond(link, message, decisionOf(result)))
+    else this.#respond(link, message, decision)
   }
 
-  /** A child passes on the question of a server. */
+  /** Handles a CHECK forwarded by a child. */
   checkAsked(link: LinkId, check: Check): void {
     const { terms, links } = this.#needs
     const answer = (result: ServerMessageOf<'CHECK_RESULT'>): void =>
       links.send(link, { ...result, nonce: check.nonce })
-    const ruling = this.#ruleAtHop(check)
-    if (ruling === undefined) this.#checkAbove(check, answer)
-    else answer(this.#resultOf(ruling, terms.highest))
+    const decision = this.#decideAtHop(check)
+    if (decision === undefined) this.#checkAbove(check, answer)
+    else answer(this.#resultOf(decision, terms.highest))
   }
 
   checkAnswered(result: ServerMessageOf<'CHECK_RESULT'>): void {
@@ -115,7 +112,7 @@ export class JoinRequests {
     open?.answer(result)
   }
 
-  /** There is no root above any more: all askers that wait for an answer are told so. */
+  /** The parent is lost: answers all pending checks with `orphan`. */
   orphaned(): void {
     const { terms, position } = this.#needs
     const open = [...this.#openChecks.values()]
@@ -134,17 +131,17 @@ export class JoinRequests {
 
   nextDeadlineMs(): number | undefined {
     if (this.#openChecks.size === 0) return undefined
-    // In the order of asking, which is nearly that of expiring; a little late does not matter here.
+    // Insertion order approximates expiry order; expiring slightly late is harmless.
     return this.#openChecks.values().next().value?.expiresMs
   }
 
-  /** What this server can answer alone; undefined: the root must be asked. */
-  #ruleAlone(message: Authenticate): Ruling | undefined {
+  /** Decides locally if possible; undefined: the root must decide. */
+  #decideLocally(message: Authenticate): Decision | undefined {
     const { self, role, position, children, log } = this.#needs
     if (message.id === self.id) return refuse('cycle')
-    // Before a root is asked to merge.
+    // Must precede any merge request.
     if (restoredApart(log.lineage, message.lineage) !== undefined) return refuse('restored')
-    const apart = this.#whyApart(message)
+    const apart = this.#rejectIncompatible(message)
     if (apart !== undefined) return apart
     if (role.isOrphan) return { ok: false, refusal: { why: 'orphan', position: position.now() } }
     if (!message.dry && !message.root && this.#hasNoRoomFor(message)) return this.#full()
@@ -152,61 +149,61 @@ export class JoinRequests {
     return role.isRoot ? this.#decide(message, addressOf(message)) : undefined
   }
 
-  #ruleAtHop(check: Check): Ruling | undefined {
+  #decideAtHop(check: Check): Decision | undefined {
     const { role, self, position } = this.#needs
     if (check.id === self.id) return refuse('cycle')
-    const apart = this.#whyApart(check)
+    const apart = this.#rejectIncompatible(check)
     if (apart !== undefined) return apart
     if (role.isOrphan) return { ok: false, refusal: { why: 'orphan', position: position.now() } }
     if (this.#nameIsTaken(check, undefined)) return refuse('taken')
     return role.isRoot ? this.#decide(check, undefined) : undefined
   }
 
-  /** As the root. `address`: where to find a root that asked, if we know. */
-  #decide(asker: Authenticate | Check, address: Address | undefined): Ruling {
+  /** Decides as the root. `address` is the requester's, if known. */
+  #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
     const { merging, log } = this.#needs
     if (merging.isMerging) return refuse('busy')
-    if (asker.root && merging.weAreJuniorTo(asker)) {
+    if (requester.root && merging.weAreJuniorTo(requester)) {
       if (address !== undefined) merging.askToMerge(address)
       return refuse('senior')
     }
     return { ok: true, rootLineage: log.lineage }
   }
 
-  #rule(link: LinkId, message: Authenticate, ruling: Ruling): void {
+  #respond(link: LinkId, message: Authenticate, decision: Decision): void {
     const { links, role, position, deadpool, spokenLevels, isSnapshotDue } = this.#needs
     const peer = links.get(link)
     if (peer === undefined || peer.purpose !== 'unknown') return
-    // A server that uses a name that is live elsewhere is not the one that is known by it.
-    if (ruling.ok || ruling.refusal.why !== 'taken') deadpool.renewed(addressOf(message))
-    const isRestored = ruling.ok
-      ? // This server may have joined just now, and not know the log yet.
-        restoredApart(ruling.rootLineage, message.lineage) !== undefined
-      : ruling.refusal.why === 'restored'
-    if (isRestored) this.#refuseForGood(link, addressOf(message))
-    else if (!ruling.ok && ruling.apart !== undefined) this.#deny(link, message, ruling.apart)
-    else if (!ruling.ok) links.send(link, { type: 'REFUSE', ...ruling.refusal })
-    else if (holdsMoreThan(ruling.rootLineage, message)) links.send(link, { type: 'REFUSE', why: 'senior' })
-    // The log here is about to become another one: a child that took it would have to start over twice.
+    // A requester with a duplicate name must not replace the contact of the name's live owner.
+    if (decision.ok || decision.refusal.why !== 'taken') deadpool.renewed(addressOf(message))
+    const isRestored = decision.ok
+      ? // This server may have just joined and not have the log yet.
+        restoredApart(decision.rootLineage, message.lineage) !== undefined
+      : decision.refusal.why === 'restored'
+    if (isRestored) this.#refusePermanently(link, addressOf(message))
+    else if (!decision.ok && decision.apart !== undefined) this.#deny(link, message, decision.apart)
+    else if (!decision.ok) links.send(link, { type: 'REFUSE', ...decision.refusal })
+    else if (holdsMoreThan(decision.rootLineage, message)) links.send(link, { type: 'REFUSE', why: 'senior' })
+    // A snapshot is about to replace our log, so a new child would have to start over twice.
     else if (isSnapshotDue()) links.send(link, { type: 'REFUSE', why: 'busy' })
     else if (message.dry) links.send(link, { type: 'REFUSE', why: 'rooted', levels: spokenLevels.whole() })
-    // The answer may come when things have changed: look again at what must hold now.
+    // The state may have changed while the check was in flight: revalidate.
     else if (role.isOrphan) links.send(link, { type: 'REFUSE', why: 'orphan', position: position.now() })
     else if (!message.root && this.#hasNoRoomFor(message)) {
       const full = this.#full()
       if (!full.ok) links.send(link, { type: 'REFUSE', ...full.refusal })
-    } else this.#take(link, message, ruling.rootLineage)
+    } else this.#accept(link, message, decision.rootLineage)
   }
 
-  /** Nothing that either side does makes one network of them: we need not look for its servers, either. */
-  #refuseForGood(link: LinkId, address: Address): void {
+  /** The two clusters can never merge, so we also back off from probing that one. */
+  #refusePermanently(link: LinkId, address: Address): void {
     const { links, otherNetworks, time, outbox } = this.#needs
     links.send(link, { type: 'REFUSE', why: 'restored' })
     if (otherNetworks.note(address, twoNetworks, time.nowMs))
       outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${twoNetworks}` })
   }
 
-  #take(link: LinkId, message: Authenticate, rootLineage: Lineage): void {
+  #accept(link: LinkId, message: Authenticate, rootLineage: Lineage): void {
     const { self, options, terms, log, links, children, deadpool, topology, clocks } = this.#needs
     const { listeners, outbox, logEnd, stableIndex, resumedStamp, spokenLevels, networkLevel } = this.#needs
     const old = children.named(message.name)
@@ -242,7 +239,7 @@ export class JoinRequests {
     listeners.childJoined({ child, common, needsSnapshot: common < Math.max(log.base, message.base) })
   }
 
-  #checkAbove(asker: Authenticate | Check, answer: OpenCheck['answer']): void {
+  #checkAbove(requester: Authenticate | Check, answer: OpenCheck['answer']): void {
     const { role, links, time } = this.#needs
     const parent = role.parentLink
     if (parent === undefined) return
@@ -250,7 +247,7 @@ export class JoinRequests {
     const [oldest] = this.#openChecks.keys()
     if (this.#openChecks.size >= maxOpenChecks) this.#openChecks.delete(oldest!)
     this.#openChecks.set(nonce, { expiresMs: time.nowMs + checkLifetimeMs, answer })
-    const { id, name, hostname, port, root, size, sinceMs, length, levels } = asker
+    const { id, name, hostname, port, root, size, sinceMs, length, levels } = requester
     links.send(parent, {
       type: 'CHECK',
       nonce,
@@ -266,30 +263,30 @@ export class JoinRequests {
     })
   }
 
-  #resultOf(ruling: Ruling, epochNumber: number): ServerMessageOf<'CHECK_RESULT'> {
-    if (ruling.ok)
-      return { type: 'CHECK_RESULT', nonce: 0, ok: true, rootLineage: ruling.rootLineage, epochNumber }
-    const { why, position } = ruling.refusal
+  #resultOf(decision: Decision, epochNumber: number): ServerMessageOf<'CHECK_RESULT'> {
+    if (decision.ok)
+      return { type: 'CHECK_RESULT', nonce: 0, ok: true, rootLineage: decision.rootLineage, epochNumber }
+    const { why, position } = decision.refusal
     return {
       type: 'CHECK_RESULT',
       nonce: 0,
       ok: false,
       why,
-      ...(ruling.apart === undefined ? {} : { info: ruling.apart }),
+      ...(decision.apart === undefined ? {} : { info: decision.apart }),
       epochNumber,
       ...(position === undefined ? {} : { position }),
     }
   }
 
-  /** Its software is too old for our log, or that of our servers for its: it is told in words. */
-  #whyApart({ name, levels }: Authenticate | Check): Ruling | undefined {
+  /** Rejects with an error if either side's software is too old for the other's log. */
+  #rejectIncompatible({ name, levels }: Authenticate | Check): Decision | undefined {
     const apart = this.#needs.spokenLevels.whyNotWith(name, levels)
     return apart === undefined ? undefined : { ok: false, refusal: { why: 'busy' }, apart }
   }
 
   /**
-   * A server that is told to join us shows these words and ends. A root would show none: it says in its log that there is no
-   * version in common, and asks less often.
+   * A server configured to join us prints the error and exits. A root would print nothing, so it gets a version
+   * mismatch, which it logs before backing off.
    */
   #deny(link: LinkId, { root }: Authenticate, info: string): void {
     const { links } = this.#needs
@@ -297,33 +294,32 @@ export class JoinRequests {
     links.close(link)
   }
 
-  /** A server that was our child and comes back takes its old place, so it never finds us full. */
+  /** A returning child reuses its slot, so it never finds us full. */
   #hasNoRoomFor(message: Authenticate): boolean {
     const { children } = this.#needs
-    return this.#sendsUp || (children.isFull && children.named(message.name) === undefined)
+    return this.#redirectsToParent || (children.isFull && children.named(message.name) === undefined)
   }
 
-  /** Being drained: our parent takes those who ask here. Above a root there is nobody who could. */
-  get #sendsUp(): boolean {
+  /** A draining server redirects joins to its parent; a root has none. */
+  get #redirectsToParent(): boolean {
     const { role } = this.#needs
     return role.isDraining && !role.isRoot
   }
 
-  #full(): Ruling {
+  #full(): Decision {
     const { children, deadpool } = this.#needs
-    const redirect = this.#sendsUp ? deadpool.path[0]?.address : children.sendOneMoreBelow()?.address
+    const redirect = this.#redirectsToParent
+      ? deadpool.path[0]?.address
+      : children.sendOneMoreBelow()?.address
     return { ok: false, refusal: { why: 'full', ...(redirect === undefined ? {} : { redirect }) } }
   }
 
-  /**
-   * Another server in this part of the tree has that name. The same name at the same address is the same server,
-   * restarted.
-   */
-  #nameIsTaken(asker: Authenticate | Check, childOfThatName: Address | undefined): boolean {
+  /** Whether another server in this subtree has the name. The same name and address mean a restarted server. */
+  #nameIsTaken(requester: Authenticate | Check, childOfThatName: Address | undefined): boolean {
     const { self, children } = this.#needs
-    if (asker.name === self.address.name) return true
+    if (requester.name === self.address.name) return true
     const elsewhere = (other: Address | undefined): boolean =>
-      other !== undefined && other.name === asker.name && other.port !== asker.port
+      other !== undefined && other.name === requester.name && other.port !== requester.port
     return elsewhere(childOfThatName) || children.sample().some(elsewhere)
   }
 }
@@ -333,18 +329,18 @@ function addressOf(message: Authenticate): Address {
 }
 
 /**
- * It has dropped history that this tree never had: below us that would be lost, and what it keeps would wait behind
- * the gap. It founds a tree of its own, and as the longer log that is the one in which both meet.
+ * The requester has dropped history that this tree never had. As our child it would lose that, and its retained entries
+ * would wait behind the gap. Instead it becomes a root, and its longer log wins the merge.
  */
 function holdsMoreThan(rootLineage: Lineage, { root, lineage, base, length }: Authenticate): boolean {
   return !root && commonPrefix(rootLineage, lineage) < base && lineageEnd(rootLineage) < length
 }
 
-function refuse(why: RefusalReason): Ruling {
+function refuse(why: RefusalReason): Decision {
   return { ok: false, refusal: { why } }
 }
 
-function rulingOf(result: ServerMessageOf<'CHECK_RESULT'>): Ruling {
+function decisionOf(result: ServerMessageOf<'CHECK_RESULT'>): Decision {
   if (result.ok) return { ok: true, rootLineage: result.rootLineage ?? [] }
   const { why = 'busy', position, info } = result
   const refusal = { why, ...(position === undefined ? {} : { position }) }

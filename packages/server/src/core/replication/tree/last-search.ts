@@ -1,4 +1,4 @@
-/** How long this server last was without a parent, after it had one: for people who watch the tree heal. */
+/** Measures the duration of the last parent failover, for monitoring. */
 import type { ServerId, ServerStatus } from '@jwp/protocol'
 import type { TurnTime } from '../../turn-time.js'
 import type { RoleKeeper } from './role.js'
@@ -18,7 +18,7 @@ export class LastSearch implements TreeListener {
     this.#needs = needs
   }
 
-  /** Undefined: it never lost a parent, or is still looking for the first one after it. */
+  /** Undefined until the first failover completes. */
   get latest(): ServerStatus['search'] {
     if (this.#ended === undefined) return undefined
     const { parent, tookMs, atMs } = this.#ended

@@ -1,24 +1,24 @@
 /**
- * One-way latency of a link from a few measurements. Their median, not their average: the answer of a peer that was
- * stopped for a second says nothing about the way to it, and every limit that scales with latency would be wrong for as
- * long as an average remembers it (a clock would be waited for during seconds, an orphan's grace would be ten).
+ * Estimates a link's one-way latency as the median of recent samples. With an average, one reply from a stalled peer
+ * would inflate every latency-scaled timeout until it aged out (seconds for the clock timeout, 10 s for an orphan's
+ * grace period).
  */
 
-/** Two answers out of five may have been held up. More: slower to notice that the way has become longer. */
+/** Tolerates two outliers. A larger window reacts more slowly to a real increase. */
 const keptSamples = 5
-/** Longer ways than this, one way, do not lengthen any limit further. */
+/** One-way latency above this does not increase any timeout further. */
 export const latencyCapMs = 500
 
 export class LatencySamples {
   readonly #samples: number[] = []
 
-  /** `roundTripMs`: from our question to the answer, less the time that the peer kept it. */
+  /** @param roundTripMs excludes the time that the peer held the request */
   add(roundTripMs: number): void {
     this.#samples.push(Math.min(latencyCapMs, Math.max(0, roundTripMs / 2)))
     if (this.#samples.length > keptSamples) this.#samples.shift()
   }
 
-  /** Of an even number the lower middle. Undefined before the first measurement. */
+  /** The lower median; undefined before the first sample. */
   medianMs(): number | undefined {
     const sorted = [...this.#samples].sort((a, b) => a - b)
     return sorted[(sorted.length - 1) >> 1]

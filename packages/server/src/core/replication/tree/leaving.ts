@@ -1,6 +1,6 @@
 /**
- * Leaving in order (SIGTERM, Ctrl-C): clients get a server to go to, the outbound queue is made safe elsewhere, and
- * the children are asked to look for another parent before the sockets close. Polls already get no answer.
+ * Graceful shutdown (SIGTERM, Ctrl-C): redirects clients, replicates the outbound queue, and tells the children to find
+ * another parent before the sockets close. Polls go unanswered from the start.
  */
 import { earliest } from '../../earliest.js'
 import type { Commit } from '../log/commit.js'
@@ -43,38 +43,38 @@ export interface LeavingNeeds {
 export class Leaving {
   readonly #needs: LeavingNeeds
   #deadlineMs: number | undefined
-  #because!: LeaveReason
+  #reason!: LeaveReason
 
   constructor(needs: LeavingNeeds) {
     this.#needs = needs
   }
 
-  /** Asked to leave, or by a failure that we survive just long enough for this. */
-  begin(because: LeaveReason = { exitCode: 0, info: 'left the network gracefully' }): void {
+  /** Triggered by a request, or by a fatal error that still allows a graceful shutdown. */
+  begin(reason: LeaveReason = { exitCode: 0, info: 'left the network gracefully' }): void {
     const { time, options, role, outbox, host } = this.#needs
     if (role.isLeaving) return
     role.leave()
-    this.#because = because
+    this.#reason = reason
     this.#deadlineMs = time.nowMs + options.timing.leaveWaitMs
     outbox.report({ event: 'leaving' })
     host.shutdown.begin()
   }
 
-  /** End of a turn: gone as soon as everything is safe. */
+  /** End of a turn: stops as soon as all entries are safe. */
   advance(): void {
     if (this.#deadlineMs === undefined || !this.#needs.host.shutdown.advance()) return
-    if (this.#isSafe() || this.#needs.time.nowMs >= this.#deadlineMs) this.#go()
+    if (this.#isSafe() || this.#needs.time.nowMs >= this.#deadlineMs) this.#stop()
   }
 
   nextDeadlineMs(): number | undefined {
     return earliest(this.#needs.host.shutdown.nextDeadlineMs(), this.#deadlineMs)
   }
 
-  /** A child's is safe when the parent holds it; a root's when all heirs have acknowledged it. */
+  /** A child's queue is safe once the parent holds it; a root's once all heirs have acknowledged it. */
   #isSafe(): boolean {
     const { role, sequencer, log, commit, children, uplink, downlink, queue, host } = this.#needs
     if (host.shutdown.isPublishing) return false
-    // Without a parent no server can keep the queue; with an empty queue there is no reason to wait.
+    // An orphan cannot replicate its queue, so it waits unless the queue is empty.
     if (role.isOrphan) return queue.size === 0
     if (!role.isRoot) return uplink.isAllHeld
     return (
@@ -84,7 +84,7 @@ export class Leaving {
     )
   }
 
-  #go(): void {
+  #stop(): void {
     const { links, outbox, deadpool, role } = this.#needs
     const to = role.isRoot ? undefined : deadpool.path[0]?.address
     for (const { link } of [...links.all()]) {
@@ -93,6 +93,6 @@ export class Leaving {
       links.close(link)
     }
     this.#deadlineMs = Infinity
-    outbox.push({ type: 'stop', ...this.#because })
+    outbox.push({ type: 'stop', ...this.#reason })
   }
 }

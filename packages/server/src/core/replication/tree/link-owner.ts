@@ -1,17 +1,17 @@
-/** The piece that handles what comes on links of one purpose. */
+/** The component that handles all links of one purpose. */
 import type { ForeignMessage, LinkId, ServerMessage } from '@jwp/protocol'
 import type { PeerLink } from './link-table.js'
 
-/** The connection was refused or broke: the process is dead, or goes. Or the network says that it cannot be reached. */
+/** `gone`: the connection was refused or broke, so the process is dead or exiting. `unreachable`: a network error. */
 export type HowLost = 'gone' | 'unreachable'
 
 export interface LinkOwner {
-  /** A link that we dialled is open. */
+  /** An outgoing link has opened. */
   opened?(link: LinkId): void
-  /** @returns why such a message does not belong on such a link, which is closed then; undefined: it does */
+  /** @returns why the message is invalid on this link, which is then closed; undefined if it is valid */
   message(peer: PeerLink, message: ServerMessage): string | undefined
-  /** The peer speaks no version of the protocol that we know; `info` says so in words. Default: the link is closed. */
+  /** The peer has no protocol version in common with us; `info` is the error text. Default: close the link. */
   foreign?(peer: PeerLink, message: ForeignMessage, info: string): void
-  /** It did not open, or is gone; the link table has forgotten it. `why` is said in words. */
+  /** The link failed to open or has closed, and is already out of the link table. `why` is human-readable. */
   lost(link: LinkId, how: HowLost, why: string): void
 }

@@ -1,6 +1,6 @@
 /**
- * Entry point for all that concerns links: chooses the piece that handles it by the purpose of the link. A message
- * that does not belong on its link closes it; the peer is broken or hostile, and either way no peer of this network.
+ * Routes link events to the component that owns the link's purpose. A message that is invalid on its link closes the
+ * link: the peer is faulty or hostile.
  */
 import { type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
@@ -55,16 +55,19 @@ export class LinkRouter {
     this.#lost(this.#needs.links.forget(link), 'gone', info)
   }
 
-  message(link: LinkId, said: ServerMessage | ForeignMessage): void {
+  message(link: LinkId, message: ServerMessage | ForeignMessage): void {
     const { links, liveness, retry, time } = this.#needs
     const peer = links.get(link)
     if (peer === undefined) return
-    // The dialling side asks as soon as the link is open for it: that is a round trip after this side accepted it.
+    // The dialler sends its request as soon as its side opens, so it arrives one round trip after our accept.
     if (peer.dialled === undefined) peer.roundTripMs ??= time.nowMs - peer.dialledMs
     else if (peer.purpose !== 'parent') retry.answered(peer.dialled)
     liveness.heard(peer)
-    if (said.type === 'FOREIGN') return this.#foreign(peer, said)
-    const whyNot = this.#ownerOf(peer).message(peer, asSeenFrom(peer.dialled?.host ?? peer.remoteHost, said))
+    if (message.type === 'FOREIGN') return this.#foreign(peer, message)
+    const whyNot = this.#ownerOf(peer).message(
+      peer,
+      asSeenFrom(peer.dialled?.host ?? peer.remoteHost, message),
+    )
     if (whyNot !== undefined) this.#drop(peer, whyNot)
   }
 
@@ -90,7 +93,7 @@ export class LinkRouter {
     return this.#needs.liveness.nextDeadlineMs()
   }
 
-  /** It has no version in common: a server that asks is told so, and one that was asked is of no use. */
+  /** No common protocol version: an incoming peer gets an error, and a dialled one is unusable. */
   #foreign(peer: PeerLink, message: ForeignMessage): void {
     const { foreign, outbox, time } = this.#needs
     const owner = this.#ownerOf(peer)
@@ -107,7 +110,7 @@ export class LinkRouter {
     this.#lost(peer, 'gone', why)
   }
 
-  /** The link is out of the table already: inform the piece that it belonged to. */
+  /** Notifies the owner of a link that is already out of the table. */
   #lost(peer: PeerLink | undefined, how: HowLost, why: string): void {
     this.#needs.news.note()
     if (peer !== undefined) this.#ownerOf(peer).lost(peer.link, how, why)

@@ -1,4 +1,4 @@
-/** Every link to another server, and what it is for. A link that is not in here is gone. */
+/** All links to other servers, with their purposes. A link that is not in the table is closed. */
 import type { Address, LinkId, ServerMessage } from '@jwp/protocol'
 import { asLinkId, maxUnprovedLinks } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
@@ -6,69 +6,69 @@ import type { TurnTime } from '../../turn-time.js'
 import { LatencySamples } from './latency-samples.js'
 
 export type LinkPurpose =
-  /** Accepted; has asked nothing yet, or its question is being answered. */
+  /** Incoming; it has sent no request yet, or its request is pending. */
   | 'unknown'
   | 'child'
   | 'parent'
-  /** We dialled it to ask "would you take me", and perhaps "take me". */
+  /** Outgoing, for a poll and possibly a join request. */
   | 'inquiry'
-  /** We, a root, ask another root to merge. */
+  /** A root's merge request to another root. */
   | 'merge'
-  /** We, a root, ask which tree it is in. */
+  /** A root asks which tree the peer is in. */
   | 'probe'
-  /** We, a root without children, only look whether a server is there. */
+  /** A childless root checks whether the peer is alive. */
   | 'liveness-probe'
-  /** We ask whether it takes some of our clients. */
+  /** Offers the peer some of our clients. */
   | 'offer'
-  /** We are full, and ask whether it has room. */
+  /** We are full, and ask whether the peer has capacity. */
   | 'capacity-request'
-  /** We leave, and ask whether our clients can go there. */
+  /** We are shutting down, and ask whether the peer can take our clients. */
   | 'refuge'
 
 export interface PeerLink {
   readonly link: LinkId
   readonly dialled: Address | undefined
-  /** What the socket shows of an accepted peer. */
+  /** The socket's remote address, for incoming links. */
   readonly remoteHost: string | undefined
   purpose: LinkPurpose
-  /** It has shown our secret. */
+  /** The peer has authenticated with our secret. */
   hasProved: boolean
   open: boolean
-  /** When we dialled it, or it came in. */
+  /** When the link was dialled or accepted. */
   readonly dialledMs: number
-  /** A first round trip on it, as its opening showed; undefined: not measured. */
+  /** Initial round-trip time, from connection setup; undefined: not measured. */
   roundTripMs: number | undefined
-  /** Since when its send buffer has been full without a break; undefined: it takes what it is sent. */
+  /** Since when the send buffer has been continuously full; undefined: it is writable. */
   blockedSinceMs: number | undefined
   heardMs: number
   sentMs: number
-  /** The peer's last heartbeat: its time, and ours when it came. */
+  /** The peer's last heartbeat: its send time by the peer's clock, and its arrival time by ours. */
   peerBeat: { readonly sentMs: number; readonly atMs: number } | undefined
   /** When we sent our last heartbeat. */
   beatMs: number
   readonly latencies: LatencySamples
   /** One-way latency; undefined before the first echo. */
   latencyMs: number | undefined
-  /** What it was when others last had to look at it. */
+  /** The latency when dependent deadlines were last recomputed. */
   notedLatencyMs: number | undefined
 }
 
 export interface LinkTableNeeds {
   readonly outbox: Pick<Outbox, 'dial' | 'send' | 'push'>
   readonly time: TurnTime
-  /** The link is gone, whichever side closed it. */
+  /** Called whichever side closed the link. */
   readonly onGone: (link: LinkId) => void
 }
 
 export class LinkTable {
   readonly #needs: LinkTableNeeds
   readonly #links = new Map<LinkId, PeerLink>()
-  /** Accepted, without our secret so far; the oldest first. */
-  readonly #unproved = new Set<LinkId>()
+  /** Unauthenticated incoming links, oldest first. */
+  readonly #unauthenticated = new Set<LinkId>()
   #nextDialled = 1
   /**
-   * Latency of the parent that we lost. An orphan has often no other link to measure, and it is now that its timers
-   * must know how far away the others are. Valid until the next parent's is measured.
+   * Latency to the lost parent, valid until the next parent's is measured. An orphan often has no other link to
+   * measure, yet its timeouts depend on latency.
    */
   #lostParentLatencyMs = 0
 
@@ -86,15 +86,15 @@ export class LinkTable {
 
   accepted(link: LinkId, remoteHost: string): void {
     this.#add(link, undefined, remoteHost, 'unknown')
-    this.#unproved.add(link)
-    const [oldest] = this.#unproved
-    if (this.#unproved.size > maxUnprovedLinks) this.close(oldest!)
+    this.#unauthenticated.add(link)
+    const [oldest] = this.#unauthenticated
+    if (this.#unauthenticated.size > maxUnprovedLinks) this.close(oldest!)
   }
 
-  /** It has shown our secret. */
+  /** The peer has authenticated with our secret. */
   proved(peer: PeerLink): void {
     peer.hasProved = true
-    this.#unproved.delete(peer.link)
+    this.#unauthenticated.delete(peer.link)
   }
 
   dial(address: Address, purpose: LinkPurpose): LinkId {
@@ -112,7 +112,7 @@ export class LinkTable {
     this.#needs.outbox.send(link, message)
   }
 
-  /** The peer becomes a child by this message. */
+  /** Sends the message that makes the peer a child. */
   admit(peer: PeerLink, message: ServerMessage): void {
     const { nowMs } = this.#needs.time
     peer.purpose = 'child'
@@ -121,22 +121,22 @@ export class LinkTable {
     this.#needs.outbox.push({ type: 'send', link: peer.link, message, admits: true })
   }
 
-  /** Closes a link from our side. Its owner must have forgotten it. */
+  /** Closes a link from our side, without notifying its owner. */
   close(link: LinkId): void {
     if (this.forget(link) !== undefined) this.#needs.outbox.push({ type: 'close', link })
   }
 
-  /** The other side, or the network, has closed it. */
+  /** Removes a link that the peer or the network has closed. */
   forget(link: LinkId): PeerLink | undefined {
     const peer = this.#links.get(link)
     this.#links.delete(link)
-    this.#unproved.delete(link)
+    this.#unauthenticated.delete(link)
     this.#needs.onGone(link)
     if (peer?.purpose === 'parent') this.#lostParentLatencyMs = peer.latencyMs ?? this.#lostParentLatencyMs
     return peer
   }
 
-  /** One-way latency of the slowest link of the tree that we know, in milliseconds. */
+  /** The highest measured one-way latency among the tree links. */
   slowestLatencyMs(): number {
     let slowest = 0
     let isParentMeasured = false

@@ -1,13 +1,12 @@
 /**
- * Notices silent peers, and measures how far away they are.
+ * Failure detection and latency measurement by heartbeats.
  *
- * Only silence in what is received counts, and of that every byte: a megabyte of log takes seconds on a slow line. A
- * server whose own timers came late (it was paused, or collected garbage) suspects itself first: what its peers sent
- * may still lie unread in its sockets, so it gives every peer a new limit before it gives one up.
+ * Only inbound silence counts, and any byte resets it: a megabyte of log takes seconds on a slow link. A server whose
+ * own timers fire late (it was suspended, or in garbage collection) may have unread data in its sockets, so it restarts
+ * every peer's timeout before suspecting any.
  *
- * Heartbeats go to all neighbours at once, and those of a root run down the tree as a wave: a server that hears its
- * parent's beats in the same moment. So in an idle network each server wakes when its parent does, and not by a timer
- * of its own as well.
+ * Heartbeats go to all neighbours at once and run down the tree as a wave: a server sends its own on receiving its
+ * parent's. In an idle cluster each server therefore wakes with its parent and needs no timer wakeup.
  */
 import type { LinkId, LogIndex, ServerMessageOf } from '@jwp/protocol'
 import { firstByteTimeoutMs, unprovedLinkLimitMs } from '@jwp/protocol'
@@ -21,27 +20,23 @@ import type { LinkTable, PeerLink } from './link-table.js'
 import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
 
 /**
- * A link whose send buffer has been full for so long, in milliseconds, leads to a peer that is alive and reads
- * nothing: a few megabytes would have left over any line in use. Cut off it holds up no other server, and may come
- * back.
+ * A send buffer that stays full for this long means a live peer that does not read: any realistic link would have
+ * drained a few megabytes. Once disconnected it blocks no other server, and may reconnect.
  */
-const takeInLimitMs = 30_000
-/** A link that is never idle is measured all the same: every so many heartbeat intervals. */
+const writeTimeoutMs = 30_000
+/** A busy link still gets a heartbeat every this many intervals, to measure its latency. */
 const measureEvery = 4
-/**
- * A server without a parent beats a little earlier than all others, in heartbeat intervals: what it says arrives before they
- * have to speak by themselves.
- */
+/** In heartbeat intervals. A parentless server sends slightly early, so its wave arrives before other timers fire. */
 const leadersInterval = 0.95
 /**
- * A server that has answered its parent's last word hears the next one within an interval, and speaks then. So it looks only after so
- * many heartbeat intervals whether that word has come; from then on it speaks by itself, once in each interval.
+ * In heartbeat intervals. A server that has replied to its parent expects the next message within one interval and
+ * sends then. Its own timer is a fallback: it fires after this delay, and from then on once per interval.
  */
-const followersPatience = 2
-/** What is due so soon, in heartbeat intervals, leaves with what is due now. */
-const soon = 0.5
-/** A latency that has changed by less, as a share of it, changes no limit by much. */
-const worthNoting = 0.25
+const followerTimeoutIntervals = 2
+/** In heartbeat intervals. Heartbeats due within this window are batched with those already due. */
+const batchWindow = 0.5
+/** A smaller relative change in latency barely affects any timeout. */
+const significantChange = 0.25
 
 export interface LivenessNeeds {
   readonly time: TurnTime
@@ -49,29 +44,29 @@ export interface LivenessNeeds {
   readonly links: Pick<LinkTable, 'get' | 'all' | 'send'>
   readonly outbox: Pick<Outbox, 'report'>
   readonly news: Pick<TurnNews, 'note'>
-  /** What this neighbour should know of how far the log is applied. */
+  /** The applied index to report to this neighbour. */
   readonly appliedFor: (peer: PeerLink) => LogIndex
 }
 
 export class Liveness implements TreeListener {
   readonly #needs: LivenessNeeds
-  /** When we last found that we had stood still. */
+  /** When we last detected that this process had stalled. */
   #wokeMs = -Infinity
 
   constructor(needs: LivenessNeeds) {
     this.#needs = needs
   }
 
-  /** A heartbeat at once: it measures the latency that the timers scale with. */
+  /** Sends a heartbeat at once, to measure the latency that the timeouts scale with. */
   parentFound({ link }: ParentFound): void {
-    this.#greetAt(link)
+    this.#sendHeartbeatOn(link)
   }
 
   childJoined({ child }: ChildJoined): void {
-    this.#greetAt(child.link)
+    this.#sendHeartbeatOn(child.link)
   }
 
-  /** To be called first at every input. `promisedMs`: when we had asked to be woken. Were we asleep? */
+  /** Detects a stall of this process; call first on every input. `promisedMs` is the requested wakeup time. */
   wake(promisedMs: number | undefined): void {
     const { time, links, outbox, options, news } = this.#needs
     if (promisedMs === undefined || time.nowMs - promisedMs < options.timing.silenceLimitMs / 4) return
@@ -85,10 +80,7 @@ export class Liveness implements TreeListener {
     peer.heardMs = this.#needs.time.nowMs
   }
 
-  /**
-   * Its heartbeats wait behind what is on its way. This holds for peers only: an unauthenticated link may not live on
-   * single bytes.
-   */
+  /** Heartbeats queue behind data in transit. Tree links only: an unauthenticated one must not survive on a trickle. */
   progressed(peer: PeerLink): void {
     if (isTreeLink(peer)) this.heard(peer)
   }
@@ -96,11 +88,11 @@ export class Liveness implements TreeListener {
   beat(peer: PeerLink, message: ServerMessageOf<'HEARTBEAT'>): void {
     const { nowMs } = this.#needs.time
     peer.peerBeat = { sentMs: message.sentMs, atMs: nowMs }
-    // An answer that lay in our socket while we slept says nothing about the way.
+    // An echo that sat in our socket during a stall is not a valid latency sample.
     if (message.echoMs !== undefined && message.echoMs >= this.#wokeMs)
       this.#measured(peer, nowMs - message.echoMs)
-    // Before its next beat nothing may be due.
-    if (peer.purpose === 'parent') this.#greetDueWithin(leadersInterval)
+    // Send everything that would fall due before the parent's next heartbeat.
+    if (peer.purpose === 'parent') this.#sendDueWithin(leadersInterval)
   }
 
   #measured(peer: PeerLink, roundTripMs: number): void {
@@ -110,51 +102,50 @@ export class Liveness implements TreeListener {
     if (latencyMs === undefined) return
     if (
       notedLatencyMs !== undefined &&
-      Math.abs(latencyMs - notedLatencyMs) <= Math.max(1, worthNoting * notedLatencyMs)
+      Math.abs(latencyMs - notedLatencyMs) <= Math.max(1, significantChange * notedLatencyMs)
     )
       return
-    // Limits that others wait for scale with it.
+    // Other components' deadlines scale with the latency.
     peer.notedLatencyMs = latencyMs
     this.#needs.news.note()
   }
 
-  /** Sends what is due and returns the links that are to be given up. */
+  /** Sends due heartbeats and returns the links that have timed out. */
   tick(): { link: LinkId; why: string }[] {
     const { time, links } = this.#needs
-    const quietMs = this.#quietMs()
+    const maxIdleMs = this.#maxIdleMs()
     const lost: { peer: PeerLink; why: string }[] = []
     let isBeatDue = false
     for (const peer of links.all()) {
-      if (time.nowMs - peer.heardMs >= this.#silenceLimitMs(peer))
-        lost.push({ peer, why: 'silent for too long' })
-      else if (time.nowMs - (peer.blockedSinceMs ?? Infinity) >= takeInLimitMs)
-        lost.push({ peer, why: `accepted no data for ${takeInLimitMs / 1_000} s` })
-      else if (isTreeLink(peer) && time.nowMs >= this.#beatDueMs(peer, quietMs)) isBeatDue = true
+      if (time.nowMs - peer.heardMs >= this.#timeoutMs(peer)) lost.push({ peer, why: 'silent for too long' })
+      else if (time.nowMs - (peer.blockedSinceMs ?? Infinity) >= writeTimeoutMs)
+        lost.push({ peer, why: `accepted no data for ${writeTimeoutMs / 1_000} s` })
+      else if (isTreeLink(peer) && time.nowMs >= this.#beatDueMs(peer, maxIdleMs)) isBeatDue = true
     }
     if (isBeatDue)
-      this.#greetDueWithin(
-        soon,
+      this.#sendDueWithin(
+        batchWindow,
         lost.map(({ peer }) => peer),
       )
     return lost.map(({ peer, why }) => ({ link: peer.link, why }))
   }
 
-  /** One wake for all of them, here and at the neighbours. @param ahead in heartbeat intervals */
-  #greetDueWithin(ahead: number, except: readonly PeerLink[] = []): void {
+  /** Batches heartbeats into one wakeup, here and at the neighbours. @param ahead in heartbeat intervals */
+  #sendDueWithin(ahead: number, except: readonly PeerLink[] = []): void {
     const { time, links, options } = this.#needs
     const { heartbeatEveryMs } = options.timing
     const untilMs = time.nowMs + ahead * heartbeatEveryMs
     for (const peer of links.all())
       if (isTreeLink(peer) && untilMs >= this.#beatDueMs(peer, heartbeatEveryMs) && !except.includes(peer))
-        this.#greet(peer)
+        this.#sendHeartbeat(peer)
   }
 
-  #greetAt(link: LinkId): void {
+  #sendHeartbeatOn(link: LinkId): void {
     const peer = this.#needs.links.get(link)
-    if (peer !== undefined) this.#greet(peer)
+    if (peer !== undefined) this.#sendHeartbeat(peer)
   }
 
-  #greet(peer: PeerLink): void {
+  #sendHeartbeat(peer: PeerLink): void {
     const { time, links, appliedFor } = this.#needs
     const echoMs =
       peer.peerBeat === undefined ? undefined : peer.peerBeat.sentMs + (time.nowMs - peer.peerBeat.atMs)
@@ -165,48 +156,45 @@ export class Liveness implements TreeListener {
 
   nextDeadlineMs(): number | undefined {
     const { links } = this.#needs
-    const quietMs = this.#quietMs()
+    const maxIdleMs = this.#maxIdleMs()
     let next: number | undefined
     for (const peer of links.all()) {
-      next = earliest(next, peer.heardMs + this.#silenceLimitMs(peer))
-      if (peer.blockedSinceMs !== undefined) next = earliest(next, peer.blockedSinceMs + takeInLimitMs)
-      if (isTreeLink(peer)) next = earliest(next, this.#beatDueMs(peer, quietMs))
+      next = earliest(next, peer.heardMs + this.#timeoutMs(peer))
+      if (peer.blockedSinceMs !== undefined) next = earliest(next, peer.blockedSinceMs + writeTimeoutMs)
+      if (isTreeLink(peer)) next = earliest(next, this.#beatDueMs(peer, maxIdleMs))
     }
     return next
   }
 
-  /** After so long without a word to a neighbour this server speaks by itself. */
-  #quietMs(): number {
+  /** How long a link may be idle before this server sends a heartbeat on its own timer. */
+  #maxIdleMs(): number {
     const { time, links, options } = this.#needs
     const { heartbeatEveryMs } = options.timing
     for (const { purpose, heardMs, sentMs } of links.all()) {
       if (purpose !== 'parent') continue
-      const patienceMs = followersPatience * heartbeatEveryMs
-      return heardMs <= sentMs && time.nowMs - heardMs < patienceMs ? patienceMs : heartbeatEveryMs
+      const timeoutMs = followerTimeoutIntervals * heartbeatEveryMs
+      return heardMs <= sentMs && time.nowMs - heardMs < timeoutMs ? timeoutMs : heartbeatEveryMs
     }
     return Math.max(1, Math.floor(leadersInterval * heartbeatEveryMs))
   }
 
-  #beatDueMs(peer: PeerLink, quietMs: number): number {
+  #beatDueMs(peer: PeerLink, maxIdleMs: number): number {
     return Math.min(
-      peer.sentMs + quietMs,
+      peer.sentMs + maxIdleMs,
       peer.beatMs + measureEvery * this.#needs.options.timing.heartbeatEveryMs,
     )
   }
 
-  /**
-   * Links that are no part of the tree have their own deadlines; this one only stops an unauthenticated link from
-   * idling for ever.
-   */
-  #silenceLimitMs(peer: PeerLink): number {
+  /** Non-tree links have their own deadlines; for them this only keeps an unauthenticated link from idling forever. */
+  #timeoutMs(peer: PeerLink): number {
     const { silenceLimitMs, heartbeatEveryMs } = this.#needs.options.timing
-    // What is lost on a long line comes a round trip later at the earliest.
+    // A retransmission takes at least one more round trip.
     if (isTreeLink(peer)) return Math.max(silenceLimitMs, Math.ceil(4 * roundTripMs(peer)) + heartbeatEveryMs)
     return peer.purpose === 'unknown' && !peer.hasProved ? unprovedLinkLimitMs : firstByteTimeoutMs
   }
 }
 
-/** Smoothed, as soon as heartbeats have measured it. */
+/** The smoothed value, once heartbeats have measured it. */
 function roundTripMs({ latencyMs, roundTripMs: first = 0 }: PeerLink): number {
   return 2 * (latencyMs ?? Math.min(latencyCapMs, first / 2))
 }

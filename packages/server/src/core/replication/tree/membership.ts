@@ -1,6 +1,6 @@
 /**
- * The members of the tree. Reports go up: how far the subtree of this server has come in the log, how big it is, and
- * a sample of its members. The stable index and a sample of all members come down.
+ * Tree membership. Reports go up with the subtree's applied index, size and a sample of its members. The stable index
+ * and a sample of all members come down.
  */
 import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
 import { levelsOf, maxReportedStrangers, maxSampledMembers, sameEndpoint } from '@jwp/protocol'
@@ -20,11 +20,11 @@ import type { Timers } from './timers.js'
 import type { TreeListener } from './tree-listener.js'
 
 /**
- * Once so many entries are applied, a report of it is worth a message of its own. Of fewer the heartbeats tell, unless a client waits for
- * that: the log is kept a moment longer, and a lonely message costs each server two messages less.
+ * Applied entries that justify an explicit report. Fewer ride on heartbeats, unless a client is waiting: the log is
+ * retained slightly longer, and an isolated publish costs each server two fewer messages.
  */
-const worthReporting = 64
-/** Servers in a tree, at most: what a child claims must stay a number that we can add to. */
+const reportThreshold = 64
+/** Caps the size that a child reports, so that sums stay safe integers. */
 const maxTreeSize = 1_000_000
 
 export interface MembershipNeeds {
@@ -43,7 +43,7 @@ export interface MembershipNeeds {
   readonly demand: Pick<StabilityDemand, 'upTo'>
   readonly commit: Pick<Commit, 'applied'>
   readonly news: Pick<TurnNews, 'noteTraffic'>
-  /** A child begins to be drained, or is so no more: others may be the first heirs now. */
+  /** A child started or stopped draining, which may reorder the heirs. */
   readonly onDrainingChanged: () => void
   readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whole' | 'learned' | 'heardOf'>
 }
@@ -54,23 +54,23 @@ export class Membership implements TreeListener {
   #reported = ''
   #sentMembers = ''
   #lastReportMs = 0
-  /** What was applied when we reported last. */
+  /** The applied index at the last report. */
   #reportedApplied = 0
   #isDue = false
-  /** Heartbeats have told that children have come further. */
-  #hasToLook = false
-  /** The parent knows that we are being drained. */
+  /** Heartbeats brought new applied indexes from children. */
+  #hasChildProgress = false
+  /** The parent knows that we are draining. */
   hasToldOfDraining = false
 
   constructor(needs: MembershipNeeds) {
     this.#needs = needs
   }
 
-  /** More of the log is applied. */
+  /** The applied index has advanced. */
   applied(): void {
     const { commit, demand, stable } = this.#needs
-    // Back at a lower index: the log was cut.
-    const isMuch = Math.abs(commit.applied - this.#reportedApplied) >= worthReporting
+    // The difference is negative after a truncation.
+    const isMuch = Math.abs(commit.applied - this.#reportedApplied) >= reportThreshold
     if (isMuch || demand.upTo > stable.index) this.changed()
   }
 
@@ -84,11 +84,11 @@ export class Membership implements TreeListener {
     news.noteTraffic()
     if (isParent) return stable.moveTo(applied)
     stable.reported(peer.link, applied)
-    this.#hasToLook = true
+    this.#hasChildProgress = true
     if (isAwaited) this.changed()
   }
 
-  /** Something that reports tell has changed: tell it soon. */
+  /** Schedules a report. */
   changed(): void {
     this.#isDue = true
   }
@@ -101,7 +101,7 @@ export class Membership implements TreeListener {
     this.changed()
   }
 
-  /** A new parent knows nothing of us yet. */
+  /** A new parent needs a full report. */
   parentFound(): void {
     this.#reported = ''
     this.hasToldOfDraining = false
@@ -144,10 +144,10 @@ export class Membership implements TreeListener {
 
   tick(): void {
     const { time, timers, commit, role } = this.#needs
-    if (!this.#isDue && !this.#hasToLook && !role.isRoot) return
+    if (!this.#isDue && !this.#hasChildProgress && !role.isRoot) return
     if (time.nowMs < this.#lastReportMs + timers.reportEveryMs()) return
-    this.#hasToLook = false
-    if (!this.#isDue) return this.#lookAtStable()
+    this.#hasChildProgress = false
+    if (!this.#isDue) return this.#updateStable()
     this.#isDue = false
     this.#reportedApplied = commit.applied
     this.#lastReportMs = time.nowMs
@@ -156,13 +156,13 @@ export class Membership implements TreeListener {
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#isDue || this.#hasToLook
+    return this.#isDue || this.#hasChildProgress
       ? this.#lastReportMs + this.#needs.timers.reportEveryMs()
       : undefined
   }
 
-  /** Heartbeats of the children have told a root that all have come further; its own tell them so. */
-  #lookAtStable(): void {
+  /** A root recomputes the stable index from its children's heartbeats; its own heartbeats propagate it. */
+  #updateStable(): void {
     const { role, stable } = this.#needs
     if (role.isRoot) stable.moveTo(stable.appliedBelow())
   }
@@ -194,21 +194,21 @@ export class Membership implements TreeListener {
   }
 
   /**
-   * Servers outside the tree. Only a root looks for other trees, but only this server may know where they are: a
-   * server whose configured parent was away when it began ends up below a parent that has never heard of that one,
-   * and the two trees would never meet.
+   * Configured parents outside the tree. Only the root probes for other trees, but only this server may know the
+   * address: if its configured parent was down at startup, it attached elsewhere, and without this report the two trees
+   * would never merge.
    */
   #unknownPeers(): Address[] {
     const { children, deadpool, options, self } = this.#needs
-    const told = options.remote === undefined ? [] : [options.remote]
-    for (const child of children.all()) told.push(...children.subtreeOf(child).unknownPeers)
+    const configured = options.remote === undefined ? [] : [options.remote]
+    for (const child of children.all()) configured.push(...children.subtreeOf(child).unknownPeers)
     const seen = [
       self.address,
       ...deadpool.members,
       ...children.sample(),
       ...deadpool.path.map((ancestor) => ancestor.address),
     ]
-    return told
+    return configured
       .filter((address) => !seen.some((other) => sameEndpoint(other, address)))
       .slice(0, maxReportedStrangers)
   }
@@ -222,7 +222,7 @@ export class Membership implements TreeListener {
     this.#sentMembers = text
     for (const child of children.all()) {
       if (sendMembers && members.length > 0) links.send(child.link, { type: 'SOME', members, levels })
-      // A new child was sent the index of that moment, which may have gone back and forth since the others got it.
+      // A new child got the index at its join, which may have changed and reverted since the last broadcast.
       if (sendMembers || stable.index !== this.#sentStable)
         links.send(child.link, { type: 'EVERYWHERE', index: stable.index })
     }

@@ -1,9 +1,8 @@
 /**
- * Being a root: finding other trees, and merging with them.
+ * A root's discovery of other trees, and merging with them.
  *
- * Two trees that meet become one by the operation that heals everything: the junior root attaches to the senior one,
- * cuts its log to the common prefix, and what it cut goes up again. The shorter log is the junior, so that a tiny fresh
- * tree never wins.
+ * A merge is the ordinary healing operation: the junior root attaches to the senior one, truncates its log to the
+ * common prefix, and resends the truncated entries. The shorter log is junior, so a small fresh tree never wins.
  */
 import type { Address, LinkId, ServerId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import { sameEndpoint, versionsWithLevels } from '@jwp/protocol'
@@ -33,14 +32,14 @@ interface TreeSize {
   readonly id: ServerId
 }
 
-/** Probes that may be under way at once: a server that does not answer for long must not keep the others waiting. */
+/** Probes run concurrently, so that an unresponsive server does not delay the others. */
 const maxProbes = 8
 
 interface Request {
   readonly link: LinkId
   readonly address: Address
   deadlineMs: number
-  /** The question has been put. Until then nothing depends on the answer, and others are answered as ever. */
+  /** The request has been sent. Until then nothing depends on it, and other requests are served normally. */
   isAsked: boolean
 }
 
@@ -54,13 +53,13 @@ export interface MergingNeeds {
   readonly children: Pick<Children, 'treeSize' | 'sample'>
   readonly deadpool: Pick<Deadpool, 'candidates' | 'met' | 'path' | 'refused'>
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
-  /** Those that ours will never become one with. */
+  /** Clusters that can never merge with ours. */
   readonly otherNetworks: Pick<ForeignServers, 'isPausing' | 'note'>
   readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whyNotWith'>
   readonly question: Pick<JoinQuestion, 'to'>
   readonly links: Pick<LinkTable, 'dial' | 'get' | 'send' | 'close'>
   readonly outbox: Pick<Outbox, 'report'>
-  /** The senior root takes us. */
+  /** The senior root has accepted us. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
 
@@ -69,7 +68,7 @@ export class Merging implements TreeListener, LinkOwner {
   #request: Request | undefined
   readonly #probes = new Map<LinkId, { readonly address: Address; deadlineMs: number }>()
   #nextProbeMs = Infinity
-  /** When each contact was probed last, by endpoint. Least recently probed goes first, so that none is starved. */
+  /** Last probe time by endpoint. The least recently probed goes first, so that none is starved. */
   readonly #probedMs = new Map<string, number>()
 
   constructor(needs: MergingNeeds) {
@@ -85,7 +84,6 @@ export class Merging implements TreeListener, LinkOwner {
     this.#nextProbeMs = time.nowMs + timers.probeEveryMs() / 2
   }
 
-  /** We are no root any more. */
   parentFound({ link: parent }: Pick<ParentFound, 'link'>): void {
     const { links } = this.#needs
     if (this.#request !== undefined && this.#request.link !== parent) links.close(this.#request.link)
@@ -144,13 +142,13 @@ export class Merging implements TreeListener, LinkOwner {
     }
     if (!isRequest) return 'no answer to a probe'
     if (message.type === 'REFUSE' && message.why === 'restored' && dialled !== undefined)
-      this.#staysApart(dialled)
-    // The senior root refuses now. Probing continues.
+      this.#noteRestoredCluster(dialled)
+    // The senior root refused this time; probing continues.
     this.#giveUp(link)
     return undefined
   }
 
-  #staysApart(address: Address): void {
+  #noteRestoredCluster(address: Address): void {
     const { otherNetworks, outbox, time } = this.#needs
     if (otherNetworks.note(address, twoNetworks, time.nowMs))
       outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${twoNetworks}` })
@@ -161,7 +159,7 @@ export class Merging implements TreeListener, LinkOwner {
     this.#probes.delete(link)
   }
 
-  /** That does not change by itself: it is said once, and the other tree is asked less and less often. */
+  /** The condition is persistent: log it once and back off. */
   #cannotMergeWith(address: Address, info: string): void {
     const { foreign, outbox, time } = this.#needs
     if (foreign.note(address, info, time.nowMs))
@@ -173,7 +171,7 @@ export class Merging implements TreeListener, LinkOwner {
     this.#needs.links.close(link)
   }
 
-  /** A root looks for other trees. */
+  /** Answers another root's PROBE. */
   probed(link: LinkId, message: ServerMessageOf<'PROBE'>): void {
     const { role, self, log, children, deadpool, links, spokenLevels } = this.#needs
     deadpool.met([message.address])
@@ -243,7 +241,7 @@ export class Merging implements TreeListener, LinkOwner {
     let oldest: Address | undefined
     let oldestMs = Infinity
     for (const address of deadpool.candidates()) {
-      // One that is being asked and says nothing must not stand before the others.
+      // An unanswered probe must not block the other contacts.
       const isPausing = [foreign, otherNetworks].some((servers) => servers.isPausing(address, time.nowMs))
       if (isPausing || this.#isProbed(address)) continue
       const probedMs = this.#probedMs.get(endpointKey(address)) ?? 0
@@ -262,7 +260,7 @@ export class Merging implements TreeListener, LinkOwner {
   #startProbe(address: Address): void {
     const { links, time, retry } = this.#needs
     if (this.#isProbed(address) || this.#probes.size >= maxProbes) return
-    // Bounded by the contacts: what is no candidate any more need not be remembered.
+    // Bounds the map, which would otherwise accumulate former contacts.
     if (this.#probedMs.size > 256) this.#probedMs.clear()
     this.#probedMs.set(endpointKey(address), time.nowMs)
     const deadlineMs = time.nowMs + retry.longestOpeningMs(address)

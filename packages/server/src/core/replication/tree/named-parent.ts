@@ -1,6 +1,6 @@
 /**
- * Prefers the configured parent. What is configured counts for more than what is remembered: until this server has
- * been in a tree, it prefers that parent to all others as long as it answers, and reports why it cannot be joined.
+ * Gives the configured parent priority over stored contacts. Until this server first joins a tree, it prefers that
+ * parent as long as it responds, and reports why it cannot be joined.
  */
 import type { Address } from '@jwp/protocol'
 import { sameEndpoint } from '@jwp/protocol'
@@ -21,12 +21,12 @@ export class NamedParent {
   readonly #needs: NamedParentNeeds
   /** Undefined: none is configured. */
   readonly #configured: ConfiguredParent | undefined
-  /** We have been in a tree: from then on it is a server like others. */
+  /** After the first join, the configured parent is an ordinary contact. */
   #hasJoined = false
-  /** When it last said anything; at first, when we began to ask it. */
-  #spokeMs: number | undefined
-  /** Why it could not be reached, when we last said so. */
-  #saidUnreachable: string | undefined
+  /** When it last responded; initially, when polling began. */
+  #respondedMs: number | undefined
+  /** The last reported reason why it was unreachable. */
+  #reportedReason: string | undefined
 
   constructor(needs: NamedParentNeeds) {
     this.#needs = needs
@@ -38,103 +38,103 @@ export class NamedParent {
     return this.#hasJoined
   }
 
-  /** We are in a tree: what the run before knew is none of its business. */
+  /** Once in a tree, the previous run's contacts are irrelevant. */
   joined(): void {
     this.#hasJoined = true
     this.#needs.deadpool.forgetRemembered()
   }
 
-  /** It is preferred now, and this is its address. */
+  /** Whether this is the configured parent's address and it still has priority. */
   is(address: Address | undefined): boolean {
     const { remote } = this.#needs.options
     return !this.#hasJoined && remote !== undefined && address !== undefined && sameEndpoint(address, remote)
   }
 
-  /** At the begin of a poll: has it said nothing for too long? */
+  /** Checks at the start of a poll whether it has been silent for too long. */
   beginPoll(): void {
     this.#askRememberedIfDue()
     if (!this.#hasJoined) this.#configured?.check()
   }
 
-  /** A server took our connection. */
+  /** A server accepted our connection. */
   connected(address: Address | undefined): void {
     if (address !== undefined && this.#configured?.is(address) === true) this.#configured.took()
   }
 
-  /** A server said something, whatever it was. */
+  /** A server sent any response. */
   spoke(address: Address | undefined): void {
-    if (this.is(address)) this.#spokeMs = this.#needs.time.nowMs
+    if (this.is(address)) this.#respondedMs = this.#needs.time.nowMs
   }
 
-  /** Nothing listens at this address. */
+  /** The connection was refused. */
   gone(address: Address): void {
     if (this.#configured?.is(address) === true) this.#configured.isGone()
   }
 
   answered(address: Address, answer: PollAnswer): void {
-    const hasSpoken = answer.is !== 'gone' && answer.is !== 'unreachable'
-    if (hasSpoken && this.#configured?.is(address) === true) this.#configured.answered(answer)
+    const hasResponded = answer.is !== 'gone' && answer.is !== 'unreachable'
+    if (hasResponded && this.#configured?.is(address) === true) this.#configured.answered(answer)
   }
 
-  /** It may be in a tree: as long as that is so, we found none of our own. */
+  /** While it may be in a tree, this server must not become root. */
   isStillExpected(): boolean {
     return !this.#hasJoined && this.#configured?.isStillExpected() === true
   }
 
-  /** Among those that were asked. */
+  /** Its candidate in this poll. */
   in(poll: Poll): Candidate | undefined {
     return poll.all().find(({ address }) => this.is(address))
   }
 
   /**
-   * Whether to wait for it while others would take us. Not for ever: it may be waiting for us.
-   * @param sinceMs when we began to search
-   * @param windowEndsMs until then its answer may be expected
+   * Whether to wait for it although others would accept us. The wait is bounded, since it may be waiting for us.
+   * @param sinceMs when the search began
+   * @param windowEndsMs until when its answer can be expected
    */
   mayTakeUs({ address, answer }: Candidate, sinceMs: number, windowEndsMs: number): boolean {
     const { time } = this.#needs
     if (answer.is === 'dialling' || answer.is === 'silent')
       return time.nowMs < this.waitsUntilMs(sinceMs, windowEndsMs)
-    if (!isPlaceless(answer)) return false
+    if (!isNotReady(answer)) return false
     if (time.nowMs < sinceMs + this.#needs.options.timing.rememberedAfterMs) return true
     this.reportUnreachable(address, 'it is not attached to a tree, but other servers are')
     return false
   }
 
-  /** A server that accepts the connection may be far away. */
+  /** A server that accepts the connection may just have high latency. */
   waitsUntilMs(sinceMs: number, windowEndsMs: number): number {
     if (this.#configured?.isStillExpected() !== true) return windowEndsMs
     return Math.max(windowEndsMs, sinceMs + this.#needs.options.timing.rememberedAfterMs)
   }
 
-  /** The operator wants to know why a server does not join. */
+  /** Tells the operator why this server does not join. */
   reportUnreachable(address: Address, info: string): void {
-    // Asked again every few milliseconds; said once.
-    if (!this.is(address) || this.#saidUnreachable === info) return
-    this.#saidUnreachable = info
+    // Polls repeat every few milliseconds; report each reason once.
+    if (!this.is(address) || this.#reportedReason === info) return
+    this.#reportedReason = info
     const { host, port } = address
     this.#needs.outbox.report({ event: 'parent-unreachable', host, port, info })
   }
 
-  /** If it is this one, its answer will not change by itself, and the server stops. @returns whether it does */
+  /** Stops the server on a permanent rejection by the configured parent. @returns whether it stops */
   stopIf(address: Address, info: string): boolean {
     if (!this.is(address)) return false
     this.#needs.outbox.push({ type: 'stop', exitCode: 4, info })
     return true
   }
 
-  /** Perhaps it is gone for good. Without it, what the run before knew is better than nothing. */
+  /** The configured parent may be gone permanently: fall back to the previous run's contacts. */
   #askRememberedIfDue(): void {
     const { time, deadpool, options, outbox } = this.#needs
-    this.#spokeMs ??= time.nowMs
+    this.#respondedMs ??= time.nowMs
     const { remote, timing } = options
     if (this.#hasJoined || remote === undefined || !deadpool.hasRemembered) return
-    if (time.nowMs < this.#spokeMs + timing.rememberedAfterMs) return
+    if (time.nowMs < this.#respondedMs + timing.rememberedAfterMs) return
     outbox.report({ event: 'asking-remembered', count: deadpool.recall(), named: endpointKey(remote) })
   }
 }
 
-/** It looks for a place itself. Others would have us, but it lives, and may soon have one. */
-export function isPlaceless(answer: PollAnswer | undefined): boolean {
+/** The server is alive but cannot accept children yet; it may soon be attached. */
+export function isNotReady(answer: PollAnswer | undefined): boolean {
   return answer?.is === 'orphan' || answer?.is === 'busy'
 }

@@ -1,4 +1,4 @@
-/** What parent and children alike may say. */
+/** Handles messages that both parent and children may send. */
 import type { ServerMessage } from '@jwp/protocol'
 import type { PeerLink } from './link-table.js'
 import type { Liveness } from './liveness.js'
@@ -16,10 +16,10 @@ export class NeighbourMessages {
     this.#needs = needs
   }
 
-  /** @returns whether every neighbour may say that */
+  /** @returns whether any neighbour may send this message */
   hear(peer: PeerLink, message: ServerMessage): boolean {
     if (message.type !== 'HEARTBEAT') return false
-    // First: what it says is passed on with the heartbeats that it triggers.
+    // First, so that the heartbeats triggered by this one carry the new index.
     this.#needs.membership.learnedApplied(peer, message)
     this.#needs.liveness.beat(peer, message)
     return true

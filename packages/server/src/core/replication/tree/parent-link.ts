@@ -1,4 +1,4 @@
-/** What comes from the parent. */
+/** Dispatches messages from the parent. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { LogIntake } from '../log/log-intake.js'
 import { LogGap } from '../log/log.js'
@@ -33,13 +33,13 @@ export class ParentLink implements LinkOwner {
   }
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
-    // It has found that we cannot read what it is about to send.
+    // The parent has found that we cannot read its next entries.
     if (message.type === 'AUTHENTICATION_FAIL') return message.info
     try {
-      return this.#hear(peer, message) ? undefined : `a parent does not send ${message.type}`
+      return this.#dispatch(peer, message) ? undefined : `a parent does not send ${message.type}`
     } catch (error) {
       if (!(error instanceof LogGap) && !(error instanceof RangeError)) throw error
-      // Its log does not continue ours. Attaching anew finds the common prefix again.
+      // Its log does not continue ours. Reattaching finds the common prefix again.
       const { outbox } = this.#needs
       outbox.report({
         event: 'warning',
@@ -53,8 +53,11 @@ export class ParentLink implements LinkOwner {
     this.#needs.attachment.lost(why, undefined)
   }
 
-  /** @returns whether a parent may say that @throws LogGap or RangeError when a log of its does not fit ours */
-  #hear(peer: PeerLink, message: ServerMessage): boolean {
+  /**
+   * @returns whether a parent may send this message
+   * @throws LogGap or RangeError when its log conflicts with ours
+   */
+  #dispatch(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
     const { attachment, joinRequests, membership, intake, snapshots, uplink, neighbours, host } = this.#needs
     switch (message.type) {
@@ -85,7 +88,7 @@ export class ParentLink implements LinkOwner {
       case 'LEAVE':
         attachment.parentLeaves(link)
         return true
-      // An answer to a question asked before the link became the parent's.
+      // A late answer to a request sent before this became the parent link.
       case 'REFUSE':
         return true
       default:

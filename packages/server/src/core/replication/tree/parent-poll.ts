@@ -1,8 +1,8 @@
 /**
- * One round of asking all known servers at once "would you take me?". All in parallel: asked one after the other, a
- * root's death took seconds to heal, long enough for a second crash to lose messages.
+ * One round of asking all known servers whether they would accept us. Requests run in parallel: sequential ones would
+ * stretch a root failover to seconds, long enough for a second crash to lose messages.
  *
- * Plain bookkeeping: which server was asked, and what it answered. `election.ts` decides what follows.
+ * This file only records the answers; `election.ts` evaluates them.
  */
 import type { Address, LinkId, Position } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
@@ -10,17 +10,17 @@ import { endpointKey } from './endpoint-key.js'
 export type PollAnswer =
   /** The connection has not opened yet. */
   | { readonly is: 'dialling' }
-  /** Connected, question sent, no answer yet. */
+  /** Connected, request sent, no answer yet. */
   | { readonly is: 'silent' }
-  /** The connection was refused or broke: the process is dead or goes. */
+  /** The connection was refused or broke: the process is dead or exiting. */
   | { readonly is: 'gone' }
-  /** The network says it cannot be reached: whether it lives is unknown. */
+  /** A network error: the server may or may not be alive. */
   | { readonly is: 'unreachable' }
-  /** There is a root above, and it would have us. */
+  /** It is attached to a root and would accept us. */
   | { readonly is: 'rooted' }
   | { readonly is: 'orphan'; readonly position: Position }
   | { readonly is: 'busy' }
-  /** It answered, but cannot help: it is below us, or does not know our secret, or the like. */
+  /** It answered but cannot be our parent: for example, it is our descendant or rejected our secret. */
   | { readonly is: 'useless'; readonly why: string }
 
 export interface Candidate {
@@ -28,7 +28,7 @@ export interface Candidate {
   readonly address: Address
   readonly link: LinkId
   readonly dialledMs: number
-  /** When the question was put. */
+  /** When the request was sent. */
   askedMs: number | undefined
   answer: PollAnswer
 }
@@ -36,7 +36,7 @@ export interface Candidate {
 export class Poll {
   readonly startedMs: number
   readonly #byLink = new Map<LinkId, Candidate>()
-  /** When the first "I would take you" came. */
+  /** When the first `rooted` answer arrived. */
   firstRootedMs: number | undefined
 
   constructor(startedMs: number) {
@@ -54,7 +54,7 @@ export class Poll {
     })
   }
 
-  /** Asked in an earlier poll; its answer was not there yet when that one was over. */
+  /** Carries over a candidate that had not answered when the previous poll ended. */
   carryOn(candidate: Candidate): void {
     this.#byLink.set(candidate.link, candidate)
     if (candidate.answer.is === 'rooted') this.firstRootedMs ??= this.startedMs
@@ -84,7 +84,7 @@ export class Poll {
   }
 }
 
-/** All answers as a text: two polls with the same picture saw the same world. */
+/** A fingerprint of all answers, for comparing consecutive polls. */
 export function pictureOf(candidates: readonly Candidate[]): string {
   return candidates
     .map(({ key, answer }) => `${key}=${answer.is === 'dialling' ? 'unreachable' : answer.is}`)

@@ -1,9 +1,9 @@
 /**
- * An orphan's way back into a tree.
+ * An orphan's search for a parent.
  *
- * It asks all servers that it knows at once (a poll), attaches where there is a root above, waits where a better placed
- * orphan will found the next tree, and founds it itself when it can account for all, or after a grace. Two polls in a
- * row must give the same picture before it does. Until then it accepts messages into its queue and applies nothing.
+ * It polls all known servers and attaches to one that has a root. Otherwise it defers to an orphan with a better
+ * position, or becomes root once it can account for all servers or the grace period ends; that takes two consecutive
+ * polls with the same result. Meanwhile it queues messages and applies nothing.
  */
 import type { Address, ForeignMessage, LinkId, Random, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import { sameEndpoint } from '@jwp/protocol'
@@ -20,7 +20,7 @@ import type { Founding } from './founding.js'
 import type { JoinQuestion } from './join-question.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { LinkTable, PeerLink } from './link-table.js'
-import { isPlaceless, type NamedParent } from './named-parent.js'
+import { isNotReady, type NamedParent } from './named-parent.js'
 import { Poll, type Candidate, type PollAnswer } from './parent-poll.js'
 import type { PollWindows } from './poll-windows.js'
 import type { OwnPosition } from './position.js'
@@ -39,7 +39,7 @@ interface Attempt {
 }
 
 interface Search {
-  /** When the first poll may begin; the grace counts from here. */
+  /** When the first poll may begin; the grace period starts here. */
   readonly sinceMs: number
   /** The lost parent was the root, and we were one of its heirs. */
   readonly wasHeir: boolean
@@ -48,23 +48,23 @@ interface Search {
   /** Endpoint keys at the time of the loss. */
   readonly pathKeys: readonly string[]
   readonly heirKeys: readonly string[]
-  /** A parent that left in order: as good as dead. */
+  /** A parent that sent LEAVE; treated as dead. */
   left: Address | undefined
-  /** Some poll has spoken against taking over. */
+  /** An earlier poll ruled out a takeover. */
   hasWaited: boolean
   poll: Poll | undefined
-  /** Asked in the last poll, and not given up: their answers count for the next one. */
+  /** Requests from the last poll that have not timed out; their answers count in the next one. */
   unanswered: readonly Candidate[]
   attempt: Attempt | undefined
   nextPollMs: number
-  /** What the last poll saw, if it spoke for founding a tree. */
+  /** The last poll's fingerprint, if it allowed a takeover. */
   picture: string | undefined
 }
 
 const maxRedirects = 16
-/** A parent that was ours for so long, in milliseconds, did not take us in vain. */
+/** An attachment that lasts this long resets the backoff. */
 const longEnoughMs = 1_000
-/** Between two parents that we have for a moment only, at most, in milliseconds: healing must not wait longer. */
+/** Maximum backoff between short-lived attachments; bounds the delay to healing. */
 const longestPauseMs = 2_000
 
 export interface ParentSearchNeeds {
@@ -85,23 +85,23 @@ export interface ParentSearchNeeds {
   readonly spokenLevels: Pick<SpokenLevels, 'whyNotWith'>
   readonly founding: Pick<Founding, 'found'>
   readonly outbox: Pick<Outbox, 'push' | 'report'>
-  /** The server that we asked for a place takes us. */
+  /** Our join request was accepted. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
 
 export class ParentSearch implements LinkOwner {
   readonly #needs: ParentSearchNeeds
   #search: Search | undefined
-  /** Not before that: a path came with ourselves in it, or parents lost us as soon as they took us. */
+  /** Set after a cycle, or after repeated short-lived attachments. */
   #backOffUntilMs = 0
-  /** Parents in a row that we had for a moment only. */
-  #shortStays = 0
+  /** Consecutive short-lived attachments. */
+  #shortAttachments = 0
 
   constructor(needs: ParentSearchNeeds) {
     this.#needs = needs
   }
 
-  /** The parent is lost, or this server begins with a configured parent. */
+  /** Called when the parent is lost, or at startup with a configured parent. */
   begin(why: { readonly left: Address | undefined }): void {
     const { deadpool, role, position, self, time, options, named } = this.#needs
     const rank = deadpool.heirs.findIndex((heir) => heir.id === self.id)
@@ -128,27 +128,27 @@ export class ParentSearch implements LinkOwner {
     this.tick()
   }
 
-  /** A path came with ourselves in it: sit out a few retries, so that the ring can dissolve elsewhere. */
+  /** Our own id appeared in the path: skip a few retries, so that the cycle can dissolve elsewhere. */
   backOff(): void {
     const { random, timers, time } = this.#needs
     this.#backOffUntilMs = time.nowMs + random.between(1, 5) * timers.retryMs()
   }
 
   /**
-   * A parent was lost, `stayedMs` after it took this server. One that dies soon is bad luck. One after the other,
-   * whatever the cause, would take and lose this server thousands of times, and each time costs all servers around.
+   * Records how long the last attachment lasted. One short attachment is bad luck, but a series backs off: the server
+   * could otherwise attach and detach thousands of times, loading all its neighbours.
    */
   stayed(stayedMs: number): void {
-    if (stayedMs >= longEnoughMs) this.#shortStays = 0
-    else if (++this.#shortStays > 1) {
+    if (stayedMs >= longEnoughMs) this.#shortAttachments = 0
+    else if (++this.#shortAttachments > 1) {
       const { random, time, timers } = this.#needs
-      const pauseMs = Math.min(2 ** (this.#shortStays - 2) * timers.retryMs(), longestPauseMs)
+      const pauseMs = Math.min(2 ** (this.#shortAttachments - 2) * timers.retryMs(), longestPauseMs)
       const untilMs = time.nowMs + pauseMs * random.between(0.75, 1.25)
       this.#backOffUntilMs = Math.max(this.#backOffUntilMs, untilMs)
     }
   }
 
-  /** We are in a tree again: close what the search has opened, except the link that became the parent's. */
+  /** Closes the search's links, except the one to the new parent. */
   end(keep: LinkId | undefined): void {
     const search = this.#search
     this.#search = undefined
@@ -159,7 +159,7 @@ export class ParentSearch implements LinkOwner {
       this.#needs.links.close(search.attempt.link)
   }
 
-  /** A server that we dialled has taken the connection; the handshake is still to come. */
+  /** A dialled server has accepted the connection; the handshake is still pending. */
   connected(link: LinkId): void {
     this.#needs.named.connected(this.#addressAt(link))
   }
@@ -170,7 +170,7 @@ export class ParentSearch implements LinkOwner {
     const { named, time } = this.#needs
     this.connected(link)
     named.spoke(this.#addressAt(link))
-    if (search.attempt?.link === link) this.#put(search.attempt)
+    if (search.attempt?.link === link) this.#sendJoin(search.attempt)
     else {
       const candidate = this.#candidateAt(link)
       if (candidate === undefined) return
@@ -185,7 +185,7 @@ export class ParentSearch implements LinkOwner {
     else if (message.type === 'AUTHENTICATION_FAIL') this.#denied(link, message.info)
     else if (message.type === 'AUTHENTICATION_SUCCESS' && this.#search?.attempt?.link === link)
       this.#needs.onAccepted(link, message)
-    // A SUCCESS that comes too late is no place of ours any more: the link closes, and the other side forgets us.
+    // A late SUCCESS is void: the link closes, and the peer drops us as a child.
     else return `unexpected ${message.type}`
     return undefined
   }
@@ -203,7 +203,7 @@ export class ParentSearch implements LinkOwner {
     }
   }
 
-  /** No version of the protocol in common: that does not change by itself. */
+  /** No common protocol version: a permanent failure. */
   foreign({ link }: PeerLink, _message: ForeignMessage, info: string): void {
     this.#cannotJoin(link, info)
   }
@@ -225,7 +225,7 @@ export class ParentSearch implements LinkOwner {
       retry.ranOut(search.attempt.address)
       links.close(search.attempt.link)
       this.#attemptFailed(search, 'no answer')
-    } else if (search.poll !== undefined) this.#weigh(search, search.poll)
+    } else if (search.poll !== undefined) this.#evaluate(search, search.poll)
     else if (time.nowMs >= search.nextPollMs) this.#startPoll(search)
   }
 
@@ -238,12 +238,12 @@ export class ParentSearch implements LinkOwner {
     const { timers, named, windows } = this.#needs
     const preferred = named.in(poll)
     const isRooted = poll.rooted().length > 0
-    // No other server is taken before that.
+    // No other parent is chosen before then.
     if (isRooted && (preferred?.answer.is === 'dialling' || preferred?.answer.is === 'silent'))
       return named.waitsUntilMs(search.sinceMs, windows.candidateEndsMs(poll, preferred))
     const endsMs = earliest(
       isRooted ? windows.leastEndsMs(poll) : windows.endsMs(poll),
-      // No server is rooted any more (it died meanwhile): a deadline in the past would make us spin.
+      // If the rooted server has since died, its deadline lies in the past and would cause a busy loop.
       poll.firstRootedMs === undefined || !isRooted
         ? undefined
         : poll.firstRootedMs + timers.nearerAncestorMs(),
@@ -264,13 +264,13 @@ export class ParentSearch implements LinkOwner {
     const apart = this.#whyNotBelow(link, message)
     if (apart !== undefined) return this.#cannotJoin(link, apart)
     if (message.why === 'restored') return this.#cannotJoin(link, twoNetworks)
-    if (message.why === 'taken' && !named.hasJoined && this.#isNameTakenForGood(search, link)) {
+    if (message.why === 'taken' && !named.hasJoined && this.#isNameConflictPermanent(search, link)) {
       outbox.push({ type: 'stop', exitCode: 4, info: this.#nameIsInUse() })
     } else if (search.attempt?.link === link) this.#attemptRefused(search, search.attempt, message)
     else this.#note(search, link, answerOf(message))
   }
 
-  /** It would take us, but servers of its tree cannot read our log, or it may be from before there were levels. */
+  /** It would accept us, but servers in its tree cannot read our log, or it may predate feature levels. */
   #whyNotBelow(link: LinkId, { why, levels }: ServerMessageOf<'REFUSE'>): string | undefined {
     const name = this.#addressAt(link)?.name
     return why === 'rooted' && name !== undefined
@@ -278,8 +278,8 @@ export class ParentSearch implements LinkOwner {
       : undefined
   }
 
-  /** Perhaps it is the last run of this server, under another port, whose death is not known everywhere yet. */
-  #isNameTakenForGood(search: Search, link: LinkId): boolean {
+  /** The name may be held by this server's previous run on another port, whose failure has not yet propagated. */
+  #isNameConflictPermanent(search: Search, link: LinkId): boolean {
     const { time, options, named } = this.#needs
     const { silenceLimitMs, attachTimeoutMs } = options.timing
     if (time.nowMs - search.sinceMs >= silenceLimitMs + attachTimeoutMs) return true
@@ -292,7 +292,7 @@ export class ParentSearch implements LinkOwner {
     return `the name ${this.#needs.self.address.name} is in use in that cluster`
   }
 
-  /** The secret that we were given is wrong. */
+  /** Our secret was rejected. */
   #denied(link: LinkId, info: string): void {
     const address = this.#addressAt(link)
     if (this.#search === undefined || address === undefined) return
@@ -323,7 +323,7 @@ export class ParentSearch implements LinkOwner {
       if (asked !== undefined) unanswered.delete(asked)
     }
     for (const { link } of unanswered) links.close(link)
-    this.#weigh(search, poll)
+    this.#evaluate(search, poll)
   }
 
   #candidateAt(link: LinkId): Candidate | undefined {
@@ -346,16 +346,16 @@ export class ParentSearch implements LinkOwner {
       return
     }
     poll.answered(link, answer, this.#needs.time.nowMs)
-    if (search.attempt === undefined) this.#weigh(search, poll)
+    if (search.attempt === undefined) this.#evaluate(search, poll)
   }
 
-  /** Looks at the poll as it stands: attach, go on waiting, or judge it. */
-  #weigh(search: Search, poll: Poll): void {
+  /** Acts on the poll's current state: attach, keep waiting, or run the election. */
+  #evaluate(search: Search, poll: Poll): void {
     const chosen = this.#chooseParent(search, poll)
     if (chosen !== undefined) this.#attempt(search, chosen.link, chosen.address, 0)
     else if (poll.rooted().length === 0) {
-      if (this.#isOver(search, poll)) this.#judge(search, poll)
-    } else if (isPlaceless(this.#needs.named.in(poll)?.answer)) {
+      if (this.#isOver(search, poll)) this.#runElection(search, poll)
+    } else if (isNotReady(this.#needs.named.in(poll)?.answer)) {
       this.#closePoll(search, undefined)
       search.picture = undefined
       search.nextPollMs = this.#needs.time.nowMs + this.#needs.timers.retryMs()
@@ -371,14 +371,14 @@ export class ParentSearch implements LinkOwner {
       const windowEndsMs = windows.candidateEndsMs(poll, preferred)
       if (named.mayTakeUs(preferred, search.sinceMs, windowEndsMs)) return undefined
     }
-    // An heir takes the first: any wait here widens the window in which a second crash can leave two orders.
+    // An heir takes the first: waiting widens the window in which a second crash can produce two orders.
     if (rooted.length === 0 || !search.prefersAncestors) return rooted[0]
     return this.#nearestAncestor(search, poll, rooted)
   }
 
   #nearestAncestor(search: Search, poll: Poll, rooted: readonly Candidate[]): Candidate | undefined {
     const { time, timers, windows } = this.#needs
-    // Over a slow link the wait for ancestors may outlast the poll itself: then the poll's end decides.
+    // On a slow link the wait for ancestors may outlast the poll; the poll's end then takes precedence.
     const hasWaited =
       time.nowMs >= poll.firstRootedMs! + timers.nearerAncestorMs() || time.nowMs >= windows.leastEndsMs(poll)
     for (const key of search.pathKeys) {
@@ -400,7 +400,7 @@ export class ParentSearch implements LinkOwner {
     )
   }
 
-  /** Connected servers are waited for, and so are all in the path and all heirs. */
+  /** Connected servers, ancestors and heirs are always waited for. */
   #onlyFarContactsMissing({ pathKeys, heirKeys }: Search, poll: Poll): boolean {
     return poll
       .open()
@@ -409,7 +409,7 @@ export class ParentSearch implements LinkOwner {
       )
   }
 
-  #judge(search: Search, poll: Poll): void {
+  #runElection(search: Search, poll: Poll): void {
     const { time, timers, options, role, position, log, named, founding } = this.#needs
     const verdict = judgePoll({
       candidates: poll.all(),
@@ -430,7 +430,7 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.picture = verdict.picture
-      // A drained root lives on. It may be the only heir of the one that we have waited for, and that is gone by now.
+      // A drained root stays alive, and may be the only heir of the server that we deferred to, which is gone.
       if (search.wasHeir && search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return
@@ -443,11 +443,11 @@ export class ParentSearch implements LinkOwner {
   #attempt(search: Search, link: LinkId, address: Address, hops: number): void {
     const { time, retry, links } = this.#needs
     search.attempt = { link, address, deadlineMs: time.nowMs + retry.longestOpeningMs(address), hops }
-    if (links.get(link)?.open === true) this.#put(search.attempt)
+    if (links.get(link)?.open === true) this.#sendJoin(search.attempt)
   }
 
-  /** The link is open: the question leaves. */
-  #put(attempt: Attempt): void {
+  /** Sends the join request on an open link. */
+  #sendJoin(attempt: Attempt): void {
     const { time, retry, links } = this.#needs
     const peer = links.get(attempt.link)
     if (peer === undefined) return
@@ -483,7 +483,7 @@ export class ParentSearch implements LinkOwner {
     search.unanswered = []
   }
 
-  /** A poll is over; a server that may only be far away is asked on, and given up when its own time is at an end. */
+  /** Ends a poll. Unanswered requests stay open until their own timeouts, since the server may just be distant. */
   #leavePoll(search: Search, poll: Poll): void {
     const { links, retry, time, windows } = this.#needs
     const open = new Set(poll.open())

@@ -1,4 +1,4 @@
-/** How long a poll waits for a server: one that is known to be far away needs longer. */
+/** How long a poll waits for each server; those with known high latency get longer. */
 import type { TurnTime } from '../../turn-time.js'
 import type { LinkTable } from './link-table.js'
 import type { Candidate, Poll } from './parent-poll.js'
@@ -19,23 +19,23 @@ export class PollWindows {
     this.#needs = needs
   }
 
-  /** Every candidate has had the time that it may be expected to need. */
+  /** Every candidate has answered or exceeded its expected response time. */
   isOver(poll: Poll): boolean {
     return poll.open().length === 0 || this.#needs.time.nowMs >= this.endsMs(poll)
   }
 
-  /** No candidate is missing then of which more can be expected. */
+  /** When the last outstanding candidate's window ends. */
   endsMs(poll: Poll): number {
     const ends = poll.open().map((candidate) => this.candidateEndsMs(poll, candidate))
     return Math.max(this.leastEndsMs(poll), ...ends)
   }
 
-  /** The usual limit, for any server. */
+  /** The default window, for any server. */
   leastEndsMs({ startedMs }: Poll): number {
     return startedMs + this.#needs.timers.attachTimeoutMs()
   }
 
-  /** From then on servers that are not even connected are not waited for. */
+  /** After this, servers that have not even connected are not waited for. */
   leastWaitEndsMs({ startedMs }: Poll): number {
     return startedMs + this.#needs.timers.pollMinMs()
   }
@@ -50,7 +50,7 @@ export class PollWindows {
     return Math.max(this.leastEndsMs(poll), endsMs)
   }
 
-  /** A candidate that has not answered is given up then, poll or no poll; undefined: its link is gone. */
+  /** When an unanswered request times out, regardless of polls; undefined: its link is closed. */
   givenUpAtMs({ address, link, dialledMs, askedMs }: Candidate): number | undefined {
     const { retry, links } = this.#needs
     const peer = links.get(link)

@@ -1,4 +1,4 @@
-/** How much of the log a server holds: it decides which of several orphans founds the next tree. */
+/** A server's position in the log, which decides the election among orphans. */
 import { notAnHeir, type Position } from '@jwp/protocol'
 import type { Log } from '../log/log.js'
 import type { Self } from '../../self.js'
@@ -22,15 +22,15 @@ export class OwnPosition {
     return { epochNumber: log.lastEpochNumber, index: log.last, rank: this.#rank, id: self.id }
   }
 
-  /** @param rank -1: this server was no heir */
+  /** @param rank -1 if this server was not an heir */
   lostParentAs(rank: number): void {
     this.#rank = rank === -1 ? notAnHeir : rank
   }
 }
 
 /**
- * The newer term, then the longer log, then the lower rank among the heirs, then the lower id is better. Each server
- * brings its own tuple, so all that compare the same tuples agree.
+ * Compares by newer term, then longer log, then lower rank among the heirs, then lower id. Each server reports its own
+ * tuple, so all that compare the same tuples agree.
  */
 export function isBetterPosition(a: Position, b: Position): boolean {
   if (a.epochNumber !== b.epochNumber) return a.epochNumber > b.epochNumber

@@ -1,8 +1,7 @@
 /**
- * How long one attempt to reach one server may take. The distance of an unknown peer is not known, so what is
- * measured of that very attempt counts: how long the link took to open, and a round trip on it. Where nothing is
- * measured yet the usual limit holds, and twice as much after each attempt that ran out: however far away it is, one
- * of them is long enough.
+ * Timeouts for one attempt to reach one server. A new peer's latency is unknown, so they scale with the attempt's own
+ * measurements: connection time and round trip. Without those the default applies, doubled after each timeout, so that
+ * some attempt is long enough even for a distant peer.
  */
 import type { Address } from '@jwp/protocol'
 import type { TurnTime } from '../../turn-time.js'
@@ -13,19 +12,19 @@ import type { PeerLink } from './link-table.js'
 import type { Timers } from './timers.js'
 
 /**
- * A link that is not open after so long, in milliseconds, is dialled anew: three round trips of a second each, and a
- * packet that was lost. Raise: for longer lines. Lower: after a cut, a server that dialled in it is back sooner.
+ * Maximum connect timeout: three round trips of 1 s plus one lost packet. Raise: tolerates higher latency. Lower: a
+ * server that dialled during a partition reconnects sooner.
  */
 const longestOpeningMs = 5_000
-/** An answer that walks over lines which we cannot measure may take longer than the line to us lets expect: up to this. */
+/** Maximum response timeout. A check crosses links that we cannot measure, so it may be slower than ours suggests. */
 const longestAnswerMs = 10_000
-/** Servers of which something is remembered. Beyond it all are forgotten: each costs some attempts that run out. */
+/** Cap on tracked servers. On overflow all are cleared, which costs a few timeouts each. */
 const maxKnown = 512
 
 interface Known {
-  /** Attempts that ran out since it last answered. */
+  /** Timeouts since its last answer. */
   ranOut: number
-  /** How long it took the last time until a link to it was open, or refused. */
+  /** How long the last connection took to open or be refused. */
   settledInMs: number
 }
 
@@ -43,36 +42,34 @@ export class RetryBudget {
     this.#needs = needs
   }
 
-  /** How long one that is alive may be expected to take until a link to it is open. */
+  /** Expected connection time of a live server. */
   openingMs(address: Address): number {
     const settledInMs = this.#known.get(endpointKey(address))?.settledInMs ?? 0
     return Math.max(this.#needs.timers.attachTimeoutMs(), Math.min(longestOpeningMs, 2 * settledInMs))
   }
 
-  /** After so long a link that does not open is given up. */
+  /** The connect timeout. */
   longestOpeningMs(address: Address): number {
     const expectedMs = this.openingMs(address)
-    const doubled = expectedMs * 2 ** this.#ranOut(address)
+    const doubled = expectedMs * 2 ** this.#timeoutCount(address)
     return Math.max(expectedMs, Math.min(longestOpeningMs, doubled))
   }
 
-  /** How long the answer may be expected to take on this link, once it is open: there, to the root, and back. */
+  /** Expected response time on an open link: to the peer, on to the root, and back. */
   answerMs(peer: PeerLink): number {
     const { timers, deadpool } = this.#needs
     const oneWayMs = Math.min(latencyCapMs, (peer.roundTripMs ?? 0) / 2)
     return Math.max(timers.attachTimeoutMs(), Math.ceil((4 + 2 * deadpool.path.length) * 4 * oneWayMs))
   }
 
-  /** After so long a question without an answer is given up. */
+  /** The response timeout. */
   longestAnswerMs(peer: PeerLink): number {
     const expectedMs = this.answerMs(peer)
-    const doubled = expectedMs * 2 ** (peer.dialled === undefined ? 0 : this.#ranOut(peer.dialled))
+    const doubled = expectedMs * 2 ** (peer.dialled === undefined ? 0 : this.#timeoutCount(peer.dialled))
     return Math.max(expectedMs, Math.min(longestAnswerMs, doubled))
   }
 
-  /**
-   * It is open, or nothing listens there: far away that takes as long, and two polls must be able to see the same.
-   */
+  /** Opened or refused. A distant refusal takes just as long, and consecutive polls must be able to agree. */
   settled({ dialled, dialledMs }: PeerLink): void {
     if (dialled !== undefined) this.#of(dialled).settledInMs = this.#needs.time.nowMs - dialledMs
   }
@@ -82,12 +79,12 @@ export class RetryBudget {
     if (known !== undefined) known.ranOut = 0
   }
 
-  /** An attempt was given up: the next one may take twice as long. */
+  /** Records a timeout, which doubles the next one. */
   ranOut(address: Address): void {
     this.#of(address).ranOut++
   }
 
-  #ranOut(address: Address): number {
+  #timeoutCount(address: Address): number {
     return Math.min(16, this.#known.get(endpointKey(address))?.ranOut ?? 0)
   }
 

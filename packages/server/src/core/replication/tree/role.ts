@@ -1,29 +1,24 @@
-/**
- * The role of this server in the tree. `roleTransitions` says which event leads from which role to which; what it does
- * not list is a fault in this code, and throws.
- */
+/** This server's role in the tree. A transition that `roleTransitions` does not list is a bug, and throws. */
 import type { Epoch, LinkId, ServerId } from '@jwp/protocol'
 
 export type Role =
-  /** The root of its tree: it alone orders entries, in the term with this epoch. */
+  /** Only the root sequences entries, in the term with this epoch. */
   | { readonly name: 'root'; readonly epoch: Epoch; readonly sinceMs: number }
   | { readonly name: 'child'; readonly parentLink: LinkId; readonly parentId: ServerId }
-  /** Without a place in a tree: it looks for a parent. */
+  /** Detached, and searching for a parent. */
   | { readonly name: 'orphan' }
 
 export type RoleName = Role['name']
 
 export type RoleEvent =
-  /**
-   * The server begins to look for a parent: at its start, when it has lost one, or as a root that hands its tree on.
-   */
+  /** Starts a parent search: at startup, after losing the parent, or on stepping down as root. */
   | 'search'
-  /** A server has taken it as a child. */
+  /** A parent has accepted it. */
   | 'attach'
-  /** It founds a tree: a new term, with itself as the root. */
+  /** It becomes root in a new term. */
   | 'found'
 
-/** A server starts as an orphan. A root becomes one only of its own will: it has no parent to lose. */
+/** A server starts as an orphan. A root has no parent to lose, so it becomes one only by stepping down. */
 export const roleTransitions: Readonly<Record<RoleName, Readonly<Partial<Record<RoleEvent, RoleName>>>>> = {
   orphan: { search: 'orphan', attach: 'child', found: 'root' },
   child: { search: 'orphan' },
@@ -31,8 +26,8 @@ export const roleTransitions: Readonly<Record<RoleName, Readonly<Partial<Record<
 }
 
 /**
- * A server that leaves keeps its role until its entries are safe elsewhere, and may still attach for that. But it
- * founds no tree: others count it as gone and elect another root, and two would order.
+ * A server that is shutting down keeps its role, and may still attach, until its entries are replicated. It must not
+ * become root: the others treat it as dead and elect another, which would yield two roots.
  */
 export const forbiddenWhileLeaving: readonly RoleEvent[] = ['found']
 
@@ -57,7 +52,7 @@ export class RoleKeeper {
     return this.#isLeaving
   }
 
-  /** It is to hold nothing that others need: no clients, no children, and no tree. */
+  /** A draining server gives up its clients, its children and the root role. */
   get isDraining(): boolean {
     return this.#isDraining
   }
@@ -66,12 +61,11 @@ export class RoleKeeper {
     return this.#now.name === 'child' ? this.#now.parentLink : undefined
   }
 
-  /** Since when this server is a root, in milliseconds of its own clock; 0 if it is none. */
+  /** When this server became root, by its own clock; 0 if it is not root. */
   get rootSinceMs(): number {
     return this.#now.name === 'root' ? this.#now.sinceMs : 0
   }
 
-  /** Whether the table has a way for this event from here. */
   allows(event: RoleEvent): boolean {
     if (this.#isLeaving && forbiddenWhileLeaving.includes(event)) return false
     return roleTransitions[this.#now.name][event] !== undefined
@@ -89,12 +83,12 @@ export class RoleKeeper {
     this.#move('found', { name: 'root', epoch, sinceMs })
   }
 
-  /** From now on this server leaves, whatever its role. There is no way back. */
+  /** Begins a graceful shutdown, in any role. Irreversible. */
   leave(): void {
     this.#isLeaving = true
   }
 
-  /** An operator is about to stop this server, or has changed their mind. */
+  /** An operator starts or cancels draining. */
   drain(isOn: boolean): void {
     this.#isDraining = isOn
   }

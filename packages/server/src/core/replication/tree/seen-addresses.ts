@@ -1,15 +1,15 @@
 /**
- * Addresses as a peer on another machine gives them: `localhost` there means its machine, not this one. What comes
- * over a link is corrected here, once, before any piece reads it.
+ * Rewrites loopback addresses from a remote peer, where `localhost` means the peer's machine. Applied once to each
+ * incoming message, before any component reads it.
  */
 import type { Address, Ancestor, ClockAddresses, ServerMessage } from '@jwp/protocol'
 import { isLoopbackHost } from '@jwp/protocol'
 
-/** @param peerHost where the peer is, as we see it; undefined: unknown. */
+/** @param peerHost the peer's host as seen from here; undefined if unknown */
 export function asSeenFrom(peerHost: string | undefined, message: ServerMessage): ServerMessage {
   if (peerHost === undefined || isLoopbackHost(peerHost)) return message
-  const seen = <Place extends { readonly host: string }>(place: Place): Place =>
-    isLoopbackHost(place.host) ? { ...place, host: peerHost } : place
+  const seen = <Target extends { readonly host: string }>(target: Target): Target =>
+    isLoopbackHost(target.host) ? { ...target, host: peerHost } : target
   const seenServer = <Server extends Ancestor>(server: Server): Server => ({
     ...server,
     address: seen(server.address),

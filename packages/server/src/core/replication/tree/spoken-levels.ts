@@ -1,6 +1,6 @@
 /**
- * Which levels (`levels.ts`) the servers of this tree speak: reports tell it upwards, and the root's answer comes down.
- * It decides who can be in one tree.
+ * The feature levels (`levels.ts`) that this tree's servers support, which decide who may join it. Reports carry them
+ * up, and the root's aggregate comes down.
  */
 import { levelsOf, levelsTogether, newestLevel, whyApart, type TreeLevels } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
@@ -20,7 +20,7 @@ export interface SpokenLevelsNeeds {
 
 export class SpokenLevels implements TreeListener {
   readonly #needs: SpokenLevelsNeeds
-  /** Of the whole tree, as the parent has said. */
+  /** The whole tree's levels, as reported by the parent. */
   #above: TreeLevels | undefined
   #oldest = Infinity
 
@@ -28,35 +28,35 @@ export class SpokenLevels implements TreeListener {
     this.#needs = needs
   }
 
-  /** The newest that this software speaks. */
+  /** The highest level that this software supports. */
   get newest(): number {
     return this.#needs.options.newestLevel ?? newestLevel
   }
 
-  /** The lowest level spoken by any server that this cluster is known to have had. It never rises. */
+  /** The highest level supported by the oldest server that this cluster is known to have had. It never rises. */
   get oldest(): number {
     return Math.min(this.#oldest, this.newest)
   }
 
-  /** The cluster has, or had, a server that speaks no level above this one. */
+  /** The cluster has, or had, a server that supports no higher level. */
   hadServerAt(level: number): void {
     this.#oldest = Math.min(this.#oldest, level)
   }
 
-  /** Of this server alone. */
+  /** This server only. */
   own(): TreeLevels {
     const { self, networkLevel } = this.#needs
     return this.#withOldest(levelsOf(self.address.name, { log: networkLevel.now, speaks: this.newest }))
   }
 
-  /** Of this server and all below it. */
+  /** This server's subtree. */
   below(): TreeLevels {
     const { children, networkLevel } = this.#needs
     const branches = [...children.all()].map((child) => children.subtreeOf(child).levels)
     return this.#withOldest(levelsTogether(networkLevel.now, [this.own(), ...branches]))
   }
 
-  /** Of the whole tree, as far as it is known here. */
+  /** The whole tree, as far as known here. */
   whole(): TreeLevels {
     const { role, networkLevel } = this.#needs
     const below = this.below()
@@ -83,15 +83,15 @@ export class SpokenLevels implements TreeListener {
     this.heardOf(this.#above)
   }
 
-  /** Of a neighbour's log. Never more than we speak: as a root we would write that into our own. */
+  /** Records a neighbour's log level, capped at what we support: as root we would write it to our own log. */
   heardOf({ log, speaks, oldest = speaks }: TreeLevels): void {
     this.hadServerAt(oldest)
     this.#needs.networkLevel.saw(Math.min(log, this.newest))
   }
 
   /**
-   * Why this server, or the tree that it brings, cannot be in one tree with us, in words; undefined: it can. Servers
-   * below an orphan do not count: those who cannot follow it are told so when the log comes.
+   * Why that server or its tree cannot share a tree with us; undefined if it can. An orphan's descendants do not count:
+   * any that cannot read the log are rejected when it arrives.
    */
   whyNotWith(name: string, levels: TreeLevels | undefined): string | undefined {
     const { role } = this.#needs

@@ -1,4 +1,4 @@
-/** The highest epoch number that was seen anywhere. A term that this server opens is above it. */
+/** The highest epoch number seen. A term that this server opens gets a higher one. */
 export class Terms {
   #highest = 0
 
@@ -10,7 +10,6 @@ export class Terms {
     if (number > this.#highest) this.#highest = number
   }
 
-  /** The number of a new term of our own. */
   next(): number {
     return ++this.#highest
   }

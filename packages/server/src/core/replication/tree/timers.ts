@@ -1,9 +1,9 @@
 /**
- * How long to wait for what. Every limit that waits for an answer scales with the measured one-way latency of the
- * slowest link; its floor keeps the scheduling noise of one machine from looking like a failure.
+ * Timeouts and intervals. Every response timeout scales with the one-way latency of the slowest link; its floor keeps
+ * local scheduling noise from looking like a failure.
  *
- * Limits are whole milliseconds: with fractions `now - since >= limit` can still be false at `since + limit`, and a core
- * that asks to be woken then would ask again and again.
+ * Values are whole milliseconds: with fractions, `now - since >= limit` can still be false at `since + limit`, and the
+ * core would request the same wakeup repeatedly.
  */
 import type { Random } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
@@ -30,7 +30,7 @@ export class Timers {
     return this.#needs.links.slowestLatencyMs()
   }
 
-  /** One answer to an attach or a poll: must exceed four one-way delays plus the walk to the root and back. */
+  /** Timeout for a join or poll: must exceed four one-way delays plus the walk to the root and back. */
   attachTimeoutMs(): number {
     const depth = this.#needs.deadpool.path.length
     return Math.max(
@@ -43,7 +43,7 @@ export class Timers {
     return Math.max(this.#needs.options.timing.pollMinMs, Math.ceil(10 * this.#latencyMs))
   }
 
-  /** Jittered, so that orphans of one crash do not keep meeting. */
+  /** Jittered, so that orphans of one crash do not retry in lockstep. */
   retryMs(): number {
     return Math.ceil(
       Math.max(this.#needs.options.timing.retryMs, 6 * this.#latencyMs) *
@@ -56,7 +56,7 @@ export class Timers {
     return Math.max(base, Math.min(5 * base, Math.ceil(150 * this.#latencyMs)))
   }
 
-  /** After the first "I would take you": how long nearer ancestors may still answer. */
+  /** How long to wait for nearer ancestors after the first `rooted` answer. */
   nearerAncestorMs(): number {
     return Math.max(this.#needs.options.timing.nearerAncestorMs, Math.ceil(3 * this.#latencyMs))
   }
@@ -65,17 +65,17 @@ export class Timers {
     return Math.ceil(this.#needs.options.timing.probeEveryMs * this.#needs.random.between(0.5, 1.5))
   }
 
-  /** Of a clock that has answered before: how far it is has been measured. */
+  /** For a clock that has answered before, so that its latency is known. */
   knownClockTimeoutMs(): number {
     return this.#needs.options.timing.clockTimeoutMs
   }
 
-  /** Of a clock that has not: it may be as far away as the other servers. */
+  /** For a clock that has not; it may be as distant as the other servers. */
   clockTimeoutMs(): number {
     return Math.max(this.#needs.options.timing.clockTimeoutMs, Math.ceil(20 * this.#latencyMs))
   }
 
-  /** Reports are batched longer in a bigger tree: a hundred servers need not hear of each other ten times a second. */
+  /** Larger trees batch reports for longer: a hundred servers do not need ten updates a second. */
   reportEveryMs(): number {
     const size = Math.max(this.#needs.children.treeSize(), this.#needs.deadpool.members.length)
     const base = this.#needs.options.timing.reportEveryMs

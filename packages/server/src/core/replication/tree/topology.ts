@@ -1,4 +1,4 @@
-/** PATH: the way to the root and the root's heirs, for all servers below. Sent when it changes. */
+/** Sends PATH (the ancestors and the root's heirs) to the children whenever it changes. */
 import type { Ancestor } from '@jwp/protocol'
 import type { ClockChoice } from '../log/clock-choice.js'
 import type { Self } from '../../self.js'
@@ -17,9 +17,9 @@ export interface TopologyNeeds {
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly terms: Pick<Terms, 'highest'>
   readonly clocks: Pick<ClockChoice, 'known'>
-  /** What the children have to know of resumed sessions. */
+  /** The session resumption stamp that the children need. */
   readonly resumedStamp: () => { readonly resumedStamp?: number }
-  /** Of this server, if it is a root. */
+  /** This server's heirs, if it is root. */
   readonly ownHeirs: () => readonly Ancestor[]
 }
 
@@ -36,7 +36,7 @@ export class Topology implements TreeListener {
     return [{ id: self.id, address: self.address }, ...deadpool.path]
   }
 
-  /** The servers that may take over from the root of this tree, in the order in which they came to be in sync. */
+  /** The servers that may replace this tree's root, in order of succession. */
   heirs(): readonly Ancestor[] {
     const { role, deadpool, ownHeirs } = this.#needs
     return role.isRoot ? ownHeirs() : deadpool.heirs

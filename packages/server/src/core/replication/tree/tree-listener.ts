@@ -1,6 +1,6 @@
 /**
- * What changes in this server's role, for all pieces that have to follow. `wiring.ts` names them in one ordered list;
- * each is called in that order, and does only what is its own.
+ * Notifies components of changes in this server's role and children. Listeners are called in the order of one list, and
+ * each updates only its own state.
  */
 import type { LinkId, LogIndex, ServerMessageOf } from '@jwp/protocol'
 import type { Child } from './child.js'
@@ -8,25 +8,25 @@ import type { Child } from './child.js'
 export interface ParentFound {
   readonly link: LinkId
   readonly answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>
-  /** The root's log and ours are the same up to here. */
+  /** End of the common prefix of our log and the root's. */
   readonly common: LogIndex
 }
 
 export interface ChildJoined {
   readonly child: Child
-  /** Its log and ours are the same up to here. */
+  /** End of the common prefix of its log and ours. */
   readonly common: LogIndex
-  /** What either side has dropped cannot be compared entry by entry: a snapshot bridges it. */
+  /** Entries that either side has dropped cannot be compared, so a snapshot bridges them. */
   readonly needsSnapshot: boolean
 }
 
 export interface BecameRoot {
-  /** No other server of the tree is left, for certain. */
+  /** It is certain that no other server of the tree is left. */
   readonly isCertainlyAlone: boolean
 }
 
 export interface TreeListener {
-  /** A parent has taken this server, which was an orphan, or the root of a junior tree. */
+  /** This server, an orphan or a junior root, has attached to a parent. */
   parentFound?(found: ParentFound): void
   parentLost?(): void
   /** This server has opened a term of its own; the term's marker is in the log. */
@@ -39,7 +39,7 @@ export class TreeListeners implements Required<TreeListener> {
   readonly #ordered: () => readonly TreeListener[]
   #list: readonly TreeListener[] | undefined
 
-  /** @param ordered is asked once, at the first change: the listeners may be made later than this list */
+  /** @param ordered evaluated lazily, once, so that the listeners can be constructed after this object */
   constructor(ordered: () => readonly TreeListener[]) {
     this.#ordered = ordered
   }

@@ -1,4 +1,4 @@
-/** Links that were accepted, and whose peer has not proved yet that it knows the secret of this server. */
+/** Handles incoming links whose peer has not yet authenticated with this server's secret. */
 import { serverProtocolVersions, type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
 import { equalInConstantTime } from '../../equal-in-constant-time.js'
 import type { Self } from '../../self.js'
@@ -40,7 +40,7 @@ export class UnknownPeers implements LinkOwner {
     }
     if (!this.#isSecret(message.secret)) return this.#deny(peer.link, 'wrong secret')
     links.proved(peer)
-    // A server that asks while this one leaves must find it gone, not merely unwilling.
+    // During a shutdown, requesters must see this server as dead rather than as refusing.
     if (role.isLeaving && message.type !== 'STATUS') links.close(peer.link)
     else if (message.type === 'AUTHENTICATE') joinRequests.asked(peer.link, message)
     else if (message.type === 'PROBE') merging.probed(peer.link, message)
@@ -59,7 +59,7 @@ export class UnknownPeers implements LinkOwner {
   }
 
   lost(): void {
-    // Nothing was promised to it.
+    // No per-link state to release.
   }
 
   #isSecret(secret: string): boolean {
