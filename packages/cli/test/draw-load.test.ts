@@ -69,17 +69,17 @@ test('what has happened between two looks, the busiest first', (t) => {
     '2 servers · 32 clients · 205 messages/s in, 12.0k out',
     'log: 1,200 entries, 0B, retained by the retention policy',
     '',
-    'SERVER  CLIENTS  IN/s  OUT/s  PROC   MEM   LINE  BEHIND  WAITING',
-    'b            30   200  12.0k    0%  123M  1.3ms     100        7',
-    'a*            2     5    2.5   25%  123M      –       0        0',
+    'SERVER  CLIENTS  IN/s  OUT/s  CPU   MEM   LINK  BEHIND  WAITING',
+    'b            30   200  12.0k   0%  123M  1.3ms     100        7',
+    'a*            2     5    2.5  25%  123M      –       0        0',
     '',
     'TOPIC        IN/s  OUT/s',
     'team/red      150  1.50k',
     '(broadcast)    40    400',
     '$user/+        10      –',
     '',
-    'SLOW READER  BEHIND  AT',
-    'ann (phone)   1.23k  b',
+    'SLOW SUBSCRIBER  BEHIND  AT',
+    'ann (phone)       1.23k  b',
   ])
 })
 

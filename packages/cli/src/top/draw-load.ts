@@ -14,8 +14,9 @@ export interface Screen {
 }
 
 interface Column {
-  /** Its first letter is the key that sorts by it. */
   readonly title: string
+  /** The key that sorts by this column. Default: the first letter of the title. */
+  readonly key?: SortKey
   readonly show: (server: ServerLoadNow) => string
   /** Undefined: by name. */
   readonly amount: ((server: ServerLoadNow) => number) | undefined
@@ -34,13 +35,14 @@ const columns: readonly Column[] = [
   { title: 'IN/s', show: (server) => short(server.in), amount: (server) => server.in },
   { title: 'OUT/s', show: ({ out }) => short(out), amount: ({ out }) => out },
   {
-    title: 'PROC',
+    title: 'CPU',
+    key: 'p',
     show: ({ cpuPercent }) => `${Math.round(cpuPercent)}%`,
     amount: ({ cpuPercent }) => cpuPercent,
   },
   { title: 'MEM', show: ({ memoryBytes }) => short(memoryBytes), amount: ({ memoryBytes }) => memoryBytes },
   {
-    title: 'LINE',
+    title: 'LINK',
     show: ({ parentLatencyMs }) => (parentLatencyMs === undefined ? '–' : `${short(parentLatencyMs)}ms`),
     amount: ({ parentLatencyMs = 0 }) => parentLatencyMs,
   },
@@ -53,10 +55,11 @@ export type SortKey = 's' | 'c' | 'i' | 'o' | 'p' | 'm' | 'l' | 'b' | 'w'
 /** The key that sorts by a column, as it was typed; undefined: it is another one. */
 export function sortKeyOf(typed: string): SortKey | undefined {
   const key = typed.toLowerCase()
-  return columns.some(({ title }) => title.toLowerCase().startsWith(key) && key.length === 1)
-    ? (key as SortKey)
-    : undefined
+  return columnOf(key) === undefined ? undefined : (key as SortKey)
 }
+
+const columnOf = (typed: string): Column | undefined =>
+  columns.find(({ title, key }) => (key ?? title[0]!.toLowerCase()) === typed)
 
 export function drawLoad(load: NetworkLoad, sortedBy: SortKey, screen: Screen): string[] {
   const { palette } = screen
@@ -108,7 +111,7 @@ const readerName = ({ username, device }: { username: string; device: string | u
   visibleText(device === undefined ? username : `${username} (${device})`)
 
 function serversOf({ servers, silent }: NetworkLoad, sortedBy: SortKey): Section {
-  const by = columns.find(({ title }) => title.toLowerCase().startsWith(sortedBy))!.amount
+  const by = columnOf(sortedBy)!.amount
   const sorted = servers.toSorted(
     (a, b) => (by === undefined ? 0 : by(b) - by(a)) || a.name.localeCompare(b.name, 'en', { numeric: true }),
   )
@@ -138,7 +141,7 @@ function topicsOf(topics: readonly TopicLoad[], sortedBy: SortKey): Section {
 
 const slowReadersOf = ({ slowReaders }: NetworkLoad): Section =>
   tableOf(
-    ['SLOW READER', 'BEHIND', 'AT'],
+    ['SLOW SUBSCRIBER', 'BEHIND', 'AT'],
     slowReaders
       .toSorted((a, b) => b.behind - a.behind)
       .map((reader) => [readerName(reader), short(reader.behind), visibleText(reader.server)]),

@@ -52,7 +52,7 @@ export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopS
   }
 }
 
-const keysInWords = "press a column's first letter to sort · q to quit"
+const keysInWords = "press a column's first letter to sort (p for CPU) · q to quit"
 
 /** A terminal that does not know its size says 0. One line is for the keys, and one for the cursor. */
 function screenOf(stream: NodeJS.WriteStream): Screen {
