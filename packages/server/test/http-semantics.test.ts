@@ -33,6 +33,20 @@ test('credentials that are not understood are 401, never an anonymous login', as
   t.like(await witness.next(), { activity: { n: 2 } })
 })
 
+test('an error names its code in a header', async (t) => {
+  const server = await serve(t)
+  const codeOf = async (query: string, headers = {}): Promise<string | null> => {
+    const url = `http://127.0.0.1:${server.address.port}/publish${query}`
+    const response = await fetch(url, { method: 'POST', body: '{}', headers: { ...json, ...headers } })
+    await response.text()
+    return response.headers.get('jwp-error-code')
+  }
+  t.is(await codeOf(''), null)
+  t.is(await codeOf('?topic=a/%23'), 'malformed')
+  t.is(await codeOf('', { authorization: `Basic ${btoa('nobody:secret')}` }), 'not-registered')
+  t.is(await codeOf('', { authorization: `Basic ${btoa(`${'n'.repeat(200)}:secret`)}` }), 'malformed')
+})
+
 test('a password may be encoded as UTF-8 or Latin-1, and the scheme in any case', async (t) => {
   const server = await serve(t)
   await new Talker(t, server).ask({ command: 'REGISTER', username: 'ann', secret: 'süß:1' })

@@ -14,6 +14,8 @@ import type {
 import type { AccessChange } from './broker/acl/access-changes.js'
 import type { AccountChange } from './broker/accounts/account-change.js'
 import type { AccountAnswer } from './broker/accounts/account-answer.js'
+import type { Command } from './broker/commands.js'
+import type { Decoded } from './broker/invalid-command.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
 import type { LiveLimits } from './live-limits.js'
 
@@ -103,6 +105,8 @@ export type ServerInput =
    * alone, the bytes are made.
    */
   | ({ readonly type: 'client-line'; readonly client: ClientId } & ClientLine)
+  /** From an adapter that decodes in the shell. */
+  | { readonly type: 'client-command'; readonly client: ClientId; readonly command: Decoded<Command> }
   /** Many lines at once, of the usual kind (`readActivityLines`): as if each had come as `client-line`. */
   | { readonly type: 'client-activities'; readonly client: ClientId; readonly lines: ActivityLines }
   /** A line that could not be read: `info` says why in the protocol's words. */

@@ -20,6 +20,8 @@ import { inspectionOf, statusOf, type Inspection } from './status.js'
 import type { TurnNews } from './turn-news.js'
 import type { Users } from './broker/accounts/users.js'
 import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
+import type { Command } from './broker/commands.js'
+import { valid } from './broker/invalid-command.js'
 import { createLayers, type Layers } from './layers.js'
 import { JsonLines } from './protocols/json-lines/json-lines.js'
 
@@ -152,6 +154,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return this.#jsonLines.opened(input)
       case 'client-line':
         return this.#jsonLines.line(input)
+      case 'client-command':
+        return pieces.clients.receive(input.client, input.command, valid<Command>)
       case 'client-activities':
         return this.#jsonLines.activities(input)
       case 'client-garbled':

@@ -1,11 +1,19 @@
 /** What the shell needs of a client's connection: a socket with lines, or requests over HTTP that act as a client. */
 import type { LineConnection } from '@jwp/lines'
+import type { ServerCommand } from '@jwp/protocol'
+import type { ServerInputOf } from '@jwp/server/core'
 
-export type ClientConnection = Pick<
+export type BrokerCommand = ServerInputOf<'client-command'>['command']
+
+/** A connection passes on JSON lines, or the commands that its adapter has decoded. */
+type Source =
+  | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled'>
+  | { onCommand: ((command: BrokerCommand) => void) | undefined }
+
+export type ClientConnection = Source & ClientTransport
+
+export type ClientTransport = { writeCommand(command: ServerCommand): void } & Pick<
   LineConnection,
-  | 'onClientLine'
-  | 'onActivityLines'
-  | 'onGarbled'
   | 'onEnded'
   | 'onClosed'
   | 'onOver'
@@ -17,7 +25,6 @@ export type ClientConnection = Pick<
   | 'unsentBytes'
   | 'keepAlive'
   | 'write'
-  | 'writeCommand'
   | 'pause'
   | 'resume'
   | 'close'

@@ -52,19 +52,27 @@ export class ClientShell {
     connection.keepAlive(this.#silenceMs)
     const reader = new PacedReader(connection, this.#maxRate)
     this.#readers.set(client, reader)
-    connection.onClientLine = ({ value, activity }) => {
-      this.counters.linesIn++
-      this.#handle({ type: 'client-line', client, value, activity })
-      reader.took()
-    }
-    // With a limit on their number each message is looked at.
-    if (this.#maxRate === undefined)
-      connection.onActivityLines = (lines) => {
-        this.counters.linesIn += lines.spans.length / 2
-        this.#handle({ type: 'client-activities', client, lines })
+    if ('onCommand' in connection)
+      connection.onCommand = (command) => {
+        this.counters.linesIn++
+        this.#handle({ type: 'client-command', client, command })
+        reader.took()
       }
-    connection.onGarbled = (info) => {
-      this.#handle({ type: 'client-garbled', client, info })
+    else {
+      connection.onClientLine = ({ value, activity }) => {
+        this.counters.linesIn++
+        this.#handle({ type: 'client-line', client, value, activity })
+        reader.took()
+      }
+      // With a limit on their number each message is looked at.
+      if (this.#maxRate === undefined)
+        connection.onActivityLines = (lines) => {
+          this.counters.linesIn += lines.spans.length / 2
+          this.#handle({ type: 'client-activities', client, lines })
+        }
+      connection.onGarbled = (info) => {
+        this.#handle({ type: 'client-garbled', client, info })
+      }
     }
     connection.onEnded = () => {
       this.#handle({ type: 'client-ended', client })

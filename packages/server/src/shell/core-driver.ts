@@ -22,7 +22,10 @@ export interface CoreDriverHandlers {
 }
 
 const isSentByClient = (input: ServerInput) =>
-  input.type === 'client-line' || input.type === 'client-activities' || input.type === 'client-garbled'
+  input.type === 'client-line' ||
+  input.type === 'client-command' ||
+  input.type === 'client-activities' ||
+  input.type === 'client-garbled'
 
 export class CoreDriver {
   readonly core: ServerCore

@@ -10,7 +10,13 @@ import {
   type ReplayStart,
   type ServerCommand,
 } from '@jwp/protocol'
-import { EventSession, parseEventId, type LogPosition, type ServerCore } from '@jwp/server/core'
+import {
+  EventSession,
+  parseEventId,
+  type LogPosition,
+  type ServerCore,
+  type ServerInputOf,
+} from '@jwp/server/core'
 import type { Surroundings } from '../surroundings.js'
 import { LineSocket } from './line-socket.js'
 
@@ -76,7 +82,7 @@ export class EventSourceClient {
         const session = new EventSession(
           { credentials: { username: anonymous }, filters: ['room/+'], from: this.options.from, resume },
           {
-            toServer: (command) => socket.writeLine(JSON.stringify(command)),
+            toServer: (command) => socket.writeLine(JSON.stringify(asJson(command))),
             write: (text) => this.#read(socket, text),
             reject: () => drop(),
             end: drop,
@@ -139,5 +145,30 @@ export class EventSourceClient {
 
   #retry(): void {
     this.#parts.queue.after(retryMs, () => this.#connect(undefined))
+  }
+}
+
+/** The simulated connection carries JSON lines. */
+function asJson(command: ServerInputOf<'client-command'>['command']): object {
+  if (command instanceof Error) throw command
+  switch (command.type) {
+    case 'login': {
+      const { username, features, choice, resume } = command.request
+      const subscribe = choice?.filters.length === 0 ? undefined : choice?.filters
+      return {
+        command: 'LOGIN',
+        username,
+        features: [...features],
+        broadcasts: choice?.broadcasts,
+        subscribe,
+        resume,
+      }
+    }
+    case 'subscribe':
+      return { command: 'SUBSCRIBE', filters: command.filters, from: command.from }
+    case 'confirm':
+      return { command: 'DELIVERED', epoch: command.epoch, index: command.index }
+    default:
+      return { command: command.type.toUpperCase() }
   }
 }

@@ -14,10 +14,13 @@ import {
   type ServerCommand,
   type SessionToken,
 } from '@jwp/protocol'
+import type { Command } from '../../broker/commands.js'
+import type { Decoded } from '../../broker/invalid-command.js'
 import { eventIdOf, noEpoch, type EventCursor, type LogPosition } from './event-id.js'
+import { loginCommand, subscribeCommand, type HttpLogin } from './http-commands.js'
 
 export interface EventRequest {
-  readonly credentials: { readonly username: string; readonly secret?: string; readonly token?: string }
+  readonly credentials: HttpLogin['credentials']
   /** Empty: broadcasts. */
   readonly filters: readonly string[]
   /** History to send first. */
@@ -28,7 +31,7 @@ export interface EventRequest {
 }
 
 export interface EventSessionOutput {
-  toServer(command: object): void
+  toServer(command: Decoded<Command>): void
   /** Text of the stream. The first call accepts the request. */
   write(text: string): void
   /** Before anything was written: the server's reason to reject the request. */
@@ -74,23 +77,24 @@ export class EventSession {
 
   start(platform: Pick<Platform, 'sha256Hex'>): void {
     const { credentials, filters, resume } = this.#request
-    const publisher =
-      resume && publisherOf(sessionIdOf(resume.session, credentials.username, platform), undefined)
-    this.#output.toServer({
-      command: 'LOGIN',
-      ...credentials,
-      ...(filters.length === 0
-        ? { features: ['resume'] }
-        : { features: ['resume', 'topics'], broadcasts: false }),
-      ...(filters.length > 0 && !this.#beginsWithPast && { subscribe: filters }),
-      ...(resume && { resume: { session: resume.session, publisher, lineage: resume.lineage } }),
-    })
+    this.#output.toServer(
+      loginCommand({
+        credentials,
+        features: filters.length === 0 ? ['resume'] : ['resume', 'topics'],
+        filters: this.#beginsWithPast ? [] : filters,
+        resume: resume && {
+          session: resume.session,
+          publisher: publisherOf(sessionIdOf(resume.session, credentials.username, platform), undefined),
+          lineage: resume.lineage,
+        },
+      }),
+    )
   }
 
   /** Keeps proxies from closing a silent stream. What was written a heartbeat ago counts as delivered. */
   heartbeat(isBlocked: boolean): void {
     if (!this.#isOpen) return
-    if (this.#written !== undefined) this.#output.toServer({ command: 'DELIVERED', ...this.#written })
+    if (this.#written !== undefined) this.#output.toServer({ type: 'confirm', ...this.#written })
     const { epoch, index } = this.#cursor
     this.#written = isBlocked || this.#cursor === this.#request.resume?.cursor ? undefined : { epoch, index }
     if (!isBlocked) this.#output.write(':\n\n')
@@ -115,7 +119,7 @@ export class EventSession {
   command(command: ServerCommand): void {
     switch (command.command) {
       case 'PING':
-        return this.#output.toServer({ command: 'PONG' })
+        return this.#output.toServer({ type: 'pong' })
       case 'LOGIN_SUCCESS':
         return this.#loggedIn({ epoch: command.lineage?.at(-1)?.[0] ?? noEpoch, index: command.at ?? 0 })
       case 'PONG':
@@ -156,7 +160,7 @@ export class EventSession {
     if (resume === undefined) this.#cursor = { ...this.#cursor, ...at }
     if (filters.length === 0) return this.#open()
     // Forbidden filters are named right after the login: if PONG comes first, there are none.
-    if (!this.#beginsWithPast) return this.#output.toServer({ command: 'PING' })
+    if (!this.#beginsWithPast) return this.#output.toServer({ type: 'ping' })
     // With the position, history ends where it ended for the first server that was asked.
     const { epoch, index } = this.#cursor
     this.#subscribe(resume === undefined ? from : { ...from, epoch, index })
@@ -164,7 +168,7 @@ export class EventSession {
 
   #subscribe(from: ReplayStart | undefined): void {
     this.#unanswered++
-    this.#output.toServer({ command: 'SUBSCRIBE', filters: this.#request.filters, ...(from && { from }) })
+    this.#output.toServer(subscribeCommand(this.#request.filters, from))
   }
 
   #subscribed(answer: Extract<ServerCommand, { command: 'SUBSCRIBED' | 'UNSUBSCRIBED' }>): void {

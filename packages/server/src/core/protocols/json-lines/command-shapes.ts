@@ -5,64 +5,27 @@ import {
   asPublisherId,
   asSessionToken,
   features,
-  maxFilters,
   maxHolderLength,
-  maxSecretBytes,
-  maxTokenBytes,
-  maxUsernameBytes,
-  utf8Length,
   versionRangeFrom,
   whyNoDevice,
-  whyNoFilter,
-  whyNoTopic,
   type VersionRange,
 } from '@jwp/protocol'
 import type { Epoch, ReplayStart } from '@jwp/protocol'
 import type { TopicChoice } from '../../broker/accounts/login-request.js'
-import { InvalidCommand, RefusedMessage } from '../../broker/invalid-command.js'
+import { InvalidCommand } from '../../broker/invalid-command.js'
+import { filtersOf, secretOf, type Fields } from '../arguments.js'
 
 /** The furthest that a date can be from 1970. */
 const maxUnixMs = 8.64e15
 
-export type Fields = Readonly<Record<string, unknown>>
-
 export const hasCommand = (value: unknown): value is Fields & { readonly command: string } =>
   isObject(value) && typeof value['command'] === 'string'
-
-/** @throws InvalidCommand */
-export function usernameOf(fields: Fields): string {
-  const { username } = fields
-  if (typeof username !== 'string' || username === '')
-    throw new InvalidCommand('the received message did not contain a username')
-  if (isLongerThan(username, maxUsernameBytes))
-    throw new InvalidCommand(`a username has at most ${maxUsernameBytes} bytes`)
-  return username
-}
-
-/** Absent, null and empty are the same: no secret. @throws InvalidCommand */
-export function secretOf(fields: Fields): string | undefined {
-  const { secret } = fields
-  if (secret === undefined || secret === null || secret === '') return undefined
-  if (typeof secret !== 'string') throw new InvalidCommand('the secret must be a string')
-  if (isLongerThan(secret, maxSecretBytes))
-    throw new InvalidCommand(`a secret has at most ${maxSecretBytes} bytes`)
-  return secret
-}
 
 /** @throws InvalidCommand */
 export function newSecretOf({ newSecret }: Fields): string {
   const secret = secretOf({ secret: newSecret })
   if (secret === undefined) throw new InvalidCommand('the received message did not contain a newSecret')
   return secret
-}
-
-/** In place of a secret; undefined: there is none. @throws InvalidCommand */
-export function tokenOf({ token }: Fields): string | undefined {
-  if (token === undefined || token === null || token === '') return undefined
-  if (typeof token !== 'string') throw new InvalidCommand('the token must be a string')
-  if (isLongerThan(token, maxTokenBytes))
-    throw new InvalidCommand(`a token has at most ${maxTokenBytes} bytes`)
-  return token
 }
 
 /** Features that we do not know are not granted; that is no error. @throws InvalidCommand */
@@ -110,40 +73,11 @@ export function placedUpToOf({ placedUpTo }: Fields): number | undefined {
   return placedUpTo
 }
 
-/** Each one once. @throws InvalidCommand */
-export function filtersOf(value: unknown, name: string): readonly string[] {
-  if (!Array.isArray(value)) throw new InvalidCommand(`${name} must be an array of filters`)
-  if (value.length > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
-  for (const filter of value) {
-    const whyNot = whyNoFilter(filter)
-    if (whyNot !== undefined) throw new InvalidCommand(`${name}: ${whyNot}`)
-  }
-  return [...new Set(value as readonly string[])]
-}
-
 /** The subscription is to outlive the connection. @throws InvalidCommand */
 export function isDurable({ durable }: Fields): boolean {
   if (durable !== undefined && durable !== null && typeof durable !== 'boolean')
     throw new InvalidCommand('durable must be true or false')
   return durable === true
-}
-
-/** The topic of an activity; undefined: it is for everybody. @throws RefusedMessage */
-export function topicOf({ topic }: Fields): string | undefined {
-  if (topic === undefined || topic === null) return undefined
-  const whyNot = whyNoTopic(topic)
-  if (whyNot !== undefined) throw new RefusedMessage(`the activity was not published: ${whyNot}`, 'malformed')
-  return topic as string
-}
-
-/** Whether an activity is to be kept as the last one of its topic. @throws RefusedMessage */
-export function retainOf({ retain, topic }: Fields): boolean {
-  if (retain === undefined || retain === null || retain === false) return false
-  if (retain !== true)
-    throw new RefusedMessage('the activity was not published: retain must be true or false', 'malformed')
-  if (topic === undefined || topic === null)
-    throw new RefusedMessage('the activity was not published: retain requires a topic', 'malformed')
-  return true
 }
 
 /** What SUBSCRIBE asks for of the past; undefined: nothing but what is retained. @throws InvalidCommand */
@@ -252,11 +186,6 @@ function lineageOf(value: unknown): Lineage | undefined {
     before = pair[1] as number
     return [pair[0] as Epoch, before] as const
   })
-}
-
-/** Of something huge only the length is looked at: no character takes less than a byte. */
-function isLongerThan(text: string, bytes: number): boolean {
-  return text.length > bytes || utf8Length(text) > bytes
 }
 
 export const isCount = (value: unknown): value is number =>

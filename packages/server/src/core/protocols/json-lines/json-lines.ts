@@ -13,23 +13,28 @@ import { InvalidCommand, type Decoded } from '../../broker/invalid-command.js'
 import type { ServerInputOf } from '../../inputs.js'
 import type { TurnNews } from '../../turn-news.js'
 import {
+  asInvalid,
+  attempt,
+  credentialsOf,
+  filtersOf,
+  retainOf,
+  secretOf,
+  topicOf,
+  usernameOf,
+  type Fields,
+} from '../arguments.js'
+import {
   activityOf,
   cursorsOf,
-  filtersOf,
   hasCommand,
   idOf,
   isCount,
   isDurable,
   newSecretOf,
   replayStartOf,
-  retainOf,
-  secretOf,
   subscribeIdOf,
-  topicOf,
-  usernameOf,
-  type Fields,
 } from './command-shapes.js'
-import { credentialsOf, loginRequestOf } from './login-shape.js'
+import { loginRequestOf } from './login-shape.js'
 
 export class JsonLines {
   readonly #clients: Clients
@@ -185,16 +190,3 @@ const passwordsOf = (fields: Fields): { next: string; current: string | undefine
   next: newSecretOf(fields),
   current: secretOf(fields),
 })
-
-function attempt<Value>(decode: (fields: Fields) => Value, fields: Fields): Decoded<Value> {
-  try {
-    return decode(fields)
-  } catch (error) {
-    return asInvalid(error)
-  }
-}
-
-function asInvalid(error: unknown): InvalidCommand {
-  if (error instanceof InvalidCommand) return error
-  throw error
-}

@@ -1,6 +1,7 @@
-/** Decodes the fields of LOGIN and RENEW. */
+/** Decodes the fields of LOGIN. */
 import { anonymous, clientProtocolVersions, highestInCommon } from '@jwp/protocol'
-import type { LoginCredentials, LoginRequest } from '../../broker/accounts/login-request.js'
+import type { LoginRequest } from '../../broker/accounts/login-request.js'
+import { credentialsOf, type Fields } from '../arguments.js'
 import {
   ackLevelOf,
   choiceOf,
@@ -9,20 +10,8 @@ import {
   holderOf,
   placedUpToOf,
   resumeOf,
-  secretOf,
-  tokenOf,
-  usernameOf,
   versionsOf,
-  type Fields,
 } from './command-shapes.js'
-
-/** @throws InvalidCommand */
-export function credentialsOf(fields: Fields): LoginCredentials {
-  const given = tokenOf(fields)
-  const username = given !== undefined && isAbsent(fields['username']) ? '' : usernameOf(fields)
-  const [secret, token] = username === anonymous ? [undefined, undefined] : [secretOf(fields), given]
-  return { username, secret, token }
-}
 
 /** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
 export function loginRequestOf(fields: Fields): LoginRequest {
@@ -48,5 +37,3 @@ const maxTicketLength = 2_048
 /** A malformed ticket is treated like a stale one: the secret is hashed. */
 const ticketOf = ({ ticket }: Fields): string | undefined =>
   typeof ticket === 'string' && ticket.length <= maxTicketLength ? ticket : undefined
-
-const isAbsent = (value: unknown): boolean => value === undefined || value === null || value === ''

@@ -82,7 +82,7 @@ function serve(
     client.leave()
   }
   const session = new EventSession(wanted, {
-    toServer: (command) => client.sayCommand(command),
+    toServer: (command) => client.send(command),
     write: (text) => {
       if (response.writableEnded) return
       if (!response.headersSent)
@@ -100,6 +100,9 @@ function serve(
     end,
   })
   const client: HttpClient = new HttpClient(request, {
+    onAnswer: (answer) => {
+      if (!response.writableEnded) session.command(answer)
+    },
     onLines: (lines) => {
       for (const line of lines.toString().trimEnd().split('\n')) {
         if (response.writableEnded) return

@@ -1,33 +1,32 @@
 /** A client that speaks by requests over HTTP. To the rest of the server it is a connection like others. */
 import type { IncomingMessage } from 'node:http'
-import { hostOf, reachedAtOf, readUtf8ClientLine } from '@jwp/lines'
-import { commandLine, type ClientLine } from '@jwp/protocol'
-import type { ClientConnection } from '../../client-connection.js'
+import { hostOf, reachedAtOf } from '@jwp/lines'
+import type { ServerCommand } from '@jwp/protocol'
+import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
 
 export interface HttpClientHandlers {
-  /** Finished lines, one or more. */
-  onLines(lines: Buffer): void
+  onAnswer(answer: ServerCommand): void
+  /** What a subscriber gets from the log: encoded lines, one or more. */
+  onLines?(lines: Buffer): void
   /** The server wants nothing more of it. */
   onEnd(): void
   /** Written, and not taken by the system yet. */
   unsentBytes(): number
 }
 
-export class HttpClient implements ClientConnection {
-  onClientLine: ClientConnection['onClientLine']
-  onActivityLines: ClientConnection['onActivityLines']
-  onGarbled: ClientConnection['onGarbled']
-  onEnded: ClientConnection['onEnded']
-  onClosed: ClientConnection['onClosed']
-  onOver: ClientConnection['onOver']
-  onBlocked: ClientConnection['onBlocked']
-  onDrained: ClientConnection['onDrained']
+export class HttpClient implements ClientTransport {
+  onCommand: ((command: BrokerCommand) => void) | undefined = undefined
+  onEnded: ClientTransport['onEnded']
+  onClosed: ClientTransport['onClosed']
+  onOver: ClientTransport['onOver']
+  onBlocked: ClientTransport['onBlocked']
+  onDrained: ClientTransport['onDrained']
   readonly dialect = 'lines'
   readonly remoteHost: string
   readonly reachedAt: string
   readonly #handlers: HttpClientHandlers
   /** What was said while nothing was to be read. */
-  #waiting: ClientLine[] = []
+  #waiting: BrokerCommand[] = []
   #isPaused = false
   #isOver = false
 
@@ -45,17 +44,10 @@ export class HttpClient implements ClientConnection {
     return this.#isOver ? 0 : this.#handlers.unsentBytes()
   }
 
-  /** Says a line to the server, as if it had come over a socket. */
-  say(line: Buffer): void {
+  send(command: BrokerCommand): void {
     if (this.#isOver) return
-    const read = readUtf8ClientLine(line)
-    if (!read.ok) this.onGarbled?.(read.info, line)
-    else if (this.#isPaused) this.#waiting.push(read.line)
-    else this.onClientLine?.(read.line)
-  }
-
-  sayCommand(command: object): void {
-    this.say(Buffer.from(JSON.stringify(command)))
+    if (this.#isPaused) this.#waiting.push(command)
+    else this.onCommand?.(command)
   }
 
   /** The other end has gone. */
@@ -66,11 +58,11 @@ export class HttpClient implements ClientConnection {
   }
 
   write(lines: Uint8Array): void {
-    if (!this.#isOver) this.#handlers.onLines(Buffer.from(lines.buffer, lines.byteOffset, lines.byteLength))
+    if (!this.#isOver) this.#handlers.onLines?.(Buffer.from(lines.buffer, lines.byteOffset, lines.byteLength))
   }
 
-  writeCommand(command: object): void {
-    this.write(Buffer.from(commandLine(command)))
+  writeCommand(command: ServerCommand): void {
+    if (!this.#isOver) this.#handlers.onAnswer(command)
   }
 
   pause(): void {
@@ -79,7 +71,7 @@ export class HttpClient implements ClientConnection {
 
   resume(): void {
     this.#isPaused = false
-    for (const line of this.#waiting.splice(0)) this.onClientLine?.(line)
+    for (const command of this.#waiting.splice(0)) this.onCommand?.(command)
   }
 
   close(): void {

@@ -3,18 +3,19 @@
  * them: the name is checked once, and their order is kept.
  */
 import type { IncomingMessage } from 'node:http'
-import { parseUtf8Line } from '@jwp/lines'
+import { parseUtf8Line, readUtf8ClientLine } from '@jwp/lines'
 import {
   findJsonError,
   publisherOf,
   sessionIdOf,
   type MessagePlace,
   type PublisherId,
+  type Resume,
   type SessionToken,
 } from '@jwp/protocol'
 import { jsonAnswer, type HttpAnswer } from '@jwp/transport'
-import { valuesIn } from '@jwp/server/core'
-import type { ClientConnection } from '../../client-connection.js'
+import { loginCommand, publishCommand, valuesIn } from '@jwp/server/core'
+import type { BrokerCommand, ClientConnection } from '../../client-connection.js'
 import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
@@ -82,16 +83,16 @@ export class Publisher {
       return { code: 400, text: 'retain must be true or false\n' }
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
-    // What is asked again under one key is the first message of its session each time.
-    const id = hasKey(request) ? 1 : this.#nextId++
-    const topic = topics.length === 0 ? '' : `"topic":${JSON.stringify(topics[0])},`
-    const isRetained = retain !== undefined && retain !== 'false'
-    const about = `${topic}${isRetained ? '"retain":true,' : ''}`
-    const opening = `{"command":"ACTIVITY_MESSAGE","id":${id},${about}"activity":`
     // A byte order mark, as Windows editors write it, is only valid at the start of a text.
     const json = body.subarray(0, 3).equals(byteOrderMark) ? body.subarray(3) : body
-    const line = Buffer.concat([Buffer.from(opening), json, Buffer.from('}')])
-    const told = await this.#ask(line)
+    // The scanner removes `authenticated_user` and line breaks from a member named `activity`.
+    const line = Buffer.concat([Buffer.from('{"activity":'), json, Buffer.from('}')])
+    const read = readUtf8ClientLine(line)
+    if (!read.ok) return httpError(400, 'malformed', read.info)
+    // A retry under one key is the first message of its session each time.
+    const id = hasKey(request) ? 1 : this.#nextId++
+    const isRetained = retain !== undefined && retain !== 'false'
+    const told = await this.#ask(publishCommand(id, read.line.activity!, topics[0], isRetained))
     // Only this server knows this session, and it has nothing under that number.
     if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
     // The server moves its clients when it leaves, also those that wait for an answer.
@@ -120,20 +121,19 @@ export class Publisher {
     this.#client?.leave()
     this.#key = key
     this.#client = new HttpClient(request, {
-      onLines: (lines) => {
-        for (const line of lines.toString().trimEnd().split('\n')) this.#told(JSON.parse(line) as Answered)
-      },
+      onAnswer: (answer) => this.#told(answer),
       onEnd: () => this.#hear?.(undefined),
       unsentBytes: () => 0,
     })
     this.#open(this.#client)
-    const login = {
-      command: 'LOGIN',
-      ...credentials,
-      features: ['ack', 'topics', 'places', 'refusals'],
-      ...resumeOf(credentials, token),
-    }
-    const told = await this.#ask(Buffer.from(JSON.stringify(login)))
+    const told = await this.#ask(
+      loginCommand({
+        credentials,
+        features: ['ack', 'topics', 'places', 'refusals'],
+        resume: token && resumeOf(credentials, token),
+        placedUpTo: token === undefined ? undefined : 0,
+      }),
+    )
     if (told === undefined)
       return { code: 503, text: 'the server is shutting down: the message was not published\n' }
     this.#nextId = told.expect ?? 1
@@ -142,7 +142,7 @@ export class Publisher {
   }
 
   /** Undefined: no answer will come. */
-  #ask(line: Buffer): Promise<Answered | undefined> {
+  #ask(command: BrokerCommand): Promise<Answered | undefined> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
         this.#hear?.(undefined)
@@ -154,12 +154,12 @@ export class Publisher {
         clearTimeout(timer)
         resolve(told)
       }
-      this.#client!.say(line)
+      this.#client!.send(command)
     })
   }
 
   #told(told: Answered): void {
-    if (told.command === 'PING') this.#client?.sayCommand({ command: 'PONG' })
+    if (told.command === 'PING') this.#client?.send({ type: 'pong' })
     else this.#hear?.(told)
   }
 }
@@ -173,8 +173,7 @@ function placeOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'coun
 
 const hasKey = ({ headers }: IncomingMessage): boolean => headers['idempotency-key'] !== undefined
 
-function resumeOf({ username }: Credentials, token: SessionToken | undefined): object {
-  if (token === undefined) return {}
+function resumeOf({ username }: Credentials, token: SessionToken): Resume {
   const publisher = publisherOf(sessionIdOf(token, username, nodePlatform), undefined)
-  return { resume: { session: token, publisher, lineage: [] }, placedUpTo: 0 }
+  return { session: token, publisher, lineage: [] }
 }

@@ -1,0 +1,101 @@
+/** Validates the arguments that every protocol has: credentials, topics and filters. */
+import {
+  anonymous,
+  maxFilters,
+  maxSecretBytes,
+  maxTokenBytes,
+  maxUsernameBytes,
+  utf8Length,
+  whyNoFilter,
+  whyNoTopic,
+} from '@jwp/protocol'
+import type { LoginCredentials } from '../broker/accounts/login-request.js'
+import { InvalidCommand, RefusedMessage, type Decoded } from '../broker/invalid-command.js'
+
+export type Fields = Readonly<Record<string, unknown>>
+
+/** @throws InvalidCommand */
+export function credentialsOf(fields: Fields): LoginCredentials {
+  const given = tokenOf(fields)
+  const username = given !== undefined && isAbsent(fields['username']) ? '' : usernameOf(fields)
+  const [secret, token] = username === anonymous ? [undefined, undefined] : [secretOf(fields), given]
+  return { username, secret, token }
+}
+
+/** @throws InvalidCommand */
+export function usernameOf(fields: Fields): string {
+  const { username } = fields
+  if (typeof username !== 'string' || username === '')
+    throw new InvalidCommand('the received message did not contain a username')
+  if (isLongerThan(username, maxUsernameBytes))
+    throw new InvalidCommand(`a username has at most ${maxUsernameBytes} bytes`)
+  return username
+}
+
+/** Absent, null and empty are the same: no secret. @throws InvalidCommand */
+export function secretOf(fields: Fields): string | undefined {
+  const { secret } = fields
+  if (secret === undefined || secret === null || secret === '') return undefined
+  if (typeof secret !== 'string') throw new InvalidCommand('the secret must be a string')
+  if (isLongerThan(secret, maxSecretBytes))
+    throw new InvalidCommand(`a secret has at most ${maxSecretBytes} bytes`)
+  return secret
+}
+
+/** In place of a secret; undefined: there is none. @throws InvalidCommand */
+export function tokenOf({ token }: Fields): string | undefined {
+  if (token === undefined || token === null || token === '') return undefined
+  if (typeof token !== 'string') throw new InvalidCommand('the token must be a string')
+  if (isLongerThan(token, maxTokenBytes))
+    throw new InvalidCommand(`a token has at most ${maxTokenBytes} bytes`)
+  return token
+}
+
+/** Each one once. @throws InvalidCommand */
+export function filtersOf(value: unknown, name: string): readonly string[] {
+  if (!Array.isArray(value)) throw new InvalidCommand(`${name} must be an array of filters`)
+  if (value.length > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
+  for (const filter of value) {
+    const whyNot = whyNoFilter(filter)
+    if (whyNot !== undefined) throw new InvalidCommand(`${name}: ${whyNot}`)
+  }
+  return [...new Set(value as readonly string[])]
+}
+
+/** The topic of an activity; undefined: it is for everybody. @throws RefusedMessage */
+export function topicOf({ topic }: Fields): string | undefined {
+  if (topic === undefined || topic === null) return undefined
+  const whyNot = whyNoTopic(topic)
+  if (whyNot !== undefined) throw new RefusedMessage(`the activity was not published: ${whyNot}`, 'malformed')
+  return topic as string
+}
+
+/** Whether an activity is to be kept as the last one of its topic. @throws RefusedMessage */
+export function retainOf({ retain, topic }: Fields): boolean {
+  if (retain === undefined || retain === null || retain === false) return false
+  if (retain !== true)
+    throw new RefusedMessage('the activity was not published: retain must be true or false', 'malformed')
+  if (topic === undefined || topic === null)
+    throw new RefusedMessage('the activity was not published: retain requires a topic', 'malformed')
+  return true
+}
+
+/** Of something huge only the length is looked at: no character takes less than a byte. */
+function isLongerThan(text: string, bytes: number): boolean {
+  return text.length > bytes || utf8Length(text) > bytes
+}
+
+export function attempt<Input, Value>(decode: (input: Input) => Value, input: Input): Decoded<Value> {
+  try {
+    return decode(input)
+  } catch (error) {
+    return asInvalid(error)
+  }
+}
+
+export function asInvalid(error: unknown): InvalidCommand {
+  if (error instanceof InvalidCommand) return error
+  throw error
+}
+
+const isAbsent = (value: unknown): boolean => value === undefined || value === null || value === ''

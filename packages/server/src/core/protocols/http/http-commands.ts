@@ -1,0 +1,56 @@
+/** The broker's commands for an HTTP request. */
+import { clientProtocolVersions, type Feature, type ReplayStart, type Resume } from '@jwp/protocol'
+import type { Command } from '../../broker/commands.js'
+import type { Decoded } from '../../broker/invalid-command.js'
+import { attempt, credentialsOf, filtersOf, retainOf, topicOf } from '../arguments.js'
+
+export interface HttpLogin {
+  readonly credentials: { readonly username: string; readonly secret?: string; readonly token?: string }
+  readonly features: readonly Feature[]
+  readonly filters?: readonly string[]
+  readonly resume: Resume | undefined
+  readonly placedUpTo?: number | undefined
+}
+
+export const loginCommand = (login: HttpLogin): Decoded<Command> =>
+  attempt(
+    ({ credentials, features, filters = [], resume, placedUpTo }): Command => ({
+      type: 'login',
+      request: {
+        ...credentialsOf(credentials),
+        features: new Set(features),
+        choice: features.includes('topics')
+          ? { filters: filtersOf(filters, 'subscribe'), broadcasts: false, window: undefined }
+          : undefined,
+        resume,
+        placedUpTo,
+        ackLevel: 'logged',
+        ticket: undefined,
+        holder: '',
+        device: '',
+        versions: clientProtocolVersions,
+        version: clientProtocolVersions[1],
+      },
+    }),
+    login,
+  )
+
+export const subscribeCommand = (
+  filters: readonly string[],
+  from: ReplayStart | undefined,
+): Decoded<Command> =>
+  attempt((given): Command => ({ type: 'subscribe', filters: filtersOf(given, 'filters'), from }), filters)
+
+export const publishCommand = (
+  id: number,
+  payload: Uint8Array,
+  topic: string | undefined,
+  retain: boolean,
+): Command => ({
+  type: 'publish',
+  id,
+  message: attempt((given) => ({ payload, topic: topicOf(given), isRetained: retainOf(given) }), {
+    topic,
+    retain,
+  }),
+})
