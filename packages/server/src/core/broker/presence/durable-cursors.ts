@@ -65,7 +65,11 @@ export class DurableCursors {
     if (positions.length === 0) return index
     const known = this.#known(device, row)
     const changes = positions
-      .map(([filter, after]): Cursor => ({ filter, after, isHeld: after < index }))
+      .map(([filter, after]): Cursor => ({
+        filter,
+        after: Math.max(after, handledByOthers(row, filter)),
+        isHeld: after < index,
+      }))
       .filter(({ filter, after, isHeld }) => {
         const before = known.get(filter)
         if (before === undefined) return isHeld
@@ -108,4 +112,14 @@ export class DurableCursors {
       readFlow.resume(client, 'subscribing')
     })
   }
+}
+
+/**
+ * Runs of one device may overlap. One that has ended since a live one began has handled every filter that follows the
+ * device's cursor up to there, so a hold by the live run must not move the filter back.
+ */
+function handledByOthers(row: PresenceRow | undefined, filter: string): LogIndex {
+  if (row === undefined || row.held?.includes(filter) === true) return 0
+  const isFollowing = row.durable?.some(([its]) => its === filter) === true
+  return isFollowing && row.connections.some(([, , from]) => from < row.cursor) ? row.cursor : 0
 }
