@@ -7,7 +7,7 @@ import { accountRowShape, type AccountRow } from './account.js'
 import { auditRowShape, type AuditRow } from './audit.js'
 import type { RegisterBody } from './entry.js'
 import type { LogIndex, PublisherId, PublisherMark } from './ids.js'
-import { maxSnapshotRows } from './limits.js'
+import { maxBatchBytes, maxSnapshotRows } from './limits.js'
 import { homeRowShape, presenceRowShape, type PresenceTable } from './presence.js'
 import { retainedRowShape, type RetainedRow } from './retained.js'
 import { count, list, maybe, pair, record, text, type Check } from './shape.js'
@@ -88,26 +88,80 @@ export const rowBytes = {
     home.length + behind.length * 2 * numberBytes + rowOverheadBytes,
 }
 
+/** One list of rows in a snapshot: `rows[field]`, or `rows[field][member]`. */
+interface RowList {
+  readonly field: keyof SnapshotRows
+  readonly member?: string
+  readonly bytesOf: (row: never) => number
+  /** Left out of a message when no rows remain, since older servers do not know it. */
+  readonly isOptional?: true
+}
+
+/** In wire order. */
+const rowLists: readonly RowList[] = [
+  { field: 'marks', bytesOf: rowBytes.mark },
+  { field: 'others', bytesOf: rowBytes.other },
+  { field: 'users', bytesOf: rowBytes.user },
+  { field: 'presence', member: 'users', bytesOf: rowBytes.present },
+  { field: 'presence', member: 'homes', bytesOf: rowBytes.home },
+  { field: 'access', bytesOf: rowBytes.access },
+  { field: 'retained', bytesOf: rowBytes.retained },
+  { field: 'accounts', bytesOf: rowBytes.account, isOptional: true },
+  { field: 'audit', bytesOf: rowBytes.audit, isOptional: true },
+]
+
+function rowsIn(rows: Partial<SnapshotRows>, { field, member }: RowList): readonly never[] {
+  const value: unknown = rows[field]
+  const found = member === undefined ? value : (value as Record<string, unknown> | undefined)?.[member]
+  return (found ?? []) as readonly never[]
+}
+
+/** @param rowsOf undefined leaves the list out */
+function assemble(rowsOf: (each: RowList) => readonly unknown[] | undefined): SnapshotRows {
+  const all: Record<string, object> = {}
+  for (const each of rowLists) {
+    const { field, member } = each
+    const rows = rowsOf(each)
+    if (rows !== undefined) all[field] = member === undefined ? rows : { ...all[field], [member]: rows }
+  }
+  return all as unknown as SnapshotRows
+}
+
 /** Length of all of them, in bytes, roughly. */
 export function bytesOfRows(
   rows: Pick<SnapshotRows, 'marks' | 'others' | 'users' | 'presence'> & Partial<SnapshotRows>,
 ): number {
-  const { marks, others, users, presence, access = [], retained = [], accounts = [], audit = [] } = rows
-  return (
-    sum(marks, rowBytes.mark) +
-    sum(others, rowBytes.other) +
-    sum(users, rowBytes.user) +
-    sum(presence.users, rowBytes.present) +
-    sum(presence.homes, rowBytes.home) +
-    sum(access, rowBytes.access) +
-    sum(retained, rowBytes.retained) +
-    sum(accounts, rowBytes.account) +
-    sum(audit, rowBytes.audit)
-  )
+  let bytes = 0
+  for (const each of rowLists) for (const row of rowsIn(rows, each)) bytes += each.bytesOf(row)
+  return bytes
 }
 
-function sum<Row>(rows: readonly Row[], bytesOf: (row: Row) => number): number {
-  let bytes = 0
-  for (const row of rows) bytes += bytesOf(row)
-  return bytes
+/**
+ * Yields parts of at most `maxRows` rows and about `maxBatchBytes`, and returns the last part. A row that is longer
+ * than the remaining room still goes in.
+ */
+export function* splitRows(whole: SnapshotRows, maxRows: number): Generator<SnapshotRows, SnapshotRows> {
+  const taken = new Map<RowList, number>()
+  for (;;) {
+    const room = { rows: maxRows, bytes: maxBatchBytes }
+    const part = assemble((each) => {
+      const rows = rowsIn(whole, each)
+      const from = taken.get(each) ?? 0
+      let to = from
+      for (; to < rows.length && room.rows > 0 && room.bytes > 0; to++, room.rows--)
+        room.bytes -= each.bytesOf(rows[to]!)
+      taken.set(each, to)
+      return each.isOptional && from === rows.length ? undefined : rows.slice(from, to)
+    })
+    if (rowLists.every((each) => taken.get(each) === rowsIn(whole, each).length)) return part
+    yield part
+  }
+}
+
+/** The inverse of `splitRows`. */
+export function joinRows(parts: readonly SnapshotRows[]): SnapshotRows {
+  return assemble((each) => {
+    const rows = parts.flatMap((part) => rowsIn(part, each))
+    return each.isOptional && rows.length === 0 ? undefined : rows
+  })
 }

@@ -241,8 +241,8 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'a snapshot tells nothing of presence',
-    file: 'server/dist/core/replication/log/tables-below.js',
-    from: 'presence: presence.tableAt(log.base)',
+    file: 'server/dist/core/broker/presence/presence.js',
+    from: 'presence: this.tableAt(index)',
     to: 'presence: { users: [], homes: [] }',
     in: 'people',
   },
@@ -605,7 +605,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'changes of accounts that a snapshot lacks are not said again',
-    file: 'server/dist/core/broker/tables.js',
+    file: 'server/dist/core/broker/accounts/amendments.js',
     from: 'accountChanges.sayAgain(change);',
     to: '{}',
     in: 'people',

@@ -3,15 +3,16 @@
  * the disk.
  */
 import { setImmediate } from 'node:timers/promises'
-import { accountKeyOf, levelNeededBy } from '@jwp/protocol'
-import type { BaseAdvance, StoreChange, StoredBase } from '@jwp/server/core'
+import { levelNeededBy } from '@jwp/protocol'
+import type { BaseAdvance, StoreChange, StoredBase, StoredTable } from '@jwp/server/core'
 import { nodePlatform } from '../platform.js'
 import type { ChangeGroup } from './change-bytes.js'
 import type { LogBlocks } from './log-blocks.js'
 import type { OtherBlocks } from './other-blocks.js'
+import type { ProjectionStore } from './projection-store.js'
 import type { QueueBlocks } from './queue-blocks.js'
 import { encodeRecord } from './record.js'
-import { formatAt, homeKey, userKey, type FactName, type Tables } from './tables.js'
+import { formatAt, type FactName, type Tables } from './tables.js'
 
 /** Rows that are written at a stretch: encoding them takes some 10 ms, and links and timers wait meanwhile. */
 const rowsAtOnce = 4_096
@@ -24,10 +25,7 @@ export interface StoredShape {
   readonly queue: QueueBlocks
   readonly others: OtherBlocks
   readonly format: number
-  /** Where each name is in the table of users: it belongs to the first registration. In the order of the table. */
-  readonly users: Map<string, number>
-  /** The place of the last user that was ever written. */
-  lastUser: number
+  readonly projections: readonly ProjectionStore[]
 }
 
 export class ChangeWriter {
@@ -107,72 +105,30 @@ export class ChangeWriter {
 
   *#restart(base: StoredBase): Generator<void> {
     void this.#tables.marks.clearAsync()
-    void this.#tables.users.clearAsync()
-    void this.#tables.presence.clearAsync()
-    void this.#tables.retained.clearAsync()
-    void this.#tables.accounts.clearAsync()
-    this.#shape.users.clear()
-    this.#shape.lastUser = 0
+    for (const store of this.#shape.projections) store.clear()
     this.#shape.others.restart()
     this.#shape.log.restart(base.index)
-    yield* this.#base({
-      ...base,
-      audit: base.audit ?? [],
-      retained: base.retained.map((row) => [row.topic, row]),
-    })
+    yield* this.#base(base, (table) => table.toRecords(base))
   }
 
   *#drop(drop: NonNullable<StoreChange['drop']>): Generator<void> {
     this.#shape.log.dropTo(drop.index)
-    yield* this.#base(drop)
+    yield* this.#base(drop, (table) => table.writes(drop))
   }
 
-  *#base(base: BaseAdvance): Generator<void> {
-    const { index, lineage, lastTimestamp, marks, others, presence, access, retained } = base
-    const { accounts = [], audit, level } = base
+  *#base(
+    { index, lineage, lastTimestamp, marks, others, level }: StoredBase | BaseAdvance,
+    writesTo: (table: StoredTable) => ReturnType<StoredTable['writes']>,
+  ): Generator<void> {
     this.#facts.set('base', { index, lineage, lastTimestamp })
-    if (access !== undefined) this.#facts.set('access', access)
-    if (audit !== undefined) this.#facts.set('audit', audit)
     if (level !== undefined) this.#facts.set('level', level)
     this.#shape.others.append(index, others)
     yield* inStretches(marks, ([publisher, n]) => {
       if (n === 0) void this.#tables.marks.remove(publisher)
       else void this.#tables.marks.put(publisher, n)
     })
-    yield* inStretches(presence.users, ([username, row]) => {
-      this.#present(userKey(username), row)
-    })
-    yield* inStretches(presence.homes, ([home, row]) => {
-      this.#present(homeKey(home), row)
-    })
-    yield* inStretches(retained, ([topic, row]) => {
-      if (row === undefined) void this.#tables.retained.remove(topic)
-      else void this.#tables.retained.put(topic, encodeRecord(row))
-    })
-    yield* inStretches(accounts, (row) => {
-      void this.#tables.accounts.put(accountKeyOf(row), encodeRecord(row))
-    })
-    yield* this.#users(base)
-  }
-
-  *#users({ freed = [], users }: Pick<BaseAdvance, 'freed' | 'users'>): Generator<void> {
-    const shape = this.#shape
-    yield* inStretches(freed, (username) => {
-      const place = shape.users.get(username)
-      if (place === undefined) return
-      shape.users.delete(username)
-      void this.#tables.users.remove(place)
-    })
-    yield* inStretches(users, (user) => {
-      if (shape.users.has(user.username)) return
-      shape.users.set(user.username, ++shape.lastUser)
-      void this.#tables.users.put(shape.lastUser, encodeRecord(user))
-    })
-  }
-
-  #present(key: string, row: unknown): void {
-    if (row === undefined) void this.#tables.presence.remove(key)
-    else void this.#tables.presence.put(key, encodeRecord(row))
+    for (const store of this.#shape.projections)
+      yield* inStretches(writesTo(store.table), ([key, value]) => store.write(key, value))
   }
 }
 
@@ -181,10 +137,11 @@ function formatOf({ restart, append, queued }: StoreChange): number {
   return formatAt(Math.max(restart?.level ?? 1, inEntries))
 }
 
-function* inStretches<Row>(rows: readonly Row[], write: (row: Row) => void): Generator<void> {
-  for (let at = 0; at < rows.length; at++) {
-    write(rows[at]!)
-    if ((at + 1) % rowsAtOnce === 0) yield
+function* inStretches<Row>(rows: Iterable<Row>, write: (row: Row) => void): Generator<void> {
+  let written = 0
+  for (const row of rows) {
+    write(row)
+    if (++written % rowsAtOnce === 0) yield
   }
 }
 

@@ -26,8 +26,11 @@ try {
     tables.root.transactionSync(() => {
       const value = encodeRecord('x'.repeat(20_000))
       tables.facts.putSync('commit', value)
-      const { log, queue, unqueued, users } = tables
-      for (const table of [log, queue, unqueued, users]) table.putSync(Number.MAX_SAFE_INTEGER, value)
+      const { log, queue, unqueued, projections } = tables
+      const sequences = [...projections]
+        .filter(([{ layout }]) => layout === 'sequence')
+        .map(([, table]) => table)
+      for (const table of [log, queue, unqueued, ...sequences]) table.putSync(Number.MAX_SAFE_INTEGER, value)
       return ABORT
     })
   }

@@ -2,37 +2,30 @@
  * What a data folder holds, read back and checked before anything is written. The core checks whether the entries make
  * a log.
  */
-import type { EntryRun, LogIndex, LogRun, NumberRange, PublisherMark, RegisterBody } from '@jwp/protocol'
+import type { EntryRun, LogIndex, LogRun, NumberRange, PublisherMark } from '@jwp/protocol'
 import {
   MalformedBytes,
   MalformedMessage,
   RunTable,
-  accessRowShape,
-  accountRowShape,
   addressFromWire,
   asEpoch,
-  auditRowShape,
   asPublisherId,
   count,
-  homeRowShape,
   lineageEnd,
   list,
   maxRememberedOthers,
   pair,
-  presenceRowShape,
   record,
-  retainedRowShape,
   text,
   unpackLog,
   unpackPending,
-  userRowShape,
   type Address,
-  type PresenceTable,
 } from '@jwp/protocol'
 import type { StoredBase, StoredState } from '@jwp/server/core'
 import type { StoredShape } from './change-writer.js'
 import { LogBlocks } from './log-blocks.js'
 import { OtherBlocks } from './other-blocks.js'
+import { ProjectionStore } from './projection-store.js'
 import { QueueBlocks } from './queue-blocks.js'
 import { DamagedData, decodeBlock, decodeRecord } from './record.js'
 import { firstFormat, openEnvironment, type FactName, type Tables } from './tables.js'
@@ -55,8 +48,10 @@ const baseFact = record({
 export function readContents(tables: Tables): FolderContents {
   try {
     const others = readOthers(tables)
-    const users = readUsers(tables)
-    const base = readBase(tables, { others: others.places, users: users.map(([, user]) => user) })
+    const projections = [...tables.projections].map(
+      ([table, database]) => new ProjectionStore(table, database),
+    )
+    const base = readBase(tables, others.places, projections)
     const end = fact(tables, 'end', count) ?? base.index
     const { runs, firsts } = readLog(tables, base, end)
     const queue = readQueue(tables)
@@ -78,8 +73,7 @@ export function readContents(tables: Tables): FolderContents {
         log: new LogBlocks(tables, firsts, end),
         queue: queue.blocks,
         others: others.blocks,
-        users: new Map(users.map(([place, { username }]) => [username, place])),
-        lastUser: users.at(-1)?.[0] ?? 0,
+        projections,
         format: fact(tables, 'format', count) ?? firstFormat,
       },
       contacts: fact(tables, 'contacts', list(addressFromWire, 10_000)) ?? [],
@@ -130,13 +124,7 @@ function readOthers(tables: Tables): { places: LogIndex[]; blocks: OtherBlocks }
   return { places: places.slice(-maxRememberedOthers), blocks: new OtherBlocks(tables, blocks) }
 }
 
-function readUsers(tables: Tables): (readonly [place: number, user: RegisterBody])[] {
-  return [...tables.users.getRange({})].map(
-    ({ key, value }) => [key, userRowShape(decodeRecord(value, `user ${key}`), 'user')] as const,
-  )
-}
-
-function readBase(tables: Tables, { others, users }: Pick<StoredBase, 'others' | 'users'>): StoredBase {
+function readBase(tables: Tables, others: LogIndex[], projections: readonly ProjectionStore[]): StoredBase {
   const { index, lineage, lastTimestamp } = fact(tables, 'base', baseFact) ?? {
     index: 0,
     lineage: [],
@@ -145,31 +133,9 @@ function readBase(tables: Tables, { others, users }: Pick<StoredBase, 'others' |
   const epochs = lineage.map(([epoch, last]) => [asEpoch(epoch), last] as const)
   if (lineageEnd(epochs) !== index) throw new DamagedData('the lineage ends elsewhere than the base')
   const marks = numbersOf(tables.marks)
-  const presence = readPresence(tables)
-  const access = fact(tables, 'access', list(accessRowShape, 1_000_000)) ?? []
   const level = fact(tables, 'level', count)
-  const audit = fact(tables, 'audit', list(auditRowShape, 1_000_000)) ?? []
-  const retained = [...tables.retained.getRange({})]
-    .map(({ key, value }) => retainedRowShape(decodeRecord(value, `what is retained of ${key}`), 'retained'))
-    .sort((a, b) => a.index - b.index)
-  const accounts = [...tables.accounts.getRange({})].map(({ key, value }) =>
-    accountRowShape(decodeRecord(value, `changes of account ${key}`), 'account'),
-  )
-  return {
-    ...{ index, lineage: epochs, lastTimestamp, marks, others },
-    ...{ users, presence, access, retained, accounts, audit, level },
-  }
-}
-
-function readPresence(tables: Tables): PresenceTable {
-  const users: PresenceTable['users'][number][] = []
-  const homes: PresenceTable['homes'][number][] = []
-  for (const { key, value } of tables.presence.getRange({})) {
-    const row = decodeRecord(value, `presence ${key}`)
-    if (key.startsWith('u')) users.push([key.slice(1), presenceRowShape(row, 'presence')])
-    else homes.push([asPublisherId(key.slice(1)), homeRowShape(row, 'presence')])
-  }
-  return { users, homes }
+  const base = { index, lineage: epochs, lastTimestamp, marks, others, level }
+  return Object.assign(base, ...projections.map((store) => store.read())) as StoredBase
 }
 
 function readLog(tables: Tables, base: StoredBase, end: LogIndex): { runs: LogRun[]; firsts: LogIndex[] } {

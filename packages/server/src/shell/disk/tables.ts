@@ -1,5 +1,6 @@
 /** The tables of a data folder: an LMDB environment with one named database per table. */
-import { newestLevel, type BatchLimits, type PublisherId } from '@jwp/protocol'
+import { newestLevel, type BatchLimits } from '@jwp/protocol'
+import { storedTables, type StoredTable } from '@jwp/server/core'
 import type { Database, RootDatabase } from 'lmdb'
 import { quietLmdb } from './quiet-lmdb.js'
 
@@ -31,10 +32,8 @@ export type FactName =
   | 'epoch'
   | 'contacts'
   | 'journal'
-  | 'access'
   | 'level'
   | 'oldest-level'
-  | 'audit'
 
 export interface Tables {
   readonly root: RootDatabase
@@ -48,16 +47,10 @@ export interface Tables {
   readonly unqueued: Database<Buffer, number>
   /** Publisher → highest number at the base. */
   readonly marks: Database<number, string>
-  /** Rising numbers → the users registered at the base, in the order of registration. */
-  readonly users: Database<Buffer, number>
   /** Index of a base → record of the dropped places below it that were no activities, from the base before on. */
   readonly others: Database<Buffer, number>
-  /** `u` and the name of a user, or `h` and that of a server → record of its row in the table of presence at the base. */
-  readonly presence: Database<Buffer, string>
-  /** Topic → record of its retained activity at the base. */
-  readonly retained: Database<Buffer, string>
-  /** `accountKeyOf` → record of what was changed of this account up to the base. */
-  readonly accounts: Database<Buffer, string>
+  /** The projections' records at the base. Those of the layout `value` are among the facts. */
+  readonly projections: ReadonlyMap<StoredTable, Database<Buffer, string | number>>
   /** Publisher → how far its session has confirmed. */
   readonly cursors: Database<number, string>
 }
@@ -100,15 +93,13 @@ export async function openTables(folder: string, options: TablesOptions): Promis
     queue: root.openDB<Buffer, number>('queue', binary),
     unqueued: root.openDB<Buffer, number>('unqueued', binary),
     marks: root.openDB<number, string>('marks', {}),
-    users: root.openDB<Buffer, number>('users', binary),
     others: root.openDB<Buffer, number>('others', binary),
-    presence: root.openDB<Buffer, string>('presence', binary),
-    retained: root.openDB<Buffer, string>('retained', binary),
-    accounts: root.openDB<Buffer, string>('accounts', binary),
+    projections: new Map(
+      storedTables.map((table) => [
+        table,
+        root.openDB<Buffer, string | number>(table.layout === 'value' ? 'facts' : table.name, binary),
+      ]),
+    ),
     cursors: root.openDB<number, string>('cursors', {}),
   }
 }
-
-/** Keys of the table of presence. A name is at most 128 characters long, so it fits. */
-export const userKey = (username: string): string => `u${username}`
-export const homeKey = (home: PublisherId): string => `h${home}`

@@ -6,6 +6,7 @@ import {
   accountBodyShape,
   accountKeyOf,
   accountOf,
+  accountRowShape,
   changedAccount,
   MalformedMessage,
   maxDeletedPerName,
@@ -19,7 +20,16 @@ import {
   type PublisherMark,
   type RegisterBody,
 } from '@jwp/protocol'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import type { Restart } from '../../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import {
+  keyed,
+  unlessEmpty,
+  type DroppedEntries,
+  type Republish,
+  type StoredTable,
+  type TableProjection,
+} from '../projection.js'
 import { registrationIn } from './registration-in.js'
 
 export interface AmendmentsNeeds {
@@ -32,7 +42,17 @@ interface Step {
   readonly before: AccountRow | undefined
 }
 
-export class Amendments implements LogProjection {
+export const accountsTable: StoredTable<AccountRow> = {
+  name: 'accounts',
+  layout: 'map',
+  label: 'changes of account',
+  check: (value) => accountRowShape(value, 'account'),
+  toRecords: ({ accounts = [] }) => keyed(accounts, accountKeyOf),
+  fromRecords: (records) => (records.length === 0 ? {} : { accounts: records.map(([, row]) => row) }),
+  writes: ({ accounts = [] }) => keyed(accounts, accountKeyOf),
+}
+
+export class Amendments implements TableProjection {
   readonly #needs: AmendmentsNeeds
   readonly #rows = new Map<string, AccountRow>()
   /** Within the log that is kept, oldest first. */
@@ -40,7 +60,6 @@ export class Amendments implements LogProjection {
   /** Accounts that had this name and are deleted, the last one last. */
   readonly #deleted = new Map<string, string[]>()
   #said: { readonly index: LogIndex; readonly body: AccountBody } | undefined
-  #missing: readonly AccountBody[] = []
 
   constructor(needs: AmendmentsNeeds) {
     this.#needs = needs
@@ -83,16 +102,6 @@ export class Amendments implements LogProjection {
     return [...rows.values()]
   }
 
-  /** What changed of the table up to `index`, within the log that is kept. */
-  changesUpTo(index: LogIndex): AccountRow[] {
-    const changes = new Map<string, AccountRow>()
-    for (const step of this.#steps) {
-      if (step.index > index) break
-      changes.set(accountKeyOf(step.row), step.row)
-    }
-    return [...changes.values()]
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind === 'register') this.#applyRegistration(entry, index)
     if (entry.kind !== 'account') return
@@ -113,24 +122,33 @@ export class Amendments implements LogProjection {
     this.#steps = this.#stepsAfter(settled)
   }
 
-  restart({ base: { accounts = [] } }: Restart): void {
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { accounts: this.rowsAt(index) }
+  }
+
+  changesFor({ upTo }: DroppedEntries, { accounts = [] }: Partial<TableChanges>): Partial<TableChanges> {
+    const changes = new Map<string, AccountRow>()
+    for (const step of this.#steps) {
+      if (step.index > upTo) break
+      changes.set(accountKeyOf(step.row), step.row)
+    }
+    return { accounts: unlessEmpty([...accounts, ...changes.values()]) }
+  }
+
+  /** Changes that the snapshot lacks are published again: otherwise a banned user would be free. */
+  beforeSnapshot({ accountChanges }: Republish): () => void {
     const before = [...this.#rows.values()]
+    return () => {
+      const missing = before.flatMap((row) => missingChanges(row, this.rowOf(row)))
+      for (const change of missing) accountChanges.sayAgain(change)
+    }
+  }
+
+  restart({ base: { accounts = [] } }: Restart): void {
     this.#steps = []
     this.#rows.clear()
     this.#deleted.clear()
     for (const row of accounts) this.#put(undefined, row)
-    this.#missing = before.flatMap((row) => missingChanges(row, this.rowOf(row)))
-  }
-
-  endRestart(): void {
-    // What is missing is read afterwards.
-  }
-
-  /** Changes that the log before the last restart had, and the new one has never heard of. Each is returned once. */
-  takeMissing(): readonly AccountBody[] {
-    const missing = this.#missing
-    this.#missing = []
-    return missing
   }
 
   /** Whoever registered this name knew that it was free again. The entries that freed it may come later. */

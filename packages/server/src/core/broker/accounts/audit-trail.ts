@@ -2,15 +2,34 @@
  * What operators have changed, when, and who: a table that is a function of the applied log, and outlives the log that is
  * kept. Only the newest changes are remembered.
  */
-import { maxAuditRows, type AuditRow, type LogEntry, type LogIndex, type Platform } from '@jwp/protocol'
+import {
+  auditRowShape,
+  list,
+  maxAuditRows,
+  type AuditRow,
+  type LogEntry,
+  type LogIndex,
+  type Platform,
+} from '@jwp/protocol'
 import { operatorDeedIn } from '../../replication/log/entry-words.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import type { Restart } from '../../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import { unlessEmpty, type DroppedEntries, type StoredTable, type TableProjection } from '../projection.js'
 
 export interface AuditTrailNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
 }
 
-export class AuditTrail implements LogProjection {
+export const auditTable: StoredTable<readonly AuditRow[]> = {
+  name: 'audit',
+  layout: 'value',
+  check: list(auditRowShape, 1_000_000),
+  toRecords: ({ audit = [] }) => [['audit', audit]],
+  fromRecords: ([record]) => (record === undefined || record[1].length === 0 ? {} : { audit: record[1] }),
+  writes: ({ audit }) => (audit === undefined ? [] : [['audit', audit]]),
+}
+
+export class AuditTrail implements TableProjection {
   readonly #needs: AuditTrailNeeds
   /** In the order of the log. What may still be cut is kept beyond the limit. */
   #rows: readonly AuditRow[] = []
@@ -38,11 +57,17 @@ export class AuditTrail implements LogProjection {
     if (spare > 0 && this.#rows[spare - 1]!.index <= settled) this.#rows = this.#rows.slice(spare)
   }
 
-  restart({ base: { audit = [] } }: Restart): void {
-    this.#rows = audit
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { audit: this.rowsAt(index) }
   }
 
-  endRestart(): void {
-    // The table is whole already.
+  changesFor(dropped: DroppedEntries, { audit }: Partial<TableChanges>): Partial<TableChanges> {
+    return {
+      audit: dropped.has('account', 'access', 'level') ? unlessEmpty(this.rowsAt(dropped.upTo)) : audit,
+    }
+  }
+
+  restart({ base: { audit = [] } }: Restart): void {
+    this.#rows = audit
   }
 }

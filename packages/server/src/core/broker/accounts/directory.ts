@@ -7,6 +7,7 @@ import {
   banOf,
   registrationOf,
   secretWordOf,
+  userRowShape,
   type BanWord,
   type LogEntry,
   type LogIndex,
@@ -14,7 +15,16 @@ import {
   type RegisterBody,
 } from '@jwp/protocol'
 import type { Amendments } from './amendments.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import type { Restart } from '../../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import {
+  keyed,
+  unlessEmpty,
+  type DroppedEntries,
+  type Republish,
+  type StoredTable,
+  type TableProjection,
+} from '../projection.js'
 import { registrationIn } from './registration-in.js'
 
 /** As it is now: `salt` and `verifier` are of the secret that counts. */
@@ -43,14 +53,27 @@ interface Registered extends RegisterBody {
   readonly index: LogIndex
 }
 
-export class Directory implements LogProjection {
+const nameOf = ({ username }: RegisterBody): string => username
+
+export const usersTable: StoredTable<RegisterBody> = {
+  name: 'users',
+  layout: 'sequence',
+  label: 'user',
+  check: (value) => userRowShape(value, 'user'),
+  toRecords: ({ users }) => keyed(users, nameOf),
+  fromRecords: (records) => ({ users: records.map(([, user]) => user) }),
+  *writes({ freed = [], users }) {
+    for (const username of freed) yield [username, undefined]
+    yield* keyed(users, nameOf)
+  },
+}
+
+export class Directory implements TableProjection {
   readonly #needs: DirectoryNeeds
   readonly #users = new Map<string, Registered>()
   /** Within the log that is kept: accounts that were deleted, and where. Oldest first. */
   #gone: { readonly index: LogIndex; readonly user: Registered }[] = []
   #freed: { readonly index: LogIndex; readonly username: string } | undefined
-  /** Accounts that the log before a restart had, and whose names are free now. */
-  #displaced: readonly RegisterBody[] = []
 
   constructor(needs: DirectoryNeeds) {
     this.#needs = needs
@@ -127,11 +150,11 @@ export class Directory implements LogProjection {
 
   /** The table as it was at `index`. */
   usersUpTo(index: LogIndex): RegisterBody[] {
-    return this.usersBetween(-1, index)
+    return this.#usersBetween(-1, index)
   }
 
   /** Registered by the entries from `after + 1` to `index`, and not deleted by them. */
-  usersBetween(after: LogIndex, index: LogIndex): RegisterBody[] {
+  #usersBetween(after: LogIndex, index: LogIndex): RegisterBody[] {
     const users: RegisterBody[] = []
     const add = (user: Registered): void => {
       if (user.index > after && user.index <= index) users.push(registrationOf(user))
@@ -142,30 +165,45 @@ export class Directory implements LogProjection {
   }
 
   /** Names that had an account at `after`, which the entries up to `index` have deleted. */
-  freedBetween(after: LogIndex, index: LogIndex): string[] {
+  #freedBetween(after: LogIndex, index: LogIndex): string[] {
     return this.#gone
       .filter(({ index: goneAt, user }) => goneAt > after && goneAt <= index && user.index <= after)
       .map(({ user }) => user.username)
   }
 
-  restart({ base: { users, index } }: Restart): void {
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { users: this.usersUpTo(index) }
+  }
+
+  changesFor(
+    dropped: DroppedEntries,
+    { users = [], freed = [] }: Partial<TableChanges>,
+  ): Partial<TableChanges> {
+    // Most dropped entries concern no account, and there may be a million accounts.
+    if (!dropped.has('register', 'account')) return { users, freed: unlessEmpty(freed) }
+    const { after, upTo } = dropped
+    const freedNow = new Set(this.#freedBetween(after, upTo))
+    return {
+      // An account that was registered and deleted since the last write is never written.
+      users: [...users.filter(({ username }) => !freedNow.has(username)), ...this.#usersBetween(after, upTo)],
+      freed: unlessEmpty([...freed, ...freedNow]),
+    }
+  }
+
+  /** An account whose name is free in the snapshot is registered again, unless it was deleted. */
+  beforeSnapshot({ registration }: Republish): () => void {
     const before = this.usersUpTo(Infinity)
+    return () => {
+      const { amendments } = this.#needs
+      const missing = before.filter((user) => !this.#users.has(user.username) && !amendments.isDeleted(user))
+      for (const account of missing) registration.enterAgain(account)
+    }
+  }
+
+  restart({ base: { users, index } }: Restart): void {
     this.#users.clear()
     this.#gone = []
     for (const user of users) this.#users.set(user.username, registeredAt(index, user))
-    const { amendments } = this.#needs
-    this.#displaced = before.filter((user) => !this.#users.has(user.username) && !amendments.isDeleted(user))
-  }
-
-  endRestart(): void {
-    // The displaced accounts are read afterwards.
-  }
-
-  /** Accounts of the log before the last restart whose names are free in the new one. Each is returned once. */
-  takeDisplaced(): readonly RegisterBody[] {
-    const displaced = this.#displaced
-    this.#displaced = []
-    return displaced
   }
 
   #freeIfDeleted(username: string, index: LogIndex): void {

@@ -5,7 +5,9 @@
 import {
   accessBodyShape,
   accessKeyOf,
+  accessRowShape,
   changedRule,
+  list,
   MalformedMessage,
   type AccessBody,
   type AccessKey,
@@ -15,7 +17,9 @@ import {
   type Platform,
 } from '@jwp/protocol'
 import { AccessRules } from './access-rules.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import type { Restart } from '../../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../projection.js'
 
 export interface PermissionsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
@@ -29,7 +33,16 @@ interface Step {
   readonly row: AccessRow
 }
 
-export class Permissions implements LogProjection {
+export const accessTable: StoredTable<readonly AccessRow[]> = {
+  name: 'access',
+  layout: 'value',
+  check: list(accessRowShape, 1_000_000),
+  toRecords: ({ access }) => [['access', access]],
+  fromRecords: ([record]) => ({ access: record?.[1] ?? [] }),
+  writes: ({ access }) => (access === undefined ? [] : [['access', access]]),
+}
+
+export class Permissions implements TableProjection {
   readonly #needs: PermissionsNeeds
   /** As they were where the kept log begins. */
   readonly #base = new Map<string, AccessRow>()
@@ -104,15 +117,25 @@ export class Permissions implements LogProjection {
     this.#past.clear()
   }
 
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { access: this.rowsAt(index) }
+  }
+
+  changesFor(dropped: DroppedEntries, { access }: Partial<TableChanges>): Partial<TableChanges> {
+    return { access: dropped.has('access') ? this.rowsAt(dropped.upTo) : access }
+  }
+
+  /** ACL changes that the snapshot lacks are published again. */
+  beforeSnapshot({ accessChanges }: Republish): () => void {
+    const before = this.rowsAt(Infinity)
+    return () => accessChanges.keep(before)
+  }
+
   restart({ base: { access } }: Restart): void {
     this.#base.clear()
     for (const row of access) this.#base.set(accessKeyOf(row), row)
     this.#steps = []
     this.#changed()
-  }
-
-  endRestart(): void {
-    // The table is whole already.
   }
 
   #changed(): void {

@@ -6,6 +6,9 @@
  * A device with a name has a row of its own, as if it were a user. Only who is online is asked of the user as a whole.
  */
 import {
+  asPublisherId,
+  homeRowShape,
+  presenceRowShape,
   isDevice,
   isOnline,
   maxDevicesPerUser,
@@ -31,7 +34,6 @@ import {
   type Platform,
   type Timestamp,
 } from '@jwp/protocol'
-import type { PresenceChanges } from '../../replication/storage/store-change.js'
 import {
   durableOf,
   rowWithCursors,
@@ -39,7 +41,9 @@ import {
   rowWithoutDurable,
 } from '../subscriptions/durable-filters.js'
 import type { Directory } from '../accounts/directory.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import type { Restart } from '../../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import type { DroppedEntries, StoredTable, TableProjection } from '../projection.js'
 import { presenceEntryOf, type PresenceEntry } from './presence-entries.js'
 import { overlaid, PresenceSteps, type PresenceChange, type PresenceStep } from './presence-steps.js'
 import type { Log } from '../../replication/log/log.js'
@@ -66,7 +70,34 @@ type Connection = PresenceRow['connections'][number]
 
 const none: Iterable<string> = []
 
-export class Presence implements LogProjection {
+/** Keys are `u` and a recipient, or `h` and a server. */
+export const presenceTable: StoredTable<PresenceRow | HomeRow> = {
+  name: 'presence',
+  layout: 'map',
+  label: 'presence',
+  check: (value, key) => (key.startsWith('u') ? presenceRowShape : homeRowShape)(value, 'presence'),
+  toRecords: ({ presence }) => prefixed<PresenceRow | HomeRow>(presence),
+  fromRecords(records) {
+    const users: PresenceTable['users'][number][] = []
+    const homes: PresenceTable['homes'][number][] = []
+    for (const [key, row] of records) {
+      if (key.startsWith('u')) users.push([key.slice(1), row as PresenceRow])
+      else homes.push([asPublisherId(key.slice(1)), row as HomeRow])
+    }
+    return { presence: { users, homes } }
+  },
+  writes: ({ presence }) => prefixed<PresenceRow | HomeRow | undefined>(presence),
+}
+
+function* prefixed<Row>({
+  users,
+  homes,
+}: Record<'users' | 'homes', Iterable<readonly [string, Row]>>): Generator<readonly [string, Row]> {
+  for (const [recipient, row] of users) yield [`u${recipient}`, row]
+  for (const [home, row] of homes) yield [`h${home}`, row]
+}
+
+export class Presence implements TableProjection {
   readonly #needs: PresenceNeeds
   /** By user, and by device. */
   readonly #users = new Map<string, PresenceRow>()
@@ -239,7 +270,7 @@ export class Presence implements LogProjection {
   }
 
   /** The rows that entries up to `index` changed since the last `settle`, as they were there. */
-  changesUpTo(index: LogIndex): PresenceChanges {
+  changesUpTo(index: LogIndex): TableChanges['presence'] {
     const touched = this.#steps.touchedUpTo(index)
     if (touched.users.size === 0 && touched.homes.size === 0) return { users: [], homes: [] }
     const before = this.#steps.before(index)
@@ -255,8 +286,18 @@ export class Presence implements LogProjection {
     }
   }
 
-  endRestart(): void {
-    // The table stands on the new base already.
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { presence: this.tableAt(index) }
+  }
+
+  changesFor({ upTo }: DroppedEntries, { presence }: Partial<TableChanges>): Partial<TableChanges> {
+    const { users, homes } = this.changesUpTo(upTo)
+    return {
+      presence: {
+        users: [...(presence?.users ?? []), ...users],
+        homes: [...(presence?.homes ?? []), ...homes],
+      },
+    }
   }
 
   restart({ base: { presence, index } }: Restart): void {

@@ -3,8 +3,10 @@
  * whatever of the log is still kept. It never drops anything: what there is no room for is refused where it is
  * published.
  */
-import { isExactFilter, type LogIndex, type LogRun, type RetainedRow } from '@jwp/protocol'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import { isExactFilter, retainedRowShape, type LogIndex, type LogRun, type RetainedRow } from '@jwp/protocol'
+import type { Restart } from '../../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import { keyed, type DroppedEntries, type StoredTable, type TableProjection } from '../projection.js'
 
 /** A topic has another last one since this place, or none. */
 interface Step {
@@ -17,7 +19,17 @@ interface Step {
 /** What a row costs beside its texts, in bytes: small ones must not make the limit a lie. */
 const rowOverheadBytes = 256
 
-export class Retained implements LogProjection {
+export const retainedTable: StoredTable<RetainedRow> = {
+  name: 'retained',
+  layout: 'map',
+  label: 'the retained message of',
+  check: (value) => retainedRowShape(value, 'retained'),
+  toRecords: ({ retained }) => keyed(retained, ({ topic }) => topic),
+  fromRecords: (records) => ({ retained: records.map(([, row]) => row).sort((a, b) => a.index - b.index) }),
+  writes: ({ retained }) => retained,
+}
+
+export class Retained implements TableProjection {
   /** In the order of the log. */
   #rows = new Map<string, RetainedRow>()
   /** Within the log that is kept, oldest first. */
@@ -103,15 +115,19 @@ export class Retained implements LogProjection {
     this.#steps.splice(0, after === -1 ? this.#steps.length : after)
   }
 
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { retained: this.rowsAt(index) }
+  }
+
+  changesFor({ upTo }: DroppedEntries, { retained = [] }: Partial<TableChanges>): Partial<TableChanges> {
+    return { retained: [...retained, ...this.changesUpTo(upTo)] }
+  }
+
   restart({ base: { retained } }: Restart): void {
     for (const row of retained) keepAlone(row)
     this.#rows = new Map(retained.map((row) => [row.topic, row]))
     this.#steps = []
     this.#ordered()
-  }
-
-  endRestart(): void {
-    // The table is whole already.
   }
 
   #put(index: LogIndex, topic: string, row: RetainedRow | undefined): void {

@@ -1,8 +1,6 @@
 /**
- * What is a function of the applied log: the registered users, the connected users, the last number of each
- * publisher. The same everywhere at the same index. All are applied, cut, settled and restarted through one ordered
- * list that the host gives; a projection that leaves out one of these does not compile. Only what is called for every
- * message may be left out, so that it costs nothing where it would do nothing.
+ * State that is a function of the applied log, and so the same on every server at the same index. The host supplies one
+ * ordered list, through which all are applied, truncated, settled and restarted.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import type { StoredBase } from '../storage/store-change.js'
@@ -31,7 +29,7 @@ export interface LogProjection {
   /** The log still has its old state; the projection takes over the new base as a whole. */
   restart(restart: Restart): void
   /** The log and all other projections stand on the new base. */
-  endRestart(index: LogIndex): void
+  endRestart?(index: LogIndex): void
 }
 
 export class LogProjections implements LogProjection {
@@ -82,6 +80,6 @@ export class LogProjections implements LogProjection {
   }
 
   endRestart(index: LogIndex): void {
-    for (const projection of this.#all) projection.endRestart(index)
+    for (const projection of this.#all) projection.endRestart?.(index)
   }
 }

@@ -5,7 +5,7 @@
 import type { LogIndex, PublisherId, PublisherMark, ServerMessageOf } from '@jwp/protocol'
 import { lineageEnd } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
-import type { LogProjection } from './log-projection.js'
+import type { LogProjections } from './log-projection.js'
 import type { Self } from '../../self.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Children } from '../tree/children.js'
@@ -29,7 +29,7 @@ export interface SnapshotInstallNeeds {
   readonly queue: Pick<OutboundQueue, 'publishers' | 'take'>
   readonly truncation: Pick<Truncation, 'cutTo'>
   readonly followers: Pick<LogFollower, 'restartAt'>
-  readonly projections: Pick<LogProjection, 'restart' | 'endRestart'>
+  readonly projections: Pick<LogProjections, 'restart' | 'endRestart'>
   readonly persistence: Pick<Persistence, 'restarted'>
   readonly intake: Pick<LogIntake, 'acknowledgeAll'>
   readonly uplink: Pick<Uplink, 'again'>

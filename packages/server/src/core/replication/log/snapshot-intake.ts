@@ -1,5 +1,5 @@
 /** The parts of a snapshot that have come, until all are there. Nothing looks at them before. */
-import { bytesOfRows, maxRememberedOthers, maxSnapshotBytes } from '@jwp/protocol'
+import { bytesOfRows, joinRows, maxRememberedOthers, maxSnapshotBytes } from '@jwp/protocol'
 import type { LogIndex, ServerMessageOf, SnapshotRows } from '@jwp/protocol'
 import type { Snapshot } from './snapshot-parts.js'
 
@@ -31,25 +31,7 @@ export class SnapshotIntake {
     const all = this.#parts
     this.#parts = []
     this.#bytes = this.#others = 0
-    const accounts = all.flatMap((part) => part.accounts ?? [])
-    const audit = all.flatMap((part) => part.audit ?? [])
-    return {
-      index,
-      lineage,
-      lastTimestamp,
-      level,
-      marks: all.flatMap(({ marks }) => marks),
-      others: all.flatMap(({ others }) => others),
-      users: all.flatMap(({ users }) => users),
-      presence: {
-        users: all.flatMap(({ presence }) => presence.users),
-        homes: all.flatMap(({ presence }) => presence.homes),
-      },
-      access: all.flatMap(({ access }) => access),
-      retained: all.flatMap(({ retained }) => retained),
-      ...(accounts.length === 0 ? {} : { accounts }),
-      ...(audit.length === 0 ? {} : { audit }),
-    }
+    return { index, lineage, lastTimestamp, level, ...joinRows(all) }
   }
 
   #take(index: LogIndex, rows: SnapshotRows): void {

@@ -5,68 +5,33 @@
  * answers with `stored`. What claims that something is kept (HELD, ACK, a lone root's commit) waits for that answer.
  */
 import type {
-  AccessRow,
-  AccountRow,
-  AuditRow,
   EntryRun,
-  HomeRow,
-  PresenceRow,
   LogIndex,
   LogRun,
   NumberRange,
   PublisherId,
-  PresenceTable,
   PublisherMark,
-  RegisterBody,
-  RetainedRow,
+  SnapshotRows,
 } from '@jwp/protocol'
+import type { TableChanges } from '../../table-changes.js'
 import type { LogBase } from '../log/log.js'
 
+export type { TableChanges }
+
+/** The tables of the host's projections at one log index. */
+export type Tables = Omit<SnapshotRows, keyof LogBase>
+
 /** What is left of the entries up to `index` after they were dropped from the log. */
-export interface StoredBase extends LogBase {
-  /** The users registered at `index`. */
-  readonly users: readonly RegisterBody[]
-  /** The users connected at `index`, and what each had received. */
-  readonly presence: PresenceTable
-  /** Who may publish and read what at `index`. */
-  readonly access: readonly AccessRow[]
-  /** The retained activities at `index`, in the order of the log. */
-  readonly retained: readonly RetainedRow[]
-  /** Of the network at `index`; absent: 1. */
+export interface StoredBase extends LogBase, Tables {
+  /** The feature level at `index`; absent: 1. */
   readonly level?: number | undefined
-  /** What was changed of accounts until `index`; absent: nothing. */
-  readonly accounts?: readonly AccountRow[] | undefined
-  /** The newest changes by operators until `index`; absent: none. */
-  readonly audit?: readonly AuditRow[] | undefined
-}
-
-export type Tables = Omit<StoredBase, keyof LogBase | 'level'>
-export type TableChanges = Omit<BaseAdvance, keyof LogBase | 'level'>
-
-export interface PresenceChanges {
-  readonly users: readonly (readonly [string, PresenceRow | undefined])[]
-  readonly homes: readonly (readonly [PublisherId, HomeRow | undefined])[]
 }
 
 /** The base moves up: what that changes of the tables that lie under the log. */
-export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'> {
+export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'>, TableChanges {
   /** Publishers whose number changed; 0: forgotten. */
   readonly marks: readonly PublisherMark[]
-  /** Names whose account the dropped entries have deleted. They go before `users` come. */
-  readonly freed?: readonly string[] | undefined
-  /** Registered by the entries that were dropped. */
-  readonly users: readonly RegisterBody[]
-  /** Accounts of which something was changed: as they are now. */
-  readonly accounts?: readonly AccountRow[] | undefined
-  /** Rows of the table that are other ones now. */
-  readonly presence: PresenceChanges
-  /** All rules, if one of them has changed. */
-  readonly access?: readonly AccessRow[] | undefined
-  /** All changes by operators that are remembered, if there are new ones. */
-  readonly audit?: readonly AuditRow[] | undefined
-  /** Topics whose retained activity is another one now; undefined: there is none any more. */
-  readonly retained: readonly (readonly [topic: string, row: RetainedRow | undefined])[]
-  /** Of the network at `index`; absent: as before. */
+  /** The feature level at `index`; absent: as before. */
   readonly level?: number | undefined
   /** Where the dropped entries were no activities: come on top of those of the base before. */
   readonly others: readonly LogIndex[]
@@ -79,7 +44,7 @@ export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'> {
 export interface StoreChange {
   /** 1, 2, 3… since this process began. */
   readonly number: number
-  /** The log starts over from this: what was stored of log, marks and users is void (the queue is not). */
+  /** The log starts over from this: what was stored of log, marks and tables is void (the queue is not). */
   readonly restart?: StoredBase
   /** Log entries after this index are gone. */
   readonly cutTo?: LogIndex

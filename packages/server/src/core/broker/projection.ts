@@ -1,0 +1,60 @@
+/** What a projection declares, beside applying and undoing entries, so that its table outlives the retained log. */
+import type { AccessRow, AccountBody, LogIndex, LogRun, RegisterBody } from '@jwp/protocol'
+import type { LogProjection } from '../replication/log/log-projection.js'
+import type { TableChanges, Tables } from '../replication/storage/store-change.js'
+
+export interface TableProjection extends LogProjection {
+  /** Its part of a snapshot at `index`. */
+  snapshotAt(index: LogIndex): Partial<Tables>
+  /** Its part of the change for the disk: what was not stored yet, and what dropping these entries adds. */
+  changesFor(dropped: DroppedEntries, unstored: Partial<TableChanges>): Partial<TableChanges>
+  /**
+   * The merge rule. Called before a snapshot replaces the table; the result is called afterwards and republishes what
+   * must not be lost. Absent: the snapshot wins.
+   */
+  beforeSnapshot?(republish: Republish): () => void
+}
+
+/** The entries after `after`, up to `upTo`. */
+export interface DroppedEntries {
+  readonly after: LogIndex
+  readonly upTo: LogIndex
+  has(...kinds: readonly LogRun['kind'][]): boolean
+}
+
+/** The components through which merge rules publish. */
+export interface Republish {
+  readonly registration: { enterAgain(account: RegisterBody): void }
+  readonly accountChanges: { sayAgain(change: AccountBody): void }
+  readonly accessChanges: { keep(before: readonly AccessRow[]): void }
+}
+
+/** A projection's table as key-value records. */
+export interface StoredTable<Value = unknown> {
+  /** Its name in the data folder. */
+  readonly name: string
+  /**
+   * `value`: one record, whose key is the table's name. `map`: a record per key. `sequence`: records in insertion order,
+   * stored without their keys; the first record of a key stays until it is deleted.
+   */
+  readonly layout: 'value' | 'map' | 'sequence'
+  /** What error messages call a record, before its key. */
+  readonly label?: string
+  /** @throws MalformedMessage */
+  check(value: unknown, key: string): Value
+  toRecords(tables: Tables): Iterable<readonly [key: string, value: Value]>
+  fromRecords(records: readonly (readonly [key: string, value: Value])[]): Partial<Tables>
+  /** In order. An undefined value deletes the record. */
+  writes(changes: TableChanges): Iterable<readonly [key: string, value: Value | undefined]>
+}
+
+/** Lazy, since a table may have a million rows. */
+export function* keyed<Row>(
+  rows: Iterable<Row>,
+  keyOf: (row: Row) => string,
+): Generator<readonly [string, Row]> {
+  for (const row of rows) yield [keyOf(row), row]
+}
+
+export const unlessEmpty = <Row>(rows: readonly Row[]): readonly Row[] | undefined =>
+  rows.length === 0 ? undefined : rows

@@ -1,0 +1,33 @@
+/** What dropping log entries changes in the projections' tables. The journal stores these fields under their names. */
+import type {
+  AccessRow,
+  AccountRow,
+  AuditRow,
+  HomeRow,
+  PresenceRow,
+  PublisherId,
+  RegisterBody,
+  RetainedRow,
+} from '@jwp/protocol'
+
+/** Rows by key; undefined: the row is deleted. */
+type Keyed<Key, Row> = readonly (readonly [Key, Row | undefined])[]
+
+export interface TableChanges {
+  /** Names whose accounts were deleted. They are removed before `users` are added. */
+  readonly freed?: readonly string[] | undefined
+  /** Newly registered. */
+  readonly users: readonly RegisterBody[]
+  /** The current state of each changed account. */
+  readonly accounts?: readonly AccountRow[] | undefined
+  readonly presence: {
+    readonly users: Keyed<string, PresenceRow>
+    readonly homes: Keyed<PublisherId, HomeRow>
+  }
+  /** All ACLs, if one has changed. */
+  readonly access?: readonly AccessRow[] | undefined
+  /** The whole audit trail, if it has grown. */
+  readonly audit?: readonly AuditRow[] | undefined
+  /** By topic. */
+  readonly retained: Keyed<string, RetainedRow>
+}
