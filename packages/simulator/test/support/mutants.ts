@@ -220,14 +220,14 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'the time in which a user was connected does not end when the user has gone',
-    file: 'server/dist/core/broker/presence/presence.js',
+    file: 'server/dist/core/broker/presence/consumer-offsets.js',
     from: 'upTo === openEnd ? index : upTo',
     to: 'upTo',
     in: 'people',
   },
   {
     title: 'the table of presence is not cut with the log',
-    file: 'server/dist/core/broker/presence/presence.js',
+    file: 'server/dist/core/broker/presence/presence-state.js',
     from: 'for (const step of this.#steps.cutTo(end))',
     to: 'for (const step of [])',
     in: 'people',
@@ -290,7 +290,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'what is sent while a user is on the way to another server is not in the backlog',
-    file: 'server/dist/core/broker/presence/presence.js',
+    file: 'server/dist/core/broker/presence/connection-entries.js',
     from: 'isOnline(before) ? before.windows :',
     to: 'before.connections.length > 0 ? before.windows :',
     in: 'people',
@@ -465,7 +465,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'a device that logs in again has subscribed to nothing',
-    file: 'server/dist/core/broker/presence/presence.js',
+    file: 'server/dist/core/broker/presence/connection-entries.js',
     from: '...durableOf(before),',
     to: '',
     in: 'people',

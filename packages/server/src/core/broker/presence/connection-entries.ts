@@ -1,0 +1,121 @@
+/** Applies the log entries that connect and disconnect users and devices. */
+import {
+  isDevice,
+  isOnline,
+  maxConnectionsPerUser,
+  openEnd,
+  userOfRecipient,
+  type GoneBody,
+  type LogIndex,
+  type LoginBody,
+  type LogoutBody,
+  type PresenceRow,
+  type PublisherId,
+} from '@jwp/protocol'
+import type { Directory } from '../accounts/directory.js'
+import { durableOf } from '../subscriptions/durable-filters.js'
+import { advanceCursor, closed, cursorOf, offsetOf, opened, windowsAfter } from './consumer-offsets.js'
+import type { PresenceEdit } from './presence-edit.js'
+
+export function applyLogin(
+  { state, setRow, index }: PresenceEdit,
+  home: PublisherId,
+  { connections, again }: LoginBody,
+  directory: Pick<Directory, 'isFree'>,
+): void {
+  for (const [number, recipient] of connections) {
+    if (state.isConnected(home, number) || directory.isFree(userOfRecipient(recipient))) continue
+    const before = state.row(recipient)
+    if (before === undefined) {
+      if (!state.hasRoomFor(recipient)) continue
+      setRow(recipient, { cursor: index, windows: [[index, openEnd]], connections: [[home, number, index]] })
+      continue
+    }
+    if (before.connections.length >= maxConnectionsPerUser) continue
+    // Other connections of this user may be dead without any server having noticed: only their logged offsets count.
+    const from = cursorOf(state, before)
+    setRow(recipient, {
+      cursor: before.cursor,
+      windows: isOnline(before) ? before.windows : opened(before, again === true, index),
+      connections: [...before.connections, [home, number, from]],
+      ...durableOf(before),
+    })
+  }
+}
+
+export function applyLogout(edit: PresenceEdit, home: PublisherId, body: LogoutBody): void {
+  const { connection, at, moving = false, recipient } = body
+  const delivered = edit.resolve(at)
+  if (edit.state.isConnected(home, connection)) disconnect(edit, home, connection, delivered, moving)
+  else if (recipient !== undefined) advanceCursor(edit, recipient, delivered)
+}
+
+export function applyGone(edit: PresenceEdit, { server, connections, devices = [] }: GoneBody): void {
+  const { state, setRow } = edit
+  // A device that has reconnected since, even briefly, stays.
+  for (const [recipient, since] of devices)
+    if (state.row(recipient)?.awaySince === since) setRow(recipient, undefined)
+  if (connections === undefined)
+    for (const number of state.connectionsAt(server)) disconnect(edit, server, number, 0, false)
+  else for (const [number, recipient] of connections) abandonMove(edit, recipient, server, number)
+}
+
+/** The next owner of this name inherits no backlog. */
+export function forgetUser(edit: PresenceEdit, username: string): void {
+  for (const recipient of edit.state.recipientsOf(username)) {
+    const row = edit.state.row(recipient)
+    if (row === undefined) continue
+    edit.setRow(recipient, undefined)
+    for (const [home] of row.connections) dropHomeIfEmpty(edit, home)
+  }
+}
+
+/** A redirected user has not arrived. Ignored if it has, or has moved again since. */
+function abandonMove(edit: PresenceEdit, recipient: string, home: PublisherId, number: number): void {
+  const row = edit.state.row(recipient)
+  if (row?.moving?.[0] !== home || row.moving[1] !== number) return
+  edit.setRow(recipient, {
+    cursor: row.cursor,
+    windows: closed(row, edit.index),
+    connections: [],
+    ...durableOf(row),
+    ...awayFromNow(edit, recipient),
+  })
+}
+
+function disconnect(
+  edit: PresenceEdit,
+  home: PublisherId,
+  number: number,
+  delivered: LogIndex,
+  isMoving: boolean,
+): void {
+  const { state, setRow, index } = edit
+  const recipient = state.recipientAt(home, number)!
+  const row = state.row(recipient)!
+  const connection = row.connections.find(([other, its]) => other === home && its === number)
+  if (connection === undefined) return
+  const cursor = Math.max(row.cursor, delivered, offsetOf(state, connection))
+  const connections = row.connections.filter((other) => other !== connection)
+  // A redirected user stays online until it arrives: its backlog grows, and no client is told that it has left.
+  const moving = isMoving && connections.length === 0 ? { moving: [home, number] as const } : {}
+  const staysOnline = isOnline({ ...row, connections, ...moving })
+  setRow(recipient, {
+    cursor,
+    windows: windowsAfter(staysOnline ? row.windows : closed(row, index), cursor),
+    connections,
+    ...moving,
+    ...durableOf(row),
+    ...(staysOnline ? {} : awayFromNow(edit, recipient)),
+  })
+  dropHomeIfEmpty(edit, home)
+}
+
+function dropHomeIfEmpty({ state, setHome }: PresenceEdit, home: PublisherId): void {
+  if (!state.isHome(home) && state.homeRow(home) !== undefined) setHome(home, undefined)
+}
+
+/** Only devices expire. */
+function awayFromNow({ timestamp }: PresenceEdit, recipient: string): Pick<PresenceRow, 'awaySince'> {
+  return isDevice(recipient) ? { awaySince: timestamp } : {}
+}

@@ -1,0 +1,12 @@
+/** What applying one log entry to the presence table works with. */
+import type { LogIndex, LogPosition, Timestamp } from '@jwp/protocol'
+import type { PresenceState, PresenceWriter } from './presence-state.js'
+
+export interface PresenceEdit extends PresenceWriter {
+  readonly state: PresenceState
+  /** Of the entry. */
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  /** The last index of this log that a position covers. Terms that were truncated count for nothing. */
+  readonly resolve: (position: LogPosition) => LogIndex
+}
