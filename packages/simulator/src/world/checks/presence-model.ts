@@ -80,6 +80,8 @@ export class PresenceModel {
   /** How often one was. */
   forgettings = 0
   #timestamp = 0
+  /** By log index: the name whose account was deleted there. */
+  readonly freed = new Map<number, string>()
   /** Every login that the log knows, in its order. */
   readonly logins: {
     readonly home: string
@@ -99,7 +101,10 @@ export class PresenceModel {
       const entry = log.entries[index - 1]!
       const { epoch, kind, publisher, body, timestamp } = entry
       const freed = this.#accounts.apply(entry)
-      if (freed !== undefined) this.#free(freed)
+      if (freed !== undefined) {
+        this.freed.set(index, freed)
+        this.#free(freed)
+      }
       this.#lastOfEpoch.set(epoch, index)
       this.#timestamp = timestamp
       if (aboutPresence.has(kind)) this.#apply(kind, publisher, jsonOf(body) as Said, index)

@@ -82,7 +82,7 @@ export class QuietMoves implements Observer {
   judge(log: ShadowLog): void {
     if (this.#arrivals.length === 0 || !this.#world().plan.faults.every(({ kind }) => harmless.test(kind)))
       return
-    const { logins } = new PresenceModel(log, log.entries.length)
+    const { logins, freed } = new PresenceModel(log, log.entries.length)
     for (const { username, from, to, sentMs, cameMs, after } of this.#arrivals) {
       if (this.#hasAnyDied(sentMs - settledAfterMs, cameMs + settledAfterMs)) continue
       const login = logins.find(
@@ -93,7 +93,8 @@ export class QuietMoves implements Observer {
       const told = this.#offline.find(
         (each) => each.username === username && each.index > after && each.index <= login.index,
       )
-      if (told === undefined) continue
+      // Deleting an account takes its user offline, also during a move.
+      if (told === undefined || freed.get(told.index) === username) continue
       this.#accuse(
         'who moves has not gone',
         `${told.to} was told at ${told.index} that ${username} is offline, sent from ${from.id} to ${to.id} and there at ${login.index}`,
