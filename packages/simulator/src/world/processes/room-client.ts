@@ -199,7 +199,8 @@ export class RoomClient {
   #hear(event: ClientEvent): void {
     if (event.event === 'gap') this.hasGap = true
     if (event.event !== 'warning') return
-    if (/kept no longer$|this place is not in the log/.test(event.info)) this.isPastCut = true
+    if (/(?:kept no longer|past retention)$|this place is not in the log/.test(event.info))
+      this.isPastCut = true
     else if (event.info.endsWith('a new session begins')) {
       this.hasGap = true
       this.sessions++
