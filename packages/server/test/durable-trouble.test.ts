@@ -147,7 +147,7 @@ test('two programs of one device: each is served, and one of them ends a subscri
   t.deepEqual(await readUpTo(next, 'five'), ['five'])
 })
 
-test('what is said while a permission is withdrawn does not come to a device that was away, and the rest does', async (t) => {
+test('a backlog is read under the current ACLs, and the device keeps its denied filter', async (t) => {
   const server = await serve(t, { operatorToken })
   await annAt(t, server)
   const say = await publisherAt(t, server)
@@ -160,9 +160,7 @@ test('what is said while a permission is withdrawn does not come to a device tha
   await say('three', 'lobby')
   const [second, welcome] = await logIn(t, server, 'phone')
   t.deepEqual(welcome['durable'], ['secret', 'lobby'])
-  t.deepEqual(await readUpTo(second, 'one'), ['one'], 'the permission was withdrawn after that')
-  const told = await nextOf(second, 'UNSUBSCRIBED')
-  t.like(told, { filters: ['secret'], why: 'no permission to read this' })
+  t.like(await second.next(), { command: 'UNSUBSCRIBED', filters: ['secret'], why: 'no permission to read this' })
   t.deepEqual(await readUpTo(second, 'three'), ['three'])
   await leave(second, server)
   await say('four', 'secret')
