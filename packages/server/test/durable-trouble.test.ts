@@ -160,7 +160,11 @@ test('a backlog is read under the current ACLs, and the device keeps its denied 
   await say('three', 'lobby')
   const [second, welcome] = await logIn(t, server, 'phone')
   t.deepEqual(welcome['durable'], ['secret', 'lobby'])
-  t.like(await second.next(), { command: 'UNSUBSCRIBED', filters: ['secret'], why: 'no permission to read this' })
+  t.like(await second.next(), {
+    command: 'UNSUBSCRIBED',
+    filters: ['secret'],
+    why: 'no permission to read this',
+  })
   t.deepEqual(await readUpTo(second, 'three'), ['three'])
   await leave(second, server)
   await say('four', 'secret')

@@ -119,7 +119,7 @@ function watchPresence(world: World, judge: Judge): void {
   const before = world.alive().map((server) => server.core.inspect().lastIndex)
   world.advance(presenceWithinMs)
   const why = whyPresenceIsWrong(world)
-  if (why !== undefined) judge.accuse('the log tells who is connected', why)
+  if (why !== undefined) judge.accuse('presence matches the connections', why)
   const after = world.alive().map((server) => server.core.inspect().lastIndex)
   if (world.plan.limits?.sessionLifetimeMs === undefined && before.join() !== after.join())
     judge.accuse('the log falls silent', `it grew from ${before.join(' ')} to ${after.join(' ')}`)

@@ -13,7 +13,7 @@ const [here, elsewhere] = ['here', 'elsewhere'].map((id) => ({ id, isAlive: true
   ServerProcess,
   ServerProcess,
 ]
-const accused = ['an old secret opens nothing']
+const accused = ['an old password is rejected']
 
 /** Ann registers with the first secret and changes to each further one. Each entry has a term of its own. */
 function logOf(secrets: readonly string[]): LogEntry[] {

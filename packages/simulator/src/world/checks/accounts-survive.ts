@@ -97,7 +97,7 @@ export class AccountsSurvive implements Observer {
     for (const server of this.#witnesses.attached(by)) {
       const names = this.#known.get(server)?.names ?? []
       if (names.some((known) => known.username === username && known.sinceMs < beforeMs))
-        this.#accuse('who is registered is let in', `${by.id} denies ${username}, whom ${server.id} knows`)
+        this.#accuse('registered users are admitted', `${by.id} denies ${username}, whom ${server.id} knows`)
     }
   }
 }

@@ -28,7 +28,7 @@ export class Accounts implements Observer {
     this.#owners.get(username)?.delete(client)
     this.lost.push(`${client.options.name} lost ${username}: ${info}`)
     if (!info.includes(username))
-      this.#accuse('F3 the loser is told in words', `${client.options.name}: "${info}"`)
+      this.#accuse('F3 the loser of a name gets an error', `${client.options.name}: "${info}"`)
   }
 
   /** Names that more than one client believes to own. */

@@ -73,12 +73,12 @@ export class ChangedAccounts implements Observer {
       this.judged.sessions++
       const owner = model.find(username)
       const isIn = `${username} is in at ${server.id}`
-      if (model.isDeleted(username, account)) this.#accuse('who is deleted is not in', isIn)
+      if (model.isDeleted(username, account)) this.#accuse('deleted users are logged out', isIn)
       if (owner === undefined) continue
       if (owner.account !== account) this.#accuse('a name has one owner', isIn)
-      else if (owner.isBanned) this.#accuse('who is banned is not in', isIn)
+      else if (owner.isBanned) this.#accuse('banned users are logged out', isIn)
       else if (owner.verifier !== verifier && !this.#isAheadOfLog(server, verifier))
-        this.#accuse('an old secret opens nothing', isIn)
+        this.#accuse('an old password is rejected', isIn)
     }
   }
 
@@ -141,7 +141,7 @@ export class ChangedAccounts implements Observer {
         )
       // Who was sent away by it is away; that need not be said again.
       if (!isThere && does !== 'kick')
-        this.#accuse('what an operator has changed holds', `${does} of ${username}, by ${by.id}, is lost`)
+        this.#accuse('operator changes persist', `${does} of ${username}, by ${by.id}, is lost`)
     }
   }
 
@@ -181,7 +181,7 @@ export class ChangedAccounts implements Observer {
   ): void {
     const [told, expected] = [JSON.stringify(is), JSON.stringify(should)]
     if (told !== expected)
-      this.#accuse('accounts are what the log tells', `${server.id}: ${username} is ${told}, not ${expected}`)
+      this.#accuse('accounts match the log', `${server.id}: ${username} is ${told}, not ${expected}`)
   }
 }
 

@@ -64,12 +64,9 @@ export class ForeignVersions implements Observer {
     if (message.type === 'AUTHENTICATE' && !message.dry) questions.joins++
     const pauses = Math.floor(Math.log2((nowMs - questions.sinceMs) / firstPauseMs + 1))
     if (questions.probes > 1 + pauses + underWay && !this.#world().plan.faults.some(isLate))
-      this.#accuse('what cannot change is tried less often', `${key}: ${questions.probes} probes`)
+      this.#accuse('retries back off', `${key}: ${questions.probes} probes`)
     if (questions.joins > 1 + underWay)
-      this.#accuse(
-        'what cannot change is tried less often',
-        `${key}: ${questions.joins} times asked to take it`,
-      )
+      this.#accuse('retries back off', `${key}: ${questions.joins} times asked to take it`)
   }
 
   serverEnded({ id, endInfo, options: { remote } }: ServerProcess): void {

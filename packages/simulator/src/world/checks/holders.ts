@@ -29,7 +29,7 @@ export class Holders implements Observer {
   /** All clients of these worlds name a holder. */
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'messages-replaced')
-      this.#accuse('nothing takes the place of a message', `${server.id} lost ${event.count}`)
+      this.#accuse('no message is replaced', `${server.id} lost ${event.count}`)
   }
 
   /** To be called when the world is whole. */
@@ -79,7 +79,7 @@ export class Holders implements Observer {
     const key = entryKey(client.publisher, n)
     const text = `${client.options.name} says ${n}`
     if (indexByKey.has(key) && keyByText.get(text) !== key)
-      this.#accuse('what is acknowledged is logged as it was said', `"${text}" is not what ${key} says`)
+      this.#accuse('acknowledged messages are logged unchanged', `"${text}" is not what ${key} says`)
   }
 }
 

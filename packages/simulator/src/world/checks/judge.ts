@@ -259,7 +259,7 @@ export class Judge {
     const world = this.#world!
     const why = whyNotConverged(world)
     if (why !== undefined) {
-      this.accuse('I4/I5 whole in time', why)
+      this.accuse('I4/I5 the cluster recovers in time', why)
       return
     }
     const root = world.alive().find((server) => server.core.inspect().role === 'root')!

@@ -24,17 +24,16 @@ export class Letters {
       for (const { key } of got) {
         const owner = owners.get(key)
         if (owner === undefined) continue
-        if (owner !== session)
-          this.#accuse('nobody reads the inbox of another one', `${options.name} has got ${key}`)
+        if (owner !== session) this.#accuse('inboxes are private', `${options.name} has got ${key}`)
         if (had.has(key))
-          this.#accuse('what is in an inbox comes once', `${options.name} has got ${key} again`)
+          this.#accuse('inbox messages are delivered once', `${options.name} has got ${key} again`)
         had.add(key)
       }
       if (!isOneHistory || hasGap || inboxSince === undefined) continue
       for (const { key } of entries.slice(inboxSince.index)) {
         if (owners.get(key) !== session) continue
         this.judged++
-        if (!had.has(key)) this.#accuse('what is in an inbox comes', `${options.name} has not got ${key}`)
+        if (!had.has(key)) this.#accuse('inbox messages are delivered', `${options.name} has not got ${key}`)
       }
     }
   }

@@ -60,7 +60,7 @@ export class Levels implements Observer {
     if (above !== undefined) this.#met(server, above)
     const { level = 1, sinceMs = 0 } = (above && this.#seen.get(above)) ?? {}
     if (level > (server.options.newestLevel ?? newestLevel) && sinceMs + underWayMs < this.#world().elapsedMs)
-      this.#accuse('who is too old is refused', `${above!.id} at level ${level} has taken ${server.id}`)
+      this.#accuse('outdated servers are rejected', `${above!.id} at level ${level} has taken ${server.id}`)
   }
 
   #met(child: ServerProcess, parent: ServerProcess): void {

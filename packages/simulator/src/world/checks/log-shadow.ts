@@ -160,7 +160,10 @@ export class LogShadow implements Observer {
     if (publisher !== '') {
       const expected = (log.numbers.get(publisher) ?? 0) + 1
       if (n !== expected)
-        this.#accuse('no gap, no double in a log', `${server.id}: ${key} at ${index}, expected n ${expected}`)
+        this.#accuse(
+          'no gap or duplicate in a log',
+          `${server.id}: ${key} at ${index}, expected n ${expected}`,
+        )
       log.numbers.set(publisher, n)
     }
     const jumps = skips.filter(([other, upTo]) => upTo > (log.numbers.get(other) ?? 0))

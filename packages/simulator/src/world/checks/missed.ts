@@ -68,7 +68,10 @@ export class Missed implements Observer {
     const kept = server.core.status().log.first
     const isSkip = from === to && server.core.inspect().entryAt(to)?.kind === 'skip'
     if (from > to || (to >= kept && !isSkip))
-      this.#accuse('a gap is what is gone', `${server.id} tells of ${from} to ${to}, but keeps ${kept}`)
+      this.#accuse(
+        'a gap covers only expired entries',
+        `${server.id} tells of ${from} to ${to}, but keeps ${kept}`,
+      )
     this.#fresh.push({ server, host: server.peerOfClient(client), from, to, missed, keys: [] })
   }
 
@@ -98,7 +101,10 @@ export class Missed implements Observer {
       (gap) => gap.host === client.host && gap.from === from && gap.to === to,
     )
     if (at < 0) {
-      this.#accuse('a gap is what is gone', `${client.host} heard of ${from} to ${to}, which no server said`)
+      this.#accuse(
+        'a gap covers only expired entries',
+        `${client.host} heard of ${from} to ${to}, which no server said`,
+      )
       return
     }
     const told = this.#told.get(client) ?? new Set<string>()

@@ -41,6 +41,6 @@ export class NoCrash implements Observer {
   }
 
   clientComplains(client: ClientProcess, info: string): void {
-    this.#accuse('clients hear what the protocol says', `${client.options.name}: ${info}`)
+    this.#accuse('servers follow the client protocol', `${client.options.name}: ${info}`)
   }
 }

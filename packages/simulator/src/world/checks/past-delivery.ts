@@ -52,10 +52,10 @@ export class PastDelivery {
     const had = new Set<string>()
     let isNew = false
     for (const { key, past } of got) {
-      if (had.has(key)) this.#accuse('late readers get each message once', `${name} has got ${key} again`)
+      if (had.has(key)) this.#accuse('late subscribers get each message once', `${name} has got ${key} again`)
       // What its server did not have yet, and the program had, may come among what is new; its order is judged below.
       if (past === 'retained' && isNew)
-        this.#accuse('what was said before comes first', `${name} has got ${key} after what is new`)
+        this.#accuse('history precedes live messages', `${name} has got ${key} after what is new`)
       had.add(key)
       isNew ||= past === undefined
     }
@@ -99,7 +99,7 @@ export class PastDelivery {
     if (k === -1 && came.length === due.length) return
     const place = k === -1 ? due.length : k
     this.#accuse(
-      'late readers get all that they asked for, in order',
+      'late subscribers get all requested history, in order',
       `${name} from ${JSON.stringify(late.from)}, which began at ${late.since.index}, has got ${came[place] ?? 'nothing'} where ${due[place] ?? 'nothing'} was due, after ${place} others`,
     )
   }
@@ -124,18 +124,18 @@ export class PastDelivery {
     const due = new Set([...last.values()].map((index) => entries[index - 1]!.key))
     for (const { key, past } of got)
       if (past === 'retained' && !due.has(key) && late.asked === 1)
-        this.#accuse('what is retained is the last of its topic', `${name} has got ${key}`)
+        this.#accuse('a retained message is the last of its topic', `${name} has got ${key}`)
     if (haveRulesChanged) return
     for (const [topic, index] of last) {
       const { key } = entries[index - 1]!
       if (rules.isForbidden(topic, since.index)) {
         if (had.get(key) === 'retained')
-          this.#accuse('nobody reads what is forbidden', `${name} has got ${key} of ${topic}, as retained`)
+          this.#accuse('ACLs are enforced on delivery', `${name} has got ${key} of ${topic}, as retained`)
       } else if (!replacedEarly.has(topic) && !hasEnded) {
         this.retained++
         if (!had.has(key))
           this.#accuse(
-            'late readers get what is retained',
+            'late subscribers get retained messages',
             `${name} has not got ${key} of ${topic} at ${index}`,
           )
       }

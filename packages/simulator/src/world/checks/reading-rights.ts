@@ -23,10 +23,10 @@ export class ReadingRightsChecker {
     for (const reader of readers) {
       const { name } = reader.options
       for (const complaint of reader.complaints)
-        this.#accuse('readers of topics hear no nonsense', `${name}: ${complaint}`)
+        this.#accuse('subscribers get no unexpected errors', `${name}: ${complaint}`)
       for (const { key, epoch, index } of reader.got)
         if (forbiddenAt.has(index) && log.entries[index - 1]!.epoch === epoch)
-          this.#accuse('nobody reads what is forbidden', `${name} has got ${key} at ${index}`)
+          this.#accuse('ACLs are enforced on delivery', `${name} has got ${key} at ${index}`)
       if (isOneHistory && !reader.hasGap) this.#judgeAllowed(log, reader, rules)
     }
   }
@@ -45,7 +45,7 @@ export class ReadingRightsChecker {
       else this.allowed++
       if ((had.get(key) ?? 0) !== expected)
         this.#accuse(
-          'readers get what they may read, once',
+          'subscribers get permitted messages once',
           `${options.name} has got ${key} of ${topic} at ${index} ${had.get(key) ?? 0} times, not ${expected}`,
         )
     }

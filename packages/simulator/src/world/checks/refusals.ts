@@ -23,11 +23,11 @@ export class Refusals {
     for (const { options, heard } of clients)
       for (const text of heard)
         if (refused.has(text))
-          this.#accuse('what is refused reaches nobody', `${options.name} has heard "${text}"`)
+          this.#accuse('rejected messages are not delivered', `${options.name} has heard "${text}"`)
     for (const { key, topic, body } of entries) {
       if (topic === undefined) continue
       const [, text = ''] = /"text":"([^"]*)"/.exec(asciiOf(body)) ?? []
-      if (refused.has(text)) this.#accuse('what is refused is in no log', `${key} says "${text}"`)
+      if (refused.has(text)) this.#accuse('rejected messages are in no log', `${key} says "${text}"`)
     }
   }
 }

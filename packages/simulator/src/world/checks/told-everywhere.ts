@@ -107,7 +107,7 @@ export class ToldEverywhere implements Observer {
     this.most = Math.max(this.most, waitedMs / limitMs)
     if (waitedMs > limitMs)
       this.#accuse(
-        'everywhere is told in time',
+        'everywhere is acknowledged in time',
         `${client.options.name} heard of its ${told + 1} ${Math.round(waitedMs)} ms after all had applied it, not in ${Math.round(limitMs)}`,
       )
   }

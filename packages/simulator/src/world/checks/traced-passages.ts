@@ -24,10 +24,10 @@ export class TracedPassages implements Observer {
     const { arrived, loggedMs, committedMs, deliveredMs, index } = word
     const steps = [arrived?.atMs, loggedMs, committedMs, deliveredMs].filter((atMs) => atMs !== undefined)
     if (steps.some((atMs, k) => atMs < (steps[k - 1] ?? 0)))
-      this.#accuse('steps are told in their order', `${server.id} tells of ${index}: ${steps.join(' ')}`)
+      this.#accuse('trace steps are reported in order', `${server.id} tells of ${index}: ${steps.join(' ')}`)
     const { applied } = server.core.inspect()
     if (deliveredMs !== undefined && index > applied)
-      this.#accuse('what is told as delivered is applied', `${server.id} tells of ${index} at ${applied}`)
+      this.#accuse('messages traced as delivered are applied', `${server.id} tells of ${index} at ${applied}`)
   }
 
   /** To be called when the world is whole. */

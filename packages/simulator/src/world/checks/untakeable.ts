@@ -67,7 +67,7 @@ export class Untakeable implements Observer {
     for (const [client, { missed }] of this.#told)
       for (const [key, times] of missed)
         if (client.isAlive && times === 0 && !this.#missed.wasTold(client, key))
-          this.#accuse('who misses something is told so', `${client.host} was not told that it missed ${key}`)
+          this.#accuse('gaps are reported', `${client.host} was not told that it missed ${key}`)
   }
 
   #of(client: ClientProcess): Told {

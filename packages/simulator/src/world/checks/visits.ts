@@ -34,7 +34,7 @@ export class Visits implements Observer {
     const said = `${client.options.name} at ${endpoint} (${kind}): ${JSON.stringify(answer)}`
     this.count++
     if (answer.command === 'LOGIN_SUCCESS' || answer.command === 'REDIRECT') {
-      if (kind !== 'right') this.#accuse('J7 only who is registered gets in', said)
+      if (kind !== 'right') this.#accuse('J7 only registered users log in', said)
       return
     }
     if (answer.command !== 'LOGIN_FAILED') return this.#accuse('J7 a login is answered', said)
@@ -42,7 +42,7 @@ export class Visits implements Observer {
     const root = this.#rootThatKnows(visit)
     const isKnownAbove = root !== undefined && root === this.#knewAtFirst.get(client)
     if (kind === 'right' && (isKnownAbove || answer.code === 'bad-credentials'))
-      this.#accuse('J7 who is registered gets in', said)
+      this.#accuse('J7 registered users can log in', said)
     if (kind === 'wrong' && isKnownAbove && answer.code !== 'bad-credentials')
       this.#accuse('J7 a wrong secret is called wrong', said)
   }

@@ -31,9 +31,9 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
     case 'clock-back':
       return 'has a clock again'
     case 'calendar-jumped':
-      return `its calendar jumps ${event.byMs > 0 ? 'forward' : 'back'} by ${Math.round(Math.abs(event.byMs))}ms`
+      return `its wall clock jumps ${event.byMs > 0 ? 'forward' : 'back'} by ${Math.round(Math.abs(event.byMs))}ms`
     case 'time-differs':
-      return `its calendar is ${Math.round(event.aheadMs / 1000)} s ahead of the log's time`
+      return `its wall clock is ${Math.round(event.aheadMs / 1000)} s ahead of the log's time`
     case 'parent-unreachable':
       return `cannot reach ${event.host}: ${event.info}`
     case 'asking-remembered':
@@ -49,7 +49,7 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
     case 'login':
       return `lets ${event.username} in`
     case 'client-silent':
-      return `gives up a client that has said nothing for ${event.forMs} ms`
+      return `times out a client after ${event.forMs} ms`
     case 'disk-failed':
       return `cannot write to its disk: ${event.info}`
     case 'starting-server':
@@ -67,13 +67,13 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
     case 'draining':
       return 'is being drained'
     case 'stepping-down':
-      return 'hands its tree on'
+      return 'steps down as root'
     case 'drained':
       return 'is drained: no clients, no children'
     case 'drain-ended':
-      return 'is drained no longer'
+      return 'ends its drain'
     case 'leaving':
-      return 'leaves in order'
+      return 'shuts down gracefully'
     case 'warning':
       return `warning: ${event.info}`
   }
