@@ -224,6 +224,8 @@ export class IndependentClient extends ClientProcess<Observers> {
       case 'REGISTER_FAILED':
       case 'PASSWD_SUCCESS':
       case 'PASSWD_FAILED':
+      case 'RENEW_SUCCESS':
+      case 'RENEW_FAILED':
       case 'INVALID_MESSAGE':
       // It has not asked to be told so.
       case 'NOT_PUBLISHED':
