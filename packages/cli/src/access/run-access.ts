@@ -1,21 +1,16 @@
 /** `jwp access`: asks one server for the rules, or to change one. */
 import { accessKinds, visibleLines, whyNobody, whyNoRuleFilter } from '@jwp/protocol'
-import type { TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { askAsOperator, operatorPlace } from './ask-as-operator.js'
+import { askAsOperator, operatorPlace, type AskedPlace } from './ask-as-operator.js'
 import { operatorAnswer } from './operator-answer.js'
 import { operatorName } from './operator-name.js'
 
-export interface AccessRequest {
+export interface AccessRequest extends AskedPlace {
   readonly action: string
   readonly may: string | undefined
   readonly filter: string | undefined
   readonly who: string
-  readonly host: string
-  readonly port: number | undefined
-  readonly token: string | undefined
-  readonly tls: TlsIdentity | undefined
   /** Undefined: the name of whoever runs this. */
   readonly as: string | undefined
   readonly json: boolean

@@ -1,10 +1,10 @@
 /** What a chaos run has found, and which promises it broke. */
-import { isFlawless, type AuditResult } from '../demo/delivery-audit.js'
+import { isFlawless } from '../demo/delivery-audit.js'
 import { grouped } from '../terminal/readable-numbers.js'
+import type { Verdict } from './cast.js'
 import type { ChosenExtras } from './choose-extras.js'
 import type { HealingFigure } from './healing-times.js'
 import type { Standstill } from './machine-watch.js'
-import type { ReadingResult } from './readers/reading-promise.js'
 import type { Region } from './regions.js'
 
 export interface RoundReport {
@@ -39,7 +39,7 @@ export interface PauseFigures {
   readonly movesAfterLong: number
 }
 
-export interface ChaosReport extends ChosenExtras {
+export interface ChaosReport extends ChosenExtras, Verdict {
   readonly seed: number
   readonly servers: number
   /** They hear everything; so many of them speak over a WebSocket, as pages do. */
@@ -55,17 +55,8 @@ export interface ChaosReport extends ChosenExtras {
   readonly faultsMs: number
   readonly struck: number
   readonly rounds: readonly RoundReport[]
-  readonly audit: AuditResult
   /** Messages without a promised order: sent while parts of the network were partitioned for too long. */
   readonly withoutOrder: number
-  /** Messages that were reported to clients as no longer kept. */
-  readonly missed: number
-  /** Undefined: nobody read topics. */
-  readonly topics: ReadingResult | undefined
-  /** Undefined: there were none. */
-  readonly devices: ReadingResult | undefined
-  readonly refusedLogins: number
-  readonly timestampFaults: readonly string[]
   /** Asked all the time beside the servers; undefined: there was one clock. */
   readonly clocks: { readonly asked: number; readonly faults: readonly string[] } | undefined
   readonly healing: readonly HealingFigure[]

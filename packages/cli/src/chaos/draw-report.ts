@@ -1,7 +1,7 @@
 /** A chaos run's report as people read it. */
 import { visibleText } from '@jwp/protocol'
 import type { Palette } from '../terminal/palette.js'
-import { counted, grouped } from '../terminal/readable-numbers.js'
+import { counted, grouped, milliseconds } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
 import { brokenPromises, type ChaosReport } from './chaos-report.js'
 import type { HealingFigure } from './healing-times.js'
@@ -145,5 +145,3 @@ function verdict(report: ChaosReport, palette: Palette): string {
     ? palette('green', `All guarantees held. (${lasted})`)
     : palette('red', `Violated: ${visibleText(broken.join('; '))}. (${lasted})`)
 }
-
-const milliseconds = (value: number) => `${grouped(Math.round(value))} ms`

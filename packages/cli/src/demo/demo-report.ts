@@ -1,7 +1,7 @@
 /** What a demo has measured, and how it is shown. */
 import type { Palette } from '../terminal/palette.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
-import { grouped } from '../terminal/readable-numbers.js'
+import { grouped, milliseconds } from '../terminal/readable-numbers.js'
 import { isFlawless, type AuditResult } from './delivery-audit.js'
 
 export interface KillReport {
@@ -95,5 +95,3 @@ function verdict(report: DemoReport, palette: Palette): string {
     ? palette('green', `No loss, no duplicates, one total order. (${seconds} s)`)
     : palette('red', `A guarantee was violated. (${seconds} s)`)
 }
-
-const milliseconds = (value: number) => `${grouped(Math.round(value))} ms`

@@ -7,6 +7,9 @@ export const grouped = (count: number): string => count.toLocaleString('en-US')
 export const counted = (count: number, noun: string, plural = `${noun}s`): string =>
   `${grouped(count)} ${count === 1 ? noun : plural}`
 
+/** `1,250 ms` */
+export const milliseconds = (value: number): string => `${grouped(Math.round(value))} ms`
+
 const letters = ['', 'k', 'M', 'G', 'T']
 
 /** In at most five characters: `950`, `12.3k`, `4.56M`. */
