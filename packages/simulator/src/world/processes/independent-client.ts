@@ -17,7 +17,8 @@ import { cutLineage, extendLineage, type Lineage } from '@jwp/protocol'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
 import type { WorldParts } from '../world-parts.js'
-import { ClientProcess, type ClientProcessOptions } from './client-process.js'
+import type { ClientProcess, ClientProcessOptions } from './client-process.js'
+import { DiallingClient } from './dialling-client.js'
 import { LineSocket } from './line-socket.js'
 
 /** Own messages that stay at hand after they were acknowledged: a server may have lost the last of them. */
@@ -32,15 +33,13 @@ interface Session {
   readonly publisher: PublisherId
 }
 
-export class IndependentClient extends ClientProcess<Observers> {
+export class IndependentClient extends DiallingClient<Observers> {
   /** Messages that went nowhere yet, or are not acknowledged, by number. */
   readonly #own = new Map<number, string>()
   readonly #unacknowledgedSinceMs = new Map<number, number>()
   #acknowledged = 0
   #session: Session | undefined
   #lineage: Lineage = []
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
   #heardMs = 0
   #known: readonly string[] = []
   #attempt = 0
@@ -59,40 +58,26 @@ export class IndependentClient extends ClientProcess<Observers> {
     return this.published - this.#acknowledged
   }
 
-  protected override get socket(): LineSocket | undefined {
-    return this.#socket
-  }
-
   override choose(does: 'subscribe' | 'unsubscribe', filter: string): void {
     if (does === 'subscribe') this.chosen.add(filter)
     else this.chosen.delete(filter)
     // During a login it waits at the server until that is over.
-    if (this.#socket === undefined) return
+    if (this.socket === undefined) return
     this.#say({ command: does === 'subscribe' ? 'SUBSCRIBE' : 'UNSUBSCRIBE', filters: [filter] })
-    this.#socket.flush()
-  }
-
-  protected override begin(): void {
-    this.#connect()
-  }
-
-  protected override end(): void {
-    this.#cancelDialling?.()
-    this.#socket?.connection.crashFrom('dialler')
-    this.#socket = undefined
+    this.socket.flush()
   }
 
   protected override say(n: number, text: string): void {
     this.#own.set(n, text)
     this.#unacknowledgedSinceMs.set(n, this.parts.queue.nowMs)
     if (this.isLoggedIn) this.#send(n)
-    this.#socket?.flush()
+    this.socket?.flush()
   }
 
-  #connect(): void {
+  protected override connect(): void {
     const endpoint = this.#nextEndpoint()
     const life = ++this.#life
-    this.#cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
+    this.cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
       opened: (connection) => this.#opened(connection, endpoint, life),
       failed: () => this.#connectLater(life),
     })
@@ -107,9 +92,7 @@ export class IndependentClient extends ClientProcess<Observers> {
   #connectLater(life: number): void {
     if (life !== this.#life) return
     this.#life++
-    this.parts.queue.after(this.parts.random.between(0.5, 1.5) * retryMs, () => {
-      if (this.isAlive && this.#socket === undefined) this.#connect()
-    })
+    this.reconnectAfter(retryMs)
   }
 
   #opened(connection: Connection, endpoint: string, life: number): ConnectionEnd {
@@ -121,7 +104,7 @@ export class IndependentClient extends ClientProcess<Observers> {
         if (life === this.#life) this.#lost()
       },
     })
-    this.#socket = socket
+    this.socket = socket
     this.#heardMs = this.parts.queue.nowMs
     const resume = this.#session && {
       session: this.#session.token,
@@ -144,7 +127,7 @@ export class IndependentClient extends ClientProcess<Observers> {
       holder: this.options.name,
       ...(resume === undefined ? {} : { resume }),
     })
-    this.#socket.flush()
+    this.socket.flush()
     this.#watch(life)
     return socket
   }
@@ -157,18 +140,18 @@ export class IndependentClient extends ClientProcess<Observers> {
       let oldest = nowMs
       for (const sinceMs of this.#unacknowledgedSinceMs.values()) oldest = Math.min(oldest, sinceMs)
       if (nowMs - this.#heardMs > silenceLimitMs || (this.isLoggedIn && nowMs - oldest > ackWaitMs)) {
-        this.#socket?.close()
+        this.socket?.close()
         this.#lost()
         return
       }
       if (this.isLoggedIn) this.#say({ command: 'PING' })
-      this.#socket?.flush()
+      this.socket?.flush()
       this.#watch(life)
     })
   }
 
   #lost(): void {
-    this.#socket = undefined
+    this.socket = undefined
     this.endpoint = undefined
     for (const n of this.#unacknowledgedSinceMs.keys())
       this.#unacknowledgedSinceMs.set(n, this.parts.queue.nowMs)
@@ -262,7 +245,7 @@ export class IndependentClient extends ClientProcess<Observers> {
     this.parts.observers.clientLoggedIn(this)
     if (expect > this.published + 1) this.complain(`expect ${expect} is beyond our own ${this.published}`)
     for (let n = expect; n <= this.published; n++) this.#send(n)
-    this.#socket?.flush()
+    this.socket?.flush()
   }
 
   #received(message: Extract<ServerCommand, { command: 'ACTIVITY_BROADCAST' }>): void {
@@ -309,7 +292,7 @@ export class IndependentClient extends ClientProcess<Observers> {
   }
 
   #say(command: ClientCommand): void {
-    this.#socket?.writeLine(JSON.stringify(command))
+    this.socket?.writeLine(JSON.stringify(command))
     this.parts.observers.clientSays(this, command)
   }
 }

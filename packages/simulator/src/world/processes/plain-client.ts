@@ -5,7 +5,8 @@
 import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { AccountHolder } from './account-holder.js'
-import { ClientProcess, type ClientWatch } from './client-process.js'
+import type { ClientProcess, ClientWatch } from './client-process.js'
+import { DiallingClient } from './dialling-client.js'
 import { LineSocket } from './line-socket.js'
 
 const retryMs = 200
@@ -18,12 +19,10 @@ export interface PlainClientWatch extends ClientWatch {
   accountLost(client: AccountHolder, info: string): void
 }
 
-export class PlainClient extends ClientProcess<PlainClientWatch> {
+export class PlainClient extends DiallingClient<PlainClientWatch> {
   /** Counts its connections: what a plain client is promised holds within one. */
   life = 0
   account: 'none' | 'wanted' | 'assumed' | 'owned' | 'lost' = 'none'
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
   #attempt = 0
   /** A connection ended before REGISTER was answered. */
   #triedToRegister = false
@@ -50,57 +49,45 @@ export class PlainClient extends ClientProcess<PlainClientWatch> {
     return this.isLoggedIn
   }
 
-  protected override get socket(): LineSocket | undefined {
-    return this.#socket
-  }
-
   protected override begin(): void {
     if (this.options.username !== undefined) this.account = 'wanted'
-    this.#connect()
-  }
-
-  protected override end(): void {
-    this.#cancelDialling?.()
-    this.#socket?.connection.crashFrom('dialler')
-    this.#socket = undefined
+    this.connect()
   }
 
   protected override say(n: number): void {
     this.#say({ command: 'ACTIVITY_MESSAGE', activity: { text: `${this.voice} says ${n}` } })
   }
 
-  #connect(): void {
+  protected override connect(): void {
     const { servers } = this.options
     const endpoint = this.#redirect ?? servers[this.#attempt++ % servers.length]!
     this.#redirect = undefined
-    this.#cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
+    this.cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
       opened: (connection) => this.#opened(connection, endpoint),
       failed: () => this.#connectLater(),
     })
   }
 
   #connectLater(): void {
-    this.#socket = undefined
+    this.socket = undefined
     this.endpoint = undefined
     if (this.account === 'lost') return
-    this.parts.queue.after(this.parts.random.between(0.5, 1.5) * retryMs, () => {
-      if (this.isAlive && this.#socket === undefined) this.#connect()
-    })
+    this.reconnectAfter(retryMs)
   }
 
   #opened(connection: Connection, endpoint: string): ConnectionEnd {
     this.life++
     const socket: LineSocket = new LineSocket(connection, 'dialler', this.parts.platform, {
       line: (text) => {
-        if (this.#socket === socket) this.#heard(JSON.parse(text) as ServerCommand, endpoint)
+        if (this.socket === socket) this.#heard(JSON.parse(text) as ServerCommand, endpoint)
       },
       closed: () => {
-        if (this.#socket !== socket) return
+        if (this.socket !== socket) return
         if (this.account === 'wanted') this.#triedToRegister = true
         this.#connectLater()
       },
     })
-    this.#socket = socket
+    this.socket = socket
     if (this.account === 'wanted') this.#register()
     else this.#logIn()
     return socket
@@ -137,7 +124,7 @@ export class PlainClient extends ClientProcess<PlainClientWatch> {
         return this.#logIn()
       case 'REDIRECT':
         this.#redirect = `${message.hostname}:${message.port}`
-        this.#socket?.close()
+        this.socket?.close()
         return this.#connectLater()
       case 'REGISTER_FAILED':
       case 'LOGIN_FAILED':
@@ -166,7 +153,7 @@ export class PlainClient extends ClientProcess<PlainClientWatch> {
   }
 
   #say(command: unknown): void {
-    this.#socket?.writeLine(JSON.stringify(command))
-    this.#socket?.flush()
+    this.socket?.writeLine(JSON.stringify(command))
+    this.socket?.flush()
   }
 }

@@ -15,7 +15,8 @@ import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
 import type { WorldParts } from '../world-parts.js'
 import type { Account } from './account.js'
-import { ClientProcess, type ClientProcessOptions } from './client-process.js'
+import type { ClientProcessOptions } from './client-process.js'
+import { DiallingClient } from './dialling-client.js'
 import { LineSocket } from './line-socket.js'
 
 const retryMs = 150
@@ -31,7 +32,7 @@ export interface Had {
   readonly index: LogIndex
 }
 
-export class VisitClient extends ClientProcess<Observers> {
+export class VisitClient extends DiallingClient<Observers> {
   readonly account: Account
   readonly isCareful: boolean
   /** Careful: everything that it has got, and where that stood then, over all its connections. */
@@ -47,8 +48,6 @@ export class VisitClient extends ClientProcess<Observers> {
   endedAtMs: number | undefined
   /** When it was last without a server that had let it in. */
   lostAtMs: number | undefined
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
   #attempt = 0
   #life = 0
   #heardMs = 0
@@ -87,8 +86,8 @@ export class VisitClient extends ClientProcess<Observers> {
     if (this.isCareful && this.#unconfirmed > 0) this.#confirm()
     this.hasLoggedOut = true
     this.#say({ command: 'LOGOUT' })
-    this.#socket?.close()
-    this.#socket = undefined
+    this.socket?.close()
+    this.socket = undefined
     this.crash()
   }
 
@@ -97,31 +96,21 @@ export class VisitClient extends ClientProcess<Observers> {
     super.crash()
   }
 
-  protected override get socket(): LineSocket | undefined {
-    return this.#socket
-  }
-
-  protected override begin(): void {
-    this.#connect()
-  }
-
   protected override end(): void {
     this.#life++
-    this.#cancelDialling?.()
-    this.#socket?.connection.crashFrom('dialler')
-    this.#socket = undefined
+    super.end()
   }
 
   protected override say(): void {
     // Users only listen: other clients publish enough.
   }
 
-  #connect(): void {
+  protected override connect(): void {
     const { servers } = this.options
     const endpoint = this.#redirect ?? servers[this.#attempt++ % servers.length]!
     this.#redirect = undefined
     const life = ++this.#life
-    this.#cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
+    this.cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
       opened: (connection) => this.#opened(connection, endpoint, life),
       failed: () => this.#connectLater(life),
     })
@@ -130,12 +119,10 @@ export class VisitClient extends ClientProcess<Observers> {
   #connectLater(life: number): void {
     if (life !== this.#life) return
     this.#life++
-    this.#socket = undefined
+    this.socket = undefined
     if (this.isLoggedIn) this.lostAtMs = this.parts.queue.nowMs
     this.endpoint = undefined
-    this.parts.queue.after(this.parts.random.between(0.5, 1.5) * retryMs, () => {
-      if (this.isAlive && this.#socket === undefined) this.#connect()
-    })
+    this.reconnectAfter(retryMs)
   }
 
   #opened(connection: Connection, endpoint: string, life: number): ConnectionEnd {
@@ -149,7 +136,7 @@ export class VisitClient extends ClientProcess<Observers> {
         this.#connectLater(life)
       },
     })
-    this.#socket = socket
+    this.socket = socket
     this.#heardMs = this.parts.queue.nowMs
     if (this.account.state === 'owned') this.#logIn()
     else this.#say({ command: 'REGISTER', ...this.#credentials() })
@@ -162,7 +149,7 @@ export class VisitClient extends ClientProcess<Observers> {
     this.parts.queue.after(pingEveryMs, () => {
       if (life !== this.#life || !this.isAlive) return
       if (this.isLoggedIn && this.parts.queue.nowMs - this.#heardMs > silenceLimitMs) {
-        this.#socket?.close()
+        this.socket?.close()
         return this.#connectLater(life)
       }
       if (this.isLoggedIn) this.#say({ command: 'PING' })
@@ -232,7 +219,7 @@ export class VisitClient extends ClientProcess<Observers> {
         return
       case 'REDIRECT':
         this.#redirect = `${message.hostname}:${message.port}`
-        this.#socket?.close()
+        this.socket?.close()
         return this.#connectLater(this.#life)
       case 'REGISTER_FAILED':
       case 'LOGIN_FAILED':
@@ -309,7 +296,7 @@ export class VisitClient extends ClientProcess<Observers> {
 
   #say(command: object): void {
     this.parts.observers.clientSays(this, command as ClientCommand)
-    this.#socket?.writeLine(JSON.stringify(command))
-    this.#socket?.flush()
+    this.socket?.writeLine(JSON.stringify(command))
+    this.socket?.flush()
   }
 }
