@@ -1,7 +1,4 @@
-/**
- * What a disk holds after a change, in plain words: the meaning of `StoreChange`, for simulated disks and as the model
- * that a real store is tested against.
- */
+/** The reference model of `StoreChange`, used by simulated disks and to test the real store. */
 import type { LogEntry, LogIndex, LogRun, PublisherMark } from '@jwp/protocol'
 import { entriesIn, logRuns, maxRememberedOthers, RunTable, type EntryRun } from '@jwp/protocol'
 import type { StoredTable } from './broker/projection.js'
@@ -23,7 +20,7 @@ export const nothingStored: StoredState = {
   cursors: [],
 }
 
-/** Changes come in the order of their numbers, none left out. */
+/** Changes must be applied in sequence, without gaps. */
 export function applyChange(state: StoredState, change: StoreChange): StoredState {
   const { base, runs } = logAfter(state, change)
   const oldestLevel = change.oldestLevel ?? state.oldestLevel
@@ -44,10 +41,10 @@ function logAfter(state: StoredState, change: StoreChange): { base: StoredBase; 
   if (change.cutTo !== undefined) entries = entries.slice(0, Math.max(0, change.cutTo - base.index))
   const { append, drop } = change
   // Entries that were dropped before they could be written leave a gap, which the new base covers.
-  const places = new Map<LogIndex, LogEntry>(entries.map((entry, k) => [base.index + 1 + k, entry]))
-  entriesIn(append?.runs ?? []).forEach((entry, k) => places.set(append!.from + k, entry))
+  const byIndex = new Map<LogIndex, LogEntry>(entries.map((entry, k) => [base.index + 1 + k, entry]))
+  entriesIn(append?.runs ?? []).forEach((entry, k) => byIndex.set(append!.from + k, entry))
   if (drop !== undefined) base = baseAfter(base, drop)
-  const kept = [...places].filter(([index]) => index > base.index).sort(([a], [b]) => a - b)
+  const kept = [...byIndex].filter(([index]) => index > base.index).sort(([a], [b]) => a - b)
   return { base, runs: logRuns(kept.map(([, entry]) => entry)) }
 }
 

@@ -1,4 +1,4 @@
-/** The earlier of two deadlines, undefined if there is none. No list is made: each turn asks this dozens of times. */
+/** Avoids allocating an array, since each turn calls it dozens of times. */
 export function earliest(one: number | undefined, other: number | undefined): number | undefined {
   return one === undefined || (other !== undefined && other < one) ? other : one
 }

@@ -1,12 +1,7 @@
-/** For comparing secrets and what proves them. */
-
-/**
- * Looks at every character of what was given, whatever the first ones are and however long the expected text is: the
- * time that it takes reveals nothing that the caller does not know.
- */
+/** For comparing secrets. The running time depends only on the length of `given`. */
 export function equalInConstantTime(given: string, expected: string): boolean {
   let difference = given.length ^ expected.length
-  // Beyond the end there is NaN, which counts as 0 here; the lengths differ then.
+  // Past the end, `charCodeAt` gives NaN, which acts as 0; the lengths already differ then.
   for (let i = 0; i < given.length; i++) difference |= given.charCodeAt(i) ^ expected.charCodeAt(i)
   return difference === 0
 }

@@ -1,8 +1,8 @@
-/** An event among the fields that its teller adds: the same names in the log, in `jwp events` and in `$sys/events`. */
+/** Event field names, shared by the server log, `jwp events` and `$sys/events`. */
 
 /**
- * Fields that whoever tells of something writes itself. A detail of the same name would replace them (a line appeared
- * under the name of the server that it was about), or be appended to the text.
+ * Fields that the logger sets itself. An event field of the same name would overwrite them or be appended to the
+ * message.
  */
 const ownFields = new Set(['server', 'level', 'message', 'timestamp', 'stack', 'splat'])
 

@@ -1,4 +1,4 @@
-/** The core of a server: pure, replayable, the same under TCP and in the simulator. */
+/** The server core: pure and replayable, shared by the real server and the simulator. */
 export type { BackupMessage } from './replication/backup/backup-messages.js'
 export { restoredState } from './replication/backup/restored-state.js'
 export { valuesIn } from './protocols/http/address-query.js'

@@ -13,7 +13,7 @@ import { Turn } from './turn.js'
 export type Layers = ReturnType<typeof createLayers>
 
 export function createLayers(given: ServerOptions, platform: Platform) {
-  // What was restored lives in the log after this, and must be able to leave memory with it.
+  // Omit the restored state from the options, so that it is freed when the log drops it.
   const limitsInForce = new LimitsInForce(given.disk === undefined ? given : { ...given, disk: {} })
   const shared: Shared = createShared(limitsInForce.options, platform, (event) =>
     broker.parts.eventsTopic.noted(event),

@@ -1,4 +1,4 @@
-/** A whole server without its sockets: hands each input to the piece that it concerns. Nothing is decided here. */
+/** A server without I/O. It only dispatches each input to its component. */
 import type {
   AuditRow,
   EntryRun,
@@ -26,184 +26,190 @@ import { createLayers, type Layers } from './layers.js'
 import { JsonLines } from './protocols/json-lines/json-lines.js'
 
 export class ServerCore implements Machine<ServerInput, ServerEffect> {
-  readonly #pieces: Layers
+  readonly #components: Layers
   readonly #jsonLines: JsonLines
-  /** When we had asked to be woken: were we asleep? */
-  #promisedMs: number | undefined
-  /** As of the end of the last turn; to look for it costs more than most inputs. */
+  /** The requested wake-up time, used to detect stalls. */
+  #wakeUpMs: number | undefined
+  /** Cached, since computing it costs more than most inputs. */
   #deadlineMs: number | undefined
   #deadlineIsKnown = false
 
   constructor(options: ServerOptions, platform: Platform) {
-    this.#pieces = createLayers(options, platform)
-    this.#jsonLines = new JsonLines(this.#pieces.clients, this.#pieces.news, platform)
+    this.#components = createLayers(options, platform)
+    this.#jsonLines = new JsonLines(this.#components.clients, this.#components.news, platform)
   }
 
   handle(input: ServerInput, nowMs: number): readonly ServerEffect[] {
-    const { time, news, liveness, outbox } = this.#pieces
+    const { time, news, liveness, outbox } = this.#components
     time.nowMs = nowMs
     noteInput(news, input)
-    liveness.wake(this.#promisedMs)
+    liveness.wake(this.#wakeUpMs)
     this.#deadlineIsKnown = false
     this.#dispatch(input)
-    if (input.type === 'turn-ended') this.#promisedMs = this.nextDeadlineMs()
-    // A deadline that has passed already asks for a tick at once, and is met when it comes.
-    if (this.#promisedMs !== undefined) this.#promisedMs = Math.max(this.#promisedMs, nowMs)
+    if (input.type === 'turn-ended') this.#wakeUpMs = this.nextDeadlineMs()
+    // An overdue deadline requests an immediate tick, which must not count as a stall.
+    if (this.#wakeUpMs !== undefined) this.#wakeUpMs = Math.max(this.#wakeUpMs, nowMs)
     return outbox.take()
   }
 
   nextDeadlineMs(): number | undefined {
-    if (!this.#deadlineIsKnown) this.#deadlineMs = this.#pieces.turn.nextDeadlineMs()
+    if (!this.#deadlineIsKnown) this.#deadlineMs = this.#components.turn.nextDeadlineMs()
     this.#deadlineIsKnown = true
     return this.#deadlineMs
   }
 
   status(): ServerStatus {
-    return statusOf(this.#pieces)
+    return statusOf(this.#components)
   }
 
   figures(): ServerFigures {
-    return figuresOf(this.#pieces)
+    return figuresOf(this.#components)
   }
 
   get drainProgress(): DrainProgress {
-    return this.#pieces.draining.progress
+    return this.#components.draining.progress
   }
 
   /** For `jwp users`. */
   get users(): Pick<Users, 'find' | 'here' | 'names'> {
-    return this.#pieces.users
+    return this.#components.users
   }
 
-  /** What operators have changed, as of what is applied. */
+  /** As of the applied index. */
   auditTrail(): readonly AuditRow[] {
-    const { auditTrail, commit } = this.#pieces
+    const { auditTrail, commit } = this.#components
     return auditTrail.rowsAt(commit.applied)
   }
 
-  /** @param after where in the log the last question ended */
+  /** @param after the log index at which the previous query ended */
   loadReport(after: LogIndex): LoadReport {
-    return loadReportOf(this.#pieces, after)
+    return loadReportOf(this.#components, after)
   }
 
-  /** What a reader has seen that was given this place: of the log as it is now. */
+  /** The current log's lineage up to a subscriber's position. */
   lineageTo({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): Lineage {
-    const { log } = this.#pieces
+    const { log } = this.#components
     return log.lineageUpTo(log.lastOf(epoch, index) ?? 0)
   }
 
   /** The log may still grow to include this position. */
   isBehind({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
-    const { log, role } = this.#pieces
+    const { log, role } = this.#components
     return !role.isRoot && index > 0 && log.lastOf(epoch, index) !== index
   }
 
   hasPublisher(publisher: PublisherId): boolean {
-    return this.#pieces.messageNumbers.hasPublisher(publisher)
+    return this.#components.messageNumbers.hasPublisher(publisher)
   }
 
-  /** All that is in the log, as of now. */
+  /** A backup of the current log. */
   backup(): Iterable<BackupMessage> {
-    return backupMessages(this.#pieces)
+    return backupMessages(this.#components)
   }
 
   inspect(): Inspection {
-    return inspectionOf(this.#pieces, this.#pieces.turn.timed)
+    return inspectionOf(this.#components, this.#components.turn.timed)
   }
 
   #dispatch(input: ServerInput): void {
-    const pieces = this.#pieces
+    const components = this.#components
     switch (input.type) {
       case 'start':
-        return pieces.start.begin()
+        return components.start.begin()
       case 'tick':
-        return pieces.turn.tick()
+        return components.turn.tick()
       case 'turn-ended':
-        return pieces.turn.end()
+        return components.turn.end()
       case 'link-accepted':
-        return pieces.links.accepted(input.link, input.remoteHost)
+        return components.links.accepted(input.link, input.remoteHost)
       case 'link-connected':
-        return pieces.search.connected(input.link)
+        return components.search.connected(input.link)
       case 'link-opened':
-        return pieces.linkRouter.opened(input.link, input.roundTripMs)
+        return components.linkRouter.opened(input.link, input.roundTripMs)
       case 'link-failed':
-        return pieces.linkRouter.failed(input.link, input.why, input.info)
+        return components.linkRouter.failed(input.link, input.why, input.info)
       case 'link-closed':
-        return pieces.linkRouter.closed(input.link, input.info)
+        return components.linkRouter.closed(input.link, input.info)
       case 'link-message':
-        return pieces.linkRouter.message(input.link, input.message)
+        return components.linkRouter.message(input.link, input.message)
       case 'link-progress':
-        return pieces.linkRouter.progressed(input.link)
+        return components.linkRouter.progressed(input.link)
       case 'link-blocked':
-        return pieces.linkRouter.blocked(input.link, true)
+        return components.linkRouter.blocked(input.link, true)
       case 'link-drained':
-        return pieces.linkRouter.blocked(input.link, false)
+        return components.linkRouter.blocked(input.link, false)
       case 'calendar':
-        // The machine may have slept: what others have granted or answered is older than our watch shows.
-        for (const piece of [pieces.sequencer, pieces.balance, pieces.capacity, pieces.draining])
-          piece.calendarMoved()
-        return pieces.calendar.shows(input.unixMs)
+        // The machine may have slept, so grants and answers may be older than the monotonic clock suggests.
+        for (const component of [
+          components.sequencer,
+          components.balance,
+          components.capacity,
+          components.draining,
+        ])
+          component.calendarMoved()
+        return components.calendar.shows(input.unixMs)
       case 'clock-granted':
-        return pieces.sequencer.granted(input)
+        return components.sequencer.granted(input)
       case 'clock-refused':
-        return pieces.sequencer.refused(input)
+        return components.sequencer.refused(input)
       case 'clock-elsewhere':
-        return pieces.sequencer.elsewhere(input)
+        return components.sequencer.elsewhere(input)
       case 'client-opened':
-        if (pieces.role.isLeaving) return pieces.outbox.push({ type: 'close-client', client: input.client })
+        if (components.role.isLeaving)
+          return components.outbox.push({ type: 'close-client', client: input.client })
         return this.#jsonLines.opened(input)
       case 'client-line':
         return this.#jsonLines.line(input)
       case 'client-command':
-        return pieces.clients.receive(input.client, input.command, valid<Command>)
+        return components.clients.receive(input.client, input.command, valid<Command>)
       case 'client-activities':
         return this.#jsonLines.activities(input)
       case 'client-garbled':
-        return pieces.clients.reject(input.client, input.info)
+        return components.clients.reject(input.client, input.info)
       case 'client-closed':
-        return pieces.clients.closed(input.client, input.isReset)
+        return components.clients.closed(input.client, input.isReset)
       case 'client-ended':
-        return pieces.clients.ended(input.client)
+        return components.clients.ended(input.client)
       case 'record-publisher':
-        return pieces.messageNumbers.recordPublisher(input.publisher)
+        return components.messageNumbers.recordPublisher(input.publisher)
       case 'client-blocked':
-        return pieces.streams.blocked(input.client)
+        return components.streams.blocked(input.client)
       case 'client-drained':
-        pieces.streams.drained(input.client)
-        pieces.clients.drained(input.client)
-        return pieces.serverList.drained(input.client)
+        components.streams.drained(input.client)
+        components.clients.drained(input.client)
+        return components.serverList.drained(input.client)
       case 'secret-hashed':
       case 'secret-checked':
       case 'accounts-answered':
       case 'job-failed':
-        return pieces.jobs.finished(input)
+        return components.jobs.finished(input)
       case 'start-failed':
-        return pieces.provisioning.failed(input)
+        return components.provisioning.failed(input)
       case 'stored':
-        return pieces.persistence.stored(input.number)
+        return components.persistence.stored(input.number)
       case 'store-failed':
-        return pieces.persistence.failed(input.info)
+        return components.persistence.failed(input.info)
       case 'change-access':
-        return pieces.accessChanges.make(input.request, input.change)
+        return components.accessChanges.make(input.request, input.change)
       case 'drain':
-        return pieces.draining.set(input.request, input.isOn)
+        return components.draining.set(input.request, input.isOn)
       case 'trace':
-        return pieces.tracing.begin(input.trace, input.wish)
+        return components.tracing.begin(input.trace, input.wish)
       case 'end-trace':
-        return pieces.tracing.end(input.trace)
+        return components.tracing.end(input.trace)
       case 'raise-level':
-        return pieces.levelChanges.make(input.request, { level: input.level, by: input.by })
+        return components.levelChanges.make(input.request, { level: input.level, by: input.by })
       case 'change-account':
-        return pieces.accountChanges.make(input.request, input.change)
+        return components.accountChanges.make(input.request, input.change)
       case 'limits':
-        return pieces.limitsInForce.change(input.limits)
+        return components.limitsInForce.change(input.limits)
       case 'leave':
-        return pieces.leaving.begin()
+        return components.leaving.begin()
     }
   }
 }
 
-/** What an input brings at least. The pieces that it concerns may find that it is more. */
+/** The minimum classification of an input; components may raise it. */
 function noteInput(news: TurnNews, input: ServerInput): void {
   switch (input.type) {
     case 'tick':

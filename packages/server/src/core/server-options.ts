@@ -1,6 +1,6 @@
 /**
- * Every option of a server that is a plain value. An entry here is all that an option needs: flag, variable, `--help`,
- * docs, checks and what the core is told are made from it (CONTRIBUTING.md, "Adding an option").
+ * All plain-valued server options. Flags, environment variables, `--help`, docs, validation and core options are
+ * generated from these entries (CONTRIBUTING.md, "Adding an option").
  */
 import {
   addressRange,
@@ -39,7 +39,7 @@ const groups = {
   growth: 'growth',
 } as const
 
-/** What belongs to one server: `jwp up` gives each of its servers its own. */
+/** Per-server options: `jwp up` sets them separately for each server. */
 export const ownServerOptions = defineOptions({
   listenPort: {
     flag: 'lp',
@@ -112,7 +112,7 @@ export const ownServerOptions = defineOptions({
   },
 })
 
-/** What all servers of a network are told alike: `jwp up` hands it on to each. */
+/** Cluster-wide options: `jwp up` passes them to every server. */
 export const sharedServerOptions = defineOptions({
   timeBeforeReconnectMs: {
     flag: 'time_before_reconnect',
@@ -434,7 +434,7 @@ export const sharedServerOptions = defineOptions({
     group: groups.accounts,
     help: 'Token claim that holds the user name, such as preferred_username',
   },
-  // No variable: a server that starts another one sets one of that name for a command, to be passed on as a flag.
+  // No environment variable: autoscaling sets one of that name for its command, to be passed on as a flag.
   maxClients: {
     flag: 'max-clients',
     kind: count('clients'),
@@ -450,13 +450,13 @@ export const sharedServerOptions = defineOptions({
 const { maxConnections, maxConnectionsPerAddress, maxRate, maxClients, maxChildren } = sharedServerOptions
 const { retentionMs, retentionBytes } = sharedServerOptions
 
-/** Limits that may change while a server runs (`--limits-file`). All other options hold from one start to the next. */
+/** Limits that can change at runtime (`--limits-file`). All other options need a restart. */
 export const liveOptions = {
   ...{ maxConnections, maxConnectionsPerAddress, maxRate, maxClients },
   ...{ maxChildren, retentionMs, retentionBytes },
 } as const
 
-/** As `remote`: the server to join. */
+/** Grouped as `remote`: the server to join. */
 export const remoteOptions = defineOptions({
   port: {
     flag: 'rp',
@@ -489,7 +489,7 @@ export const remoteOptions = defineOptions({
   },
 })
 
-/** As `data`: they make sense together only. */
+/** Grouped as `data`. */
 export const dataOptions = defineOptions({
   path: {
     flag: 'data',
@@ -516,7 +516,7 @@ export const dataOptions = defineOptions({
   },
 })
 
-/** As `autoscale`: they make sense together only. */
+/** Grouped as `autoscale`. */
 export const autoscaleOptions = defineOptions({
   maxServers: {
     flag: 'autoscale-max',
@@ -553,5 +553,5 @@ export const serverOptions = { ...ownServerOptions, ...sharedServerOptions } as 
 
 export type ServerOptionValues = typeof serverOptions
 
-/** For flags of the command line that stand among these. */
+/** Help groups, for CLI flags that are listed with these options. */
 export const serverOptionGroups = groups

@@ -1,4 +1,4 @@
-/** What every layer of one server is built on. */
+/** Dependencies shared by all layers of a server. */
 import { Random, serverId, type Platform } from '@jwp/protocol'
 import type { ServerEvent } from './effects.js'
 import type { ServerOptions } from './options.js'

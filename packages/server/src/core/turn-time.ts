@@ -1,4 +1,4 @@
-/** The time of the input that is being handled, in milliseconds of a clock that only goes forward. */
+/** The time of the current input, in milliseconds on a monotonic clock. */
 export interface TurnTime {
   readonly nowMs: number
 }

@@ -158,8 +158,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a user who is not known here is denied before any server is asked',
     file: 'server/dist/core/broker/accounts/authentication.js',
-    from: 'this.#checkHeard(asked, heard);\n        else\n            this.#inquire(asked);',
-    to: 'this.#checkHeard(asked, heard);\n        else\n            asked.wrong("is not registered");',
+    from: 'this.#checkProvisional(asked, cached);\n        else\n            this.#inquire(asked);',
+    to: 'this.#checkProvisional(asked, cached);\n        else\n            asked.wrong("is not registered");',
     in: 'who-logs-in-where-the-log-lags.json',
   },
   {
@@ -249,7 +249,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a second connection to a server begins with what comes',
     file: 'server/dist/core/broker/presence/presence-tracker.js',
-    from: 'Math.max(connection[2], durableCursors.isPending(recipient) ? 0 : this.#hadHere(recipient))',
+    from: 'Math.max(connection[2], durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient))',
     to: 'row.connections.length > 1 ? index : connection[2]',
     in: 'people',
   },
@@ -522,7 +522,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'a server that is being drained keeps its clients',
     file: 'server/dist/core/broker/placement/draining.js',
-    from: 'redirect(this.#needs, client, places[at]);',
+    from: 'redirect(this.#needs, client, slots[at]);',
     to: '{}',
     in: 'processes',
   },

@@ -44,7 +44,10 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
   readonly cursors: Pick<SessionCursors, 'confirmed'>
 }
 
-/** Called when the input has its turn, since the login before it decides the features. @throws InvalidCommand */
+/**
+ * Called just before the input runs, since an earlier login decides the features.
+ * @throws InvalidCommand
+ */
 export type Decoder<Input> = (input: Input, features: ReadonlySet<Feature>) => Command
 
 export class Clients {
@@ -99,7 +102,7 @@ export class Clients {
     if (client !== undefined) this.#invalid(client, info)
   }
 
-  /** A client that sends no more is as good as gone: it does not count as load. */
+  /** A half-closed client does not count as load. */
   ended(client: ClientId): void {
     const state = this.#needs.sessions.get(client)
     if (state === undefined) return
@@ -107,7 +110,7 @@ export class Clients {
     this.#needs.capacity.ended(state)
   }
 
-  /** It reads again: what it asks is answered again. */
+  /** Resumes reading from a client whose send buffer has drained. */
   drained(client: ClientId): void {
     const { sessions, readFlow } = this.#needs
     const state = sessions.get(client)
@@ -163,7 +166,7 @@ export class Clients {
       case 'pong':
         return
       case 'logout':
-        // The client ends the connection itself: it does not want what it has not read.
+        // The client is closing the connection itself, so it does not want unread output.
         return needs.sessions.close(client, { isEnding: false })
       case 'impersonate':
         return this.#deny(client, 'AUTHENTICATE is for servers, which speak net-ipc: log in with LOGIN')
@@ -196,7 +199,7 @@ export class Clients {
     this.#needs.sessions.close(client)
   }
 
-  /** It asks for what only servers may ask, in whatever shape. */
+  /** Rejects a command that only servers may send. */
   #deny(client: ClientState, info: string): void {
     this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info, code: 'forbidden' })
     this.#needs.sessions.close(client)

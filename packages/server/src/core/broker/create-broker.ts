@@ -271,7 +271,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     readFlow,
   })
   const users = new Users({ ...base, streams })
-  /** How far a client had been served is asked for before its stream is gone. */
+  /** The tracker must read a client's offset before its stream is removed. */
   const sessionListeners: readonly SessionListener[] = [
     serverList,
     tracker,
@@ -286,7 +286,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     acknowledgements,
     ownRules,
     loginEnds,
-    // Deliveries end connections, too.
+    // Delivery can close connections too, which requires a full turn.
     { clientLeft: () => news.note() },
   ]
 
@@ -365,7 +365,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       provisioning,
       idleEnd,
     ],
-    /** Those whose deadlines a turn with nothing but messages can move. */
+    /** Components whose deadlines a traffic-only turn can change. */
     timedByTraffic: [tracker, fanOut],
     /** What the server's inputs, turns and status need. */
     parts: {

@@ -1,6 +1,6 @@
 /**
- * The steps at the end of a turn that are about who is where, and not about messages. They are left out of a turn that has
- * only brought traffic, unless one of them waits for the log.
+ * End-of-turn steps for membership and placement. Skipped in traffic-only turns, unless one of them is waiting for the
+ * log.
  */
 import type { EventsTopic } from './publishing/events-topic.js'
 import type { ServerList } from './sessions/server-list.js'
@@ -35,17 +35,17 @@ export class Housekeeping {
     this.#needs = needs
   }
 
-  /** What may publish, so that it travels with this turn's entries. */
+  /** Steps that may publish, so that their entries leave in this turn. */
   beforeTraffic(): void {
     const { provisioning, capacity, takeovers, eventsTopic } = this.#needs
-    // First: a client that gets a place now may speak at once, and a started server may have brought that place.
+    // First, since a new server may provide slots and an admitted client may publish at once.
     provisioning.advance()
     capacity.advance()
     takeovers.flush()
     eventsTopic.flush()
   }
 
-  /** After all that was applied has been written: only then does no client miss anything by a move. */
+  /** Runs after delivery, so that a moved client misses nothing. */
   afterTraffic(): void {
     const { serverList, balance, draining, loads, sweep, idleEnd } = this.#needs
     serverList.advance()
@@ -61,7 +61,7 @@ export class Housekeeping {
     return this.#needs.takeovers.hasNews || this.#needs.eventsTopic.hasMore
   }
 
-  /** None of them has anything to do before news comes, or its deadline. */
+  /** No step has work before the next state change or deadline. */
   get areAtRest(): boolean {
     const { role, loads, capacity, balance, idleEnd } = this.#needs
     if (role.isOrphan || role.isLeaving || role.isDraining || this.hasMore) return false

@@ -1,13 +1,13 @@
-/** What somebody else is asked, who keeps the accounts, and what he may answer. */
+/** A request to the external authentication provider, and its response. */
 import type { SessionRule } from '@jwp/protocol'
 
 export interface AccountQuestion {
-  /** As the client says; undefined: the token tells. */
+  /** As given by the client; undefined: taken from the token. */
   readonly username: string | undefined
   readonly secret: string | undefined
-  /** In place of a secret. */
+  /** Replaces the password. */
   readonly token: string | undefined
-  /** Where the client is; an IPv6 address as its network. Undefined: not known. */
+  /** The client's address (for IPv6, its network), if known. */
   readonly address: string | undefined
 }
 
@@ -15,12 +15,12 @@ export type AccountAnswer =
   | {
       readonly ok: true
       readonly username: string
-      /** They hold for this session alone, beside those of the network. */
+      /** ACL rules for this session only, in addition to the cluster's. */
       readonly rules: readonly SessionRule[]
-      /** The login ends then, if it is not repeated. Undefined: it does not end by itself. */
+      /** The login expires after this long unless renewed. Undefined: never. */
       readonly validMs: number | undefined
       /** The last part of `validMs` is tolerance for clock skew: clients renew before it. Default: none. */
       readonly graceMs?: number
     }
-  /** `info`: why not, for the client. */
+  /** `info` is the reason shown to the client. */
   | { readonly ok: false; readonly info: string; readonly code?: 'bad-token' }

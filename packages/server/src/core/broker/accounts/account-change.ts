@@ -1,4 +1,4 @@
-/** What an operator wants changed of an account. */
+/** An operator's change to an account. */
 export type AccountChange = {
   readonly username: string
   /** The operator. */

@@ -1,4 +1,4 @@
-/** Operators change accounts of users. A change is an entry of the log, and answered when it holds here. */
+/** Account changes by operators. Each is a log entry, and is answered once it is applied here. */
 import {
   banOf,
   maxKickedConnections,
@@ -41,27 +41,27 @@ export class AccountChanges {
     this.#needs = needs
   }
 
-  /** @param request the shell's number of this change, which the answer names */
+  /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: AccountChange): void {
     const { directory, levelGate } = this.#needs
     const { username } = change
-    const user = directory.find(username) ?? this.#outsideUser(username)
+    const user = directory.find(username) ?? this.#externalUser(username)
     const whyNot =
       levelGate.whyNot('account') ??
       (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
     if (whyNot !== undefined) this.#refuse(request, whyNot)
     else if (change.does === 'passwd') this.#setSecret(request, user!, change)
-    else this.#publish(request, user!, change.by, this.#deedOf(user!, change))
+    else this.#publish(request, user!, change.by, this.#actionOf(user!, change))
   }
 
-  /** The log that we have now has never heard of it. */
+  /** Republishes a change that the current log lacks. */
   sayAgain(change: AccountBody): void {
     const { ownEntries, platform } = this.#needs
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(change)))
   }
 
-  /** Any name may be somebody's there, so it can be banned before its first login. */
-  #outsideUser(username: string): AccountOwner | undefined {
+  /** Any valid name may exist externally, so it can be banned before its first login. */
+  #externalUser(username: string): AccountOwner | undefined {
     const { options, amendments } = this.#needs
     const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
     return options.outsideAccounts === true && isName ? outsideUser(username, amendments) : undefined
@@ -83,7 +83,7 @@ export class AccountChanges {
     }
   }
 
-  #deedOf(user: AccountOwner, change: Exclude<AccountChange, { does: 'passwd' }>): AccountDeed {
+  #actionOf(user: AccountOwner, change: Exclude<AccountChange, { does: 'passwd' }>): AccountDeed {
     const { username } = user
     const knows = this.#rowOf(user)?.ban?.knows ?? []
     switch (change.does) {
@@ -98,7 +98,7 @@ export class AccountChanges {
     }
   }
 
-  /** Those that the log knows now: an entry that comes into another log later must not end others. */
+  /** Only current connections: if the entry is logged again later, it must not end newer ones. */
   #connectionsOf(username: string): Extract<AccountDeed, { does: 'kick' }>['connections'] {
     const { presence } = this.#needs
     return presence
@@ -129,14 +129,14 @@ export class AccountChanges {
     if (whyNot !== undefined) return this.#refuse(request, whyNot)
     const body: AccountBody = { username: user.username, account: user.account, by, ...deed }
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(body)), (index: LogIndex) => {
-      const info = this.#whyElse(user, deed)
+      const info = this.#whyOverridden(user, deed)
       if (info === undefined) outbox.push({ type: 'answer-operator', request, index })
       else this.#refuse(request, info)
     })
   }
 
-  /** Something stricter was said elsewhere, which this server did not know of yet, and so the operator may not have, either. */
-  #whyElse(user: AccountOwner, deed: AccountDeed): string | undefined {
+  /** Reports a stricter concurrent change that overrode this one, since the operator may not know of it. */
+  #whyOverridden(user: AccountOwner, deed: AccountDeed): string | undefined {
     const { username } = user
     const row = this.#rowOf(user)
     if (row?.isDeleted === true)

@@ -1,6 +1,6 @@
 /**
- * What was changed of accounts since they were registered (banned, another secret, deleted): a table that is a function
- * of the applied log. It tells of accounts that have no name here, too: their registration may still come.
+ * Projection of account changes since registration (bans, password changes, deletions). It includes accounts that are
+ * not in the directory, since their registration may still arrive.
  */
 import {
   accountBodyShape,
@@ -55,17 +55,17 @@ export const accountsTable: StoredTable<AccountRow> = {
 export class Amendments implements TableProjection {
   readonly #needs: AmendmentsNeeds
   readonly #rows = new Map<string, AccountRow>()
-  /** Within the log that is kept, oldest first. */
+  /** Undo steps within the retained log, oldest first. */
   #steps: Step[] = []
-  /** Accounts that had this name and are deleted, the last one last. */
+  /** Deleted accounts by user name, oldest first. */
   readonly #deleted = new Map<string, string[]>()
-  #said: { readonly index: LogIndex; readonly body: AccountBody } | undefined
+  #lastChange: { readonly index: LogIndex; readonly body: AccountBody } | undefined
 
   constructor(needs: AmendmentsNeeds) {
     this.#needs = needs
   }
 
-  /** Undefined: it is as it was registered. */
+  /** Undefined: unchanged since registration. */
   of({ username, account, salt }: RegisterBody): AccountRow | undefined {
     return this.rowOf({ username, account: accountOf({ account, salt }) })
   }
@@ -86,9 +86,9 @@ export class Amendments implements TableProjection {
     return this.#deleted.get(username) ?? []
   }
 
-  /** What the entry at this place says, if it is the last one that was applied and is about an account. */
+  /** The account change at `index`, if that is the last one applied. */
   saidAt(index: LogIndex): AccountBody | undefined {
-    return this.#said?.index === index ? this.#said.body : undefined
+    return this.#lastChange?.index === index ? this.#lastChange.body : undefined
   }
 
   /** The table as it was at `index`. */
@@ -107,7 +107,7 @@ export class Amendments implements TableProjection {
     if (entry.kind !== 'account') return
     const body = this.#read(entry)
     if (body === undefined) return
-    this.#said = { index, body }
+    this.#lastChange = { index, body }
     if (body.does !== 'kick') this.#change(index, body, [entry.publisher, entry.n])
   }
 
@@ -135,7 +135,7 @@ export class Amendments implements TableProjection {
     return { accounts: unlessEmpty([...accounts, ...changes.values()]) }
   }
 
-  /** Changes that the snapshot lacks are published again: otherwise a banned user would be free. */
+  /** Republishes changes that the snapshot lacks; otherwise a ban could be lost. */
   beforeSnapshot({ accountChanges }: Republish): () => void {
     const before = [...this.#rows.values()]
     return () => {
@@ -151,7 +151,7 @@ export class Amendments implements TableProjection {
     for (const row of accounts) this.#put(undefined, row)
   }
 
-  /** Whoever registered this name knew that it was free again. The entries that freed it may come later. */
+  /** A registration lists the name's deleted accounts, because their deletion entries may come later. */
   #applyRegistration(entry: LogEntry, index: LogIndex): void {
     const said = registrationIn(entry, this.#needs.platform)
     if (said === undefined) return
@@ -167,7 +167,7 @@ export class Amendments implements TableProjection {
     this.#put(before, row)
   }
 
-  /** Always one of the two is there. */
+  /** At least one of the two is defined. */
   #put(old: AccountRow | undefined, row: AccountRow | undefined): void {
     const { username, account } = (row ?? old)!
     const key = accountKeyOf({ username, account })
@@ -185,7 +185,7 @@ export class Amendments implements TableProjection {
     return after === -1 ? [] : this.#steps.slice(after)
   }
 
-  /** A body that is no change is skipped, everywhere alike: the log itself must not depend on it. */
+  /** Every server skips a malformed body, so that it cannot break the log. */
   #read(entry: LogEntry): AccountBody | undefined {
     try {
       return accountBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(entry.body)), 'account')

@@ -1,7 +1,4 @@
-/**
- * What operators have changed, when, and who: a table that is a function of the applied log, and outlives the log that is
- * kept. Only the newest changes are remembered.
- */
+/** Projection of the most recent operator changes: what, when and by whom. Outlives the retained log. */
 import {
   auditRowShape,
   list,
@@ -31,7 +28,7 @@ export const auditTable: StoredTable<readonly AuditRow[]> = {
 
 export class AuditTrail implements TableProjection {
   readonly #needs: AuditTrailNeeds
-  /** In the order of the log. What may still be cut is kept beyond the limit. */
+  /** In log order. May exceed the limit while rows can still be truncated. */
   #rows: readonly AuditRow[] = []
 
   constructor(needs: AuditTrailNeeds) {

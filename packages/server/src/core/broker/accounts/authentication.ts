@@ -1,7 +1,7 @@
 /**
- * Checks a name and a secret. The directory mostly has the answer. If a name is not in it yet, the log and all
- * branches of the tree are asked. So a registration that was made anywhere a moment ago counts, and a server that
- * lags or is cut off accepts users that its neighbours know.
+ * Checks a user name and password, usually against the directory. For an unknown name, the log and all branches of the
+ * tree are queried. A recent registration on any server therefore counts, and a lagging or partitioned server accepts
+ * users that its neighbours know.
  */
 import { accountOf, refusal, type RegisterBody, type Refusal } from '@jwp/protocol'
 import type { LevelGate } from '../../replication/log/level-gate.js'
@@ -18,11 +18,11 @@ export interface AuthenticationNeeds extends LoginInquiryNeeds {
   readonly levelGate: Pick<LevelGate, 'mayOccur'>
 }
 
-/** Of an account, what a session is known by. */
+/** Identifies the account and password that a session logged in with. */
 export interface Proof {
   readonly verifier: string
   readonly account: string
-  /** Spares the hash at the client's next login. */
+  /** Skips hashing at the client's next login. */
   readonly ticket?: string | undefined
 }
 
@@ -32,13 +32,12 @@ export interface Credentials {
   readonly ticket?: string | undefined
   /** Whether the client still waits for the answer. */
   readonly isAlive: () => boolean
-  /** The pair is right. */
+  /** The credentials are valid. */
   readonly right: (proof: Proof) => void
-  /** It is not, as far as this server knows, and whether there is such a name. Said once, before any answer. */
+  /** They are invalid as far as this server knows. Called once, before any answer. `isThere`: the user exists. */
   readonly failed: (isThere: boolean) => void
-  /** The user may not log in. */
   readonly refused: (reason: Refusal) => void
-  /** No answer can be given now; `info` says why. */
+  /** Temporarily unavailable; `info` says why. */
   readonly undecided: (info: string) => void
 }
 
@@ -49,9 +48,9 @@ export class Authentication {
     this.#needs = needs
   }
 
-  /** What can be said of a name at once; undefined: the secret must be looked at. */
+  /** Rejects an invalid name without checking the password. */
   whyNot(username: string): Refusal | undefined {
-    // Names that were registered before there were rules stay good.
+    // Registered names stay valid even if they break the naming rules.
     const whyNot = this.#needs.directory.find(username) === undefined ? whyNoName(username) : undefined
     return whyNot === undefined
       ? undefined
@@ -61,13 +60,13 @@ export class Authentication {
   check(asked: Credentials): void {
     const { directory, provisional } = this.#needs
     const user = directory.find(asked.username)
-    const heard = provisional.find(asked.username)
+    const cached = provisional.find(asked.username)
     if (user !== undefined) this.#checkRegistered(asked, user)
-    else if (heard !== undefined) this.#checkHeard(asked, heard)
+    else if (cached !== undefined) this.#checkProvisional(asked, cached)
     else this.#inquire(asked)
   }
 
-  /** @param isLast all that the log knew when the secret was found wrong has been applied */
+  /** @param isLast this is the retry after a barrier */
   #checkRegistered(asked: Credentials, user: User, isLast = false): void {
     const { username, isAlive, right, refused, undecided } = asked
     this.#needs.jobs.checkSecret(asked, user, (result) => {
@@ -86,7 +85,7 @@ export class Authentication {
     return this.#needs.levelGate.mayOccur('account')
   }
 
-  /** The secret may have been changed elsewhere a moment ago, and this server has not heard of it yet. */
+  /** The password may have just been changed on another server. */
   #askLog(asked: Credentials, before: User): void {
     const { barrier, directory } = this.#needs
     const passed = (): void => {
@@ -98,17 +97,17 @@ export class Authentication {
     barrier.ask({ isAlive: asked.isAlive, passed })
   }
 
-  /** A provisional account lets a user in, but keeps no user out. */
-  #checkHeard(asked: Credentials, heard: RegisterBody): void {
+  /** A provisional account can admit a user, but never rejects one. */
+  #checkProvisional(asked: Credentials, cached: RegisterBody): void {
     const { directory, provisional } = this.#needs
-    const { username } = heard
-    this.#needs.jobs.checkSecret(asked, heard, (result) => {
+    const { username } = cached
+    this.#needs.jobs.checkSecret(asked, cached, (result) => {
       if (!asked.isAlive()) return
       const user = directory.find(username)
-      const isStillHeard = provisional.find(username)?.verifier === heard.verifier
+      const isStillCached = provisional.find(username)?.verifier === cached.verifier
       if (user !== undefined) this.#checkRegistered(asked, user)
-      else if (result.type === 'secret-checked' && result.ok && isStillHeard)
-        asked.right({ ...proofOf(heard), ticket: result.ticket })
+      else if (result.type === 'secret-checked' && result.ok && isStillCached)
+        asked.right({ ...proofOf(cached), ticket: result.ticket })
       else this.#inquire(asked)
     })
   }
@@ -124,7 +123,7 @@ export class Authentication {
   #found(asked: Credentials, finding: Finding): void {
     const { username, right, failed, refused, undecided } = asked
     const user = this.#needs.directory.find(username)
-    // If the answers differ, the log decides.
+    // The log takes precedence.
     if (user !== undefined) return this.#checkRegistered(asked, user)
     switch (finding.found) {
       case 'account':

@@ -1,7 +1,6 @@
 /**
- * Asks what the log knows by now: publishes an entry of this server and waits until it is applied. All questions that
- * arrive while one is under way share the next entry, so at most two of them are in the log's way, however many
- * logins arrive and however long the network takes.
+ * A read barrier: publishes an empty entry and waits until it is applied. Requests that arrive meanwhile share the next
+ * entry, which bounds the entries in flight regardless of login rate and latency.
  */
 import type { TurnTime } from '../../turn-time.js'
 import type { ServerOptions } from '../../options.js'
@@ -12,19 +11,18 @@ export interface BarrierNeeds {
   readonly options: Pick<ServerOptions, 'timing'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
 }
-/** When so many wait, those that are gone are removed. */
+/** Dead waiters are pruned at this queue length. */
 const pruneEvery = 1_024
 
 export interface BarrierWaiter {
-  /** Whether the asker still waits for it. */
   isAlive(): boolean
-  /** All that the log knew when this was asked has been applied. */
+  /** Everything logged before the request has been applied. */
   passed(): void
 }
 
 export class Barrier {
   readonly #needs: BarrierNeeds
-  /** When the last one began; undefined: none is under way. */
+  /** Start time of the barrier in flight, if any. */
   #begunMs: number | undefined
   #last = 0
   #next: BarrierWaiter[] = []
@@ -40,14 +38,11 @@ export class Barrier {
       this.#pruneAt = Math.max(pruneEvery, 2 * this.#next.length)
     }
     this.#next.push(waiter)
-    if (!this.#isUnderWay()) this.#begin()
+    if (!this.#isInFlight()) this.#begin()
   }
 
-  /**
-   * After so long all askers have been answered otherwise. An entry that never comes back must not block the next
-   * ones.
-   */
-  #isUnderWay(): boolean {
+  /** After the timeout, all waiters have been answered. A lost entry must not block later barriers. */
+  #isInFlight(): boolean {
     const { time, options } = this.#needs
     return this.#begunMs !== undefined && time.nowMs - this.#begunMs < options.timing.decideWithinMs
   }
@@ -59,7 +54,7 @@ export class Barrier {
     this.#begunMs = this.#needs.time.nowMs
     this.#needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
       if (number === this.#last) this.#begunMs = undefined
-      if (this.#next.length > 0 && !this.#isUnderWay()) this.#begin()
+      if (this.#next.length > 0 && !this.#isInFlight()) this.#begin()
       for (const waiter of waiters) if (waiter.isAlive()) waiter.passed()
     })
   }

@@ -1,7 +1,4 @@
-/**
- * The registered users: a table that is a pure function of the applied log, so it is the same everywhere at the same
- * position. A name belongs to the register entry that comes first, until its account is deleted.
- */
+/** Projection of the registered users. A name belongs to its first `register` entry until that account is deleted. */
 import {
   accountOf,
   banOf,
@@ -27,25 +24,23 @@ import {
 } from '../projection.js'
 import { registrationIn } from './registration-in.js'
 
-/** As it is now: `salt` and `verifier` are of the secret that counts. */
+/** `salt` and `verifier` belong to the current password. */
 export interface User extends RegisterBody {
   readonly account: string
-  /** Undefined: it is not banned. */
   readonly ban: BanWord | undefined
-  /** Where in the log it was registered. */
+  /** Log index of the registration. */
   readonly index: LogIndex
 }
 
 export interface RegisterOutcome {
   readonly body: RegisterBody
-  /** False: the name belonged to another account already. */
+  /** False: the name was taken, or this account is deleted. */
   readonly won: boolean
 }
 
 export interface DirectoryNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
   readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'saidAt'>
-  /** A registration was applied. */
   readonly onRegistered: (outcome: RegisterOutcome) => void
 }
 
@@ -71,7 +66,7 @@ export const usersTable: StoredTable<RegisterBody> = {
 export class Directory implements TableProjection {
   readonly #needs: DirectoryNeeds
   readonly #users = new Map<string, Registered>()
-  /** Within the log that is kept: accounts that were deleted, and where. Oldest first. */
+  /** Accounts deleted within the retained log, oldest first. */
   #gone: { readonly index: LogIndex; readonly user: Registered }[] = []
   #freed: { readonly index: LogIndex; readonly username: string } | undefined
 
@@ -95,21 +90,18 @@ export class Directory implements TableProjection {
     return { username, salt, verifier, index: user.index, account: accountOf(user), ban: banOf(row) }
   }
 
-  /** It was somebody's, and is nobody's. */
+  /** The name's account was deleted, and it has no new owner. */
   isFree(username: string): boolean {
     return !this.#users.has(username) && this.#needs.amendments.deletedOf(username).length > 0
   }
 
-  /** What was said to this name up to here was said to somebody else, who had it before. */
+  /** Messages to this name up to the returned index were for a previous owner. */
   heldSince(username: string): LogIndex {
     const { amendments } = this.#needs
     return amendments.deletedOf(username).length === 0 ? 0 : (this.#users.get(username)?.index ?? Infinity)
   }
 
-  /**
-   * With the entry at this place this name is nobody's, or somebody else's than before: nothing of its last owner counts
-   * for it. Only of the entry that was applied last.
-   */
+  /** The name that lost or changed its owner at `index`, which must be the last applied entry. */
   freedAt(index: LogIndex): string | undefined {
     return this.#freed?.index === index ? this.#freed.username : undefined
   }
@@ -125,7 +117,7 @@ export class Directory implements TableProjection {
     if (body === undefined) return
     this.#freeIfDeleted(body.username, index)
     const owner = this.#users.get(body.username)
-    // Somebody vouched for an account who did not know yet that it is deleted.
+    // The publisher may not have known of the deletion yet.
     const isDeleted = amendments.isDeleted(body)
     if (owner === undefined && !isDeleted) {
       this.#users.set(body.username, registeredAt(index, body))
@@ -136,7 +128,7 @@ export class Directory implements TableProjection {
   }
 
   settle(settled: LogIndex): void {
-    // Each account knows where it was registered: nothing else is kept to undo its entry.
+    // Registrations need no undo steps: each account stores its log index.
     if ((this.#gone[0]?.index ?? Infinity) <= settled)
       this.#gone = this.#gone.filter(({ index }) => index > settled)
   }
@@ -153,7 +145,7 @@ export class Directory implements TableProjection {
     return this.#usersBetween(-1, index)
   }
 
-  /** Registered by the entries from `after + 1` to `index`, and not deleted by them. */
+  /** Registered in (`after`, `index`] and not deleted in that range. */
   #usersBetween(after: LogIndex, index: LogIndex): RegisterBody[] {
     const users: RegisterBody[] = []
     const add = (user: Registered): void => {
@@ -164,7 +156,7 @@ export class Directory implements TableProjection {
     return users
   }
 
-  /** Names that had an account at `after`, which the entries up to `index` have deleted. */
+  /** Names whose accounts existed at `after` and were deleted by `index`. */
   #freedBetween(after: LogIndex, index: LogIndex): string[] {
     return this.#gone
       .filter(({ index: goneAt, user }) => goneAt > after && goneAt <= index && user.index <= after)

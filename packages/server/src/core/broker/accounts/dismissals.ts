@@ -1,6 +1,6 @@
 /**
- * Ends the sessions of users who may not be there any more: their account was banned, deleted or has another secret, it
- * has lost its name, or an operator sends them away. Each server does so at the same place of the log.
+ * Ends sessions whose user was banned, deleted or kicked, changed password, or lost a name conflict. All servers do so
+ * at the same log index.
  */
 import {
   refusal,
@@ -30,22 +30,25 @@ export interface DismissalsNeeds {
 
 export class Dismissals implements LogProjection {
   readonly #needs: DismissalsNeeds
-  /** By name: who was here when the log was last cut or replaced. The log that follows may give the name to another. */
-  readonly #fromBefore = new Map<string, ClientId[]>()
+  /**
+   * Clients connected at the last truncation or snapshot, by user name. The new log may give the name to another
+   * account.
+   */
+  readonly #beforeTruncation = new Map<string, ClientId[]>()
 
   constructor(needs: DismissalsNeeds) {
     this.#needs = needs
   }
 
-  /** What is known of this name has changed. */
+  /** Rechecks the sessions of this user. */
   changed(username: string): void {
     this.#dismiss((member) => member.username === username)
   }
 
-  /** This name has got an owner. */
+  /** The name has been registered. */
   taken(username: string): void {
-    const clients = this.#fromBefore.get(username)?.flatMap((id) => this.#needs.sessions.get(id) ?? [])
-    this.#fromBefore.delete(username)
+    const clients = this.#beforeTruncation.get(username)?.flatMap((id) => this.#needs.sessions.get(id) ?? [])
+    this.#beforeTruncation.delete(username)
     this.#dismiss((member) => member.username === username, clients ?? [])
   }
 
@@ -57,47 +60,47 @@ export class Dismissals implements LogProjection {
   }
 
   cutTo(): void {
-    // Who was sent away by what is cut may come back.
-    this.#noteWhoIsHere()
+    // Users dismissed by truncated entries may log in again.
+    this.#recordClients()
   }
 
   settle(): void {
-    // Nothing is kept to undo entries.
+    // No undo state.
   }
 
   restart(): void {
-    // Who may stay is looked at when the new base is complete.
+    // Sessions are checked in `endRestart`.
   }
 
   endRestart(): void {
     this.#dismiss(() => true)
-    this.#noteWhoIsHere()
+    this.#recordClients()
   }
 
-  #noteWhoIsHere(): void {
-    this.#fromBefore.clear()
+  #recordClients(): void {
+    this.#beforeTruncation.clear()
     for (const client of this.#needs.sessions.all())
       for (const member of [client.member, client.registered]) {
         if (member?.account === undefined) continue
-        const ids = this.#fromBefore.get(member.username) ?? []
+        const ids = this.#beforeTruncation.get(member.username) ?? []
         if (ids.at(-1) !== client.id) ids.push(client.id)
-        this.#fromBefore.set(member.username, ids)
+        this.#beforeTruncation.set(member.username, ids)
       }
   }
 
-  #dismiss(isMeant: (member: Member) => boolean, clients = [...this.#needs.sessions.all()]): void {
+  #dismiss(matches: (member: Member) => boolean, clients = [...this.#needs.sessions.all()]): void {
     const { memberRights } = this.#needs
     for (const client of clients)
-      // A client that is in as anonymous may have registered a name meanwhile.
+      // An anonymous client may have registered a name since its login.
       for (const member of [client.member, client.registered]) {
-        const whyNot = member && isMeant(member) ? memberRights.whyNot(member) : undefined
+        const whyNot = member && matches(member) ? memberRights.whyNot(member) : undefined
         if (whyNot === undefined || this.#hasNewSecret(client)) continue
         this.#end(client, whyNot)
         break
       }
   }
 
-  /** It was this client that has asked for another secret, and here that is. */
+  /** If this client requested the password change that is now in effect, switches it to the new password. */
   #hasNewSecret(client: ClientState): boolean {
     const { member, renewed } = client
     if (member === undefined || renewed === undefined) return false

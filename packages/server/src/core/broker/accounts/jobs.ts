@@ -1,4 +1,4 @@
-/** Work that the shell does for us, outside the event loop's turn: hashing. Each job is answered once. */
+/** Asynchronous work done by the shell: hashing and external authentication. Each job is answered once. */
 import type { ServerInputOf } from '../../inputs.js'
 import type { Outbox } from '../../outbox.js'
 import type { AccountQuestion } from './account-answer.js'
@@ -18,7 +18,7 @@ export class Jobs {
     this.#outbox = outbox
   }
 
-  /** `salt` in hex; undefined: a fresh one. */
+  /** `salt` in hex; undefined: generate one. */
   hashSecret(secret: string, salt: string | undefined, done: (result: JobResult) => void): void {
     const job = this.#start(done)
     this.#outbox.push({ type: 'hash-secret', job, secret, salt })

@@ -1,6 +1,6 @@
 /**
- * One login, from its line to its answer: a small state machine. Each step may wait for something outside (a hash,
- * room, the log) and continues when that is there, unless the client is gone by then.
+ * The state machine of one login. A step may wait (for a hash, a connection slot or the log), and continues only if the
+ * client is still connected.
  */
 import {
   anonymous,
@@ -38,20 +38,18 @@ import type { Registration } from './registration.js'
 import type { DeliveryStart, Welcome } from './welcome.js'
 
 export type LoginState =
-  /** The line is read. */
+  /** The request is parsed. */
   | 'read'
-  /** Is the secret right? */
+  /** Checking the credentials. */
   | 'proving'
-  /** The secret is right. Is there room for the client here? */
+  /** Waiting for a connection slot. */
   | 'placing'
-  /**
-   * All servers must know of this user, and this server what the user has received, before the login is confirmed.
-   */
+  /** Waiting for the login entry to be applied, which publishes the user's presence and fixes its backlog. */
   | 'announcing'
-  /** The client knows more of the log than this server: it waits until we know as much. */
+  /** Waiting for this server's log to catch up with the client. */
   | 'catching-up'
   | 'in'
-  /** There is a place elsewhere. */
+  /** Redirected to another server. */
   | 'sent-on'
   | 'refused'
 
@@ -93,7 +91,7 @@ export class LoginAttempt {
   readonly #needs: LoginAttemptNeeds
   readonly #client: ClientState
   #request: LoginRequest
-  /** A client that is logged in already keeps the features that it asked for first. */
+  /** A client that is already logged in keeps its original features. */
   readonly #features: ReadonlySet<Feature>
   #state: LoginState = 'read'
 
@@ -104,13 +102,9 @@ export class LoginAttempt {
     this.#features = client.member === undefined ? request.features : client.features
   }
 
-  get state(): LoginState {
-    return this.#state
-  }
-
   begin(): void {
     const { username, secret, token } = this.#request
-    if (username === anonymous) return this.#place({ username, secret: undefined, verifier: undefined })
+    if (username === anonymous) return this.#requestSlot({ username, secret: undefined, verifier: undefined })
     if (secret === undefined && token === undefined)
       return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
     const { loginGuard, authentication } = this.#needs
@@ -118,12 +112,11 @@ export class LoginAttempt {
     if (wait !== undefined) return this.#refuse(unavailable(wait))
     const whyNot = authentication.whyNot(username)
     if (whyNot !== undefined && username !== '') return this.#refuse(whyNot)
-    if (this.#needs.outsideAccounts.decide(this.#request)) this.#askOutside()
-    else this.#prove(username, secret!)
+    if (this.#needs.outsideAccounts.decide(this.#request)) this.#authenticateExternally()
+    else this.#authenticate(username, secret!)
   }
 
-  /** Whoever keeps this account says who it is. */
-  #askOutside(): void {
+  #authenticateExternally(): void {
     const { outsideAccounts, loginGuard, decisions } = this.#needs
     const client = this.#client
     this.#move('proving')
@@ -133,12 +126,12 @@ export class LoginAttempt {
       right: (member) => {
         if (client.session !== undefined && client.member?.username !== member.username)
           return this.#refuse(refusal('bad-session', 'a numbered session belongs to one user: log out first'))
-        // Its session is that of the name that it has here, whatever it has said.
+        // The session belongs to the name that the provider returned, not the one that the client sent.
         this.#request = this.#needs.numbered.renamed(this.#request, member.username)
-        this.#place(member)
+        this.#requestSlot(member)
       },
       wrong: (reason) => {
-        // It does not tell whether the name is there, so each guess at a secret counts for it.
+        // The provider does not say whether the user exists, so every wrong password counts against the name.
         const { username, token } = this.#request
         loginGuard.failed(client, username, token === undefined)
         this.#refuse(reason)
@@ -147,7 +140,7 @@ export class LoginAttempt {
     })
   }
 
-  #prove(username: string, secret: string): void {
+  #authenticate(username: string, secret: string): void {
     const { loginGuard, authentication, decisions } = this.#needs
     this.#move('proving')
     const decision = this.#decide()
@@ -158,7 +151,7 @@ export class LoginAttempt {
       ticket: this.#request.ticket,
       right: ({ verifier, account, ticket }) => {
         this.#request = { ...this.#request, ticket }
-        this.#place({ username, secret, verifier, account })
+        this.#requestSlot({ username, secret, verifier, account })
       },
       failed: (isThere) => loginGuard.failed(this.#client, username, isThere),
       refused: (reason) => this.#refuse(reason),
@@ -166,12 +159,12 @@ export class LoginAttempt {
     })
   }
 
-  #place(owner: Member): void {
+  #requestSlot(owner: Member): void {
     const { capacity, numbered, outbox } = this.#needs
     const { resume, device } = this.#request
     const member = device === '' ? owner : { ...owner, device }
     this.#move('placing')
-    if (!this.#mayHave(member)) return
+    if (!this.#checkDeviceLimit(member)) return
     capacity.ask({
       client: this.#client,
       replaces:
@@ -179,7 +172,8 @@ export class LoginAttempt {
           ? numbered.holderOf(resume, member.username)
           : undefined,
       admit: () => this.#admit(member),
-      // The public protocol redirects after the login. A client with features gets REDIRECT instead: nothing has begun here.
+      // A plain client gets LOGIN_SUCCESS before REDIRECT. A client with features gets only REDIRECT: no session has
+      // begun here.
       sendOn: () => {
         this.#move('sent-on')
         if (this.#features.size > 0) return
@@ -190,7 +184,6 @@ export class LoginAttempt {
     })
   }
 
-  /** There is a place for it. */
   #admit(member: Member): void {
     const { numbered } = this.#needs
     const { resume } = this.#request
@@ -205,7 +198,8 @@ export class LoginAttempt {
     if (!client.capabilities.receivesMessages) return this.#enter(member, undefined)
     const lineage = this.#features.has('resume') ? resume?.lineage : undefined
     const isNamed = member.username !== anonymous
-    // "Connected when it was sent" is exact only so. A client that shows what it has seen need not wait for that.
+    // Waiting for the login entry makes "connected when it was sent" exact. A client that resumes from a position need
+    // not wait.
     if (isNamed && !isKnown && lineage === undefined) this.#announce(member)
     else if (isKnown) this.#enter(member, undefined)
     else this.#catchUp(member, isNamed)
@@ -229,10 +223,9 @@ export class LoginAttempt {
   #announced(member: Member, backlog: Backlog): void {
     const { directory, provisional, registration, welcome, memberRights } = this.#needs
     const { username, verifier } = member
-    // The last place went to a device that logged in elsewhere at the same time.
-    if (!this.#mayHave(member)) return
-    // A provisional account may have let it in, and the log knows nothing of the name, though the registration was there
-    // before: the servers that had it died.
+    // A concurrent login elsewhere may have taken the user's last device slot.
+    if (!this.#checkDeviceLimit(member)) return
+    // Admitted by a provisional account whose registration is still not in the log: the servers that had it died.
     const heard = provisional.find(username)
     const isHeard = heard !== undefined && heard.verifier === verifier
     if (isHeard && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
@@ -240,8 +233,8 @@ export class LoginAttempt {
     this.#enter(member, welcome.startOfUser(this.#request, backlog))
   }
 
-  /** Refuses a device too many. */
-  #mayHave({ username, device }: Member): boolean {
+  /** Rejects the login if it exceeds the device limit. */
+  #checkDeviceLimit({ username, device }: Member): boolean {
     if (this.#needs.presence.hasRoomFor(recipientOf(username, device))) return true
     this.#refuse(
       refusal(
@@ -262,7 +255,7 @@ export class LoginAttempt {
       lineage,
       () => this.#decide(),
       () => {
-        // Its session goes on with what the backup lacks.
+        // The session depends on entries that the backup lacks.
         const made = lineage && restoredApart(lineage, log.lineage)
         if (made !== undefined)
           return this.#refuse(
@@ -272,7 +265,7 @@ export class LoginAttempt {
             ),
           )
         tracker.leave(client.id)
-        // It continues where it was, so for its backlog it was never away.
+        // The client resumes, so its backlog treats it as never offline.
         if (isNamed) tracker.arrive(client, recipientOf(member.username, member.device), { again: true })
         this.#enter(member, welcome.startOf(client, this.#request))
       },
@@ -281,7 +274,7 @@ export class LoginAttempt {
 
   #enter(member: Member, start: DeliveryStart | undefined): void {
     const { decisions, welcome, memberRights } = this.#needs
-    // By now the log may say that the name is somebody else's, or that the account has changed. The next try is told what.
+    // The account or the name's owner may have changed meanwhile. A retry gets the exact reason.
     if (memberRights.whyNot(member) !== undefined)
       return this.#refuse(unavailable(`the account ${member.username} has just changed, try again`))
     this.#move('in')
@@ -289,7 +282,7 @@ export class LoginAttempt {
     welcome.say(this.#client, member, this.#request, start)
   }
 
-  /** Until it has ended, the client's further lines wait. */
+  /** Further input from the client is deferred until the decision ends. */
   #decide(): Decision {
     const { decisions, time, options } = this.#needs
     const { decideWithinMs } = options.timing
@@ -302,7 +295,6 @@ export class LoginAttempt {
     return decision
   }
 
-  /** The client is surely not logged in. */
   #refuse(reason: Refusal): void {
     const { outbox, sessions } = this.#needs
     this.#move('refused')

@@ -1,10 +1,10 @@
 /**
- * "Do you know this user?", asked of all neighbours in the tree but the asker: in a tree this flood reaches every
- * server once. Each hop remembers whom to answer and which branches still have to answer. A server that knows the
- * pair answers LOGIN_ALLOWED at once; a branch denies only when all servers in it have denied.
+ * Floods a user lookup through the tree, which reaches each server once. Each hop tracks its requester and its pending
+ * branches. A server that knows the credentials answers LOGIN_ALLOWED at once; a branch denies only when all its
+ * servers have.
  *
- * A nonce belongs to one hop and is never used twice. An answer counts only from a link that was asked with that
- * nonce and has not answered, so nothing old, guessed or misdirected is believed.
+ * Nonces are per hop and never reused. Only the first answer from a link that was sent the nonce counts, so stale,
+ * guessed and misdirected answers are ignored.
  */
 import {
   maxOfferedSalts,
@@ -34,12 +34,12 @@ export interface LoginFloodNeeds {
   readonly children: Pick<Children, 'all'>
 }
 
-/** Questions under way at one server. More are denied as busy: about 500 bytes each are kept. */
+/** Open lookups per server, about 500 bytes each. Further ones are denied as busy. */
 const maxOpen = 1_024
-/** Of these from one neighbour, so that one branch cannot take the room of all others. */
+/** Keeps one branch from starving the others. */
 const maxOpenPerLink = 256
 
-/** Without `salt` and `verifier`: only whether the name is known. */
+/** Without `salt` and `verifier`, asks only whether the name exists. */
 export interface LoginQuestion {
   readonly username: string
   readonly salt?: string | undefined
@@ -47,11 +47,11 @@ export interface LoginQuestion {
 }
 
 export interface LoginAnswer {
-  /** Some server knows this very pair. */
+  /** Set if some server knows these credentials. */
   readonly account: RegisterBody | undefined
-  /** Otherwise: salts under which the name is known. */
+  /** Otherwise, the salts known for the name. */
   readonly salts: readonly string[]
-  /** Otherwise: not all servers could be asked. */
+  /** Not all servers could be asked. */
   readonly busy: boolean
 }
 
@@ -59,7 +59,7 @@ type Answered = (answer: LoginAnswer) => void
 
 interface OpenFlood extends LoginQuestion {
   readonly nonce: number
-  /** The branch that asked; undefined: a client of ours. */
+  /** The requesting link; undefined for a local client. */
   readonly from: LinkId | undefined
   readonly expiresMs: number
   /** Branches that have not answered. */
@@ -82,13 +82,9 @@ export class LoginFlood {
     this.#needs = needs
   }
 
-  get openCount(): number {
-    return this.#open.size
-  }
-
   /**
-   * Asks all branches for a client of ours, whether or not we know the name. `answered` is called once, perhaps before
-   * this returns, and not at all after the returned function was called.
+   * Queries all branches for a local client. `answered` is called once, possibly synchronously, unless the returned
+   * function cancels the lookup.
    */
   ask(question: LoginQuestion, answered: Answered): () => void {
     const nonce = this.#flood(question, undefined, answered)
@@ -98,7 +94,6 @@ export class LoginFlood {
     }
   }
 
-  /** A neighbour in the tree asks. */
   asked(link: LinkId, { nonce, ...question }: ServerMessageOf<'LOGIN_REQUEST'>): void {
     const answered = ({ account, salts, busy }: LoginAnswer): void =>
       this.#needs.links.send(
@@ -107,7 +102,7 @@ export class LoginFlood {
           ? { type: 'LOGIN_DENIED', nonce, salts, busy }
           : { type: 'LOGIN_ALLOWED', nonce, ...account },
       )
-    const known = this.#answerAlone(question)
+    const known = this.#answerLocally(question)
     if (known === undefined) this.#flood(question, link, answered)
     else answered(known)
   }
@@ -118,7 +113,7 @@ export class LoginFlood {
     const account = registrationOf(message)
     const { username } = account
     const { directory, provisional, amendments } = this.#needs
-    // Who says so has not heard yet that it is deleted.
+    // The sender has not seen the deletion yet.
     if (amendments.isDeleted(account))
       return this.denied(link, { type: 'LOGIN_DENIED', nonce: message.nonce, salts: [], busy: false })
     this.#close(flood)
@@ -134,7 +129,7 @@ export class LoginFlood {
     this.#settle(flood)
   }
 
-  /** A branch that is gone has nothing to answer, and an asker that is gone needs no answer. */
+  /** Stops waiting for this link, and drops the lookups that it requested. */
   linkLost(link: LinkId): void {
     for (const flood of [...this.#open.values()]) {
       if (flood.from === link) this.#close(flood)
@@ -145,18 +140,18 @@ export class LoginFlood {
   tick(): void {
     for (const flood of this.#open.values()) {
       if (flood.expiresMs > this.#needs.time.nowMs) return
-      // The asker has given up before.
+      // The requester has already timed out.
       this.#close(flood)
     }
   }
 
   nextDeadlineMs(): number | undefined {
     if (this.#open.size === 0) return undefined
-    // All have the same time, so the first to be asked is the first to expire.
+    // All have the same timeout, so the oldest expires first.
     return this.#open.values().next().value?.expiresMs
   }
 
-  /** @returns its nonce, if an answer is still to come */
+  /** @returns the nonce, if an answer is pending */
   #flood(question: LoginQuestion, from: LinkId | undefined, answered: Answered): number | undefined {
     const { time, options, links } = this.#needs
     const owing = new Set(this.#neighboursBut(from))
@@ -190,26 +185,26 @@ export class LoginFlood {
     for (const { link } of children.all()) if (link !== from) yield link
   }
 
-  /** What this server can answer alone; undefined: others must be asked. */
-  #answerAlone(question: LoginQuestion): LoginAnswer | undefined {
+  /** Undefined: other servers must be asked. */
+  #answerLocally(question: LoginQuestion): LoginAnswer | undefined {
     const { directory, provisional } = this.#needs
     const { username } = question
     const user = directory.find(username)
     const known = user ?? provisional.find(username)
-    // An entry of the log may hold any text. Such a name cannot log in, and no neighbour would accept it as an
+    // A log entry may hold any text. An account that is not hex cannot log in, and neighbours would reject it as an
     // answer.
     if (known === undefined || !hexBytes.test(known.salt) || !hexBytes.test(known.verifier)) return undefined
     const { salt } = known
     if (question.verifier === undefined) return { ...unknownUser, salts: [salt] }
-    // Whoever asks will soon know why, and must not let the user in before.
+    // The requester will soon see the ban, and must not admit the user before that.
     if (user?.ban !== undefined) return { ...unknownUser, busy: true }
     if (isAbout(question, known)) return { ...unknownUser, account: registrationOf(known) }
-    // A provisional account keeps no user out.
+    // A provisional account never rejects a user.
     return user === undefined ? undefined : { ...unknownUser, salts: [salt] }
   }
 
   #settle(flood: OpenFlood): void {
-    // In the first round any salt will do; another one would be sent in the second.
+    // One salt is enough in the first round; the second returns any others.
     const isEnough = flood.verifier === undefined && flood.salts.size > 0
     if (flood.owing.size > 0 && !isEnough) return
     this.#close(flood)

@@ -1,7 +1,6 @@
 /**
- * Slows down guessing of secrets, and limits the hashes that one address asks for at once. Many people may be behind
- * one address, so failures count for the name first, and do not delay other names. What has been quiet lately is
- * forgotten.
+ * Throttles password guessing and limits concurrent hashes per address. Many users may share an address, so failures
+ * count per name first and do not delay other names.
  */
 import type { ClientState } from '../sessions/client-state.js'
 import type { ServerOptions } from '../../options.js'
@@ -18,13 +17,15 @@ export interface LoginGuardNeeds {
   readonly provisional: Pick<ProvisionalAccounts, 'find'>
 }
 
-/** An address may fail this many times as often as one name there: then only names without failures are looked at. */
+/**
+ * The failure limit of an address, as a multiple of that of a name. Beyond it, only names without failures are checked.
+ */
 const namesPerAddress = 10
-/** Of the undecided logins of such an address, one in so many may be for unknown names. */
+/** For such an address, unknown names get one in this many pending logins. */
 const unknownShare = 8
 /**
- * Buckets of each kind that are remembered. Beyond that, the one that failed longest ago is forgotten. Only names
- * that exist count, so an attacker who wants to be forgotten has to fail as often with other users' names.
+ * Buckets per kind; the least recently failed is evicted. Only existing names count, so forcing an eviction takes this
+ * many failures with real user names.
  */
 const maxBuckets = 10_000
 const minuteMs = 60_000
@@ -34,10 +35,10 @@ interface Bucket {
   atMs: number
 }
 
-/** Each fills with failures, and leaks as many a minute as it may hold. */
+/** Leaky buckets of failures; each leaks `limit` per minute. */
 class Buckets {
   readonly limit: number
-  /** The last to fail is last. */
+  /** Ordered by last failure. */
   readonly #buckets = new Map<string, Bucket>()
 
   constructor(limit: number) {
@@ -61,7 +62,7 @@ class Buckets {
     return 0
   }
 
-  /** Until it holds no more than this. */
+  /** Time until the count drops to `atMost`. */
   waitMs(key: string, atMost: number, nowMs: number): number {
     return Math.max(0, ((this.count(key, nowMs) - atMost) * minuteMs) / this.limit)
   }
@@ -79,7 +80,7 @@ export class LoginGuard {
     this.#byAddress = new Buckets(failedLoginsPerMinute * namesPerAddress)
   }
 
-  /** Undefined: the secret of this name may be looked at. */
+  /** Undefined: the password may be checked. */
   whyNot({ addressGroup, isTrusted }: ClientState, username: string): string | undefined {
     if (addressGroup === undefined) return undefined
     const { decisions, options, time } = this.#needs
@@ -90,7 +91,7 @@ export class LoginGuard {
     const nameWaitMs = this.#byName.waitMs(key, most - 1, nowMs)
     if (nameWaitMs > 0)
       return `too many failed logins as ${username} from ${addressGroup} (${most} a minute at most), ${again(nameWaitMs)}`
-    // Who guesses the secret of one name is slowed wherever that is.
+    // Trusted addresses are subject only to the per-name limit.
     if (isTrusted === true) return undefined
     const deciding = decisions.countFrom(addressGroup)
     if (deciding >= decidingPerAddress)
@@ -101,13 +102,13 @@ export class LoginGuard {
     const words = `too many failed logins from ${addressGroup} (${limit} a minute at most)`
     const untilNoFailureMs = this.#byName.waitMs(key, 0, nowMs)
     if (untilNoFailureMs > 0) return `${words}, ${again(Math.min(addressWaitMs, untilNoFailureMs))}`
-    // A name that the log has not brought here yet may be asked for elsewhere, which costs others something.
+    // An unknown name triggers a lookup that loads other servers.
     if (!this.#isKnown(username) && deciding >= Math.ceil(decidingPerAddress / unknownShare))
       return `${words}, ${again(addressWaitMs)}`
     return undefined
   }
 
-  /** @param isThere the name is there, and the secret is not its own; else there is no such name */
+  /** @param isThere the user exists, and the password was wrong */
   failed({ addressGroup, isTrusted }: ClientState, username: string, isThere: boolean): void {
     if (addressGroup === undefined) return
     const { nowMs } = this.#needs.time

@@ -1,11 +1,9 @@
 /**
- * A login under a name that the log does not know: asks the log (with a barrier entry, after which this server knows
- * what all servers knew) and all branches of the tree, both at once. The first one that knows the pair lets the
- * client in; "not registered" needs the word of both.
+ * Looks up a user who is not in the local log, through a barrier and a flood of the tree in parallel. Either can admit
+ * the client; "not registered" needs both.
  *
- * The branches are asked twice: first for the salt of the name, since salts are random and only servers that know the
- * name have it; then whether the pair is right, with what the secret hashes to. So no secret travels, nor anything
- * that could be compared with a list of hashes made beforehand.
+ * The flood has two rounds: the first fetches the user's random salt, the second checks the resulting hash. So neither
+ * the password nor an unsalted hash is sent.
  */
 import { maxOfferedSalts, type RegisterBody } from '@jwp/protocol'
 import type { Directory } from './directory.js'
@@ -16,17 +14,16 @@ import type { LoginAnswer, LoginFlood } from './login-flood.js'
 export interface InquiryOptions {
   readonly username: string
   readonly secret: string
-  /** Whether the client still waits. */
   isAlive(): boolean
   decided(finding: Finding): void
 }
 
 export type Finding =
-  /** Some server knows this very pair. */
+  /** Some server knows these credentials. */
   | { readonly found: 'account'; readonly account: RegisterBody; readonly ticket: string | undefined }
-  /** Our own log knows the name by now. */
+  /** The local log has the user by now. */
   | { readonly found: 'in-log' }
-  /** The name is known, with other secrets only. */
+  /** The user exists with a different password. */
   | { readonly found: 'other-secret' }
   /** Neither the log nor any branch knows the name. */
   | { readonly found: 'unknown' }
@@ -45,11 +42,11 @@ export class LoginInquiry {
   readonly #options: InquiryOptions
   readonly #triedSalts = new Set<string>()
   #cancelFlood: (() => void) | undefined
-  /** Of the last hash. */
+  /** From the last hash. */
   #ticket: string | undefined
   #hasPassed = false
-  /** What all branches said, once they have. */
-  #ofBranches: Exclude<Finding, { found: 'account' | 'in-log' }> | undefined
+  /** The result of the flood, once complete. */
+  #floodResult: Exclude<Finding, { found: 'account' | 'in-log' }> | undefined
   #isDecided = false
 
   constructor(needs: LoginInquiryNeeds, options: InquiryOptions) {
@@ -64,7 +61,6 @@ export class LoginInquiry {
     this.#cancelFlood = loginFlood.ask({ username }, (answer) => this.#nextRound(answer, undefined))
   }
 
-  /** The client has its answer, and waits no more. */
   end(): void {
     this.#isDecided = true
     this.#cancelFlood?.()
@@ -86,12 +82,12 @@ export class LoginInquiry {
     if (account !== undefined) return this.#decide({ found: 'account', account, ticket: this.#ticket })
     const salt = salts.find((offered) => !this.#triedSalts.has(offered))
     if (salt !== undefined && this.#triedSalts.size < maxOfferedSalts) return this.#askWith(salt)
-    if (salts.length > 0 && !busy) this.#ofBranches = { found: 'other-secret' }
-    else if (busy) this.#ofBranches = { found: 'no-answer', info: 'too many logins at once' }
-    // A server knew the name a moment ago, and none does now: its registration is on its way into another log.
+    if (salts.length > 0 && !busy) this.#floodResult = { found: 'other-secret' }
+    else if (busy) this.#floodResult = { found: 'no-answer', info: 'too many logins at once' }
+    // The name was known in the first round only: its registration is being moved to another log.
     else if (saltAsked !== undefined)
-      this.#ofBranches = { found: 'no-answer', info: 'the network is just healing' }
-    else this.#ofBranches = { found: 'unknown' }
+      this.#floodResult = { found: 'no-answer', info: 'the network is just healing' }
+    else this.#floodResult = { found: 'unknown' }
     this.#conclude()
   }
 
@@ -103,7 +99,7 @@ export class LoginInquiry {
       if (!this.#isOpen) return
       if (result.type !== 'secret-hashed') {
         const info = result.type === 'job-failed' ? result.info : 'no hash'
-        this.#ofBranches = { found: 'no-answer', info }
+        this.#floodResult = { found: 'no-answer', info }
         return this.#conclude()
       }
       const { verifier } = result
@@ -115,7 +111,7 @@ export class LoginInquiry {
   }
 
   #conclude(): void {
-    const finding = this.#ofBranches
+    const finding = this.#floodResult
     if (finding === undefined) return
     if (this.#hasPassed || finding.found === 'other-secret') this.#decide(finding)
   }

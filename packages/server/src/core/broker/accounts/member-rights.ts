@@ -1,4 +1,4 @@
-/** Whether who was let in under a name may still be there: the account may have changed since, here or elsewhere. */
+/** Checks that a logged-in user is still valid, since the account may have changed on any server. */
 import { anonymous, refusal, type Refusal } from '@jwp/protocol'
 import type { Member } from '../sessions/client-state.js'
 import type { Amendments } from './amendments.js'
@@ -17,7 +17,7 @@ export class MemberRights {
     this.#needs = needs
   }
 
-  /** Why not, for the user; undefined: nothing speaks against it. */
+  /** The reason shown to the user; undefined: still valid. */
   whyNot({ username, account, verifier }: Member): Refusal | undefined {
     if (username === anonymous || account === undefined) return undefined
     const { directory, amendments } = this.#needs
@@ -29,7 +29,7 @@ export class MemberRights {
     if (owner?.account !== account) {
       if (amendments.rowOf({ username, account })?.isDeleted === true)
         return refusal('account-deleted', `${username} was deleted`)
-      // Without an owner: other servers know of the registration, and this one does not yet.
+      // No owner: the registration has not reached this server yet.
       return owner === undefined ? undefined : nameTaken(username)
     }
     if (owner.ban !== undefined) return banned(owner)

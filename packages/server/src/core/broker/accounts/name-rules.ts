@@ -1,20 +1,19 @@
 /**
- * Which names may be registered. People tell users apart by their names. So a name is refused, never silently
- * changed, if it has parts that cannot be seen or that change how the text around it is shown, or if it looks like
- * another name and differs by its encoding alone. Two names are the same if their characters are, and no comparison
- * anywhere needs to know Unicode.
+ * Rules for user names, against spoofing. A name is rejected, never normalised, if it has invisible characters, affects
+ * surrounding text, or differs from another only by encoding. Names can therefore be compared without Unicode
+ * knowledge.
  */
 import { anonymous } from '@jwp/protocol'
 
 /** Control, format (zero-width, direction), unpaired surrogates, private use, unassigned. */
 const invisible = /[\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u{2800}]/u
-/** Of all spaces only the ordinary one. */
+/** Any space but U+0020. */
 const otherSpace = /(?! )\p{Zs}/u
-/** An accent that would sit on what stands before the name. */
+/** A combining mark would attach to the text before the name. */
 const leadingMark = /^\p{M}/u
 /**
- * Scripts whose letters look alike one by one: А is Cyrillic or Latin, ο is Greek or Latin. Real names do not mix
- * them. Other mixtures are in use, such as Japanese with Latin letters.
+ * Scripts with homoglyphs, such as Cyrillic А and Latin A. Real names do not mix these, though they mix others, such as
+ * Japanese and Latin.
  */
 const alikeScripts = [
   /\p{Script=Latin}/u,
@@ -25,7 +24,7 @@ const alikeScripts = [
   /\p{Script=Coptic}/u,
 ]
 
-/** @returns what is wrong with it, in words that follow the name; undefined: it may be registered */
+/** @returns the error, phrased to follow the name; undefined if valid */
 export function whyNoName(username: string): string | undefined {
   if (invisible.test(username)) return 'cannot be registered: it has characters that cannot be seen'
   if (otherSpace.test(username) || username.trim() !== username)
@@ -40,7 +39,7 @@ export function whyNoName(username: string): string | undefined {
   return undefined
 }
 
-/** @returns what is wrong with it; undefined: it may be registered */
+/** @returns the error; undefined if valid */
 export function whyNoSecret(secret: string): string | undefined {
   return /[\p{Cc}\p{Cs}]/u.test(secret) ? 'a secret has no control characters' : undefined
 }

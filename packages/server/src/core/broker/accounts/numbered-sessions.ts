@@ -1,4 +1,4 @@
-/** The numbered session of a client that logs in: its owner, its holder before, and its begin here. */
+/** Starts or resumes a client's session at login: ownership checks and takeover. */
 import {
   holderMark,
   isPublisherOf,
@@ -29,12 +29,12 @@ export class NumberedSessions {
     this.#needs = needs
   }
 
-  /** The session that the client shows was given to this user. */
+  /** Whether the session was issued to this user. */
   isOwn(resume: Resume, username: string): boolean {
     return isPublisherOf(this.#idOf(resume, username), resume.publisher)
   }
 
-  /** The request under the name that its user has here. A session that it has made up for the name it said comes along. */
+  /** The request under the user's authenticated name. A session created for the claimed name is carried over. */
   renamed(request: LoginRequest, username: string): LoginRequest {
     const { resume, username: said } = request
     if (resume === undefined || said === username || !this.isOwn(resume, said))
@@ -43,15 +43,14 @@ export class NumberedSessions {
     return { ...request, username, resume: { ...resume, publisher } }
   }
 
-  /** The client here that has this session now. */
+  /** The local client that holds this session. */
   holderOf(resume: Resume, username: string): ClientState | undefined {
     return this.#needs.sessions.holderOf(this.#idOf(resume, username))
   }
 
   /**
-   * The connection that had the session before is dead, or about to be: its client is here now. Its logout comes first
-   * in the log, with all that it has not handled; beside a connection that seems alive, the new one would begin with what
-   * comes.
+   * Closes the session's previous connection. Its logout must be logged first, with its unhandled backlog; if it still
+   * seemed alive, the new connection would get only new messages.
    */
   takeOver(client: ClientState, resume: Resume, { username, holder }: LoginRequest): void {
     const before = this.holderOf(resume, username)
@@ -62,12 +61,12 @@ export class NumberedSessions {
   begin(client: ClientState, request: LoginRequest): void {
     const { sessions, acknowledgements, takeovers, platform } = this.#needs
     const { resume, username, holder, ackLevel } = request
-    // Another client may have come while this one waited for the log.
+    // Another client may have taken the session while this one waited for the log.
     if (resume !== undefined) this.takeOver(client, resume, request)
     const token = resume?.session ?? client.freshToken
     const id = sessionIdOf(token, username, platform)
     const mark = this.#markOf(client, token, holder)
-    // A client that names no holder continues with the numbers that it shows: it can only be the holder before.
+    // A client without a holder id can only be the previous holder, so it keeps its publisher id.
     const publisher =
       holder === '' ? (resume?.publisher ?? publisherOf(id, undefined)) : publisherOf(id, mark)
     const expect = sessions.appliedNumber(publisher) + 1
@@ -83,10 +82,7 @@ export class NumberedSessions {
     acknowledgements.begin(client, expect, request.placedUpTo)
   }
 
-  /**
-   * A client that names no holder is a holder of its own: no two are the same, and of two at once one has the higher
-   * name.
-   */
+  /** A client without a holder id gets a unique one, so that concurrent holders are distinct and ordered. */
   #markOf({ freshToken }: ClientState, token: SessionToken, holder: string): string {
     return holderMark(token, holder === '' ? `at ${freshToken}` : holder, this.#needs.platform)
   }

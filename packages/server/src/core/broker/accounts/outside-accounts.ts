@@ -1,6 +1,6 @@
 /**
- * Accounts that are kept outside of the network (docs/operate/authentication.md): the shell asks whoever keeps them. A
- * name has one owner: one that is registered in the log stays with its secret, and the outside is asked for all others.
+ * External authentication, performed by the shell (docs/operate/authentication.md). Users registered in the log keep
+ * their passwords; all other names go to the provider.
  */
 import { refusal, type Refusal } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'
@@ -26,11 +26,10 @@ export interface OutsideAccountsNeeds {
 
 export interface Applicant {
   readonly isRenewal?: boolean
-  /** Whether the client still waits for the answer. */
   readonly isAlive: () => boolean
   readonly right: (member: Member) => void
   readonly wrong: (reason: Refusal) => void
-  /** No answer can be given now; `info` says why. */
+  /** Temporarily unavailable; `info` says why. */
   readonly undecided: (info: string) => void
 }
 
@@ -41,7 +40,7 @@ export class OutsideAccounts {
     this.#needs = needs
   }
 
-  /** Whether this login is for them to decide. */
+  /** Whether the provider decides this login. */
   decide({ username, token }: LoginCredentials): boolean {
     const { options } = this.#needs
     return token !== undefined || (options.outsideAccounts === true && !this.#isRegistered(username))
@@ -59,7 +58,7 @@ export class OutsideAccounts {
       )
     const question = {
       username: username === '' ? undefined : username,
-      // Wrong tokens do not count as guesses at a name, so no guess may ride along with one.
+      // Wrong tokens do not count against a name, so a password guess must not be sent with one.
       secret: token === undefined ? secret : undefined,
       token,
       address: addressGroup,
@@ -70,15 +69,15 @@ export class OutsideAccounts {
         return asked.undecided(result.type === 'job-failed' ? result.info : 'no answer')
       const member = this.#memberFrom(result.answer, secret)
       if ('code' in member) asked.wrong(member)
-      else this.#letIn(member, asked)
+      else this.#admit(member, asked)
     })
   }
 
   /**
-   * The log keeps nothing for the name of a deleted account, until a registration tells where the next owner begins.
-   * So one is made, to which no secret fits.
+   * The log keeps nothing for a deleted name until a registration marks where the next owner begins, so this publishes
+   * one that matches no password.
    */
-  #letIn(member: Member, asked: Applicant): void {
+  #admit(member: Member, asked: Applicant): void {
     const { directory, registration } = this.#needs
     const { username } = member
     if (!directory.isFree(username)) return asked.right(member)
@@ -98,7 +97,7 @@ export class OutsideAccounts {
     const { memberRights, time } = this.#needs
     if (!answer.ok) return refusal(answer.code ?? 'bad-credentials', answer.info)
     const { username, rules, validMs, graceMs = 0 } = answer
-    // It was registered here before accounts were kept elsewhere, and that may be somebody else.
+    // Registered before external authentication was enabled, possibly by someone else.
     if (this.#isRegistered(username))
       return refusal(
         'bad-credentials',

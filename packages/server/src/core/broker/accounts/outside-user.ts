@@ -1,9 +1,9 @@
-/** A user whose account is kept elsewhere, as the log knows it: no registration tells of it, but a ban may. */
+/** An externally authenticated user as the log knows it: not registered, but possibly banned. */
 import { banOf } from '@jwp/protocol'
 import type { Amendments } from './amendments.js'
 import type { User } from './directory.js'
 
-/** What the account of each such name is known by: "outside" in hex. Salts, which name the others, are longer. */
+/** The account id of all external users: "outside" in hex. Other accounts use their salts, which are longer. */
 export const outsideAccount = '6f757473696465'
 
 export type AccountOwner = Pick<User, 'account' | 'ban' | 'username'>

@@ -1,12 +1,12 @@
 /**
- * Accounts that other servers know while this log does not know them yet: the pair of a LOGIN_ALLOWED that was sent
- * to this server or passed through it. They are outside the directory, which is a pure function of the log, and rank
- * below it: a provisional account lets a user in sooner, and never keeps one out.
+ * Cache of accounts seen in LOGIN_ALLOWED that are not in the local log yet. They are kept apart from the directory,
+ * which depends only on the log and takes precedence. A provisional account can admit a user sooner, but never rejects
+ * one.
  */
 import type { RegisterBody } from '@jwp/protocol'
 
-/** At most about 300 bytes each. An account that is dropped is asked for again. */
-const maxHeard = 1_024
+/** At most about 300 bytes each. An evicted account is looked up again. */
+const maxAccounts = 1_024
 
 export class ProvisionalAccounts {
   /** Oldest first. */
@@ -24,17 +24,19 @@ export class ProvisionalAccounts {
     const { username } = account
     this.#accounts.delete(username)
     this.#accounts.set(username, account)
-    if (this.#accounts.size <= maxHeard) return
+    if (this.#accounts.size <= maxAccounts) return
     const [oldest] = this.#accounts.keys()
     this.#accounts.delete(oldest!)
   }
 
-  /** The log has spoken on this name, or had nothing to say where it should. @returns whether there was one */
+  /**
+   * Call when the log has decided on this name, or should have.
+   * @returns whether it was cached
+   */
   drop(username: string): boolean {
     return this.#accounts.delete(username)
   }
 
-  /** Drops those that the log has decided on by now. */
   dropKnown(isKnown: (username: string) => boolean): void {
     for (const username of this.#accounts.keys()) if (isKnown(username)) this.#accounts.delete(username)
   }

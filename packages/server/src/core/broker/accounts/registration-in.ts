@@ -1,4 +1,4 @@
-/** What a `register` entry says. A body that is no registration is skipped, everywhere alike: the log must not depend on it. */
+/** Parses a `register` entry. Every server skips a malformed body, so that it cannot break the log. */
 import {
   maxDeletedPerName,
   maxHexDigits,
@@ -19,7 +19,7 @@ export function registrationIn(
     return undefined
   }
   const { username, salt, verifier, account, after } = said ?? {}
-  // A snapshot must be able to carry it.
+  // It must be valid in a snapshot.
   if (typeof username !== 'string' || username === '' || username.length > maxUsernameBytes) return undefined
   if (!isShortText(salt) || !isShortText(verifier)) return undefined
   return {

@@ -1,6 +1,6 @@
 /**
- * REGISTER: the secret is hashed outside, the name and its verifier become an entry of the log, and the log decides:
- * the first entry has the name. No locks, no votes, and after a partition the answer is the same everywhere.
+ * REGISTER: the shell hashes the password, and the name and verifier are published. The first entry in the log wins the
+ * name, so no locks or votes are needed and all servers agree after a partition.
  */
 import { anonymous, refusal, type RegisterBody, type Platform, type Refusal } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
@@ -100,33 +100,35 @@ export class Registration implements LogProjection {
     })
   }
 
-  /** An account that the log we now have has never heard of: after a partition longer than the retention, or deaths. */
+  /**
+   * Republishes an account that the current log lacks, after server failures or a partition longer than the retention.
+   */
   enterAgain(account: RegisterBody, whenApplied?: () => void): void {
     this.#publish(account, whenApplied)
   }
 
-  /** A registration was applied: clients that are logged in with an account that lost its name must go. */
+  /** Dismisses clients whose account has lost its name to this registration. */
   applied({ body, won }: RegisterOutcome): void {
     const wasHeard = this.#needs.provisional.drop(body.username)
-    // A name without a provisional account has such clients only after a cut; it is not worth looking at all of them.
+    // Without a provisional account, such clients exist only after a truncation, so a full scan is avoided.
     if (!won || wasHeard) this.#needs.dismissals.changed(body.username)
     else this.#needs.dismissals.taken(body.username)
   }
 
   apply(): void {
-    // The directory reports what became of each registration: `applied`.
+    // The directory reports each outcome through `applied`.
   }
 
   cutTo(): void {
-    // Clients that were told about a name that is truncated are told again, when it is decided anew.
+    // Clients are notified when a truncated registration is decided again.
   }
 
   settle(): void {
-    // Nothing is kept to undo entries.
+    // No undo state.
   }
 
   restart(): void {
-    // Accounts that lose their name by it are logged out when the new base is complete.
+    // Accounts that lose their names are logged out once the snapshot is installed.
   }
 
   endRestart(): void {
@@ -143,7 +145,7 @@ export class Registration implements LogProjection {
 
   #enter(client: ClientState, secret: string, account: RegisterBody): void {
     const { queue } = this.#needs
-    // A name is not worth more memory than a message: while the network takes nothing, publishers wait, and this does not.
+    // Registrations are not backpressured like publishers, so they are rejected while the queue is full.
     if (queue.size >= queueLimitEntries)
       return this.#fail(
         client,
@@ -155,7 +157,7 @@ export class Registration implements LogProjection {
     this.#publish(account, () => {
       if (this.#needs.decisions.of(client) === undefined) return
       const owner = this.#needs.directory.find(account.username)
-      // Its entry was dropped with a history that only others had: the name is still free.
+      // The entry was dropped with a diverged history, and the name is still free.
       if (owner === undefined) return this.#enter(client, secret, account)
       if (owner.verifier !== account.verifier) {
         this.#fail(client, nameTaken(account.username))

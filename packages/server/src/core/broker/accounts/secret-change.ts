@@ -1,6 +1,6 @@
 /**
- * PASSWD: a user changes its own secret. The change is an entry of the log. Where that is, all sessions end that have come
- * with the old secret, but for the one that has asked for the new one.
+ * PASSWD: a user changes their own password through a log entry. Applying it ends all sessions that used the old
+ * password, except the requester's.
  */
 import { anonymous, type AccountBody, type Platform, type RefusalCode } from '@jwp/protocol'
 import type { ClientState, Member } from '../sessions/client-state.js'

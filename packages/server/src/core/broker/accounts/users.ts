@@ -1,4 +1,4 @@
-/** What `jwp users` asks a server: who is logged in here, and what the log knows of a user. */
+/** Queries for `jwp users`: local sessions, and a user's state in the log. */
 import {
   anonymous,
   isDevice,
@@ -27,9 +27,9 @@ export interface UserSession {
   readonly client: ClientId
   readonly username: string
   readonly device: string | undefined
-  /** When it connected, in Unix milliseconds. */
+  /** Connection time, in Unix milliseconds. */
   readonly sinceMs: number
-  /** Activities of the log that were not written to it yet: of all topics, so it is an upper bound. */
+  /** Upper bound on undelivered messages: it counts all topics. */
   readonly behind: number
 }
 
@@ -38,14 +38,14 @@ export interface KnownRecipient {
   readonly device: string | undefined
   /** Names of the servers that it is connected to. */
   readonly servers: readonly string[]
-  /** Activities that it has not had and may still get, at most. */
+  /** Upper bound on pending messages. */
   readonly owed: number
   readonly awaySince: Timestamp | undefined
 }
 
 export interface KnownUser {
   readonly username: string
-  /** The reason, if one was given. Undefined: the user is not banned. */
+  /** The ban's reason, possibly empty. Undefined: not banned. */
   readonly banned: string | undefined
   readonly recipients: readonly KnownRecipient[]
 }
@@ -83,14 +83,14 @@ export class Users {
     if (options.outsideAccounts !== true) return directory.names()
     const names = new Set(directory.names())
     for (const { username, account } of amendments.rows())
-      if (account === outsideAccount && this.#outsideUser(username) !== undefined) names.add(username)
+      if (account === outsideAccount && this.#externalUser(username) !== undefined) names.add(username)
     for (const [recipient] of presence.rows()) names.add(userOfRecipient(recipient))
     return names
   }
 
   find(username: string): KnownUser | undefined {
     const { directory, presence } = this.#needs
-    const user = directory.find(username) ?? this.#outsideUser(username)
+    const user = directory.find(username) ?? this.#externalUser(username)
     if (user === undefined) return undefined
     return {
       username,
@@ -102,8 +102,8 @@ export class Users {
     }
   }
 
-  /** Known here once it has logged in, or is banned. */
-  #outsideUser(username: string): AccountOwner | undefined {
+  /** An external user is known once it has logged in or been banned. */
+  #externalUser(username: string): AccountOwner | undefined {
     const { options, amendments, presence } = this.#needs
     if (options.outsideAccounts !== true) return undefined
     const user = outsideUser(username, amendments)
@@ -115,13 +115,13 @@ export class Users {
     return {
       device: isDevice(recipient) ? recipient.slice(recipientOf(username, '-').length - 1) : undefined,
       servers: row.connections.map(([home]) => serverNameOf(home as string as ServerId)),
-      owed: this.#owed(recipient, row),
+      owed: this.#pendingCount(recipient, row),
       awaySince: row.awaySince,
     }
   }
 
-  /** As it would be at a login now. */
-  #owed(recipient: string, row: PresenceRow): number {
+  /** The size of the backlog for a login now. */
+  #pendingCount(recipient: string, row: PresenceRow): number {
     const { commit, presence, options } = this.#needs
     const from = presence.deliveredTo(recipient)
     const now = commit.applied
@@ -136,7 +136,7 @@ export class Users {
     return this.#countBetween(index, this.#needs.commit.applied)
   }
 
-  /** What is kept no longer is owed to nobody. */
+  /** Expired messages do not count. */
   #countBetween(after: LogIndex, upTo: LogIndex): number {
     const { log } = this.#needs
     const from = Math.max(after, log.base)

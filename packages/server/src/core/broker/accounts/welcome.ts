@@ -1,4 +1,4 @@
-/** LOGIN_SUCCESS, and where delivery begins. */
+/** Sends LOGIN_SUCCESS and starts delivery. */
 import {
   clientProtocolVersions,
   commonPrefix,
@@ -35,13 +35,12 @@ import type { SessionCursors } from '../sessions/session-cursors.js'
 import { isNumbered, type LoginRequest } from './login-request.js'
 import type { NumberedSessions } from './numbered-sessions.js'
 
-/** Where delivery begins. */
 export interface DeliveryStart extends Backlog {
-  /** Some of the backlog before it is no longer kept. */
+  /** Set if part of the backlog has expired. */
   readonly lost?: {
-    /** So many activities. */
+    /** Number of expired messages. */
     readonly missed: number
-    /** The user has had everything up to here. */
+    /** The user has received everything up to this index. */
     readonly after: LogIndex
   }
 }
@@ -70,14 +69,14 @@ export interface WelcomeNeeds {
 
 export class Welcome {
   readonly #needs: WelcomeNeeds
-  /** Of clients on other machines, while we are known by a loopback name. */
+  /** See `#warnOfLoopback`. */
   #hasWarned = false
 
   constructor(needs: WelcomeNeeds) {
     this.#needs = needs
   }
 
-  /** For a client without a backlog: it gets what it shows not to have seen. */
+  /** For a client without a backlog: delivery starts after the position that it resumes from. */
   startOf({ features }: ClientState, { resume, username }: LoginRequest): DeliveryStart {
     const { log, commit, directory } = this.#needs
     const after =
@@ -86,7 +85,7 @@ export class Welcome {
         : resume.lineage === undefined
           ? (this.#confirmedBy(resume) ?? 0)
           : commonPrefix(resume.lineage, log.lineageUpTo(commit.applied))
-    // Whatever it shows: what was written to this name before was written to somebody else.
+    // Never deliver messages that were meant for a previous owner of the name.
     return {
       after: Math.max(after, Math.min(directory.heldSince(username), commit.applied)),
       skippedRanges: [],
@@ -96,10 +95,10 @@ export class Welcome {
   /** For a user with a backlog. */
   startOfUser({ resume }: LoginRequest, backlog: Backlog): DeliveryStart {
     const confirmed = this.#confirmedBy(resume)
-    return this.#whatIsKept(confirmed === undefined ? backlog : { after: confirmed, skippedRanges: [] })
+    return this.#clipToRetained(confirmed === undefined ? backlog : { after: confirmed, skippedRanges: [] })
   }
 
-  /** @param start where delivery begins; undefined: it continues where it is */
+  /** @param start where delivery begins; undefined: at the current position */
   say(client: ClientState, member: Member, request: LoginRequest, start: DeliveryStart | undefined): void {
     const { decisions, outbox, streams, log, serverList, presence, tracker, balance, numbered, subscribing } =
       this.#needs
@@ -119,7 +118,7 @@ export class Welcome {
     outbox.sendToClient(client.id, {
       command: 'LOGIN_SUCCESS',
       info: `logged in as user ${member.username}${this.#onDevice(member, resume !== undefined)}${lost}`,
-      // Of an account from outside: the client may not know its name here.
+      // An externally authenticated client may not know its user name.
       ...(member.rules === undefined ? {} : { username: member.username }),
       ...(features.has('tickets') && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
       ...loginEnds.expiryOf(client),
@@ -132,7 +131,7 @@ export class Welcome {
             session: client.session.token,
             publisher: client.session.publisher,
             expect: client.session.receivedUpTo + 1,
-            ...this.#placesOf(client.session, request),
+            ...this.#positionsOf(client.session, request),
           }),
       ...(features.has('resume') ? { at, lineage: log.lineageUpTo(at) } : {}),
       ...(features.has('servers') ? { servers: serverList.current(client) } : {}),
@@ -158,8 +157,8 @@ export class Welcome {
           ? { skippedRanges: start.skippedRanges }
           : { owed: this.#owed(request, start, durable) }),
       })
-      // A client that shows what it has seen need not have handled it: it confirms that itself.
-      // Nor need it have heard what is lost: it may be dead. Until it confirms something, that is told again.
+      // A client that resumes from a position confirms for itself what it has handled. A client may also die before it
+      // reads the loss notice, so that is repeated until it confirms something.
       if (!features.has('resume') || resume?.lineage === undefined)
         tracker.begins(client.id, missed > 0 ? start.lost!.after : at)
       const { username, device } = member
@@ -183,8 +182,8 @@ export class Welcome {
     return cursors.length === 0 ? {} : { cursors }
   }
 
-  /** Of what the client has published elsewhere, and has had no answer to. */
-  #placesOf(
+  /** Log positions of unacknowledged messages that the client published through another server. */
+  #positionsOf(
     { publisher, receivedUpTo }: NumberedSession,
     { placedUpTo = Infinity }: LoginRequest,
   ): { places?: readonly MessagePlace[] } {
@@ -192,7 +191,7 @@ export class Welcome {
     return { places: this.#needs.acknowledgements.placesOf(publisher, placedUpTo, receivedUpTo) }
   }
 
-  /** Two programs that give the same device share what is owed to it: its user should know. */
+  /** Warns if the device is also connected elsewhere, since both connections share one backlog. */
   #onDevice({ username, device }: Member, isResumed: boolean): string {
     if (device === undefined) return ''
     const connections = this.#needs.presence.row(recipientOf(username, device))?.connections.length ?? 0
@@ -200,7 +199,7 @@ export class Welcome {
     return `, device ${device}${others}`
   }
 
-  /** It finds us, but other servers of this machine are known by a name that means its own machine there. Said once. */
+  /** Warns once: a remote client cannot reach this host's servers under a loopback name. */
   #warnOfLoopback({ reachedAt }: ClientState): void {
     const { self, outbox } = this.#needs
     if (reachedAt === undefined || this.#hasWarned || !isLoopbackHost(self.address.host)) return
@@ -224,8 +223,11 @@ export class Welcome {
     }
   }
 
-  /** The retention may have cut the backlog: a plain client could not be told later without losing its connection. */
-  #whatIsKept(backlog: Backlog): DeliveryStart {
+  /**
+   * Clips the backlog to the retained log now, since a plain client cannot be told of a gap later without being
+   * disconnected.
+   */
+  #clipToRetained(backlog: Backlog): DeliveryStart {
     const { log } = this.#needs
     if (backlog.after >= log.base) return backlog
     const missed = countBacklog(backlog, log.base, (from, to) => log.activitiesBetween(from, to))
@@ -233,7 +235,7 @@ export class Welcome {
     return { ...backlog, after: log.base, skippedRanges, lost: { missed, after: backlog.after } }
   }
 
-  /** A client that lost what it knew of the log, but not its session, continues after what it confirmed here. */
+  /** A client that kept its session but lost its position resumes after its last confirmation here. */
   #confirmedBy(resume: LoginRequest['resume']): LogIndex | undefined {
     const { cursors, commit } = this.#needs
     const index = resume === undefined ? undefined : cursors.of(resume.publisher)

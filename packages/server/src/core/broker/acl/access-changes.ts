@@ -1,4 +1,4 @@
-/** Operators change who may publish and read what. A change is an entry of the log, and answered when it holds here. */
+/** ACL changes by operators. Each is a log entry, and is answered once it is applied here. */
 import {
   maxAccessRules,
   verdictOf,
@@ -18,7 +18,7 @@ export interface AccessChange {
   readonly may: AccessKind
   readonly filter: string
   readonly verdict: Verdict
-  /** The operator, by a name of its own choice. */
+  /** The operator's self-declared name. */
   readonly by?: string | undefined
 }
 
@@ -37,13 +37,13 @@ export class AccessChanges {
   }
 
   /**
-   * A snapshot has taken the place of these rules. Changes that only our half of a cut network had, in entries that it
-   * has dropped since, are said again: else what was denied there would be allowed without a word.
+   * Republishes changes that a snapshot has replaced. Otherwise a denial made on our side of a partition, in entries
+   * since dropped, would be lost silently.
    */
   keep(before: readonly AccessRow[]): void {
     const { ownEntries, platform } = this.#needs
     if (!before.some((row) => this.#isMissing(row))) return
-    // The log behind the snapshot may have them, and changes that were made in the knowledge of them.
+    // The log after the snapshot may contain them, or changes that supersede them.
     ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (const row of before.filter((each) => this.#isMissing(each))) {
         const { who, may, filter, knows } = row
@@ -65,7 +65,7 @@ export class AccessChanges {
     return row.heads.some(([by, n]) => (known.get(by) ?? 0) < n)
   }
 
-  /** @param request the shell's number of this change, which the answer names */
+  /** @param request the shell's request id, repeated in the answer */
   make(request: number, { who, may, filter, verdict, by }: AccessChange): void {
     const { permissions, ownEntries, platform, outbox } = this.#needs
     const key: AccessKey = { who, may, filter }
@@ -78,7 +78,7 @@ export class AccessChanges {
     const body: AccessBody = { ...key, verdict, knows: row?.knows ?? [], ...(by === undefined ? {} : { by }) }
     ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(body)), (index) => {
       const holds = verdictOf(permissions.rowOf(key)!)
-      // This server did not know of the other change yet, and so the operator may not have, either.
+      // The operator may not know of the concurrent change.
       const info = `a concurrent, stricter change ("${holds}") won: repeat the command to override it`
       outbox.push({ type: 'answer-operator', request, ...(holds === verdict ? { index } : { info }) })
     })

@@ -1,8 +1,3 @@
-/**
- * Who may publish and read a topic that no rule is about.
- *
- * - `open`: everybody.
- * - `closed`: nobody. The same holds for what has no topic.
- */
+/** The default for topics that no ACL rule matches, and for broadcasts: `open` allows, `closed` denies. */
 export const accessPolicies = ['open', 'closed'] as const
 export type AccessPolicy = (typeof accessPolicies)[number]

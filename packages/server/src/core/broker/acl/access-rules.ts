@@ -1,4 +1,4 @@
-/** The rules that hold at one place of the log, as questions are asked of them. Denying ones win. */
+/** Evaluates the ACLs in effect at one log index. Deny rules win. */
 import {
   anonymous,
   broadcastFilter,
@@ -13,10 +13,10 @@ import {
   type SessionRule,
 } from '@jwp/protocol'
 
-/** Answers that are remembered, of each kind. */
-const maxRemembered = 65_536
-/** The same for one session with rules of its own. */
-const maxOfSession = 256
+/** Size of the decision cache. */
+const maxCached = 65_536
+/** The same for a session with its own rules. */
+const maxCachedPerSession = 256
 
 interface Rule {
   readonly filter: string
@@ -25,17 +25,17 @@ interface Rule {
 
 export class AccessRules {
   readonly #isOpen: boolean
-  /** By kind and who. */
+  /** By access kind and subject. */
   readonly #rules = new Map<string, Rule[]>()
   readonly #restricted = new Set<AccessKind>()
   readonly #answers = new Map<string, boolean>()
-  /** Those of the network, if these are of one session. */
+  /** The cluster's rules, if this instance belongs to a session. */
   #shared: AccessRules | undefined
   readonly #ofSessions = new WeakMap<readonly SessionRule[], AccessRules>()
-  /** Somebody may read what happens to the servers. */
+  /** Some rule allows subscribing to `$sys/events`. */
   readonly opensEvents: boolean
 
-  /** @param isOpen what no rule is about is allowed */
+  /** @param isOpen allow when no rule matches */
   constructor(rows: Iterable<AccessRow>, isOpen: boolean) {
     this.#isOpen = isOpen
     let opensEvents = false
@@ -47,11 +47,11 @@ export class AccessRules {
         opensEvents = true
     }
     this.opensEvents = opensEvents
-    // All others may not.
+    // It stays forbidden to all other users.
     if (opensEvents) this.#restricted.add('subscribe')
   }
 
-  /** As they are for a session with rules of its own: these count as if they were about its user. */
+  /** These rules combined with a session's own, which apply to its user. */
   with(own: readonly SessionRule[] | undefined): AccessRules {
     if (own === undefined || own.length === 0) return this
     let rules = this.#ofSessions.get(own)
@@ -63,31 +63,31 @@ export class AccessRules {
     return rules
   }
 
-  /** Something may be forbidden to somebody. */
+  /** Whether any access of this kind may be denied. */
   restricts(may: AccessKind): boolean {
     return !this.#isOpen || this.#restricted.has(may) || this.#shared?.restricts(may) === true
   }
 
-  /** @param topic undefined: what is for everybody */
+  /** @param topic undefined for a broadcast */
   allows(username: string, may: AccessKind, topic: string | undefined): boolean {
     if (!this.restricts(may)) return topic !== eventsTopic
     const key = `${may} ${topic ?? ''} ${username}`
     let answer = this.#answers.get(key)
     if (answer !== undefined) return answer
-    const about = this.#about(username, may).filter(({ filter }) =>
+    const about = this.#rulesFor(username, may).filter(({ filter }) =>
       topic === undefined ? filter === broadcastFilter : filterMatches(filter, topic),
     )
     answer = !about.some(({ isDenying }) => isDenying) && (this.#isOpenFor(topic) || about.length > 0)
-    if (this.#answers.size >= (this.#shared === undefined ? maxRemembered : maxOfSession))
+    if (this.#answers.size >= (this.#shared === undefined ? maxCached : maxCachedPerSession))
       this.#answers.clear()
     this.#answers.set(key, answer)
     return answer
   }
 
-  /** Nothing that matches this filter may be read. */
+  /** Whether every topic that matches this filter is denied. */
   shuts(username: string, filter: string): boolean {
     if (!this.restricts('subscribe')) return filter === eventsTopic
-    const rules = this.#about(username, 'subscribe').filter((rule) => rule.filter !== broadcastFilter)
+    const rules = this.#rulesFor(username, 'subscribe').filter((rule) => rule.filter !== broadcastFilter)
     return (
       rules.some((rule) => rule.isDenying && filterCovers(rule.filter, filter)) ||
       (!this.#isOpenFor(filter) &&
@@ -104,15 +104,15 @@ export class AccessRules {
     if (rule.isDenying) this.#restricted.add(may)
   }
 
-  /** Without a rule about it. */
+  /** The default when no rule matches. */
   #isOpenFor(name: string | undefined): boolean {
     return this.#isOpen && name !== eventsTopic
   }
 
-  #about(username: string, may: AccessKind): readonly Rule[] {
+  #rulesFor(username: string, may: AccessKind): readonly Rule[] {
     const who = username === anonymous ? anonymous : `user:${username}`
     return [
-      ...(this.#shared === undefined ? [] : this.#shared.#about(username, may)),
+      ...(this.#shared === undefined ? [] : this.#shared.#rulesFor(username, may)),
       ...(this.#rules.get(`${may} ${who}`) ?? []),
       ...(this.#rules.get(`${may} everyone`) ?? []),
     ]

@@ -1,7 +1,4 @@
-/**
- * Whether sessions here have rules of their own, which came with their logins: if none has, readers need not be judged
- * one by one.
- */
+/** Tracks local sessions that have their own ACL rules. Without any, subscribers need no individual checks. */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
 import type { SessionListener } from '../sessions/session-listener.js'
@@ -13,7 +10,7 @@ export class OwnRules implements SessionListener {
     return this.#clients.size > 0
   }
 
-  /** It has logged in. */
+  /** Call after a login or renewal. */
   begin({ id, member }: ClientState): void {
     if ((member?.rules?.length ?? 0) > 0) this.#clients.add(id)
     else this.#clients.delete(id)

@@ -1,6 +1,6 @@
 /**
- * Who may publish and read what: a table that is a function of the applied log. Readers that are behind are judged by the
- * rules at the place that they read, so what changed within the log that is kept is remembered.
+ * Projection of the ACLs. It keeps their history within the retained log, since lagging subscribers are checked against
+ * the rules at the index that they read.
  */
 import {
   accessBodyShape,
@@ -23,13 +23,13 @@ import type { DroppedEntries, Republish, StoredTable, TableProjection } from '..
 
 export interface PermissionsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
-  /** What no rule is about is allowed. */
+  /** Allow when no rule matches. */
   readonly isOpen: boolean
 }
 
 interface Step {
   readonly index: LogIndex
-  /** As it is from there on. */
+  /** The rule from that index on. */
   readonly row: AccessRow
 }
 
@@ -44,13 +44,13 @@ export const accessTable: StoredTable<readonly AccessRow[]> = {
 
 export class Permissions implements TableProjection {
   readonly #needs: PermissionsNeeds
-  /** As they were where the kept log begins. */
+  /** The rules at the start of the retained log. */
   readonly #base = new Map<string, AccessRow>()
-  /** Changes since then, in the order of the log. */
+  /** Later changes, in log order. */
   #steps: Step[] = []
   #now: AccessRules
   #size = 0
-  /** The last that were asked for of an earlier place, by how many steps come before it. */
+  /** Cache of earlier rule sets, by number of steps applied. */
   readonly #past = new Map<number, AccessRules>()
 
   constructor(needs: PermissionsNeeds) {
@@ -62,17 +62,16 @@ export class Permissions implements TableProjection {
     return this.#now
   }
 
-  /** How many rules there are, withdrawn ones included: changes of them may still come from elsewhere. */
+  /** Includes removed rules, which are kept because concurrent changes to them may still arrive. */
   get size(): number {
     return this.#size
   }
 
-  /** Somewhere in the kept log something may be forbidden to a reader. */
+  /** Whether reading may be denied anywhere in the retained log. */
   get mayForbidReading(): boolean {
     return this.#steps.length > 0 || this.#now.restricts('subscribe')
   }
 
-  /** The rules for what stands at this place. */
   at(index: LogIndex): AccessRules {
     const { length } = this.#steps
     if (length === 0 || this.#steps[length - 1]!.index <= index) return this.#now
@@ -80,7 +79,7 @@ export class Permissions implements TableProjection {
     let rules = this.#past.get(before)
     if (rules !== undefined) return rules
     rules = new AccessRules(this.#tableAfter(before).values(), this.#needs.isOpen)
-    // Two readers that are behind stand at two places; the rest is made again.
+    // Enough for a few lagging subscribers; the rest is rebuilt on demand.
     if (this.#past.size >= 4) this.#past.clear()
     this.#past.set(before, rules)
     return rules
@@ -151,7 +150,7 @@ export class Permissions implements TableProjection {
     return table
   }
 
-  /** A body that is no change is skipped, everywhere alike: the log itself must not depend on it. */
+  /** Every server skips a malformed body, so that it cannot break the log. */
   #read(entry: LogEntry): AccessBody | undefined {
     try {
       return accessBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(entry.body)), 'access')

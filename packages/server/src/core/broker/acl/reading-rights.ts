@@ -17,8 +17,8 @@ export interface ReadingRightsNeeds {
 
 export class ReadingRights {
   readonly #needs: ReadingRightsNeeds
-  /** Of the stream that is read, by topic: readers and rules stay the same from one run to the next. */
-  readonly #found = new Map<string, 'all' | readonly Readers[]>()
+  /** Per-topic cache for the current stream, valid while its subscribers and rules are unchanged. */
+  readonly #cache = new Map<string, 'all' | readonly Readers[]>()
   #rules: AccessRules | undefined
   #isBehind = false
 
@@ -26,41 +26,42 @@ export class ReadingRights {
     this.#needs = needs
   }
 
-  /** Another stream is read now, or its readers are other ones. */
+  /** Call when the stream or its subscribers change. */
   begin(isBehind: boolean): void {
     this.#isBehind = isBehind
     this.#rules = undefined
   }
 
-  /** @param takers of all clients of the stream, those who have asked for this topic */
+  /** @param subscribers the stream's clients that subscribe to this topic */
   among(
-    takers: 'all' | readonly Readers[],
+    subscribers: 'all' | readonly Readers[],
     topic: string | undefined,
     index: LogIndex,
     clients: Readers,
   ): 'all' | readonly Readers[] {
     const { permissions, ownRules } = this.#needs
-    if (takers.length === 0 || !(permissions.mayForbidReading || ownRules.exist)) return takers
+    if (subscribers.length === 0 || !(permissions.mayForbidReading || ownRules.exist)) return subscribers
     const rules = permissions.at(index)
     const current = this.#isBehind ? permissions.now : rules
-    if (!(rules.restricts('subscribe') || current.restricts('subscribe') || ownRules.exist)) return takers
-    if (rules !== this.#rules) this.#found.clear()
+    if (!(rules.restricts('subscribe') || current.restricts('subscribe') || ownRules.exist))
+      return subscribers
+    if (rules !== this.#rules) this.#cache.clear()
     this.#rules = rules
     const key = topic ?? ''
-    let found = this.#found.get(key)
+    let found = this.#cache.get(key)
     if (found === undefined)
-      this.#found.set(key, (found = this.#judge(takers, topic, [rules, current], clients)))
+      this.#cache.set(key, (found = this.#filterAllowed(subscribers, topic, [rules, current], clients)))
     return found
   }
 
-  #judge(
-    takers: 'all' | readonly Readers[],
+  #filterAllowed(
+    subscribers: 'all' | readonly Readers[],
     topic: string | undefined,
     ruleSets: readonly AccessRules[],
     clients: Readers,
   ): 'all' | readonly Readers[] {
     const allowed = new Set<ClientId>()
-    for (const readers of takers === 'all' ? [clients] : takers) {
+    for (const readers of subscribers === 'all' ? [clients] : subscribers) {
       const [few, many] = readers.size < clients.size ? [readers, clients] : [clients, readers]
       for (const client of few)
         if (many.has(client) && ruleSets.every((rules) => this.#mayRead(client, topic, rules)))

@@ -1,11 +1,9 @@
 /**
- * Spreads clients evenly. A client that logs in where others have at least two clients fewer is sent to one of them.
- * When servers join, leave or die, connected clients are moved until no server has more than two clients more than
- * another.
+ * Load balancing. A new client is redirected if another server has at least two fewer. When servers join or leave,
+ * connected clients are moved until loads differ by at most two.
  *
- * No loop and no herd: a server is asked before a client is sent to it, and takes at most half of the difference. So
- * every move makes the difference between two servers smaller, and moves come to an end. A client that was sent here
- * at its login stays.
+ * The target is asked first and takes at most half the difference, so every move reduces the imbalance: there are no
+ * loops or herds. A client that was redirected here is not redirected again at login.
  */
 import { anonymous, type LinkId, type ServerMessage, type ServerMessageOf } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
@@ -36,34 +34,34 @@ export interface BalanceNeeds extends OffersNeeds, RedirectingNeeds {
   readonly movable: Pick<Movable, 'mayGo'>
 }
 
-/** A new client is sent on when another server has so many fewer. */
+/** Minimum load difference for redirecting a new client. */
 const worthRedirecting = 2
-/** A connected client loses its connection by a move: the difference must be larger. */
+/** Higher for a connected client, since a move interrupts its connection. */
 const worthMoving = 3
-/** Clients offered to one server at once: they all log in there within the time that they are expected for. */
-const mostAtOnce = 200
-/** Clients that others were promised room for at once: they are counted, and count for nothing if they never come. */
-const mostExpected = 1_000
-/** Servers asked in vain for clients that have just logged in. */
-const mostRefusals = 2
-/** Clients that came so recently, in milliseconds, are not moved: no client is chased around. */
-const leastStayMs = 1_000
+/** Clients per offer; all must be able to log in before their reservations expire. */
+const maxPerOffer = 200
+/** Maximum open reservations, since they count as load even if the clients never arrive. */
+const maxReserved = 1_000
+/** After this many refused offers, new clients stay here. */
+const maxRefusals = 2
+/** Minimum stay before a move, so that clients are not bounced around. */
+const minStayMs = 1_000
 
 export class Balance implements LinkOwner {
   readonly #needs: BalanceNeeds
   readonly #offers: Offers
   readonly #expected: Expected
-  /** Logged in a moment ago, and not considered yet. */
-  readonly #newcomers = new Set<ClientState>()
-  /** Of the expected clients: those that have room here, and are being logged in. */
+  /** Just logged in, and not yet considered for a redirect. */
+  readonly #newClients = new Set<ClientState>()
+  /** Clients that have used a reservation and are still logging in. */
   readonly #came = new WeakSet<ClientState>()
-  /** Servers that took no client, since the last one that did. */
+  /** Consecutive refused offers. */
   #refusals = 0
-  /** When the connected clients are to be looked at; undefined: nothing has changed since the last time. */
-  #lookMs: number | undefined
-  #lookedMs = -Infinity
+  /** When to consider moving connected clients; undefined: nothing has changed. */
+  #checkMs: number | undefined
+  #checkedMs = -Infinity
   #seenVersion = -1
-  /** Clients sent on at their login, and later. */
+  /** Clients redirected at login, and moved later. */
   redirectedCount = 0
   movedCount = 0
 
@@ -78,41 +76,38 @@ export class Balance implements LinkOwner {
     )
   }
 
-  /** It has considered all clients and all loads. */
+  /** No new client or load change is waiting to be considered. */
   get isAtRest(): boolean {
-    return !this.#isActive || (this.#newcomers.size === 0 && this.#needs.loads.version === this.#seenVersion)
+    return !this.#isActive || (this.#newClients.size === 0 && this.#needs.loads.version === this.#seenVersion)
   }
 
-  /** Clients that others were promised room for. */
+  /** Slots reserved for redirected clients. */
   get expectedCount(): number {
     return this.#expected.count
   }
 
-  /** A client that may log in has got a place: from now on it counts as here, and is not on its way any more. */
+  /** An authenticated client has got a slot, which uses up a reservation if there is one. */
   placed(client: ClientState): void {
     if (!this.#expected.arrived()) return
     this.#came.add(client)
-    // It is ours to give away from now on, though the load that we announce is as before.
+    // The client can be offered from now on, although the announced load is unchanged.
     this.#seenVersion = -1
   }
 
-  /**
-   * A client has logged in.
-   * @param goesOn with a session from elsewhere: clients that were sent here come so
-   */
+  /** @param goesOn the client resumes a session, as redirected clients do */
   arrived(client: ClientState, { goesOn }: { readonly goesOn: boolean }): void {
     const wasSent = goesOn && this.#expected.wentOn()
     if (!this.#came.delete(client) && !wasSent && this.#isActive && client.capabilities.followsRedirects)
-      this.#newcomers.add(client)
+      this.#newClients.add(client)
   }
 
-  /** Another server wants to give us some of its clients. */
+  /** Another server offers some of its clients. */
   offered(link: LinkId, { clients, count, full = false }: ServerMessageOf<'OFFER'>): void {
     const { loads, role, links, options, capacity } = this.#needs
     const mayCome = (options.balance !== false || full) && !role.isOrphan && !role.isDraining && loads.isReady
-    // A client that has ended still counts.
+    // Half-closed clients still hold their slots.
     const free = (capacity.limit ?? Infinity) - capacity.count - this.#expected.count
-    const room = Math.min(free, mostExpected - this.#expected.count)
+    const room = Math.min(free, maxReserved - this.#expected.count)
     const share = full ? count : Math.floor((clients - loads.own) / 2)
     const taken = mayCome ? Math.max(0, Math.min(count, room, share)) : 0
     if (taken > 0) this.#expected.add(taken)
@@ -141,30 +136,30 @@ export class Balance implements LinkOwner {
     this.#offers.tick()
   }
 
-  /** End of a turn, when what was applied has been delivered. */
+  /** Runs at the end of a turn, after delivery. */
   advance(): void {
     if (!this.#isActive) {
-      this.#newcomers.clear()
+      this.#newClients.clear()
       this.#offers.endAll()
-      this.#lookMs = undefined
+      this.#checkMs = undefined
       this.#seenVersion = -1
       return
     }
     const { loads, time, options } = this.#needs
     if (loads.version !== this.#seenVersion) {
       this.#seenVersion = loads.version
-      this.#lookMs ??= Math.max(time.nowMs, this.#lookedMs + options.timing.syncEveryMs)
+      this.#checkMs ??= Math.max(time.nowMs, this.#checkedMs + options.timing.syncEveryMs)
     }
-    const maySendResidents = this.#lookMs !== undefined && time.nowMs >= this.#lookMs
+    const maySendResidents = this.#checkMs !== undefined && time.nowMs >= this.#checkMs
     if (maySendResidents) {
-      this.#lookMs = undefined
-      this.#lookedMs = time.nowMs
+      this.#checkMs = undefined
+      this.#checkedMs = time.nowMs
     }
-    if (maySendResidents || this.#newcomers.size > 0) this.#offer(maySendResidents)
+    if (maySendResidents || this.#newClients.size > 0) this.#offer(maySendResidents)
   }
 
   nextDeadlineMs(): number | undefined {
-    return earliest(earliest(this.#offers.nextDeadlineMs(), this.#expected.nextDeadlineMs()), this.#lookMs)
+    return earliest(earliest(this.#offers.nextDeadlineMs(), this.#expected.nextDeadlineMs()), this.#checkMs)
   }
 
   get #isActive(): boolean {
@@ -174,47 +169,44 @@ export class Balance implements LinkOwner {
 
   #offer(maySendResidents: boolean): void {
     const { loads, time } = this.#needs
-    // Room that was promised to a client that cannot go stays empty, and keeps others out for a while.
-    for (const client of this.#newcomers)
-      if (!this.#needs.movable.mayGo(client)) this.#newcomers.delete(client)
-    const residents = maySendResidents && this.#hasTooMany() ? this.#residents().length : 0
+    // A slot reserved for a client that cannot move would block others until it expires.
+    for (const client of this.#newClients)
+      if (!this.#needs.movable.mayGo(client)) this.#newClients.delete(client)
+    const residents = maySendResidents && this.#hasTooMany() ? this.#movableClients().length : 0
     for (;;) {
       const pending = this.#offers.pending
       const ours = this.#ours
       const best = this.#offers.best()
       if (best === undefined || ours - best.clients < worthRedirecting) break
-      const newcomers = Math.max(0, this.#newcomers.size - pending)
-      // Below the average there is no reason to move clients: servers above it will.
+      const newcomers = Math.max(0, this.#newClients.size - pending)
+      // Only servers above the average move connected clients.
       const ofResidents = residents > 0 && ours - best.clients >= worthMoving && ours > loads.averageClients
       const most = ofResidents ? newcomers + Math.max(0, residents - pending) : newcomers
       if (most === 0) break
-      const count = Math.min(most, mostAtOnce, this.#fairShare(ours, best))
+      const count = Math.min(most, maxPerOffer, this.#fairShare(ours, best))
       this.#offers.make({ to: best.address, count, ofResidents }, ours)
     }
-    if (this.#offers.pending === 0) this.#leaveIt()
-    // A client that cannot be moved now (just come, not read up, or not here) may be movable soon.
-    if (this.#hasTooMany()) this.#lookMs ??= Math.max(this.#lookedMs, time.nowMs) + leastStayMs
+    if (this.#offers.pending === 0) this.#keepNewClients()
+    // Clients that cannot move yet (too new, or behind on reading) may be able to soon.
+    if (this.#hasTooMany()) this.#checkMs ??= Math.max(this.#checkedMs, time.nowMs) + minStayMs
   }
 
-  /**
-   * The announced loads were out of date, and so may be the rest: the new client stays, rather than that all servers
-   * are asked.
-   */
+  /** The announced loads were stale. Keep the new clients rather than ask every server. */
   #refused(): void {
-    if (++this.#refusals >= mostRefusals) this.#leaveIt()
+    if (++this.#refusals >= maxRefusals) this.#keepNewClients()
   }
 
-  #leaveIt(): void {
-    this.#newcomers.clear()
+  #keepNewClients(): void {
+    this.#newClients.clear()
     this.#refusals = 0
   }
 
-  /** The clients of this server, without those offered to others, and without those that may never come. */
+  /** Local clients, excluding reservations and clients on offer. */
   get #ours(): number {
     return this.#needs.loads.own - this.#expected.count - this.#offers.pending
   }
 
-  /** Too many to leave it at that, by what others announce. */
+  /** Whether the announced loads justify moving connected clients. */
   #hasTooMany(): boolean {
     const { loads } = this.#needs
     const ours = loads.own - this.#expected.count
@@ -222,42 +214,41 @@ export class Balance implements LinkOwner {
     return least !== undefined && ours - least.clients >= worthMoving && ours > loads.averageClients
   }
 
-  /** As many as bring us down to the average, or the other one up to it. */
+  /** Enough to bring either server to the average. */
   #fairShare(ours: number, { clients }: Candidate): number {
     const average = this.#needs.loads.averageClients
     const share = Math.min(Math.ceil(ours - average), Math.ceil(average - clients))
     return Math.max(1, Math.min(share, Math.floor((ours - clients) / 2)))
   }
 
-  /** The other server takes this many. */
   #send({ to, ofResidents }: Offer, { count, had }: Acceptance): void {
-    // It accepts new clients for less, and cannot tell them apart: that the move was worth it may have been old news.
+    // The target accepts at the lower threshold for new clients, so check that a move is still worthwhile.
     const isWorthMoving = this.#ours - had >= worthMoving
     let left = count
     this.#refusals = 0
-    for (const client of this.#newcomers) {
+    for (const client of this.#newClients) {
       if (left === 0) break
-      this.#newcomers.delete(client)
+      this.#newClients.delete(client)
       if (!this.#needs.movable.mayGo(client)) continue
       redirect(this.#needs, client, to)
       this.redirectedCount++
       left--
     }
     if (left === 0 || !ofResidents || !isWorthMoving) return
-    const moved = this.#residents().slice(0, left)
+    const moved = this.#movableClients().slice(0, left)
     for (const client of moved) redirect(this.#needs, client, to)
     this.movedCount += moved.length
     if (moved.length > 0)
       this.#needs.outbox.report({ event: 'clients-moved', to: to.name, count: moved.length })
   }
 
-  /** First the clients that a move harms least: a client that resumes misses nothing, a nameless plain client may. */
-  #residents(): ClientState[] {
+  /** Movable clients, least affected first: one that resumes misses nothing, an anonymous plain client may. */
+  #movableClients(): ClientState[] {
     const { sessions, time } = this.#needs
     const ranks: ClientState[][] = [[], [], []]
     for (const client of sessions.all()) {
       if (!client.capabilities.followsRedirects) continue
-      if (time.nowMs - client.openedMs < leastStayMs || !this.#needs.movable.mayGo(client)) continue
+      if (time.nowMs - client.openedMs < minStayMs || !this.#needs.movable.mayGo(client)) continue
       const rank = client.features.has('resume') ? 0 : client.member?.username === anonymous ? 2 : 1
       ranks[rank]!.push(client)
     }

@@ -1,6 +1,6 @@
 /**
- * How many clients are logged in here at most, and where the others go: to a server that says that it has room, or to
- * one that is started for them. A client that is in stays in, however the limit came to be exceeded.
+ * Enforces the client limit. Excess clients are redirected to a server with capacity, or wait for a new one. Admitted
+ * clients are never evicted.
  */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
@@ -17,23 +17,23 @@ export interface CapacityNeeds extends OffersNeeds, RedirectingNeeds {
   readonly options: Pick<ServerOptions, 'growth' | 'timing'>
   readonly decisions: Pick<Decisions, 'begin' | 'of'>
   readonly time: TurnTime
-  /** A client that may log in has got a place here. */
+  /** An authenticated client has got a slot. */
   readonly onPlaced: (client: ClientState) => void
-  /** We leave, and start no further servers. */
+  /** This server is shutting down and must start no others. */
   readonly onClosed: () => void
-  /** @returns why no server will be started for clients without room, in words; undefined: one may come */
+  /** @returns why no server will be started; undefined: one may be */
   readonly startAnother: () => string | undefined
 }
 
-/** A login that is right and wants a place. One of the three is called, once, unless the client goes before that. */
+/** An authenticated login that needs a slot. Exactly one callback is called, unless the client leaves first. */
 export interface PlaceRequest {
   readonly client: ClientState
-  /** The connection here whose session continues over this one: its room is free. */
+  /** The local connection whose session and slot this one takes over. */
   readonly replaces: ClientState | undefined
   admit(): void
-  /** There is a place elsewhere: whatever has to be said before REDIRECT. */
+  /** Called before the client is sent REDIRECT. */
   sendOn(): void
-  /** Nowhere is a place; `info` says so in words. The client is surely not logged in. */
+  /** No server has a slot; `info` is shown to the client. */
   refuse(info: string): void
 }
 
@@ -41,30 +41,30 @@ export class Capacity implements SessionListener, LinkOwner {
   readonly #needs: CapacityNeeds
   readonly #requests: Offers
   /** Logged in, or about to be. */
-  readonly #placed = new Set<ClientState>()
-  /** Of these, those that will say nothing more, and are about to go. */
+  readonly #admitted = new Set<ClientState>()
+  /** The subset that is half-closed. */
   readonly #ended = new Set<ClientState>()
-  /** In the order of asking. */
+  /** In arrival order. */
   readonly #waiting = new Map<ClientState, PlaceRequest>()
 
   constructor(needs: CapacityNeeds) {
     this.#needs = needs
-    this.#requests = new Offers(needs, 'capacity-request', (offer, { count }) => this.#sendOn(offer, count))
+    this.#requests = new Offers(needs, 'capacity-request', (offer, { count }) => this.#redirect(offer, count))
   }
 
-  /** Most clients that are logged in here at once; undefined: any number. */
+  /** Undefined: unlimited. */
   get limit(): number | undefined {
     return this.#needs.options.growth?.maxClients
   }
 
-  /** Clients with a place here. */
+  /** Slots in use. */
   get count(): number {
-    return this.#placed.size
+    return this.#admitted.size
   }
 
-  /** Those that are here to stay, as far as we know. */
+  /** Slots in use, excluding half-closed clients. */
   get livingCount(): number {
-    return this.#placed.size - this.#ended.size
+    return this.#admitted.size - this.#ended.size
   }
 
   get waitingCount(): number {
@@ -72,33 +72,32 @@ export class Capacity implements SessionListener, LinkOwner {
   }
 
   get isFull(): boolean {
-    return this.#placed.size >= (this.limit ?? Infinity)
+    return this.#admitted.size >= (this.limit ?? Infinity)
   }
 
   ask(request: PlaceRequest): void {
     const { client, replaces } = request
-    if (replaces !== undefined && this.#placed.delete(replaces)) {
+    if (replaces !== undefined && this.#admitted.delete(replaces)) {
       this.#ended.delete(replaces)
       this.#take(client)
     }
-    if (this.#placed.has(client)) return request.admit()
-    // Waiting clients come first, or they would wait for ever.
+    if (this.#admitted.has(client)) return request.admit()
+    // Waiting clients go first, or they would starve.
     if (this.#waiting.size === 0 && !this.isFull) return this.#admit(request)
     this.#wait(request)
   }
 
-  /** The client is gone, and its place is free. */
   clientLeft(client: ClientState): void {
-    this.#placed.delete(client)
+    this.#admitted.delete(client)
     this.#ended.delete(client)
     this.#waiting.delete(client)
   }
 
   ended(client: ClientState): void {
-    if (this.#placed.has(client)) this.#ended.add(client)
+    if (this.#admitted.has(client)) this.#ended.add(client)
   }
 
-  /** This server leaves: waiting clients may wait elsewhere. */
+  /** On shutdown, rejects waiting clients so that they try another server. */
   close(): void {
     this.#requests.endAll()
     this.#needs.onClosed()
@@ -126,7 +125,7 @@ export class Capacity implements SessionListener, LinkOwner {
     this.#requests.tick()
   }
 
-  /** Once per turn: places may have become free, here or elsewhere. */
+  /** Runs once per turn, since slots may have been freed here or elsewhere. */
   advance(): void {
     if (this.#waiting.size === 0) return
     for (const request of [...this.#waiting.values()]) {
@@ -134,7 +133,7 @@ export class Capacity implements SessionListener, LinkOwner {
       this.#waiting.delete(request.client)
       this.#admit(request)
     }
-    if (this.#waiting.size > 0) this.#lookElsewhere()
+    if (this.#waiting.size > 0) this.#requestSlots()
   }
 
   nextDeadlineMs(): number | undefined {
@@ -147,19 +146,19 @@ export class Capacity implements SessionListener, LinkOwner {
   }
 
   #take(client: ClientState): void {
-    this.#placed.add(client)
+    this.#admitted.add(client)
     if (client.hasEnded) this.#ended.add(client)
     this.#needs.onPlaced(client)
   }
 
-  /** Several servers may be asked at once, each for as many as it seems to have room for. */
-  #lookElsewhere(): void {
+  /** Asks several servers in parallel, each for its announced free capacity. */
+  #requestSlots(): void {
     for (;;) {
-      const homeless = this.#waiting.size - this.#requests.pending
-      if (homeless <= 0) return
+      const unassigned = this.#waiting.size - this.#requests.pending
+      if (unassigned <= 0) return
       const best = this.#requests.best()
       if (best === undefined) break
-      const count = Math.max(1, Math.min(homeless, best.limit - best.clients))
+      const count = Math.max(1, Math.min(unassigned, best.limit - best.clients))
       this.#requests.make({ to: best.address, count, ofResidents: false }, this.count)
     }
     if (this.#requests.pending > 0) return
@@ -168,8 +167,7 @@ export class Capacity implements SessionListener, LinkOwner {
     for (const request of [...this.#waiting.values()]) this.#refuse(request, info)
   }
 
-  /** That server takes so many. */
-  #sendOn({ to }: Offer, count: number): void {
+  #redirect({ to }: Offer, count: number): void {
     for (const request of [...this.#waiting.values()].slice(0, count)) {
       const { client } = request
       this.#waiting.delete(client)
@@ -184,7 +182,7 @@ export class Capacity implements SessionListener, LinkOwner {
     const { decideWithinMs } = options.timing
     this.#waiting.set(client, request)
     decisions.begin(client, {
-      // A login that was verified has used some of its time already.
+      // Authentication has already used part of the timeout.
       deadlineMs: decisions.of(client)?.deadlineMs ?? time.nowMs + decideWithinMs,
       onDeadline: () =>
         this.#refuse(request, 'all servers are full, and another one is still being started, try again'),

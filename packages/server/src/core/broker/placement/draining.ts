@@ -1,8 +1,7 @@
 /**
- * An operator is about to stop this server, and wants nobody to notice. It stays a member of the tree, and holds less
- * and less: its clients are sent to servers that have promised room for them, and what hangs below it is handed on. A
- * client that comes all the same is served until there is a place for it. So a drained server that is the last one
- * left goes on as ever.
+ * Drains a server so that it can be stopped without disruption. It stays in the tree, redirects its clients to reserved
+ * slots, and hands off its children. New clients are served until they can be moved, so the last server keeps working
+ * even when drained.
  */
 import type { ClientState } from '../sessions/client-state.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -28,38 +27,37 @@ export interface DrainingNeeds extends RedirectingNeeds {
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'sendToClient'>
 }
 
-/** For whoever waits until the server may be stopped. */
 export interface DrainProgress {
   readonly isOn: boolean
-  /** Nobody would notice if it stopped now. */
+  /** The server can be stopped without disruption. */
   readonly isDone: boolean
-  /** That are logged in. */
+  /** Logged-in clients. */
   readonly clients: number
   readonly children: number
   readonly isRoot: boolean
-  /** Why it does not get on, in words; absent: it does, or is done. */
+  /** What blocks progress, if anything. */
   readonly waitsFor?: string
 }
 
-/** Clients sent away at once: they all log in elsewhere in the next moment. */
-const mostAtOnce = 500
-/** Between two looks at who is left, in milliseconds. */
+/** Clients redirected per round, since they all log in at once. */
+const maxPerRound = 500
+/** Pause between rounds. */
 const pauseMs = 200
 
 export class Draining {
   readonly #needs: DrainingNeeds
-  /** Others are being asked for room. */
+  /** Waiting for reservations from other servers. */
   #isAsking = false
-  #nextLookMs = 0
+  #nextRoundMs = 0
   #isDone = false
-  /** Why nobody could go the last time. */
-  #whyNobodyWent: string | undefined
+  /** Why the last round moved no client. */
+  #whyBlocked: string | undefined
 
   constructor(needs: DrainingNeeds) {
     this.#needs = needs
   }
 
-  /** An operator wants this. @param request the shell's number of it, which the answer names */
+  /** @param request the shell's request id, repeated in the answer */
   set(request: number, isOn: boolean): void {
     const { role, children, outbox, membership } = this.#needs
     const info = isOn ? this.#whyNot() : undefined
@@ -67,25 +65,25 @@ export class Draining {
     if (info !== undefined || isOn === role.isDraining) return
     role.drain(isOn)
     this.#isDone = false
-    this.#whyNobodyWent = undefined
-    this.#nextLookMs = 0
+    this.#whyBlocked = undefined
+    this.#nextRoundMs = 0
     membership.changed()
     outbox.report(isOn ? { event: 'draining', children: children.count } : { event: 'drain-ended' })
     if (!isOn) this.#stopAsking()
   }
 
-  /** End of a turn, when what was applied has been delivered. */
+  /** Runs at the end of a turn, after delivery. */
   advance(): void {
     const { role, handingOn } = this.#needs
     if (!role.isDraining || role.isLeaving) return
     handingOn.advance()
     if (role.isOrphan) return this.#stopAsking()
-    if (this.#isAsking) this.#sendAway()
-    else this.#look()
+    if (this.#isAsking) this.#redirectClients()
+    else this.#startRound()
   }
 
   calendarMoved(): void {
-    // A server that leaves has asked anew, and has no time to do so again.
+    // A shutdown has its own requests pending, and no time to repeat them.
     if (!this.#needs.role.isLeaving) this.#stopAsking()
   }
 
@@ -93,7 +91,7 @@ export class Draining {
     const { role, sessions, refuge } = this.#needs
     if (!role.isDraining || role.isLeaving || role.isOrphan) return undefined
     if (this.#isAsking) return refuge.nextDeadlineMs()
-    return sessions.count > 0 ? this.#nextLookMs : undefined
+    return sessions.count > 0 ? this.#nextRoundMs : undefined
   }
 
   get progress(): DrainProgress {
@@ -119,45 +117,45 @@ export class Draining {
     const { role, children } = this.#needs
     if (role.isOrphan) return 'it is looking for a parent'
     if (role.isRoot && children.count === 0) return 'no other server is left in the cluster'
-    if (clients > 0 && this.#whyNobodyWent !== undefined) return this.#whyNobodyWent
+    if (clients > 0 && this.#whyBlocked !== undefined) return this.#whyBlocked
     if (role.isRoot) return 'it is the root, and no other server has the complete log yet'
     return undefined
   }
 
-  /** Who is left, and could go now? */
-  #look(): void {
+  /** Starts a round: requests slots for the clients that can move. */
+  #startRound(): void {
     const { time, sessions, movable, refuge, children, role } = this.#needs
-    if (sessions.count > 0 && time.nowMs < this.#nextLookMs) return
-    this.#nextLookMs = time.nowMs + pauseMs
+    if (sessions.count > 0 && time.nowMs < this.#nextRoundMs) return
+    this.#nextRoundMs = time.nowMs + pauseMs
     const members = this.#members()
     this.#noteDone(members.length === 0 && children.count === 0 && !role.isRoot)
     for (const client of members) if (movable.isIdleVisitor(client)) sessions.close(client)
     const ready = this.#ready()
     if (ready.length > 0) {
-      refuge.ask(Math.min(ready.length, mostAtOnce))
+      refuge.ask(Math.min(ready.length, maxPerRound))
       this.#isAsking = true
-      this.#sendAway()
-    } else if (members.length > 0) this.#whyNobodyWent = 'the remaining clients are not reading'
+      this.#redirectClients()
+    } else if (members.length > 0) this.#whyBlocked = 'the remaining clients are not reading'
   }
 
-  /** As soon as all have answered who were asked for room. */
-  #sendAway(): void {
+  /** Redirects clients once all requests for slots are answered. */
+  #redirectClients(): void {
     const { time, refuge } = this.#needs
     if (!refuge.isKnown) return
     this.#isAsking = false
-    this.#nextLookMs = time.nowMs + pauseMs
-    const places = refuge.promised()
-    this.#whyNobodyWent =
-      places.length > 0
+    this.#nextRoundMs = time.nowMs + pauseMs
+    const slots = refuge.promised()
+    this.#whyBlocked =
+      slots.length > 0
         ? undefined
         : refuge.answeredCount > 0
           ? 'no other server has capacity for the remaining clients'
           : 'no other server is reachable'
-    for (const [at, client] of this.#ready().slice(0, places.length).entries())
-      redirect(this.#needs, client, places[at]!)
+    for (const [at, client] of this.#ready().slice(0, slots.length).entries())
+      redirect(this.#needs, client, slots[at]!)
   }
 
-  /** Visitors know of no other server: they end by themselves, or when they are idle. */
+  /** Excludes publish-only clients: they know no other server, and are closed when idle. */
   #ready(): ClientState[] {
     return this.#members().filter(
       (client) => client.capabilities.receivesMessages && this.#needs.movable.mayGo(client),

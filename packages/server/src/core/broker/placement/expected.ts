@@ -1,11 +1,9 @@
 /**
- * Clients that this server has promised to take, and that are on their way. They count as if they were here already;
- * otherwise a server that many ask at once would be flooded. A client that does not arrive within a while is no
- * longer expected.
+ * Expiring reservations for clients that are being redirected here. They count as load; otherwise concurrent offers
+ * would flood this server.
  *
- * The first client that logs in uses the promise, sent or not: they cannot be told apart. A client that was sent must
- * not then count as one too many and be sent on, so clients that continue a session are counted a second time, among
- * themselves.
+ * Any login uses up a reservation, since redirected clients cannot be identified. So that the intended client is not
+ * then redirected again, resumed sessions are counted separately as well.
  */
 import type { TurnTime } from '../../turn-time.js'
 import { earliest } from '../../earliest.js'
@@ -13,36 +11,39 @@ import { earliest } from '../../earliest.js'
 export interface ExpectedNeeds {
   readonly time: TurnTime
 }
-/** A redirected client connects and logs in within this, in milliseconds; a login may wait for a hash. */
+/** Time for a redirected client to connect and log in, including password hashing. */
 const expectedForMs = 2_000
 
 export class Expected {
   readonly #needs: ExpectedNeeds
-  readonly #places = new Promises()
-  readonly #sessions = new Promises()
+  readonly #slots = new Reservations()
+  readonly #sessions = new Reservations()
 
   constructor(needs: ExpectedNeeds) {
     this.#needs = needs
   }
 
-  /** All together. */
   get count(): number {
-    return this.#places.count
+    return this.#slots.count
   }
 
   add(count: number): void {
     const untilMs = this.#needs.time.nowMs + expectedForMs
-    this.#places.add(count, untilMs)
+    this.#slots.add(count, untilMs)
     this.#sessions.add(count, untilMs)
   }
 
-  /** A client logs in. True: one was expected. */
+  /**
+   * Call on login.
+   * @returns whether a reservation was used
+   */
   arrived(): boolean {
-    return this.#places.take()
+    return this.#slots.take()
   }
 
   /**
-   * A client that has logged in continues a session. True: one was expected, and may have lost its room to others.
+   * Call when a session resumes.
+   * @returns whether one was expected, even if another client took its slot
    */
   wentOn(): boolean {
     return this.#sessions.take()
@@ -50,20 +51,19 @@ export class Expected {
 
   tick(): void {
     const { nowMs } = this.#needs.time
-    this.#places.forget(nowMs)
+    this.#slots.forget(nowMs)
     this.#sessions.forget(nowMs)
   }
 
   nextDeadlineMs(): number | undefined {
-    return earliest(this.#places.nextDeadlineMs(), this.#sessions.nextDeadlineMs())
+    return earliest(this.#slots.nextDeadlineMs(), this.#sessions.nextDeadlineMs())
   }
 }
 
-/** Each for one client, and for a while. */
-class Promises {
+/** A queue of expiring reservations, one per client. */
+class Reservations {
   /** Oldest first. */
   readonly #groups: { count: number; readonly untilMs: number }[] = []
-  /** All together. */
   count = 0
 
   add(count: number, untilMs: number): void {

@@ -1,4 +1,4 @@
-/** Gives away the places that other servers have announced, each once, at the one with the fewest clients first. */
+/** Allocates the free slots that other servers have announced, least loaded server first. */
 import type { Address, ServerLoad } from '@jwp/protocol'
 
 interface Server {

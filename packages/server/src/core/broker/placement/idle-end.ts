@@ -1,7 +1,6 @@
 /**
- * A server that was started because all others were full leaves in order when it is not needed any more: when it has no
- * clients, or when the others have room for them and would still have a place each. That place in hand, and the time that
- * all this must last, keep servers from coming and going all the time.
+ * Shuts down an autoscaled server gracefully when it has no clients, or when the others can take them and each keep a
+ * spare slot. The spare slot and the idle timeout prevent flapping.
  */
 import type { ServerOptions } from '../../options.js'
 import type { Random } from '@jwp/protocol'
@@ -31,14 +30,14 @@ export interface IdleEndNeeds {
 }
 export class IdleEnd {
   readonly #needs: IdleEndNeeds
-  /** Times 1 to 1.5: several that were started do not leave in the same moment, each since there are the others. */
+  /** Jittered by a factor of 1 to 1.5, so that idle servers do not all leave at once, each relying on the others. */
   readonly #limitMs: number
   #sinceMs: number | undefined
-  /** Without clients, children and parent since then: only for being the last it stays. Infinity: that was said. */
+  /** Since when it stays only because it is the last server. Infinity: already reported. */
   #lastSinceMs: number | undefined
-  /** As we saw it last. */
+  /** The last observed cluster size. */
   #servers = 0
-  /** This server began with nothing, and has never had a client or a neighbour: undefined before the first turn. */
+  /** Started empty and has never had a client or neighbour. Undefined before the first turn. */
   #hasNothing: boolean | undefined
 
   constructor(needs: IdleEndNeeds) {
@@ -47,7 +46,6 @@ export class IdleEnd {
     this.#limitMs = Math.ceil(endWhenIdleMs * needs.random.between(1, 1.5))
   }
 
-  /** This server ends when it is not needed. */
   get isOn(): boolean {
     return this.#limitMs !== Infinity
   }
@@ -57,14 +55,14 @@ export class IdleEnd {
     if (!this.isOn) return
     const { time, role, leaving, outbox, capacity, loads } = this.#needs
     this.#hasNothing = this.#hasNothing !== false && this.#isAloneWithNothing()
-    this.#sayThatWeStay()
+    this.#reportKeptAsLast()
     if (role.isLeaving || this.#isNeeded()) {
       this.#sinceMs = undefined
       return
     }
     this.#sinceMs ??= time.nowMs
     const { servers } = loads.totals
-    // A server has left, perhaps for the same reason: its clients have to find room first.
+    // Another server has left: give its clients time to reconnect.
     if (servers < this.#servers) this.#sinceMs = Math.max(this.#sinceMs, time.nowMs - this.#limitMs / 2)
     this.#servers = servers
     const forMs = time.nowMs - this.#sinceMs
@@ -82,8 +80,8 @@ export class IdleEnd {
     )
   }
 
-  /** An operator who wonders why this process does not end finds the reason in the log, once each time. */
-  #sayThatWeStay(): void {
+  /** Reports, once per occurrence, why an idle server keeps running. */
+  #reportKeptAsLast(): void {
     const { time, outbox, role } = this.#needs
     if (role.isLeaving || !this.#isKeptAsLast() || this.#needs.capacity.count > 0) {
       this.#lastSinceMs = undefined
@@ -101,7 +99,7 @@ export class IdleEnd {
     return role.isRoot && children.count === 0 && this.#hasNothing !== true
   }
 
-  /** The server that started this one may have died before this one could join it. */
+  /** The server that started this one may have died before it could join. */
   #isAloneWithNothing(): boolean {
     const { role, children, capacity, log } = this.#needs
     if (this.#hasNothing === undefined) return log.last === 0
@@ -111,7 +109,7 @@ export class IdleEnd {
   #isNeeded(): boolean {
     const { role, children, capacity, provisioning } = this.#needs
     if (role.isOrphan) return true
-    // The last server has what no other server has: it stays until an operator ends it.
+    // The last server has the only copy of the data, so only an operator stops it.
     if (role.isRoot && children.count === 0) return this.#isKeptAsLast()
     return provisioning.isStarting || capacity.waitingCount > 0 || capacity.count > this.#roomElsewhere()
   }

@@ -1,12 +1,11 @@
 /**
- * How many clients each server has: balance and growth go by it.
+ * Propagates client counts for load balancing and autoscaling.
  *
- * No server needs to know all: a server with clients to give away asks those that have the fewest. So each server
- * sends its parent the totals of its subtree and its few least loaded servers, and every parent sends its children
- * the same of the whole tree. Only changes travel, at most every `syncEveryMs`, more rarely in a big tree; changes of
- * a client or two still more rarely, since no server would act on them.
+ * Each server sends its parent the totals and the few least loaded servers of its subtree; parents send their children
+ * the same for the whole tree. Only changes are sent, at most every `syncEveryMs`, and less often in a large tree or
+ * for changes too small to act on.
  *
- * An announcement is a hint and may be old by some intervals: a server that acts on it asks the other server itself.
+ * Announcements are hints and may be stale, so a server asks the target before acting on one.
  */
 import type { Address, LinkId, LogIndex, ServerLoad, ServerMessageOf } from '@jwp/protocol'
 import { lineageEnd, maxAnnouncedLoads, sameEndpoint } from '@jwp/protocol'
@@ -20,9 +19,9 @@ import type { Commit } from '../../replication/log/commit.js'
 import type { ServerOptions } from '../../options.js'
 
 export interface LoadsNeeds {
-  /** Clients that are here to stay, as far as we know. */
+  /** Excludes half-closed clients. */
   readonly livingClients: () => number
-  /** Most clients that are logged in here at once; undefined: any number. */
+  /** Undefined: unlimited. */
   readonly clientLimit: () => number | undefined
   readonly self: Pick<Self, 'address' | 'id'>
   readonly role: Pick<RoleKeeper, 'isDraining' | 'isLeaving' | 'isOrphan' | 'isRoot' | 'parentLink'>
@@ -31,27 +30,27 @@ export interface LoadsNeeds {
   readonly links: Pick<LinkTable, 'send'>
   readonly commit: Pick<Commit, 'applied'>
   readonly options: Pick<ServerOptions, 'balance' | 'timing'>
-  /** Clients that others were promised room for. */
+  /** Slots reserved for redirected clients. */
   readonly expectedCount: () => number
-  /** Our log is about to become another one. */
+  /** A snapshot is about to replace the log. */
   readonly isSnapshotDue: () => boolean
 }
 
-/** Servers in a tree, and clients of a server, at most: what others claim must stay numbers that we can add to. */
+/** Caps on the counts that peers report, so that sums stay safe integers. */
 const maxServers = 1_000_000
 const maxClients = 1_000_000_000
-/** A tree of this size is announced to as often as a small one; beyond it the interval grows, up to ten times. */
-const sizeOfFullPace = 50
+/** Beyond this tree size the announcement interval grows, up to tenfold. */
+const maxSizeAtFullRate = 50
 
-/** Sums over those servers that take part. */
+/** Sums over the participating servers. */
 export interface LoadTotals {
   readonly servers: number
   readonly clients: number
 }
 
-/** News that can wait travels every so many intervals… */
+/** Non-urgent changes are sent once in this many intervals. */
 const lazyIntervals = 5
-/** …but not more rarely than this, in milliseconds, unless the interval itself is longer. */
+/** Cap on that delay, unless one interval is longer. */
 const laziestMs = 2_000
 
 type Announcement = Omit<ServerMessageOf<'LOADS'>, 'type'>
@@ -61,53 +60,52 @@ const nothing: Announcement = { servers: 0, clients: 0, least: [] }
 export class Loads implements TreeListener {
   readonly #needs: LoadsNeeds
   readonly #below = new Map<LinkId, Announcement>()
-  /** Of the whole tree, from the parent. */
+  /** The parent's announcement for the whole tree. */
   #above: Announcement | undefined
   #ownSeen = 0
   #wasDraining = false
-  #ownTold = 0
-  /** What each child, and the parent, was last sent. */
-  readonly #told = new Map<LinkId, Announcement>()
-  /** When to look what is to be sent; undefined: nothing has changed. */
+  #ownSent = 0
+  /** The last announcement sent on each link. */
+  readonly #sent = new Map<LinkId, Announcement>()
+  /** When to announce next; undefined: nothing has changed. */
   #dueMs: number | undefined = 0
   #lookedMs = -Infinity
-  /** When everything was sent, and not only what is urgent. */
-  #toldAllMs = -Infinity
+  /** When non-urgent changes were last sent. */
+  #sentAllMs = -Infinity
   #isCaughtUpAt: LogIndex = Infinity
   /**
-   * This server has once had all that the tree had. Clients are not sent to a server that has just begun: it knows
-   * less of the log than they do, and might give them messages from before their time.
+   * This server has caught up with the tree once. Until then no clients are sent here, since it could deliver messages
+   * from before they connected.
    */
   isReady = false
-  /** Another number: something has changed, here or elsewhere. */
+  /** Incremented on every local or remote load change. */
   version = 0
 
   constructor(needs: LoadsNeeds) {
     this.#needs = needs
   }
 
-  /** Clients of this server, and those that are on their way to it because it has promised to take them. */
+  /** Local clients plus reservations. */
   get own(): number {
     const { livingClients, expectedCount } = this.#needs
-    // A client that only registers does not count yet, and one that has ended counts no more.
+    // Clients that are only registering, or half-closed, do not count.
     return livingClients() + expectedCount()
   }
 
-  /** Every server that takes part, as far as we have heard: those in our subtree if we are root or orphan. */
+  /** For the whole tree; for the subtree at a root or orphan. */
   get totals(): LoadTotals {
     const { servers, clients } = this.#above ?? this.#subtree()
     return { servers, clients }
   }
 
-  /** Clients of one server, on average. */
   get averageClients(): number {
     const { servers, clients } = this.totals
     // The local count is newer than the announced one.
-    const stale = this.#above === undefined ? 0 : this.own - this.#ownTold
+    const stale = this.#above === undefined ? 0 : this.own - this.#ownSent
     return (clients + stale) / Math.max(1, servers)
   }
 
-  /** The least loaded other servers of the tree that have been heard of, those with room first. */
+  /** The least loaded other servers, those with capacity first. */
   known(): ServerLoad[] {
     const { self } = this.#needs
     return this.#all()
@@ -123,18 +121,16 @@ export class Loads implements TreeListener {
     this.#changed()
   }
 
-  /** A child came or went. No clients are sent to the servers that were below a lost one. */
+  /** Forgets the loads below lost children, so that no clients are sent there. */
   #childrenChanged(): void {
     const { children, role } = this.#needs
     for (const link of [...this.#below.keys()]) if (children.get(link) === undefined) this.#below.delete(link)
-    for (const link of [...this.#told.keys()])
-      if (children.get(link) === undefined && link !== role.parentLink) this.#told.delete(link)
+    for (const link of [...this.#sent.keys()])
+      if (children.get(link) === undefined && link !== role.parentLink) this.#sent.delete(link)
     this.#changed()
   }
 
-  /**
-   * It knows nothing of us yet, and hears of us at once: clients may come to it in the next moment.
-   */
+  /** Announces to the new parent at once, since clients may reach it at any moment. */
   parentFound({ answer }: ParentFound): void {
     this.#above = undefined
     this.#isCaughtUpAt = lineageEnd(answer.rootLineage)
@@ -170,7 +166,7 @@ export class Loads implements TreeListener {
     if (this.#dueMs === undefined || time.nowMs < this.#dueMs) return
     this.#dueMs = undefined
     this.#lookedMs = time.nowMs
-    this.#ownTold = own
+    this.#ownSent = own
     this.#announce()
   }
 
@@ -186,15 +182,15 @@ export class Loads implements TreeListener {
   #announce(): void {
     const { role, children, time } = this.#needs
     const everyMs = this.#everyMs()
-    const nextAllMs = this.#toldAllMs + Math.max(everyMs, Math.min(lazyIntervals * everyMs, laziestMs))
-    const tellsAll = time.nowMs >= nextAllMs
+    const nextAllMs = this.#sentAllMs + Math.max(everyMs, Math.min(lazyIntervals * everyMs, laziestMs))
+    const sendsAll = time.nowMs >= nextAllMs
     const subtree = this.#subtree()
     const totals = this.#above ?? subtree
     const all = this.#all()
     let waits = false
     const tell = (link: LinkId, news: Announcement): void => {
-      if (!this.#tell(link, news, tellsAll)) waits = true
-      else if (tellsAll) this.#toldAllMs = time.nowMs
+      if (!this.#send(link, news, sendsAll)) waits = true
+      else if (sendsAll) this.#sentAllMs = time.nowMs
     }
     if (role.parentLink !== undefined) tell(role.parentLink, subtree)
     for (const { link, id } of children.all())
@@ -202,17 +198,17 @@ export class Loads implements TreeListener {
     if (waits) this.#dueMs = nextAllMs
   }
 
-  /** False: it has waited for less long than it can. */
-  #tell(link: LinkId, news: Announcement, tellsAll: boolean): boolean {
-    const told = this.#told.get(link) ?? nothing
-    if (!tellsAll && !isUrgent(told, news)) return isSameNews(told, news)
+  /** @returns false if a non-urgent change was deferred */
+  #send(link: LinkId, news: Announcement, sendsAll: boolean): boolean {
+    const told = this.#sent.get(link) ?? nothing
+    if (!sendsAll && !isUrgent(told, news)) return isSameNews(told, news)
     if (isSameNews(told, news)) return true
-    this.#told.set(link, news)
+    this.#sent.set(link, news)
     this.#needs.links.send(link, { type: 'LOADS', ...news })
     return true
   }
 
-  /** We have, or once had, all that the tree had. */
+  /** Whether this server has ever caught up with the tree. */
   hasCaughtUp(): boolean {
     const { role, commit, isSnapshotDue } = this.#needs
     if (this.isReady) return true
@@ -234,7 +230,7 @@ export class Loads implements TreeListener {
     return [...own, ...[...this.#below.values()].flatMap(({ least }) => least)]
   }
 
-  /** All that we have heard of. What our own branches say is newer than the same from above. */
+  /** All known loads. Reports from our own subtree are newer than the parent's. */
   #all(): ServerLoad[] {
     const all = this.#branches()
     for (const load of this.#above?.least ?? [])
@@ -248,21 +244,21 @@ export class Loads implements TreeListener {
     return { address: self.address, clients: this.own, ...(limit === undefined ? {} : { limit }) }
   }
 
-  /** A server that moves no clients and takes none is not counted either. */
+  /** A server that neither moves nor accepts clients is not counted. */
   get #announcesItself(): boolean {
     const { options, clientLimit, role } = this.#needs
     if (!this.isReady) return false
-    // A client without room at a full server must be sent to others, balance or not.
+    // A client limit requires redirects even without load balancing.
     return (options.balance !== false || clientLimit() !== undefined) && !role.isLeaving && !role.isDraining
   }
 
   #everyMs(): number {
     const { syncEveryMs } = this.#needs.options.timing
-    return Math.ceil(syncEveryMs * Math.min(10, Math.max(1, this.totals.servers / sizeOfFullPace)))
+    return Math.ceil(syncEveryMs * Math.min(10, Math.max(1, this.totals.servers / maxSizeAtFullRate)))
   }
 }
 
-/** A server may act on it at once. Small differences are corrected by the server that is asked. */
+/** Whether the change could trigger an action. Small errors are corrected by the target of an offer. */
 function isUrgent(told: Announcement, news: Announcement): boolean {
   if (told.servers !== news.servers) return true
   const [before, after] = [told.least[0], news.least[0]]
@@ -278,29 +274,28 @@ function isSameNews(a: Announcement, b: Announcement): boolean {
   return JSON.stringify(a) === JSON.stringify(b)
 }
 
-/** It takes no more clients. */
 export function isFull({ clients, limit }: ServerLoad): boolean {
   return limit !== undefined && clients >= limit
 }
 
-/** Those with room first, of these the least loaded. */
+/** Servers with capacity first, then by load. */
 function byRoom(a: ServerLoad, b: ServerLoad): number {
   return Number(isFull(a)) - Number(isFull(b)) || a.clients - b.clients
 }
 
 /**
- * The few that are announced. With equal loads each server announces different ones; otherwise all that have clients
- * to give away would ask the same few. The choice is stable, so that equal news are equal announcements.
+ * The loads to announce. Ties are broken per receiver, so that not all servers pick the same targets, and
+ * deterministically, so that unchanged loads give identical announcements.
  */
 function leastOf(loads: readonly ServerLoad[], receiver: string): ServerLoad[] {
-  const places = new Map(loads.map((load) => [load, placeOf(`${load.address.name} ${receiver}`)]))
+  const hashes = new Map(loads.map((load) => [load, hashOf(`${load.address.name} ${receiver}`)]))
   return [...loads]
-    .sort((a, b) => byRoom(a, b) || places.get(a)! - places.get(b)!)
+    .sort((a, b) => byRoom(a, b) || hashes.get(a)! - hashes.get(b)!)
     .slice(0, maxAnnouncedLoads)
 }
 
-/** Any number that depends on every character (FNV-1a). */
-function placeOf(text: string): number {
+/** FNV-1a. */
+function hashOf(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
   return hash >>> 0

@@ -1,4 +1,4 @@
-/** Which clients can be sent to another server now, so that none of them misses anything, or loses an answer. */
+/** Decides which clients can be redirected without missing a message or an answer. */
 import type { ClientState } from '../sessions/client-state.js'
 import type { Decisions } from '../sessions/decisions.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
@@ -21,7 +21,7 @@ export class Movable {
     this.#needs = needs
   }
 
-  /** Nothing of it is under way here, and what was applied has been written to it. */
+  /** The client has no pending request, and has been sent everything applied. */
   mayGo(client: ClientState): boolean {
     const { sessions, decisions, readFlow, streams, commit } = this.#needs
     return (
@@ -37,8 +37,8 @@ export class Movable {
   }
 
   /**
-   * Nobody waits for an answer to a request that it stands for. A visitor knows of no other server: who asks would be
-   * told that nobody knows what has become of the message.
+   * A publish-only client whose messages are all logged. It cannot fail over, so closing it earlier would leave their
+   * outcome unknown.
    */
   isIdleVisitor({ capabilities, session }: ClientState): boolean {
     if (capabilities.receivesMessages || session === undefined) return false

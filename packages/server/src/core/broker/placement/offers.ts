@@ -1,7 +1,6 @@
 /**
- * Asks a less loaded server whether it takes some clients, before any of them is sent there. So no client is sent to
- * a server that is dead or out of reach. The server itself says how many, counting those that it has promised to take
- * already: announcements may be old, and many may ask at once.
+ * Asks another server to accept clients before redirecting them, so that none is sent to an unreachable server. The
+ * target decides how many, counting its reservations, since announcements may be stale and offers concurrent.
  */
 import type { Address, LinkId, ServerLoad, ServerMessage, ServerMessageOf, Random } from '@jwp/protocol'
 import type { PeerLink, LinkTable } from '../../replication/tree/link-table.js'
@@ -21,48 +20,48 @@ export interface OffersNeeds {
   readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'ranOut'>
 }
 
-/** Servers asked at once. */
-const maxTalks = 8
-/** A link that asks no more is kept for so long, in milliseconds: in a storm of logins the next question comes soon. */
+/** Maximum concurrent offers. */
+const maxOffers = 8
+/** An idle link stays open this long, for reuse during a burst of logins. */
 const keptForMs = 1_000
-/** A server that did not answer, or takes no client, is not asked again for so long, in milliseconds. */
-const shunnedForMs = 2_000
+/** Backoff for a server that refused or did not answer. */
+const backoffMs = 2_000
 /**
- * A server that is asked because this one is full has so long, in milliseconds: it may just have been started, and
- * starting another one costs more than waiting.
+ * Minimum timeout when this server is full. The target may be starting up, and waiting is cheaper than starting
+ * another.
  */
-const requestWithinMs = 2_000
-/** What a server has said of its load counts for so long, in milliseconds, unless it announces something else. */
-const believedForMs = 2_000
+const requestTimeoutMs = 2_000
+/** How long the load in an answer overrides an unchanged announcement. */
+const answerValidMs = 2_000
 
 export interface Candidate {
   readonly address: Address
   readonly clients: number
-  /** Clients that it takes at most; Infinity: any number. */
+  /** Infinity: unlimited. */
   readonly limit: number
 }
 
 export interface Offer {
   readonly to: Address
   readonly count: number
-  /** Whether all connected clients may go, and not only those that have just logged in. */
+  /** Includes connected clients, not only new ones. */
   readonly ofResidents: boolean
 }
 
 export interface Acceptance {
-  /** Clients that it takes, not more than it was offered. */
+  /** Clients accepted, at most the number offered. */
   readonly count: number
-  /** Clients that it had before, with those on their way to it. */
+  /** The target's previous load, including reservations. */
   readonly had: number
 }
 
-interface Talk {
+interface Exchange {
   readonly link: LinkId
   readonly to: Address
   isOpen: boolean
-  /** Undefined: nothing is asked at present. */
+  /** Undefined: the link is idle. */
   offer: (Offer & { readonly ours: number }) | undefined
-  /** For the answer, or for the next question. */
+  /** The answer's deadline, or the idle timeout. */
   untilMs: number
 }
 
@@ -71,13 +70,13 @@ export class Offers {
   readonly #purpose: 'offer' | 'capacity-request'
   readonly #accepted: (offer: Offer, acceptance: Acceptance) => void
   readonly #refused: () => void
-  readonly #talks = new Map<LinkId, Talk>()
-  /** By endpoint, until when. */
-  readonly #shunned = new Map<string, number>()
-  /** Newer than what was announced. */
-  readonly #said = new Map<string, { announced: number; clients: number; untilMs: number }>()
+  readonly #exchanges = new Map<LinkId, Exchange>()
+  /** End of the backoff, by endpoint. */
+  readonly #backoffUntil = new Map<string, number>()
+  /** Loads from answers, which are newer than announcements. */
+  readonly #answeredLoads = new Map<string, { announced: number; clients: number; untilMs: number }>()
 
-  /** @param purpose by which the answers find their way back here */
+  /** @param purpose routes link events back to this instance */
   constructor(
     needs: OffersNeeds,
     purpose: 'offer' | 'capacity-request',
@@ -90,16 +89,16 @@ export class Offers {
     this.#refused = refused
   }
 
-  /** Clients that were offered and may leave us. */
+  /** Clients in unanswered offers. */
   get pending(): number {
     let pending = 0
-    for (const { offer } of this.#talks.values()) pending += offer?.count ?? 0
+    for (const { offer } of this.#exchanges.values()) pending += offer?.count ?? 0
     return pending
   }
 
-  /** The least loaded of those that can be asked now; one of them, if there are several. */
+  /** The least loaded server that can be asked now; ties are broken at random. */
   best(): Candidate | undefined {
-    if (this.#asked().length >= maxTalks) return undefined
+    if (this.#asked().length >= maxOffers) return undefined
     let best: Candidate[] = []
     for (const load of this.#needs.loads.known()) {
       if (!this.#mayBeAsked(load)) continue
@@ -112,29 +111,29 @@ export class Offers {
     return best.length === 0 ? undefined : this.#needs.random.pick(best)
   }
 
-  /** @param ours how many clients we have, without those offered to others */
+  /** @param ours the local load, excluding clients already on offer */
   make(offer: Offer, ours: number): void {
     const { links } = this.#needs
-    const open = [...this.#talks.values()].find(({ to }) => endpointKey(to) === endpointKey(offer.to))
-    const talk: Talk = open ?? {
+    const open = [...this.#exchanges.values()].find(({ to }) => endpointKey(to) === endpointKey(offer.to))
+    const exchange: Exchange = open ?? {
       link: links.dial(offer.to, this.#purpose),
       to: offer.to,
       isOpen: false,
       offer: undefined,
       untilMs: 0,
     }
-    talk.offer = { ...offer, ours }
-    talk.untilMs = this.#untilMs(talk)
-    this.#talks.set(talk.link, talk)
-    if (talk.isOpen) this.#ask(talk)
+    exchange.offer = { ...offer, ours }
+    exchange.untilMs = this.#untilMs(exchange)
+    this.#exchanges.set(exchange.link, exchange)
+    if (exchange.isOpen) this.#ask(exchange)
   }
 
   opened(link: LinkId): void {
-    const talk = this.#talks.get(link)
-    if (talk === undefined) return
-    talk.isOpen = true
-    talk.untilMs = this.#untilMs(talk)
-    this.#ask(talk)
+    const exchange = this.#exchanges.get(link)
+    if (exchange === undefined) return
+    exchange.isOpen = true
+    exchange.untilMs = this.#untilMs(exchange)
+    this.#ask(exchange)
   }
 
   message({ link, dialled }: PeerLink, message: ServerMessage): string | undefined {
@@ -147,83 +146,87 @@ export class Offers {
   }
 
   #answered(link: LinkId, { count, clients }: ServerMessageOf<'OFFER_RESULT'>): void {
-    const talk = this.#talks.get(link)
-    const offer = talk?.offer
-    if (talk === undefined || offer === undefined) return
+    const exchange = this.#exchanges.get(link)
+    const offer = exchange?.offer
+    if (exchange === undefined || offer === undefined) return
     const { nowMs } = this.#needs.time
-    talk.offer = undefined
-    talk.untilMs = nowMs + keptForMs
-    const announced = this.#announcedBy(talk.to)
+    exchange.offer = undefined
+    exchange.untilMs = nowMs + keptForMs
+    const announced = this.#announcedBy(exchange.to)
     if (announced !== undefined)
-      this.#said.set(endpointKey(talk.to), { announced, clients, untilMs: nowMs + believedForMs })
+      this.#answeredLoads.set(endpointKey(exchange.to), {
+        announced,
+        clients,
+        untilMs: nowMs + answerValidMs,
+      })
     if (count === 0 && (this.#purpose === 'capacity-request' || clients <= offer.ours - 2))
-      this.#shun(talk.to)
+      this.#backOff(exchange.to)
     if (count > 0) this.#accepted(offer, { count: Math.min(count, offer.count), had: clients - count })
     else this.#refused()
   }
 
-  /** The connection has failed or is gone. */
   lost(link: LinkId): void {
-    const talk = this.#talks.get(link)
-    if (talk === undefined) return
-    this.#talks.delete(link)
-    if (talk.offer !== undefined) this.#shun(talk.to)
+    const exchange = this.#exchanges.get(link)
+    if (exchange === undefined) return
+    this.#exchanges.delete(link)
+    if (exchange.offer !== undefined) this.#backOff(exchange.to)
   }
 
-  /** No answer counts any more: this server looks for a parent, leaves, or has slept. */
+  /** Cancels all offers, when this server is orphaned, shuts down or wakes from sleep. */
   endAll(): void {
-    if (this.#talks.size === 0) return
-    for (const { link } of this.#talks.values()) this.#needs.links.close(link)
-    this.#talks.clear()
+    if (this.#exchanges.size === 0) return
+    for (const { link } of this.#exchanges.values()) this.#needs.links.close(link)
+    this.#exchanges.clear()
   }
 
   tick(): void {
     const { time, links } = this.#needs
-    for (const talk of [...this.#talks.values()]) {
-      if (talk.untilMs > time.nowMs) continue
-      if (talk.offer !== undefined) this.#needs.retry.ranOut(talk.to)
-      links.close(talk.link)
-      this.lost(talk.link)
+    for (const exchange of [...this.#exchanges.values()]) {
+      if (exchange.untilMs > time.nowMs) continue
+      if (exchange.offer !== undefined) this.#needs.retry.ranOut(exchange.to)
+      links.close(exchange.link)
+      this.lost(exchange.link)
     }
-    for (const [key, untilMs] of this.#shunned) if (untilMs <= time.nowMs) this.#shunned.delete(key)
-    for (const [key, { untilMs }] of this.#said) if (untilMs <= time.nowMs) this.#said.delete(key)
+    for (const [key, untilMs] of this.#backoffUntil) if (untilMs <= time.nowMs) this.#backoffUntil.delete(key)
+    for (const [key, { untilMs }] of this.#answeredLoads)
+      if (untilMs <= time.nowMs) this.#answeredLoads.delete(key)
   }
 
   nextDeadlineMs(): number | undefined {
-    if (this.#talks.size === 0) return undefined
+    if (this.#exchanges.size === 0) return undefined
     let next: number | undefined
-    for (const { untilMs } of this.#talks.values()) next = earliest(next, untilMs)
+    for (const { untilMs } of this.#exchanges.values()) next = earliest(next, untilMs)
     return next
   }
 
-  #untilMs({ link, to, isOpen }: Talk): number {
+  #untilMs({ link, to, isOpen }: Exchange): number {
     const { links, time, retry } = this.#needs
     const peer = links.get(link)
     const answerLimitMs =
       isOpen && peer !== undefined ? retry.longestAnswerMs(peer) : retry.longestOpeningMs(to)
-    return time.nowMs + Math.max(this.#purpose === 'capacity-request' ? requestWithinMs : 0, answerLimitMs)
+    return time.nowMs + Math.max(this.#purpose === 'capacity-request' ? requestTimeoutMs : 0, answerLimitMs)
   }
 
-  #ask({ link, to, offer }: Talk): void {
+  #ask({ link, to, offer }: Exchange): void {
     if (offer === undefined) return
     const { count, ours } = offer
-    // A client without room here goes wherever there is room.
+    // A full server's clients go to any server with capacity, regardless of balance.
     const full = this.#purpose === 'capacity-request' ? { full: true } : {}
     this.#needs.links.send(link, { type: 'OFFER', secret: to.secret, clients: ours, count, ...full })
   }
 
-  #asked(): Talk[] {
-    return [...this.#talks.values()].filter(({ offer }) => offer !== undefined)
+  #asked(): Exchange[] {
+    return [...this.#exchanges.values()].filter(({ offer }) => offer !== undefined)
   }
 
   #mayBeAsked({ address, clients, limit = Infinity }: ServerLoad): boolean {
     const key = endpointKey(address)
-    if (clients >= limit || this.#needs.time.nowMs < (this.#shunned.get(key) ?? 0)) return false
+    if (clients >= limit || this.#needs.time.nowMs < (this.#backoffUntil.get(key) ?? 0)) return false
     return !this.#asked().some(({ to }) => endpointKey(to) === key)
   }
 
   #clientsOf({ address, clients }: ServerLoad): number {
-    const said = this.#said.get(endpointKey(address))
+    const said = this.#answeredLoads.get(endpointKey(address))
     const isNewer = said?.announced === clients && this.#needs.time.nowMs < said.untilMs
     return isNewer ? said.clients : clients
   }
@@ -233,7 +236,7 @@ export class Offers {
     return this.#needs.loads.known().find((load) => endpointKey(load.address) === key)?.clients
   }
 
-  #shun(address: Address): void {
-    this.#shunned.set(endpointKey(address), this.#needs.time.nowMs + shunnedForMs)
+  #backOff(address: Address): void {
+    this.#backoffUntil.set(endpointKey(address), this.#needs.time.nowMs + backoffMs)
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Starts further servers when all are full. The root allows one start at a time in the whole tree. All clients that
- * find no room meanwhile, here or elsewhere, wait for the same server. It has come when there is one more than there
- * was.
+ * Autoscaling: starts a server when all are full. The root permits one start at a time, and all waiting clients in the
+ * cluster share it. The start is complete when a new server appears.
  */
 import type { ServerInputOf } from '../../inputs.js'
 import { isFull, type Loads } from './loads.js'
@@ -22,29 +21,29 @@ export interface ProvisioningNeeds {
   readonly loads: Pick<Loads, 'known' | 'totals'>
 }
 
-/** How often the root is asked again while another server's start is under way, and how long its refusals count. */
+/** Retry interval while another start is in progress, and how long a refusal is cached. */
 const askEveryMs = 500
 
 type Stage =
   | { readonly is: 'idle' }
-  /** The root is being asked, or another server's start is under way: ask again then. */
+  /** Waiting for the root or for another server's start; retry at `untilMs`. */
   | { readonly is: 'waiting'; readonly untilMs: number }
   | {
       readonly is: 'starting'
       readonly sinceMs: number
-      /** Servers that there were, and the names of those of them that we knew. */
+      /** The cluster size and known server names before the start. */
       readonly servers: number
       readonly known: ReadonlySet<string>
     }
-  /** No other one will be started before that, for this reason. */
+  /** No server is started before `untilMs`. */
   | { readonly is: 'refusing'; readonly why: string; readonly untilMs: number }
 
 export class Provisioning {
   readonly #needs: ProvisioningNeeds
   #stage: Stage = { is: 'idle' }
   #attempts = 0
-  /** Reported once for each time that the network is at its limit. */
-  #hasToldMost = false
+  /** Limits the report to once each time the cluster reaches its maximum size. */
+  #hasReportedLimit = false
 
   constructor(needs: ProvisioningNeeds) {
     this.#needs = needs
@@ -54,7 +53,10 @@ export class Provisioning {
     return this.#stage.is === 'starting'
   }
 
-  /** A client finds no room. Returns why no server will be started for it, in words; undefined: one may come. */
+  /**
+   * Call when a client finds no slot.
+   * @returns why no server will be started; undefined: one may be
+   */
   ask(): string | undefined {
     const { options, time, role } = this.#needs
     const most = options.growth?.maxServers
@@ -66,7 +68,7 @@ export class Provisioning {
     return this.#stage.is === 'refusing' ? this.#stage.why : undefined
   }
 
-  /** This server leaves: a server that it has started would have no server to join. */
+  /** On shutdown, abandons a pending start, since the new server would have no parent. */
   close(): void {
     if (this.#stage.is !== 'starting') return
     this.#needs.outbox.push({ type: 'abandon-start', attempt: this.#attempts })
@@ -82,12 +84,12 @@ export class Provisioning {
   advance(): void {
     const { time, options, outbox, startPermits } = this.#needs
     const stage = this.#stage
-    // Clients that still find no room ask again.
+    // Clients that are still waiting trigger a retry.
     if (stage.is === 'waiting' && time.nowMs >= stage.untilMs) this.#stage = { is: 'idle' }
     if (stage.is !== 'starting') return
     const { startWithinMs } = options.timing
     const afterMs = time.nowMs - stage.sinceMs
-    const newcomer = this.#newcomer(stage)
+    const newcomer = this.#newServer(stage)
     if (newcomer !== undefined) {
       this.#stage = { is: 'idle' }
       startPermits.over()
@@ -101,7 +103,7 @@ export class Provisioning {
   nextDeadlineMs(): number | undefined {
     const stage = this.#stage
     if (stage.is === 'starting') return stage.sinceMs + this.#needs.options.timing.startWithinMs
-    // No deadline is needed to refuse; clients that wait want to be asked for again.
+    // Only retries for waiting clients need a timer.
     return stage.is === 'waiting' && this.#needs.capacity.waitingCount > 0 ? stage.untilMs : undefined
   }
 
@@ -120,7 +122,7 @@ export class Provisioning {
     if (ok) {
       const known = new Set(loads.known().map(({ address }) => address.name))
       this.#stage = { is: 'starting', sinceMs: time.nowMs, servers, known }
-      this.#hasToldMost = false
+      this.#hasReportedLimit = false
       outbox.report({ event: 'starting-server', servers })
       outbox.push({ type: 'start-server', attempt: ++this.#attempts })
       return
@@ -129,12 +131,12 @@ export class Provisioning {
     const all = servers === 1 ? 'the only server is full' : `all ${servers} servers are full`
     const why = `${all} and the autoscaling limit is reached, try again later`
     this.#stage = { is: 'refusing', why, untilMs: time.nowMs + askEveryMs }
-    if (!this.#hasToldMost) outbox.report({ event: 'at-most-servers', servers })
-    this.#hasToldMost = true
+    if (!this.#hasReportedLimit) outbox.report({ event: 'at-most-servers', servers })
+    this.#hasReportedLimit = true
   }
 
-  /** An unknown server that has room, or one that made the network larger. */
-  #newcomer({ servers, known }: Stage & { is: 'starting' }): string | undefined {
+  /** The name of a new server with capacity, or a placeholder if only the cluster size has grown. */
+  #newServer({ servers, known }: Stage & { is: 'starting' }): string | undefined {
     const { loads } = this.#needs
     const unknown = loads.known().find((load) => !known.has(load.address.name) && !isFull(load))
     return unknown?.address.name ?? (loads.totals.servers > servers ? 'another server' : undefined)

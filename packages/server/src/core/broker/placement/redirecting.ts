@@ -1,4 +1,4 @@
-/** Sends a client to another server. Whatever is on its way to it leaves before, and the connection closes. */
+/** Redirects a client and closes its connection after the pending output. */
 import type { Address } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Outbox } from '../../outbox.js'

@@ -1,7 +1,6 @@
 /**
- * Where the clients of a server can go that leaves, or is being drained. Only servers that were asked just now, and
- * have answered, are named; one that is dead, or leaves as well, is not. When all servers of a machine are ended at
- * once, each would otherwise send its clients to the next one that ends.
+ * Finds servers for the clients of one that is draining or shutting down. Only servers that have just answered are
+ * used; otherwise servers that stop together would pass their clients to each other.
  */
 import type { Address, LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import type { LinkOwner } from '../../replication/tree/link-owner.js'
@@ -25,20 +24,20 @@ export interface RefugeNeeds {
   readonly self: Pick<Self, 'address'>
 }
 
-/** Servers that are asked, at most: those that answer share the clients. */
+/** The clients are shared among those that answer. */
 const maxAsked = 16
 
-interface Talk {
+interface Exchange {
   readonly to: Address
-  /** Clients that it takes; undefined: it has not answered. */
+  /** Slots reserved; undefined: no answer yet. */
   places: number | undefined
 }
 
 export class Refuge implements LinkOwner {
   readonly #needs: RefugeNeeds
-  readonly #talks = new Map<LinkId, Talk>()
-  /** Servers that have answered, in the order of asking: nearer servers first among those with the same load. */
-  readonly #asked: Talk[] = []
+  readonly #exchanges = new Map<LinkId, Exchange>()
+  /** In request order: nearer servers first among equal loads. */
+  readonly #asked: Exchange[] = []
   #clients = 0
   #share = 0
   #untilMs: number | undefined
@@ -47,11 +46,11 @@ export class Refuge implements LinkOwner {
     this.#needs = needs
   }
 
-  /** @param clients how many have to go somewhere */
+  /** @param clients how many need a slot */
   ask(clients: number): void {
     const { loads, serverList, links, time, timers, options, self } = this.#needs
     this.end()
-    // Asked before: those that took clients then will take them again, and the others count for nothing.
+    // Assume that only the servers that accepted clients last time will accept again.
     const takers = this.#asked.filter(({ places = 0 }) => places > 0).length
     this.#asked.length = 0
     this.#untilMs = undefined
@@ -64,18 +63,18 @@ export class Refuge implements LinkOwner {
     this.#share = Math.ceil(clients / (takers > 0 ? Math.min(takers, known.size) : known.size))
     this.#untilMs = time.nowMs + Math.min(timers.attachTimeoutMs(), options.timing.leaveWaitMs / 2)
     for (const to of known.values()) {
-      const talk: Talk = { to, places: undefined }
-      this.#asked.push(talk)
-      this.#talks.set(links.dial(to, 'refuge'), talk)
+      const exchange: Exchange = { to, places: undefined }
+      this.#asked.push(exchange)
+      this.#exchanges.set(links.dial(to, 'refuge'), exchange)
     }
   }
 
   opened(link: LinkId): void {
-    const talk = this.#talks.get(link)
-    if (talk === undefined) return
+    const exchange = this.#exchanges.get(link)
+    if (exchange === undefined) return
     this.#needs.links.send(link, {
       type: 'OFFER',
-      secret: talk.to.secret,
+      secret: exchange.to.secret,
       clients: this.#clients,
       count: this.#share,
       full: true,
@@ -89,51 +88,51 @@ export class Refuge implements LinkOwner {
   }
 
   #answered(link: LinkId, { count }: ServerMessageOf<'OFFER_RESULT'>): void {
-    const talk = this.#talks.get(link)
-    if (talk === undefined) return
-    talk.places = Math.min(count, this.#share)
-    this.#talks.delete(link)
+    const exchange = this.#exchanges.get(link)
+    if (exchange === undefined) return
+    exchange.places = Math.min(count, this.#share)
+    this.#exchanges.delete(link)
     this.#needs.links.close(link)
   }
 
-  /** Dead, or leaving as we are. */
   lost(link: LinkId): void {
-    this.#talks.delete(link)
+    this.#exchanges.delete(link)
   }
 
-  /** All have answered, or had their time. */
+  /** All servers have answered or timed out. */
   get isKnown(): boolean {
-    return this.#talks.size === 0 || this.#untilMs === undefined || this.#needs.time.nowMs >= this.#untilMs
+    return (
+      this.#exchanges.size === 0 || this.#untilMs === undefined || this.#needs.time.nowMs >= this.#untilMs
+    )
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#talks.size === 0 ? undefined : this.#untilMs
+    return this.#exchanges.size === 0 ? undefined : this.#untilMs
   }
 
-  /** Whoever has not answered will not be waited for. */
+  /** Cancels unanswered requests. */
   end(): void {
-    for (const link of this.#talks.keys()) this.#needs.links.close(link)
-    this.#talks.clear()
+    for (const link of this.#exchanges.keys()) this.#needs.links.close(link)
+    this.#exchanges.clear()
   }
 
-  /** Servers that have answered the last question. */
   get answeredCount(): number {
     return this.#asked.filter(({ places }) => places !== undefined).length
   }
 
-  /** A server for each place that was promised. Asks no more. */
+  /** One address per reserved slot. Cancels unanswered requests. */
   promised(): Address[] {
     this.end()
     return this.#asked.flatMap(({ to, places = 0 }) => Array<Address>(places).fill(to))
   }
 
-  /** One server for each client; undefined: there is none. Asks no more. */
+  /** Returns a function that picks a server for each client, if there is one. Cancels unanswered requests. */
   take(): () => Address | undefined {
     const { loads } = this.#needs
     const promised = this.promised()
-    const there = this.#asked.filter((talk) => talk.places !== undefined)
-    // Clients without a promise: some servers that were asked are gone. Where room is counted, no client is sent to a
-    // full server as long as there are others.
+    const there = this.#asked.filter((exchange) => exchange.places !== undefined)
+    // Reservations fall short if some servers did not answer. The remaining clients go to a full server only as a last
+    // resort.
     const free = new FreePlaces(
       loads
         .known()

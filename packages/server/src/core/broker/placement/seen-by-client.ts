@@ -1,7 +1,4 @@
-/**
- * Addresses as a client can use them: `localhost` is this machine, and a client on another one would look for the
- * server on its own. It gets the address by which it has reached this server.
- */
+/** For a remote client, replaces a loopback host with the address at which it reached this server. */
 import { isLoopbackHost, type Address } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
 

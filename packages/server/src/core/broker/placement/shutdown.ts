@@ -1,4 +1,4 @@
-/** The clients' part in a graceful shutdown: each is sent to another server, as soon as those are known. */
+/** Redirects all clients during a graceful shutdown, as soon as their targets are known. */
 import type { Outbox } from '../../outbox.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -22,7 +22,7 @@ export class Shutdown {
     this.#needs = needs
   }
 
-  /** How far some clients have read is still to be logged. */
+  /** Some clients' final offsets are not published yet. */
   get isPublishing(): boolean {
     return this.#needs.tracker.isAnyEnding
   }
@@ -35,7 +35,7 @@ export class Shutdown {
     this.#hasClients = true
   }
 
-  /** True: all clients are gone. */
+  /** @returns whether all clients are gone */
   advance(): boolean {
     const { sessions, refuge } = this.#needs
     if (!this.#hasClients || !refuge.isKnown) return !this.#hasClients

@@ -1,6 +1,6 @@
 /**
- * Only the root permits the start of a server: one at a time in the whole tree, and none beyond the limit that the
- * asker states for the network. All others pass the question up, hop by hop, as with CHECK.
+ * The root permits one server start at a time, up to the requester's cluster size limit. Other servers forward requests
+ * hop by hop, as with CHECK.
  */
 import type { LinkId, ServerMessageOf } from '@jwp/protocol'
 import type { RoleKeeper } from '../../replication/tree/role.js'
@@ -30,30 +30,27 @@ interface OpenQuestion {
   answer(permission: Permission): void
 }
 
-/** A question is remembered for so long, in milliseconds: lines above that we do not see may be long. */
+/** Generous, since links further up may have high latency. */
 const questionLifetimeMs = 30_000
 
-/** Questions on their way up through this server. Each asker has one at a time; more than this is hostile. */
+/** Each requester has one open request, so more than this indicates abuse. */
 const maxOpen = 1_024
 
-/** News of a new server is everywhere within this, in milliseconds, unless `syncEveryMs` is long. */
-const leastNewsMs = 500
+/** Minimum time allowed for a new server to become known everywhere. */
+const minPropagationMs = 500
 
 export class StartPermits {
   readonly #needs: StartPermitsNeeds
   readonly #open = new Map<number, OpenQuestion>()
   #nextNonce = 1
-  /** As a root: a server is being started until then, at most. */
+  /** At the root: when the current permit expires. */
   #takenUntilMs = 0
 
   constructor(needs: StartPermitsNeeds) {
     this.#needs = needs
   }
 
-  /**
-   * @returns false if there is no root to ask: this server is an orphan, or too many ask. Else there may be an
-   * answer, or none.
-   */
+  /** @returns false if this server is an orphan or has too many open requests. True does not guarantee an answer. */
   ask(most: number, answer: OpenQuestion['answer']): boolean {
     const { role, links, time } = this.#needs
     if (role.isRoot) {
@@ -70,10 +67,7 @@ export class StartPermits {
     return true
   }
 
-  /**
-   * A child asks, for itself or for a server below. If the question cannot be passed on, the child asks again by
-   * itself.
-   */
+  /** A request from a child's subtree. If it cannot be forwarded, the requester retries. */
   asked(link: LinkId, { nonce, most }: ServerMessageOf<'GROW'>): void {
     this.ask(most, (permission) => {
       this.#needs.links.send(link, { type: 'GROW_RESULT', nonce, ...permission })
@@ -86,13 +80,13 @@ export class StartPermits {
     question?.answer({ ok, servers })
   }
 
-  /** The start that this server, or one below, had permission for is over: its server has come, or will not. */
+  /** Releases the permit held in this subtree, after success or failure. */
   over(): void {
     const { role, links, time, options } = this.#needs
     const parent = role.parentLink
-    // Waiting askers must have heard of the new server, or they would start one more at once.
-    const newsTakesMs = Math.max(leastNewsMs, 3 * options.timing.syncEveryMs)
-    if (role.isRoot) this.#takenUntilMs = Math.min(this.#takenUntilMs, time.nowMs + newsTakesMs)
+    // Waiting requesters must learn of the new server first, or they would start another.
+    const propagationMs = Math.max(minPropagationMs, 3 * options.timing.syncEveryMs)
+    if (role.isRoot) this.#takenUntilMs = Math.min(this.#takenUntilMs, time.nowMs + propagationMs)
     else if (parent !== undefined) links.send(parent, { type: 'GROW_OVER' })
   }
 
@@ -100,7 +94,7 @@ export class StartPermits {
     const { children, loads, time, options } = this.#needs
     const servers = Math.max(children.treeSize(), loads.totals.servers)
     const ok = servers < most && time.nowMs >= this.#takenUntilMs
-    // The server with the permit may die: the permit is void some time after its server should have come.
+    // The permit expires, since its holder may die.
     if (ok) this.#takenUntilMs = time.nowMs + 1.5 * options.timing.startWithinMs
     return { ok, servers }
   }

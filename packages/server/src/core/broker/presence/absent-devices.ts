@@ -1,7 +1,6 @@
 /**
- * Devices that stay away. Each is a row in the tables of every server, and holds its part of the log back from being
- * dropped. So the root says in the log which of them have been away for longer than anything is kept for them, and every
- * server forgets these at the same place.
+ * Expires offline devices, since each costs a row on every server and holds back log retention. The root logs those
+ * that have been offline longer than the retention, so all servers remove them at the same index.
  */
 import {
   maxConnectionsPerEntry,
@@ -28,31 +27,31 @@ export interface AbsentDevicesNeeds {
 }
 
 interface Absence {
-  /** By the log's own time… */
+  /** In log time. */
   readonly since: Timestamp
-  /** …and by the time of this server: a calendar that jumps must not make all devices look forgotten. */
+  /** On the monotonic clock, so that a wall clock jump cannot expire all devices. */
   readonly atMs: number
 }
 
 export class AbsentDevices {
   readonly #needs: AbsentDevicesNeeds
-  /** The one that this server has known to be away for longest comes first. */
+  /** Longest offline first. */
   readonly #away = new Map<string, Absence>()
-  /** Our last entry is on its way until then, at the longest. */
+  /** Timeout of the entry in flight. */
   #busyUntilMs = 0
 
   constructor(needs: AbsentDevicesNeeds) {
     this.#needs = needs
   }
 
-  /** The table of presence has changed: this device has been away since then; undefined: it is not, or is forgotten. */
+  /** Call when a device's presence row changes. `since` is undefined if it is online or removed. */
   now(device: string, since: Timestamp | undefined): void {
     if (since !== undefined && this.#away.get(device)?.since === since) return
     this.#away.delete(device)
     if (since !== undefined) this.#away.set(device, { since, atMs: this.#needs.time.nowMs })
   }
 
-  /** The log's time moves only with news, so no deadline is needed. */
+  /** Needs no deadline: log time advances only with new entries. */
   tick(): void {
     const { role, time } = this.#needs
     if (!role.isRoot || time.nowMs < this.#busyUntilMs) return
@@ -63,7 +62,7 @@ export class AbsentDevices {
   #awayForTooLong(): (readonly [string, Timestamp])[] {
     const { log, time, options } = this.#needs
     const { backlogMs, retentionMs } = options.limits
-    // What is kept for all clients is kept for a device as well.
+    // A device is kept at least as long as the general retention.
     const limitMs = Math.max(backlogMs, retentionMs)
     const loggedMs = unixMsOfTimestamp(log.lastTimestamp)
     const devices: (readonly [string, Timestamp])[] = []

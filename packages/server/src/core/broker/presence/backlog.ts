@@ -1,19 +1,19 @@
-/** The part of the log that a user who logs in still gets. */
+/** The part of the log that is delivered to a user at login. */
 import { openEnd, type DurableFilter, type LogIndex, type PresenceRow } from '@jwp/protocol'
 import { durableCursors, durableStart } from '../subscriptions/durable-filters.js'
 import type { OfflinePolicy } from './offline-policy.js'
 
-/** Entries after `after` are delivered, except the skipped ranges: from after `from` to `to`. */
+/** Entries after `after`, except the skipped ranges (`from`, `to`]. */
 export interface Backlog {
   readonly after: LogIndex
-  /** It is a device's, which gets what its durable filters match in the skipped ranges, too. */
+  /** Messages that match the device's durable filters are delivered from the skipped ranges too. */
   readonly isDurable?: boolean
   /** Where each durable filter begins, if some are held. */
   readonly cursors?: readonly DurableFilter[]
   readonly skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
 }
 
-/** Counts what lies between two positions and may be owed, as counted by `between`. */
+/** Counts the backlog up to `upTo`, using `between` for each range. */
 export function countBacklog(
   { after, skippedRanges, isDurable = false }: Backlog,
   upTo: LogIndex,
@@ -28,7 +28,10 @@ export function countBacklog(
   return count
 }
 
-/** @param from what was delivered before; @param now the place of the login, where the last window ends for now */
+/**
+ * @param from the last delivered index
+ * @param now the index of the login
+ */
 export function backlogAfter(
   { windows }: Pick<PresenceRow, 'windows'>,
   from: LogIndex,
@@ -49,8 +52,9 @@ export function backlogAfter(
 }
 
 /**
- * What a device has subscribed to for good is owed to it whatever the policy says.
- * @param from what was delivered before; @param now the place of the login
+ * Extends a backlog by a device's durable subscriptions, which ignore the offline policy.
+ * @param from the last delivered index
+ * @param now the index of the login
  * @param held filters that are delivered from their own cursors
  */
 export function withDurable(
@@ -69,7 +73,7 @@ export function withDurable(
     : { after, skippedRanges, isDurable: true, ...own }
 }
 
-/** The first position that is in the backlog of this user, who is away; Infinity: the backlog is empty. */
+/** Where an offline user's backlog starts; Infinity if it is empty. */
 export function backlogStart({ windows, cursor }: PresenceRow, policy: OfflinePolicy): LogIndex {
   if (policy === 'none') return Infinity
   if (policy === 'all') return cursor

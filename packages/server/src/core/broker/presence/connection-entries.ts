@@ -32,7 +32,7 @@ export function applyLogin(
       continue
     }
     if (before.connections.length >= maxConnectionsPerUser) continue
-    // Other connections of this user may be dead without any server having noticed: only their logged offsets count.
+    // The user's other connections may be dead but undetected, so only their logged offsets count.
     const from = cursorOf(state, before)
     setRow(recipient, {
       cursor: before.cursor,

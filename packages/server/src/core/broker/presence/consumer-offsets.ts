@@ -57,12 +57,12 @@ export function closed({ windows }: PresenceRow, index: LogIndex): Windows {
   return windows.map(([after, upTo]) => [after, upTo === openEnd ? index : upTo] as const)
 }
 
-/** The windows of a user who comes back. `again`: it was never away, it only seemed so. */
+/** The windows after a login. `again`: the user only seemed offline, so the last window reopens. */
 export function opened({ windows, cursor }: PresenceRow, again: boolean, index: LogIndex): Windows {
   const last = windows.at(-1)
   if (again) return [...windows.slice(0, -1), [last?.[0] ?? cursor, openEnd]]
   const all = [...windows, [index, openEnd] as const]
   if (all.length <= maxWindows) return all
-  // What lay between the two oldest counts as backlog: better a little too much than a table without bound.
+  // Merge the two oldest windows: a slightly larger backlog keeps the table bounded.
   return [[all[0]![0], all[1]![1]], ...all.slice(2)]
 }

@@ -33,7 +33,7 @@ interface Cursor {
   readonly isHeld: boolean
 }
 
-/** Entries of one device that may be on their way to the log. Its client is not read until there are fewer. */
+/** Entries in flight per device; reading from its client pauses at this limit. */
 const maxPending = 64
 
 export class DurableCursors {

@@ -1,10 +1,8 @@
 /**
- * The membership sweep. When a server was lost somewhere, the root asks all servers below. Each answers for its whole
- * branch with the servers there that have users, and a branch that dies meanwhile is counted out. If the log shows
- * users at a server that no branch has named, an entry says that the server and its users are gone.
+ * After a server is lost, the root polls the tree for servers that have users. Each server answers for its subtree,
+ * excluding branches that fail meanwhile. Servers that have users in the log but are not reported are logged as gone.
  *
- * Nothing depends on the answer being right: a server that was only between two parents sees that it was declared
- * gone, and says that it is not.
+ * A wrong result is harmless: a server that was only changing parents sees the entry and republishes its users.
  */
 import type { GoneBody, LinkId, Platform, PublisherId, ServerMessageOf } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
@@ -23,12 +21,12 @@ import type { TreeListener } from '../../replication/tree/tree-listener.js'
 
 interface Call {
   readonly number: number
-  /** The link that gets the answer; undefined: this server is the root that asked. */
+  /** Undefined at the root. */
   readonly asker: LinkId | undefined
   /** Children that have not answered. */
   readonly waiting: Set<LinkId>
   readonly present: Set<PublisherId>
-  /** Root: servers that could be missed. */
+  /** At the root: the servers that should answer. */
   readonly expected: readonly PublisherId[]
   readonly deadlineMs: number
 }
@@ -40,9 +38,7 @@ export interface MembershipSweepNeeds {
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'parentLink'>
   readonly children: Pick<Children, 'all'>
   readonly links: Pick<LinkTable, 'send'>
-  /** Where users are connected, as the log says. */
   readonly presence: Pick<Presence, 'homes' | 'isHome'>
-  /** Users connected here. */
   readonly tracker: Pick<PresenceTracker, 'count'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly log: Pick<Log, 'last'>
@@ -54,18 +50,18 @@ export class MembershipSweep implements TreeListener {
   readonly #needs: MembershipSweepNeeds
   #number = 0
   #call: Call | undefined
-  /** Root: when to ask next. */
+  /** At the root: when to sweep next. */
   #dueMs: number | undefined
-  /** A loss that the root has to learn of. */
-  #isLossUntold = false
-  /** Root: answered in the last sweep, with users connected there, and no server was lost since. */
+  /** A loss has yet to be reported to the root. */
+  #isLossUnreported = false
+  /** At the root: servers with users that answered the last sweep. Cleared on any loss. */
   #present: ReadonlySet<PublisherId> = new Set()
 
   constructor(needs: MembershipSweepNeeds) {
     this.#needs = needs
   }
 
-  /** Our former parent may be dead with no server above it that knew: the root had better ask. */
+  /** The former parent may have died unnoticed, so request a sweep. */
   parentFound(): void {
     this.parentLost()
     if (this.#needs.log.last > 0) this.serverLeft()
@@ -75,10 +71,10 @@ export class MembershipSweep implements TreeListener {
     this.serverLeft()
   }
 
-  /** A server is missing, here or below, or may have gone missing while this server had no parent. */
+  /** A server was lost in this subtree, or may have been while this one was an orphan. */
   serverLeft(): void {
-    this.#isLossUntold = true
-    // It may be one of those that answered: its answer then says nothing of now.
+    this.#isLossUnreported = true
+    // The lost server may have answered the last sweep.
     this.#present = new Set()
   }
 
@@ -94,22 +90,20 @@ export class MembershipSweep implements TreeListener {
   }
 
   /**
-   * A user is connected there, says the log. That may have been logged long ago, by a server that died since, in a
-   * tree that has only now merged with this one, or on a disk: servers that have not answered yet are asked for.
+   * Call when the log shows a login at `home`. The entry may be old (from a merged tree or from disk) and its server
+   * dead, so an unconfirmed server triggers a sweep.
    */
   heardOf(home: PublisherId): void {
     const { role, self } = this.#needs
-    // While others are asked, answers are on their way: the end of the call looks at it.
+    // During a sweep, this is checked when it completes.
     if (!role.isRoot || this.#call !== undefined || home === self.publisher) return
-    if (!this.#present.has(home)) this.#isLossUntold = true
+    if (!this.#present.has(home)) this.#isLossUnreported = true
   }
 
-  /** Our parent asks. */
   asked({ number }: ServerMessageOf<'ROLL_CALL'>): void {
     this.#begin(number, this.#needs.role.parentLink, [])
   }
 
-  /** A child answers for its branch. */
   answered(link: LinkId, { number, homes }: ServerMessageOf<'ROLL_ANSWER'>): void {
     const call = this.#call
     if (call?.number !== number || !call.waiting.delete(link)) return
@@ -119,11 +113,11 @@ export class MembershipSweep implements TreeListener {
 
   /** End of a turn. */
   flush(): void {
-    if (!this.#isLossUntold) return
+    if (!this.#isLossUnreported) return
     const { role, links, time, options } = this.#needs
-    // An orphan reports it when it has found a parent, or asks itself when it has become a root.
+    // An orphan waits until it has a parent or becomes root.
     if (role.isOrphan) return
-    this.#isLossUntold = false
+    this.#isLossUnreported = false
     const parent = role.parentLink
     if (parent !== undefined) links.send(parent, { type: 'LOST' })
     else this.#dueMs ??= time.nowMs + options.timing.rollCallAfterMs
@@ -131,10 +125,10 @@ export class MembershipSweep implements TreeListener {
 
   tick(): void {
     const { time, role } = this.#needs
-    // Only the root gives a call up. If a server below did, whose time has jumped, the root would wait in vain.
+    // Only the root times out. If a server below did, after a clock jump, the root would wait in vain.
     if (!role.isRoot) return
     if (this.#call !== undefined && time.nowMs >= this.#call.deadlineMs) {
-      // A server below is slow, or hostile. To declare it gone would be a guess.
+      // A server is slow or hostile. Retry rather than guess that it is gone.
       this.#call = undefined
       this.serverLeft()
     }
@@ -176,10 +170,10 @@ export class MembershipSweep implements TreeListener {
     }
     const missing = new Set(expected.filter((home) => !present.has(home) && presence.isHome(home)))
     for (const home of missing) this.#declareGone(home)
-    // A server was lost during the sweep: it may have answered before. The next sweep is due.
-    if (this.#isLossUntold || this.#dueMs !== undefined) return
+    // A server lost during this sweep may have answered it, so another is due.
+    if (this.#isLossUnreported || this.#dueMs !== undefined) return
     this.#present = present
-    // Heard of during the sweep, and not named: the next sweep can miss it.
+    // Servers that appeared during the sweep and did not answer need another.
     for (const home of presence.homes()) if (!missing.has(home)) this.heardOf(home)
   }
 

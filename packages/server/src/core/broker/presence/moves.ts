@@ -1,9 +1,7 @@
 /**
- * Users who were sent to another server, and have not arrived there yet. For other clients such a user is online. The
- * root watches how long that takes, and says in the log which users have not arrived in time.
+ * Times out redirected users, who count as online until they arrive. The root logs those that do not arrive in time.
  *
- * The table of presence holds the users on the way. It is a function of the log, so every server knows them: a new
- * root watches the same users. Only the begin of the wait is each server's own, from its own clock.
+ * Moves are in the presence table, so a new root tracks the same users. Only the start of the timeout is local.
  */
 import {
   maxConnectionsPerEntry,
@@ -32,14 +30,14 @@ interface Move {
 
 export class Moves {
   readonly #needs: MovesNeeds
-  /** By the user, or the device; the one that has been on the way longest comes first. */
+  /** By user or device, oldest first. */
   readonly #moves = new Map<string, Move>()
 
   constructor(needs: MovesNeeds) {
     this.#needs = needs
   }
 
-  /** The table of presence has changed: this user is on the way from there; undefined: it is not. */
+  /** Call when a presence row changes. `from` is undefined if it is not moving. */
   now(recipient: string, from: PresenceRow['moving']): void {
     const before = this.#moves.get(recipient)
     if (before !== undefined && isSame(before.from, from)) return
@@ -52,12 +50,12 @@ export class Moves {
     if (!role.isRoot) return
     const late = new Map<PublisherId, [number, string][]>()
     for (const [recipient, { from, sinceMs }] of this.#moves) {
-      if (time.nowMs < sinceMs + this.#withinMs) break
+      if (time.nowMs < sinceMs + this.#timeoutMs) break
       const [home, number] = from
       const ofHome = late.get(home) ?? []
       late.set(home, ofHome)
       ofHome.push([number, recipient])
-      // If what we say of it is lost, it is said again.
+      // Restart the timeout, so that a lost entry is retried.
       this.#moves.delete(recipient)
       this.#moves.set(recipient, { from, sinceMs: time.nowMs })
     }
@@ -68,11 +66,11 @@ export class Moves {
 
   nextDeadlineMs(): number | undefined {
     if (!this.#needs.role.isRoot) return undefined
-    for (const { sinceMs } of this.#moves.values()) return sinceMs + this.#withinMs
+    for (const { sinceMs } of this.#moves.values()) return sinceMs + this.#timeoutMs
     return undefined
   }
 
-  get #withinMs(): number {
+  get #timeoutMs(): number {
     return this.#needs.options.timing.movedWithinMs
   }
 

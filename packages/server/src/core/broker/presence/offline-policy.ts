@@ -1,9 +1,9 @@
 /**
- * What of the log is kept for users who are away, and delivered at their next login.
+ * What a returning user receives at login.
  *
- * - `missed`: what was sent while the user was connected, and was not delivered.
- * - `all`: that, and what was sent after the user had gone.
- * - `none`: nothing; delivery begins with what comes.
+ * - `missed`: undelivered messages sent while the user was connected.
+ * - `all`: also those sent while the user was offline.
+ * - `none`: only new messages.
  */
 export const offlinePolicies = ['missed', 'all', 'none'] as const
 export type OfflinePolicy = (typeof offlinePolicies)[number]

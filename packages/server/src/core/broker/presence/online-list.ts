@@ -1,15 +1,14 @@
-/** The list of online users for clients with the feature `presence`: all of them, as far as there is room. */
+/** The size-limited list of online users for the feature `presence`. */
 import { jsonForOneLine, utf8Length } from '@jwp/protocol'
 import type { Presence } from './presence.js'
 
-/** Users that one line lists. */
 const maxListedOnline = 4_096
 /**
- * Bytes of the list, at most. Usual names never come to so much; those that earlier versions registered may be of
- * control characters, six bytes each. Half of what readers take: LOGIN_SUCCESS has more than the list.
+ * Half of the clients' line limit, leaving room for the rest of LOGIN_SUCCESS. Matters only for names from earlier
+ * versions, which may consist of control characters at six bytes each.
  */
 const maxListedBytes = 1_048_576
-/** Shorter names are not measured: even as control characters, as many as are listed have room. */
+/** Shorter names are not measured: a full list of them fits even if every character is escaped. */
 const measuredFromLength = 33
 const longestEscapeBytes = 6
 
@@ -24,7 +23,7 @@ export function onlineList(presence: Pick<Presence, 'online'>): { online: string
   return { online }
 }
 
-/** At most: as JSON, with its quotes and a comma. */
+/** Upper bound as JSON, including quotes and a comma. */
 function bytesInList(username: string): number {
   return username.length < measuredFromLength
     ? longestEscapeBytes * username.length + 3

@@ -1,4 +1,4 @@
-/** What applying one log entry to the presence table works with. */
+/** The context for applying one log entry to the presence table. */
 import type { LogIndex, LogPosition, Timestamp } from '@jwp/protocol'
 import type { PresenceState, PresenceWriter } from './presence-state.js'
 
@@ -7,6 +7,6 @@ export interface PresenceEdit extends PresenceWriter {
   /** Of the entry. */
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** The last index of this log that a position covers. Terms that were truncated count for nothing. */
+  /** The last index of this log that a position covers, ignoring truncated terms. */
   readonly resolve: (position: LogPosition) => LogIndex
 }

@@ -1,4 +1,4 @@
-/** What an entry says of connected users. A body that is something else says nothing, at all servers alike. */
+/** A parsed presence entry. Every server skips a malformed body. */
 import {
   cursorBodyShape,
   deliveredBodyShape,
@@ -28,7 +28,7 @@ export type PresenceEntry =
 
 type Reader = (entry: LogEntry, platform: Pick<Platform, 'decodeUtf8'>) => PresenceEntry | undefined
 
-/** Undefined: it says nothing of presence. */
+/** Undefined for other kinds and malformed bodies. */
 export const presenceEntryOf: Reader = ({ kind, body }, platform) => {
   const read = <Body>(shape: Check<Body>): Body => shape(JSON.parse(platform.decodeUtf8(body)), kind)
   try {

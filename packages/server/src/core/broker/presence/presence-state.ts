@@ -32,12 +32,12 @@ const none: Iterable<string> = []
 
 export class PresenceState {
   readonly #needs: PresenceStateNeeds
-  /** By user, and by device. */
+  /** By user or device. */
   readonly #users = new Map<string, PresenceRow>()
-  /** The rows of devices with names, by user. */
+  /** Named devices, by user. */
   readonly #devices = new Map<string, Set<string>>()
   readonly #homes = new Map<PublisherId, HomeRow>()
-  /** Connected there: derived from the rows. */
+  /** Connections by server, derived from the rows. */
   readonly #usersAt = new Map<PublisherId, Map<number, string>>()
   readonly #steps = new PresenceSteps()
   #online = 0
@@ -46,12 +46,12 @@ export class PresenceState {
     this.#needs = needs
   }
 
-  /** Users that are connected somewhere, or on their way from one server to another. */
+  /** Users that are connected or moving between servers. */
   get onlineCount(): number {
     return this.#online
   }
 
-  /** Users and devices that it remembers, connected or not. */
+  /** Users and devices, online or not. */
   get rowCount(): number {
     return this.#users.size
   }
@@ -65,22 +65,21 @@ export class PresenceState {
     for (const [recipient, row] of this.#users) {
       if (!isOnline(row)) continue
       const username = userOfRecipient(recipient)
-      // Once, however many of its devices are.
+      // Once per user, regardless of devices.
       if (!this.#devices.has(username) || this.#onlineOf(username) === recipient) yield username
     }
   }
 
-  /** Of a user, or a device. */
   row(recipient: string): PresenceRow | undefined {
     return this.#users.get(recipient)
   }
 
-  /** The user, as what has no device, and each of its devices. */
+  /** The user's unnamed recipient and each named device. */
   recipientsOf(username: string): readonly string[] {
     return [recipientOf(username), ...(this.#devices.get(username) ?? none)]
   }
 
-  /** This device is known, or its user may have one more. */
+  /** Whether the recipient exists or fits within the device limit. */
   hasRoomFor(recipient: string): boolean {
     if (!isDevice(recipient) || this.#users.has(recipient)) return true
     return (this.#devices.get(userOfRecipient(recipient))?.size ?? 0) < maxDevicesPerUser
@@ -107,7 +106,7 @@ export class PresenceState {
     return [...(this.#usersAt.get(home)?.keys() ?? [])]
   }
 
-  /** Users that came or went with the entry at this position. */
+  /** Users that went online or offline at this index. */
   changesAt(index: LogIndex): readonly PresenceChange[] {
     return this.#steps.changesAt(index)
   }
@@ -121,7 +120,7 @@ export class PresenceState {
     return this.#homes.get(home)
   }
 
-  /** Entries up to here will not be cut, nor read again. */
+  /** Discards undo steps up to `index`, which will not be truncated or read again. */
   settle(index: LogIndex): void {
     this.#steps.settle(index)
   }
@@ -131,7 +130,7 @@ export class PresenceState {
     return overlaid(this.#users, this.#homes, this.#steps.before(index))
   }
 
-  /** The rows that entries up to `index` changed since the last `settle`, as they were there. */
+  /** The rows changed between the last `settle` and `index`, as of `index`. */
   changesUpTo(index: LogIndex): TableChanges['presence'] {
     const touched = this.#steps.touchedUpTo(index)
     if (touched.users.size === 0 && touched.homes.size === 0) return { users: [], homes: [] }
@@ -184,20 +183,20 @@ export class PresenceState {
     for (const [home, row] of homes) this.#homes.set(home, row)
   }
 
-  /** What of this user is online: itself, or the first of its devices that is; undefined: nothing. */
+  /** The user's first online recipient, if any. */
   #onlineOf(username: string): string | undefined {
     const itself = recipientOf(username)
-    if (this.#isThere(itself)) return itself
-    for (const device of this.#devices.get(username) ?? none) if (this.#isThere(device)) return device
+    if (this.#isOnline(itself)) return itself
+    for (const device of this.#devices.get(username) ?? none) if (this.#isOnline(device)) return device
     return undefined
   }
 
-  #isThere(recipient: string): boolean {
+  #isOnline(recipient: string): boolean {
     const row = this.#users.get(recipient)
     return row !== undefined && isOnline(row)
   }
 
-  /** @returns whether its user has come or gone with that */
+  /** @returns the change, if the user went online or offline */
   #put(recipient: string, row: PresenceRow | undefined): PresenceChange | undefined {
     const username = userOfRecipient(recipient)
     const wasOnline = this.#onlineOf(username) !== undefined

@@ -1,6 +1,6 @@
 /**
- * What each entry changed in the table of presence, so that it can be undone when the log is truncated, shown as it
- * was at an earlier position (a snapshot), and sent to clients at the very position where it changed.
+ * The undo log of the presence table. Used for truncation, for snapshots at an earlier index, and to notify clients at
+ * the index of each change.
  */
 import type { HomeRow, LogIndex, PresenceRow, PresenceTable, PublisherId } from '@jwp/protocol'
 
@@ -9,7 +9,7 @@ export interface PresenceChange {
   readonly online: boolean
 }
 
-/** One entry's doing: what was there before it. Undefined: nothing. */
+/** The rows as they were before one entry. Undefined: absent. */
 export interface PresenceStep {
   readonly index: LogIndex
   readonly users: (readonly [string, PresenceRow | undefined])[]
@@ -17,14 +17,14 @@ export interface PresenceStep {
   readonly changes: PresenceChange[]
 }
 
-/** Rows by their names; undefined: there is none. */
+/** Undefined: the row is absent. */
 export interface PresenceRows {
   readonly users: ReadonlyMap<string, PresenceRow | undefined>
   readonly homes: ReadonlyMap<PublisherId, HomeRow | undefined>
 }
 
 export class PresenceSteps {
-  /** Rising by index. */
+  /** In log order. */
   #steps: PresenceStep[] = []
 
   get count(): number {
@@ -39,12 +39,12 @@ export class PresenceSteps {
     if (step.users.length > 0 || step.homes.length > 0) this.#steps.push(step)
   }
 
-  /** The steps of the entries after `end`, the last first. They are forgotten. */
+  /** Removes and returns the steps after `end`, newest first. */
   cutTo(end: LogIndex): PresenceStep[] {
     return this.#steps.splice(this.#firstAfter(end)).reverse()
   }
 
-  /** Entries up to here will not be cut, nor read again. */
+  /** Discards steps up to `index`, which will not be truncated or read again. */
   settle(index: LogIndex): void {
     const settled = this.#firstAfter(index)
     if (settled > 0) this.#steps.splice(0, settled)
@@ -55,7 +55,7 @@ export class PresenceSteps {
     return step?.index === index ? step.changes : []
   }
 
-  /** What the entries after `index` found: the rows that were different then, as they were. */
+  /** The rows changed after `index`, as of `index`. */
   before(index: LogIndex): PresenceRows {
     const users = new Map<string, PresenceRow | undefined>()
     const homes = new Map<PublisherId, HomeRow | undefined>()
@@ -67,7 +67,7 @@ export class PresenceSteps {
     return { users, homes }
   }
 
-  /** The users whose rows the entries up to `index` changed. */
+  /** Keys of the rows changed up to `index`. */
   touchedUpTo(index: LogIndex): { users: Set<string>; homes: Set<PublisherId> } {
     const users = new Set<string>()
     const homes = new Set<PublisherId>()
@@ -79,7 +79,6 @@ export class PresenceSteps {
     return { users, homes }
   }
 
-  /** Place of the first step after `index`. */
   #firstAfter(index: LogIndex): number {
     let low = 0
     let high = this.#steps.length
@@ -92,7 +91,7 @@ export class PresenceSteps {
   }
 }
 
-/** What is left of a table in which some rows are other ones, or none. */
+/** The table with `rows` replacing or deleting its own. */
 export function overlaid(
   users: ReadonlyMap<string, PresenceRow>,
   homes: ReadonlyMap<PublisherId, HomeRow>,
@@ -101,7 +100,7 @@ export function overlaid(
   return { users: withOthers(users, rows.users), homes: withOthers(homes, rows.homes) }
 }
 
-/** Row by row: a table of hundreds of thousands is not copied more than once. */
+/** Copies only once, since the table may have hundreds of thousands of rows. */
 function withOthers<Key, Row>(
   rows: ReadonlyMap<Key, Row>,
   others: ReadonlyMap<Key, Row | undefined>,

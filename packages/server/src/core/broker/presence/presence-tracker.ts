@@ -1,6 +1,6 @@
 /**
- * The users connected here: publishes in the log when they come and go, and now and then how far they have received
- * it, so that any server can continue with them where this one stopped, even if it is killed.
+ * Publishes the logins, logouts and periodic consumer offsets of local users, so that any server can resume their
+ * delivery, even after this one crashes.
  */
 import {
   maxBehind,
@@ -43,49 +43,49 @@ export interface PresenceTrackerNeeds {
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
-/** A user that is further behind the others than this does not hold back the mark for all: it is named separately. */
+/** A connection that lags by more than this is listed separately, so that it does not hold back the shared offset. */
 const farBehindEntries = 1_000
-/** The bigger the tree, the more servers say how far their users are: each says it less often, in milliseconds per server. */
+/** The offset interval grows with the cluster, since every server publishes offsets. */
 const confirmPerServerMs = 5
 
 interface Local {
   readonly number: number
-  /** Its user, or the device of that. */
+  /** The user or device. */
   readonly recipient: string
   readonly client: ClientState
   /** Its login is in the log. */
   logged: boolean
-  /** As the client itself says, if it does. */
+  /** The last index that the client has confirmed. */
   confirmed: LogIndex | undefined
-  /** The server ends its connection, and it is not known yet how that ends. */
+  /** Set while the server is closing the connection and the outcome is unknown. */
   ending?: Ending
-  /** It has left, and had received this. */
+  /** The final offset, once it has left. */
   had?: LogIndex
 }
 
 interface Ending {
   readonly isMoving: boolean
-  /** A client that has not been reset by then counts as having read what was written. */
+  /** Without a reset by then, the client counts as having read everything written. */
   readonly untilMs: number
   written: LogIndex
-  /** The part of it that was written long enough ago. */
+  /** Written long enough ago to count as read. */
   certain: LogIndex
 }
 
 export class PresenceTracker implements LogProjection, SessionListener {
   readonly #needs: PresenceTrackerNeeds
   readonly #locals = new Map<ClientId, Local>()
-  /** The server ends their connections: in that order. */
+  /** Connections that the server is closing, oldest first. */
   readonly #ending = new Map<ClientId, Local>()
-  /** All of both. */
+  /** Both open and closing connections. */
   readonly #byNumber = new Map<number, Local>()
-  /** Those whose progress counts for their recipient, until the log says that they have left. */
+  /** Connections whose offsets count for their recipient, until their logouts are logged. */
   readonly #byRecipient = new Map<string, Set<Local>>()
   #count = 0
   #nextConfirmMs = 0
-  /** An activity was applied since the progress of the users was last published. */
+  /** A message was applied since offsets were last published. */
   #due = false
-  #said: LogIndex = 0
+  #publishedOffset: LogIndex = 0
   #isForgotten = false
 
   constructor(needs: PresenceTrackerNeeds) {
@@ -97,7 +97,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return this.#locals.size
   }
 
-  /** Who has this number in the log. */
+  /** The client with this connection number. */
   clientAt(number: number): ClientId | undefined {
     return this.#byNumber.get(number)?.client.id
   }
@@ -107,9 +107,9 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   /**
-   * A user is connected, or one of its devices.
-   * @param again it only changes its connection, and has missed nothing meanwhile
-   * @param whenLogged all servers will know, and its backlog is certain
+   * Publishes the login of a user or device.
+   * @param again it is only reconnecting, and has missed nothing
+   * @param whenLogged called with the backlog once the login is applied
    */
   arrive(
     client: ClientState,
@@ -124,7 +124,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const body: LoginBody = { connections: [[number, recipient]], ...(again === true ? { again } : {}) }
     this.#publish('login', body, (index) => {
       local.logged = true
-      // Also if nobody asks: it finds a connection that is one too many.
+      // Needed even without a callback: it detects an excess connection.
       const backlog = this.#backlogOf(local, index)
       whenLogged?.(backlog)
     })
@@ -141,7 +141,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#ending.set(client, local)
   }
 
-  /** A connection is over; of one that the server has ended the log is told only now. */
+  /** The socket has closed. If the server closed it, the logout is published only now. */
   ended(client: ClientId, isReset: boolean): void {
     const local = this.#ending.get(client)
     if (local?.ending === undefined) return
@@ -153,17 +153,17 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.leave(id, departure)
   }
 
-  /** Some clients have left, and the log is not told yet. */
+  /** Some logouts are not published yet. */
   get isAnyEnding(): boolean {
     return this.#ending.size > 0
   }
 
-  /** Delivery to it begins here. */
+  /** Sets the index at which delivery starts. */
   begins(client: ClientId, at: LogIndex): void {
     this.confirmed(client, at)
   }
 
-  /** The client says that it has handled everything up to here. */
+  /** The client has handled everything up to `index`. */
   confirmed(client: ClientId, index: LogIndex): void {
     const local = this.#locals.get(client)
     if (local !== undefined) local.confirmed = index
@@ -174,14 +174,14 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   apply(): void {
-    // Only who gets activities has something to confirm.
+    // Only messages make offsets due.
   }
 
   settle(): void {
-    // Nothing is kept to undo entries.
+    // No undo state.
   }
 
-  /** The users connected here are connected in any log: that is published again when the new base is complete. */
+  /** Local logins that the snapshot lacks are republished in `endRestart`. */
   restart({ common }: Pick<Restart, 'common'>): void {
     this.cutTo(common)
   }
@@ -191,7 +191,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   cutTo(end: LogIndex): void {
-    this.#said = Math.min(this.#said, end)
+    this.#publishedOffset = Math.min(this.#publishedOffset, end)
     for (const { ending } of this.#ending.values())
       if (ending !== undefined) {
         ending.written = Math.min(ending.written, end)
@@ -203,9 +203,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
       if (local.confirmed !== undefined) local.confirmed = Math.min(local.confirmed, end)
   }
 
-  /**
-   * An entry said that the users of this server are gone, or the log starts over without them: publish them again.
-   */
+  /** Republishes local logins that the log lacks, after a snapshot or after this server was declared gone. */
   sayAgain(): void {
     const { presence, self } = this.#needs
     const missing = [...this.#locals.values()].filter(
@@ -217,21 +215,21 @@ export class PresenceTracker implements LogProjection, SessionListener {
         .map(({ number, recipient }) => [number, recipient] as const)
       this.#publish('login', { connections, again: true } satisfies LoginBody)
     }
-    // A logout that was in what is lost: how far the user had received the log went with it.
+    // These logouts were lost, and their offsets with them.
     for (const number of presence.connectionsAt(self.publisher)) {
       if (this.#byNumber.has(number)) continue
       this.#publish('logout', { connection: number, at: this.#positionAt(0) } satisfies LogoutBody)
     }
   }
 
-  /** Entries were applied. One that has forgotten us is answered once all of them are. */
+  /** Republishes once per batch of applied entries. */
   endApply(): void {
     if (!this.#isForgotten) return
     this.#isForgotten = false
     this.sayAgain()
   }
 
-  /** An entry says that we are gone, or stands for entries of ours that are in no log any more. */
+  /** Call when this server is declared gone, or its entries were lost. */
   wasForgotten(): void {
     this.#isForgotten = true
   }
@@ -259,29 +257,31 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return options.timing.confirmEveryMs + confirmPerServerMs * deadpool.members.length
   }
 
-  /** One mark for all, but for those far behind, or behind what was said before of the others. */
+  /** Publishes one shared offset, listing separately the connections that lag far or are behind the previous one. */
   #confirm(): void {
     const { log } = this.#needs
     const logged = [...this.#byNumber.values()].filter((local) => local.logged)
-    const places = logged
+    const offsets = logged
       .map((local) => [local.number, this.#certainOf(local)] as const)
       .sort(([, a], [, b]) => b - a)
-    if (places.length === 0) return
-    const first = places[0]![1]
-    // Users that do not confirm have received more by the next time.
+    if (offsets.length === 0) return
+    const first = offsets[0]![1]
+    // Offsets of clients that do not confirm advance with time alone.
     if (logged.some((local) => this.#certainOf(local) < this.#positionOf(local))) this.#due = true
-    const near = places.filter(
+    const near = offsets.filter(
       ([, at], k) =>
-        (first - at <= farBehindEntries && at >= this.#said) || k < places.length - maxBehind || k === 0,
+        (first - at <= farBehindEntries && at >= this.#publishedOffset) ||
+        k < offsets.length - maxBehind ||
+        k === 0,
     )
     const mark = near.at(-1)![1]
-    if (near.length < places.length || mark < first) this.#due = true
-    if (log.activitiesBetween(this.#said, mark) === 0) return
-    this.#said = mark
+    if (near.length < offsets.length || mark < first) this.#due = true
+    if (log.activitiesBetween(this.#publishedOffset, mark) === 0) return
+    this.#publishedOffset = mark
     const body: DeliveredBody = {
       upTo: Math.max(...logged.map((local) => local.number)),
       at: this.#positionAt(mark),
-      behind: places.slice(near.length).map(([number, at]) => [number, this.#positionAt(at)] as const),
+      behind: offsets.slice(near.length).map(([number, at]) => [number, this.#positionAt(at)] as const),
     }
     this.#publish('delivered', body)
   }
@@ -289,15 +289,12 @@ export class PresenceTracker implements LogProjection, SessionListener {
   #positionOf({ client, confirmed, ending }: Local): LogIndex {
     const { streams } = this.#needs
     if (ending !== undefined) return ending.written
-    // A client that can confirm counts with what it has confirmed; for others only what was written is known.
+    // Use the confirmed offset if the client can confirm, otherwise what was written.
     const written = streams.writtenUpTo(client.id)
     return client.features.has('resume') ? Math.min(confirmed ?? 0, written) : written
   }
 
-  /**
-   * The same while it is unknown how the connection ends: a client that cannot confirm may not have read what was
-   * written last.
-   */
+  /** The offset that is safe even after a reset: a client that cannot confirm may not have read the latest writes. */
   #certainOf(local: Local): LogIndex {
     const { client, ending } = local
     if (ending !== undefined) return ending.certain
@@ -318,10 +315,10 @@ export class PresenceTracker implements LogProjection, SessionListener {
       ...(isMoving ? { moving: true } : {}),
       ...(presence.isConnected(self.publisher, connection) ? { recipient } : {}),
     }
-    this.#publish('logout', body, () => this.#countNoMore(local))
+    this.#publish('logout', body, () => this.#untrack(local))
   }
 
-  #countNoMore(local: Local): void {
+  #untrack(local: Local): void {
     const locals = this.#byRecipient.get(local.recipient)
     locals?.delete(local)
     if (locals?.size === 0) this.#byRecipient.delete(local.recipient)
@@ -336,24 +333,27 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const { presence, self, options, durableCursors } = this.#needs
     const row = presence.row(recipient)
     const connection = row?.connections.find(([home, its]) => home === self.publisher && its === number)
-    // Too many connections of one name: this one is served from here on, and not listed.
+    // Over the user's connection limit: this one is not listed, and gets only new messages.
     if (row === undefined || connection === undefined) {
-      // Without a row there is no backlog that it could take from others.
-      if (row !== undefined) this.#countNoMore(local)
+      // Without a row there is no backlog that its offset could advance.
+      if (row !== undefined) this.#untrack(local)
       return { after: index, skippedRanges: [] }
     }
     // A confirmation counts only together with the cursors that came with it.
-    const from = Math.max(connection[2], durableCursors.isPending(recipient) ? 0 : this.#hadHere(recipient))
+    const from = Math.max(
+      connection[2],
+      durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient),
+    )
     // A client with this feature fetches a held subscription when it opens it.
     const held = local.client.features.has('cursors') ? undefined : row.held
     return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index, held)
   }
 
   /**
-   * What the connections of this user to this server have certainly received: they may be dead, or over, and the log
-   * may not say so yet. Nor need the log list them: this server may have been declared gone by mistake.
+   * The offset that this recipient's local connections have certainly reached. The log may not have it yet, or may not
+   * list them if this server was wrongly declared gone.
    */
-  #hadHere(recipient: string): LogIndex {
+  #localOffset(recipient: string): LogIndex {
     let had = 0
     for (const local of this.#byRecipient.get(recipient) ?? [])
       if (local.logged) had = Math.max(had, local.had ?? this.#certainOf(local))

@@ -1,9 +1,8 @@
 /**
- * Where each user is connected, and how far it has received the log: a table that is a pure function of the applied
- * log. So "connected when the message was sent" means the same everywhere: login before it, logout after it, in the
- * log.
+ * Projection of each user's connections and consumer offset. "Connected when the message was sent" thus means the same
+ * on all servers: the message lies between the login and the logout in the log.
  *
- * A device with a name has a row of its own, as if it were a user. Only who is online is asked of the user as a whole.
+ * A named device has its own row; only online status is per user.
  */
 import {
   asPublisherId,
@@ -34,14 +33,14 @@ import { PresenceState, type PresenceStateNeeds } from './presence-state.js'
 export interface PresenceNeeds extends PresenceStateNeeds {
   readonly platform: Platform
   readonly log: Pick<Log, 'lastOf'>
-  /** A user is connected at this server, says the log. */
+  /** A login at this server was applied. */
   readonly onLogin: (home: PublisherId) => void
-  /** This server is gone, says the log, and its users with it. */
+  /** This server and its users were declared gone. */
   readonly onGone: (home: PublisherId) => void
   readonly directory: Pick<Directory, 'freedAt' | 'isFree'>
-  /** A name has no owner any more, or another one: servers say again who is connected to them under it. */
+  /** A name lost or changed its owner, so servers must republish their connections under it. */
   readonly onFreed: () => void
-  /** Clients were told of logins or logouts that did not happen, or happened later. */
+  /** Logins or logouts that clients were notified of have been truncated. */
   readonly onAnnouncedWasCut: () => void
 }
 
@@ -81,7 +80,7 @@ export class Presence extends PresenceState implements TableProjection {
     this.#needs = needs
   }
 
-  /** The log position at which this is so: while entries are being applied, not the last of them. */
+  /** The index that the table reflects; it trails the applied index during a batch. */
   get at(): LogIndex {
     return this.#at
   }

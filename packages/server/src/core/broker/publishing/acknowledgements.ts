@@ -1,7 +1,4 @@
-/**
- * Acknowledges messages to clients with the feature `ack`: one ACTIVITY_ACK per session and turn, cumulative, at the
- * level that they asked for.
- */
+/** Sends clients with the feature `ack` one cumulative ACTIVITY_ACK per session and turn, at their ack level. */
 import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import type { ClientState } from '../sessions/client-state.js'
@@ -23,24 +20,24 @@ export interface AcknowledgementsNeeds {
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
-/** How far back the log is searched for what a client has published before it came here, in entries. It has not waited for long. */
+/** How far back to search for messages that a client published through another server; they are recent. */
 const searchedEntries = 65_536
 
 interface Progress {
   readonly client: ClientState
-  /** All ids up to here are held by the parent; beyond it, some may be. */
+  /** The parent holds all ids up to this one; `heldBeyond` has later ones. */
   held: number
   readonly heldBeyond: Set<number>
   logged: number
   everywhere: number
-  /** Logged, waiting for the stable index: [index, id], rising. Only kept for sessions that ask for `everywhere`. */
+  /** Logged and waiting for the stable index, as ascending [index, id]. Only at ack level `everywhere`. */
   readonly waiting: (readonly [LogIndex, number])[]
   told: number
-  /** Of a session that asks for `held`: it knows that all up to here are logged. */
+  /** At ack level `held`: the last id acknowledged as logged. */
   toldLogged: number
-  /** An id came again: say it again. */
+  /** A duplicate arrived, so repeat the acknowledgement. */
   repeat: boolean
-  /** Undefined: the client has not asked for places, or its messages are acknowledged before they have one. */
+  /** Undefined without the feature `places`, or at ack level `held`. */
   readonly places: MessagePlaces | undefined
 }
 
@@ -54,8 +51,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   /**
-   * A session begins or resumes here; everything below `expect` is logged.
-   * @param placedUpTo of its messages up to this id, the client knows the places
+   * Starts or resumes a session whose ids below `expect` are logged.
+   * @param placedUpTo the client knows the log positions of its messages up to this id
    */
   begin(client: ClientState, expect: number, placedUpTo = expect - 1): void {
     const logged = expect - 1
@@ -65,7 +62,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
       heldBeyond: new Set(),
       logged,
       everywhere: 0,
-      // When all servers have applied what is applied here now, they have all that was logged before.
+      // Earlier messages are stable once the current applied index is.
       waiting: logged > 0 ? [[this.#needs.commit.applied, logged]] : [],
       told: 0,
       toldLogged: logged,
@@ -80,7 +77,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
     if (placedUpTo < logged) this.#search(progress)
   }
 
-  /** Of the messages of a session after `after` and up to `upTo`, as far as they are known. */
+  /** The known log positions of the ids in (`after`, `upTo`]. */
   placesOf(publisher: PublisherId, after: number, upTo: number): readonly MessagePlace[] {
     return this.#progress.get(publisher)?.places?.between(after, upTo) ?? []
   }
@@ -113,16 +110,16 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   settle(): void {
-    // Nothing is kept to undo entries.
+    // No undo state.
   }
 
   restart(): void {
-    // What is logged stays logged: the snapshot has it, or it is logged again. Where it stands there is not known.
+    // Logged messages are in the snapshot or will be logged again, but their positions are unknown.
     for (const { places } of this.#progress.values()) places?.clear()
   }
 
   endRestart(): void {
-    // As above.
+    // Handled in `restart`.
   }
 
   logged(publisher: PublisherId, n: number, index: LogIndex): void {
@@ -132,14 +129,14 @@ export class Acknowledgements implements LogProjection, SessionListener {
     while (progress.held < progress.logged) progress.heldBeyond.delete(++progress.held)
     if (progress.client.session?.ackLevel === 'everywhere') {
       progress.waiting.push([index, n])
-      // We may be the last to get it: then no further mark will come.
+      // If this server was the last to get it, the stable index will not advance again.
       const everywhere = this.#needs.stable.index
       if (index <= everywhere) this.#markStable(progress, everywhere)
     }
     this.#changed.add(progress)
   }
 
-  /** Applied entries were cut: what waits beyond will be logged again, elsewhere. */
+  /** Truncated messages will be logged again at other indexes. */
   cutTo(end: LogIndex): void {
     for (const [publisher, { waiting, places }] of this.#progress) {
       places?.cutTo(end)
@@ -155,7 +152,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
     for (const progress of this.#progress.values()) this.#markStable(progress, index)
   }
 
-  /** The client sent an id that is logged already. */
+  /** The client has resent an id. */
   repeated(publisher: PublisherId): void {
     const progress = this.#progress.get(publisher)
     if (progress === undefined) return
@@ -167,7 +164,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
   flush(): void {
     if (this.#changed.size === 0) return
     for (const progress of this.#changed) {
-      // Cumulative, so nothing is lost by waiting; and a client that asks without reading costs nothing.
+      // Acknowledgements are cumulative, so they can wait for a client that is not reading.
       if (this.#needs.streams.isBlocked(progress.client.id)) continue
       this.#changed.delete(progress)
       const level = progress.client.session?.ackLevel ?? 'logged'
@@ -184,22 +181,22 @@ export class Acknowledgements implements LogProjection, SessionListener {
         progress.told = id
       }
       progress.repeat = false
-      if (level === 'held') this.#tellLogged(progress)
+      if (level === 'held') this.#acknowledgeLogged(progress)
     }
   }
 
   /**
-   * A client that can resume keeps its messages until they are logged. It cannot count on seeing them come back: it may
-   * not take their topic, or miss them in a gap.
+   * A resumable client buffers its messages until they are logged. It cannot rely on their delivery, since it may not
+   * subscribe to their topic or may miss them in a gap.
    */
-  #tellLogged(progress: Progress): void {
+  #acknowledgeLogged(progress: Progress): void {
     const { client, logged, toldLogged } = progress
     if (logged <= toldLogged || !client.features.has('resume')) return
     progress.toldLogged = logged
     this.#needs.outbox.sendToClient(client.id, { command: 'ACTIVITY_ACK', id: logged, level: 'logged' })
   }
 
-  /** What this client has published elsewhere, and was not told of. */
+  /** Finds the log positions of messages that the client published through another server. */
   #search({ client, places }: Progress): void {
     if (places === undefined) return
     const { log, commit } = this.#needs

@@ -29,7 +29,7 @@ export class Backpressure {
     this.#needs = needs
   }
 
-  /** The client has published. */
+  /** Call after the client has published. */
   apply(client: ClientState): void {
     const { queue, readFlow } = this.#needs
     if (queue.size >= queueLimitEntries || queue.bytes >= queueLimitBytes || this.#isLagging(lagBytes))

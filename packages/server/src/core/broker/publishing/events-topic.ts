@@ -1,7 +1,6 @@
 /**
- * `$sys/events`: what happens to the servers, for clients that a rule of the operators names. They are messages like
- * others, in the one log, so that a reader misses none when its own server dies. That costs every server a copy, so
- * they are published only while somebody may read them.
+ * Publishes server events to `$sys/events`. They go through the log, so a subscriber misses none on failover. Since
+ * every server stores them, they are published only while an ACL rule allows reading them.
  */
 import { anonymous, endingFor, eventsTopic, finishLine, jsonForOneLine, type Platform } from '@jwp/protocol'
 import type { ServerEvent } from '../../effects.js'
@@ -19,8 +18,8 @@ export interface EventsTopicNeeds {
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
-/** Rare ones, about the tree. Who logs in is told by the feature `presence`, to those who may know. */
-const toldKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event']>([
+/** Only rare topology events. Logins are reported by the feature `presence`. */
+const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event']>([
   'became-root',
   'became-child',
   'orphaned',
@@ -34,7 +33,7 @@ const toldKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event'
   'drain-ended',
   'leaving',
 ])
-/** While this server looks for a parent, the newest so many wait. */
+/** Events buffered while this server is an orphan; the oldest are dropped. */
 const maxWaiting = 64
 
 export class EventsTopic {
@@ -45,14 +44,14 @@ export class EventsTopic {
     this.#needs = needs
   }
 
-  /** Something was reported, in the middle of whatever it is about. */
+  /** Only queues the event, since the caller may be in the middle of a state change. */
   noted(event: ServerEvent): void {
-    if (!toldKinds.has(event.event) || !this.#needs.permissions.now.opensEvents) return
+    if (!publishedKinds.has(event.event) || !this.#needs.permissions.now.opensEvents) return
     this.#waiting.push(event)
     if (this.#waiting.length > maxWaiting) this.#waiting.shift()
   }
 
-  /** Some were reported after this turn's were published. */
+  /** Events are waiting and can be published. */
   get hasMore(): boolean {
     return this.#waiting.length > 0 && !this.#needs.role.isOrphan
   }

@@ -1,4 +1,4 @@
-/** Whether a message may be published by who sends it, as the rules and what is retained are now. */
+/** Checks a message against the current ACLs and the size limit for retained messages. */
 import type { ServerOptions } from '../../options.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { Retained } from '../subscriptions/retained.js'
@@ -18,7 +18,7 @@ export class MessageChecks {
     this.#needs = needs
   }
 
-  /** Some messages of this user may be forbidden: each must be looked at. */
+  /** Whether this user's messages need individual ACL checks. */
   areNeededFor({ rules }: Member): boolean {
     return this.#needs.permissions.now.with(rules).restricts('publish')
   }
@@ -35,7 +35,10 @@ export class MessageChecks {
     if (retain === 'keep') this.#mustFit(topic!, line)
   }
 
-  /** By what is retained now: what is on its way at the same time may lead beyond the limit. @throws RefusedMessage */
+  /**
+   * Messages in flight are not counted, so the limit may be exceeded.
+   * @throws RefusedMessage
+   */
   #mustFit(topic: string, line: Uint8Array): void {
     const { retained, options } = this.#needs
     const { retainedBytes } = options.limits

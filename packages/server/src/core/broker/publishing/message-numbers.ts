@@ -1,6 +1,6 @@
 /**
- * The numbers that clients give their messages. The log holds each publisher's without gaps, so what comes behind a gap
- * waits until the gap is filled: by the message that is missing, or by the word that none will come.
+ * Orders clients' messages by sequence number. The log has no gaps per publisher, so messages after a gap wait until
+ * the missing one arrives or is withdrawn.
  */
 import {
   EntryRun,
@@ -26,10 +26,10 @@ export interface MessageNumbersNeeds {
   readonly demand: Pick<StabilityDemand, 'ask'>
 }
 
-/** What one session may have behind a gap. */
+/** Per session, for messages buffered after a gap. */
 const maxEarlyBytes = 4_194_304
 
-/** Stands for a message that will not come, so that those after it may follow. */
+/** Placeholder that fills the gap of a withdrawn message. */
 const withdrawn: FinishedMessage = { line: new Uint8Array(0), topic: undefined, retain: undefined }
 
 export class MessageNumbers {
@@ -39,7 +39,10 @@ export class MessageNumbers {
     this.#needs = needs
   }
 
-  /** False: it is here already, and is acknowledged again. @throws InvalidCommand */
+  /**
+   * False for a duplicate, which is acknowledged again.
+   * @throws InvalidCommand
+   */
   isNew(session: NumberedSession, id: number): boolean {
     this.#catchUp(session)
     if (id > session.receivedUpTo + maxIdWindow) {
@@ -52,13 +55,19 @@ export class MessageNumbers {
     return false
   }
 
-  /** A new one: it is published when all before it are. @throws InvalidCommand */
+  /**
+   * Publishes a new message once all earlier ones are published.
+   * @throws InvalidCommand
+   */
   take(session: NumberedSession, id: number, message: FinishedMessage): void {
     if (id === session.receivedUpTo + 1) this.#publishRun(session, id, message)
     else this.#keepEarly(session, id, message)
   }
 
-  /** No message will come under this number, unless one is here already. @throws InvalidCommand */
+  /**
+   * Skips this id, unless its message has already arrived.
+   * @throws InvalidCommand
+   */
   withdraw(session: NumberedSession, id: number): void {
     if (this.isNew(session, id)) this.take(session, id, withdrawn)
   }
@@ -73,7 +82,7 @@ export class MessageNumbers {
     this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.line }))
   }
 
-  /** The next ones of a session. False: something about them is unusual, and some of them may be published already. */
+  /** Fast path for a session's next messages. False: use the slow path; some may already be published. */
   takeLines(
     session: NumberedSession,
     lines: ActivityLines,
@@ -95,7 +104,7 @@ export class MessageNumbers {
     return true
   }
 
-  /** Some that the client has sent to another server may have come from there. They may fill a gap here. */
+  /** Messages that the client sent to another server may have been replicated here, filling a gap. */
   #catchUp(session: NumberedSession): void {
     const { log, queue } = this.#needs
     const { publisher } = session
@@ -111,7 +120,7 @@ export class MessageNumbers {
     session.early.delete(n)
   }
 
-  /** The next one, and those that waited for it. */
+  /** Publishes this message and the buffered ones that follow it. */
   #publishRun(session: NumberedSession, id: number, message: FinishedMessage): void {
     this.#awaitLevel(session)
     const { publisher } = session
@@ -130,8 +139,8 @@ export class MessageNumbers {
   }
 
   /**
-   * Behind a gap that may never be filled: it stays here, with the session, and goes with it. In the queue it would be
-   * replicated up to the root and stay there for ever.
+   * Buffered in the session and freed with it, since the gap may never be filled. In the queue it would be replicated
+   * to the root and stay there for ever.
    */
   #keepEarly(session: NumberedSession, id: number, message: FinishedMessage): void {
     const { length } = message.line

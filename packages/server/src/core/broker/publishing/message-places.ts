@@ -1,50 +1,50 @@
 /**
- * Where the messages of one session stand in the log, until its client has been told: for clients with the feature `places`.
- * Messages that follow one another there are one piece.
+ * The log positions of one session's messages, kept until its client is told (feature `places`). Consecutive messages
+ * share a range.
  */
 import { maxIdWindow, type LogIndex, type LogRun, type MessagePlace } from '@jwp/protocol'
 
-/** More than a client may have on its way. One that does not read its answers must not cost more than that. */
-const maxPieces = maxIdWindow
+/** Covers all messages that a client may have in flight, and bounds the cost of one that does not read. */
+const maxRanges = maxIdWindow
 
 export class MessagePlaces {
-  #pieces: MessagePlace[] = []
+  #ranges: MessagePlace[] = []
 
-  /** These messages are in the log, the first of them at `index`. */
+  /** @param index the log index of the run's first message */
   add({ firstN, count, epoch, firstTimestamp }: LogRun, index: LogIndex): void {
-    const last = this.#pieces.at(-1)
+    const last = this.#ranges.at(-1)
     const next = { id: firstN, count, epoch, index, timestamp: firstTimestamp }
     if (last !== undefined && continues(last, next))
-      this.#pieces[this.#pieces.length - 1] = { ...last, count: last.count + count }
-    else this.#pieces.push(next)
-    if (this.#pieces.length > maxPieces) this.#pieces.shift()
+      this.#ranges[this.#ranges.length - 1] = { ...last, count: last.count + count }
+    else this.#ranges.push(next)
+    if (this.#ranges.length > maxRanges) this.#ranges.shift()
   }
 
-  /** What stood after `end` will be logged again, elsewhere. */
+  /** Truncated messages will be logged again at other indexes. */
   cutTo(end: LogIndex): void {
-    this.#pieces = this.#pieces
+    this.#ranges = this.#ranges
       .filter(({ index }) => index <= end)
-      .map((piece) => ({ ...piece, count: Math.min(piece.count, end - piece.index + 1) }))
+      .map((range) => ({ ...range, count: Math.min(range.count, end - range.index + 1) }))
   }
 
   clear(): void {
-    this.#pieces = []
+    this.#ranges = []
   }
 
-  /** Of the messages after `after` and up to `upTo`, as far as they are known. */
+  /** The known positions of the ids in (`after`, `upTo`]. */
   between(after: number, upTo: number): MessagePlace[] {
-    return this.#pieces.flatMap((piece) => {
-      const skipped = Math.max(0, after + 1 - piece.id)
-      const count = Math.min(piece.count, upTo - piece.id + 1) - skipped
+    return this.#ranges.flatMap((range) => {
+      const skipped = Math.max(0, after + 1 - range.id)
+      const count = Math.min(range.count, upTo - range.id + 1) - skipped
       if (count <= 0) return []
-      const { id, epoch, index, timestamp } = piece
+      const { id, epoch, index, timestamp } = range
       return { id: id + skipped, count, epoch, index: index + skipped, timestamp: timestamp + skipped }
     })
   }
 
-  /** The client knows them. The last one is kept for who asks again. */
+  /** Drops acknowledged ranges, keeping the last for a repeated acknowledgement. */
   told(upTo: number): void {
-    this.#pieces = this.#pieces.filter(({ id, count }) => id + count - 1 >= upTo)
+    this.#ranges = this.#ranges.filter(({ id, count }) => id + count - 1 >= upTo)
   }
 }
 

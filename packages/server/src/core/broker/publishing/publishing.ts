@@ -40,7 +40,7 @@ export interface PublishingNeeds {
 
 export class Publishing {
   readonly #needs: PublishingNeeds
-  /** The end of each member's lines. */
+  /** Cached line suffix per member. */
   readonly #endings = new WeakMap<Member, Uint8Array>()
 
   constructor(needs: PublishingNeeds) {
@@ -83,8 +83,8 @@ export class Publishing {
   }
 
   /**
-   * The number of a refused message stays open: only the client knows whether it has sent it elsewhere, too. It gives
-   * the number back (`withdraw`), and what comes after it waits until then.
+   * A rejected message's id stays open, since only the client knows whether it also sent it elsewhere. Later messages
+   * wait until the client withdraws the id.
    * @throws InvalidCommand
    */
   #refuse(client: ClientState, id: number | undefined, { message: info, reason }: RefusedMessage): void {
@@ -92,11 +92,14 @@ export class Publishing {
     if (id !== undefined && !numbers.isNew(client.session!, id)) return
     const about = id === undefined ? {} : { id }
     outbox.sendToClient(client.id, { command: 'NOT_PUBLISHED', ...about, reason, info })
-    // It does not read its answers: they must not pile up here.
+    // Answers must not pile up for a client that does not read them.
     if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
   }
 
-  /** WITHDRAW: no message will come under this number. @throws InvalidCommand */
+  /**
+   * WITHDRAW: the client gives up this id.
+   * @throws InvalidCommand
+   */
   withdraw(client: ClientState, id: number | undefined): void {
     if (!isNumbering(client)) throw new InvalidCommand('WITHDRAW needs the feature ack')
     this.#needs.numbers.withdraw(client.session!, required(id))
@@ -104,8 +107,7 @@ export class Publishing {
   }
 
   /**
-   * Publishes lines as `publish` does, all at once. False: something about them is unusual, so that each must be looked
-   * at. Some may be published then, and their numbers tell.
+   * Batch form of `publish`. False: the lines must be handled one by one; any already published are deduplicated by id.
    */
   publishLines(client: ClientState, lines: ActivityLines): boolean {
     const { member, session } = client
@@ -126,7 +128,7 @@ export class Publishing {
   #publishNumbered(client: ClientState, id: number, message: FinishedMessage): void {
     const { numbers, messageChecks } = this.#needs
     if (!numbers.isNew(client.session!, id)) return
-    // What was accepted stays so: only here, and not when it comes again.
+    // Checked only for new ids, so that a resent message stays accepted.
     messageChecks.mustBeAllowed(client.member!, message)
     numbers.take(client.session!, id, message)
   }
@@ -141,17 +143,17 @@ export class Publishing {
   }
 }
 
-/** Its messages have numbers of their own. */
+/** Whether the client gives its messages sequence numbers. */
 const isNumbering = ({ session, features }: ClientState): boolean =>
   session !== undefined && features.has('ack')
 
-/** An activity without members says that nothing is to be kept. */
+/** An empty message clears the topic's retained message. */
 const retainMarkOf = (members: Uint8Array): RetainMark => (members.length === 0 ? 'clear' : 'keep')
 
-/** Undefined: one of them is none, which its line is told. */
+/** Undefined if a topic is invalid; the slow path reports it. */
 function topicsOf({ features }: ClientState, lines: ActivityLines): readonly TopicStretch[] | undefined {
   const { topics, spans } = lines
-  // Without the feature it is a field that we do not know.
+  // Without the feature, `topic` is ignored like any unknown field.
   if (!features.has('topics')) return [{ topic: undefined, end: spans.length / 2 }]
   return topics.some(({ topic }) => topic !== undefined && whyNoTopic(topic) !== undefined)
     ? undefined

@@ -1,6 +1,6 @@
 /**
- * ClientWindows of clients that cannot stop a socket, such as pages in a browser: at most so many lines of ACTIVITY_BROADCAST
- * are on their way to such a client. It returns them with RECEIVED when its program has room for more.
+ * Credit-based flow control for clients that cannot pause a socket, such as browsers. A window limits the
+ * ACTIVITY_BROADCAST lines in flight, and RECEIVED returns credit.
  */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
@@ -9,14 +9,17 @@ import type { SessionListener } from '../sessions/session-listener.js'
 
 interface Window {
   readonly lines: number
-  /** Sent, and not returned. */
+  /** Lines in flight. */
   open: number
 }
 
 export class ClientWindows implements SessionListener {
   readonly #windows = new Map<ClientId, Window>()
 
-  /** A login has succeeded. @param lines undefined: this client stops its socket when it wants no more */
+  /**
+   * Call after a login.
+   * @param lines undefined: the client relies on socket backpressure
+   */
   begin(client: ClientId, lines: number | undefined): void {
     if (lines === undefined) this.#windows.delete(client)
     else this.#windows.set(client, { lines, open: 0 })
@@ -26,7 +29,7 @@ export class ClientWindows implements SessionListener {
     return this.#windows.has(client)
   }
 
-  /** How many more lines it takes. */
+  /** Remaining credit, in lines. */
   roomOf(client: ClientId): number {
     const window = this.#windows.get(client)
     return window === undefined ? Infinity : window.lines - window.open

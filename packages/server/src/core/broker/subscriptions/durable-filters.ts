@@ -1,4 +1,4 @@
-/** The part of a device's row that says what it has subscribed to for as long as it is known, connected or not. */
+/** The durable subscriptions in a device's presence row. */
 import {
   maxDurableFilters,
   openEnd,
@@ -7,12 +7,14 @@ import {
   type PresenceRow,
 } from '@jwp/protocol'
 
-/** To be spread into what the row becomes. */
+/** For spreading into an updated row. */
 export function durableOf({ durable, held }: PresenceRow): Pick<PresenceRow, 'durable' | 'held'> {
   return { ...(durable === undefined ? {} : { durable }), ...(held === undefined ? {} : { held }) }
 }
 
-/** What it has already holds from where it did. What is too much does not hold: who has asked for it is told. */
+/**
+ * Existing filters keep their cursors. Filters over the limit are ignored; `Subscribing` reports that to the client.
+ */
 export function rowWithDurable(row: PresenceRow, filters: readonly string[], after: LogIndex): PresenceRow {
   const before = row.durable ?? []
   const known = new Set(before.map(([filter]) => filter))
@@ -66,7 +68,7 @@ function withFilters(
   return { ...row, ...(durable.length === 0 ? {} : { durable }), ...(held.length === 0 ? {} : { held }) }
 }
 
-/** Each durable filter with the index after which it is owed everything. */
+/** Each durable filter with the index after which its messages are pending. */
 export function durableCursors({
   durable = [],
   held,
@@ -76,7 +78,7 @@ export function durableCursors({
   return durable.map(([filter, after]) => [filter, own.has(filter) ? after : Math.max(cursor, after)])
 }
 
-/** The lowest of these; Infinity: it has none. */
+/** The lowest durable cursor; Infinity if there is none. */
 export function durableStart({
   durable,
   held,
@@ -93,12 +95,12 @@ export function heldStart({ durable, held }: Pick<PresenceRow, 'durable' | 'held
 }
 
 /**
- * In a log that was healed otherwise, a device's first login may have come to stand after what was sent to it since. As
- * long as its row tells of nothing but that login, it counts from where the subscription does.
+ * After a partition heals, a device's first login may be ordered after messages sent to it. If the row reflects only
+ * that login, its cursor moves back to the start of the subscription.
  *
- * That login may be over: its server was cut off, and declared gone before the subscription came up. A later login that
- * got nothing leaves the same row, so this holds only where no other filter would bring its messages again. With the
- * offline policy `all`, messages without a topic may then come again: after a partition that is better than a loss.
+ * That login may have ended, if its server was declared gone during the partition. A later login that received nothing
+ * leaves the same row, so this applies only if no other filter would redeliver messages. With the offline policy `all`,
+ * broadcasts may be duplicated, which is preferable to a loss.
  */
 function knownSince(row: PresenceRow, after: LogIndex): PresenceRow {
   const { cursor, windows, connections, durable } = row

@@ -1,6 +1,6 @@
 /**
- * What devices subscribe to for good: each change is an entry of the log, so that any server knows what is owed to a
- * device that comes back there. A client is answered when the log has the change.
+ * Logs changes to durable subscriptions, so that any server can serve a returning device. The client is answered once
+ * the change is applied.
  */
 import {
   anonymous,
@@ -30,22 +30,22 @@ export interface DurableSubscriptionsNeeds {
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
-/** Changes of one client that may be on their way to the log. It is not read until there are fewer. */
-const maxUnderWay = 16
+/** Changes in flight per client; reading from it pauses at this limit. */
+const maxInFlight = 16
 
 const none: readonly DurableFilter[] = []
 
 export class DurableSubscriptions implements SessionListener {
   readonly #needs: DurableSubscriptionsNeeds
-  readonly #underWay = new Map<ClientId, number>()
-  /** What these clients want for good, and have had no answer to. */
+  readonly #inFlight = new Map<ClientId, number>()
+  /** Requested durable filters that are not logged yet. */
   readonly #asked = new Map<ClientId, readonly (readonly string[])[]>()
 
   constructor(needs: DurableSubscriptionsNeeds) {
     this.#needs = needs
   }
 
-  /** Why this client can have none, in words. */
+  /** Why this client cannot have durable subscriptions. */
   whyNot({ member }: ClientState): string | undefined {
     if ((member?.username ?? anonymous) === anonymous)
       return 'a durable subscription belongs to a user: log in under a name'
@@ -54,21 +54,18 @@ export class DurableSubscriptions implements SessionListener {
       : undefined
   }
 
-  /** As the log knows them here. */
+  /** As of the applied log. */
   of({ member }: ClientState): readonly DurableFilter[] {
     if (member?.device === undefined) return none
     return this.#needs.presence.row(recipientOf(member.username, member.device))?.durable ?? none
   }
 
-  /** What it has, and what it has asked for and will have, unless that is too much. */
+  /** Logged and requested filters; the latter may still exceed the limit. */
   expectedOf(client: ClientState): readonly string[] {
     return [...this.of(client).map(([filter]) => filter), ...(this.#asked.get(client.id) ?? []).flat()]
   }
 
-  /**
-   * @returns how many filters a client that has these will have: of durable ones, most of what it asks for may be
-   * refused
-   */
+  /** @returns the client's filter count after the change, with durable filters capped at their limit */
   countAfter(client: ClientState, filters: ReadonlySet<string>, areDurable: readonly string[]): number {
     const durable = new Set([...this.expectedOf(client), ...areDurable])
     let others = 0
@@ -76,14 +73,14 @@ export class DurableSubscriptions implements SessionListener {
     return others + Math.min(durable.size, maxDurableFilters)
   }
 
-  /** One of these is durable, or may be in a moment. */
+  /** Whether one of these filters is durable, or a pending change may make it so. */
   mayHave(client: ClientState, filters: readonly string[]): boolean {
-    return this.#underWay.has(client.id) || this.of(client).some(([filter]) => filters.includes(filter))
+    return this.#inFlight.has(client.id) || this.of(client).some(([filter]) => filters.includes(filter))
   }
 
   /**
-   * @param after the client gets by itself what comes after this place
-   * @param whenLogged is told which of them the device has then; not called if the client has gone
+   * @param after the subscription starts after this log index
+   * @param whenLogged called with the accepted filters, unless the client has left
    */
   begin(
     client: ClientState,
@@ -91,9 +88,9 @@ export class DurableSubscriptions implements SessionListener {
     after: LogIndex,
     whenLogged: (held: readonly string[]) => void,
   ): void {
-    const place = this.#needs.log.lineageUpTo(after).slice(-maxPositionTerms)
+    const position = this.#needs.log.lineageUpTo(after).slice(-maxPositionTerms)
     this.#asked.set(client.id, [...(this.#asked.get(client.id) ?? []), filters])
-    this.#publish(client, { filters, after: place }, () => {
+    this.#publish(client, { filters, after: position }, () => {
       this.#answered(client.id, filters)
       const durable = new Set(this.of(client).map(([filter]) => filter))
       whenLogged(filters.filter((filter) => durable.has(filter)))
@@ -105,7 +102,7 @@ export class DurableSubscriptions implements SessionListener {
   }
 
   clientLeft({ id }: ClientState): void {
-    this.#underWay.delete(id)
+    this.#inFlight.delete(id)
     this.#asked.delete(id)
   }
 
@@ -118,15 +115,15 @@ export class DurableSubscriptions implements SessionListener {
   #publish(client: ClientState, body: Omit<DurableBody, 'device'>, whenLogged: () => void): void {
     const { ownEntries, platform, sessions, readFlow } = this.#needs
     const { username, device } = client.member!
-    const underWay = (this.#underWay.get(client.id) ?? 0) + 1
-    this.#underWay.set(client.id, underWay)
-    if (underWay >= maxUnderWay) readFlow.pause(client, 'subscribing')
+    const inFlight = (this.#inFlight.get(client.id) ?? 0) + 1
+    this.#inFlight.set(client.id, inFlight)
+    if (inFlight >= maxInFlight) readFlow.pause(client, 'subscribing')
     const whole: DurableBody = { device: recipientOf(username, device), ...body }
     ownEntries.publish('durable', platform.encodeUtf8(JSON.stringify(whole)), () => {
       if (sessions.get(client.id) !== client) return
-      const left = this.#underWay.get(client.id)! - 1
-      if (left === 0) this.#underWay.delete(client.id)
-      else this.#underWay.set(client.id, left)
+      const left = this.#inFlight.get(client.id)! - 1
+      if (left === 0) this.#inFlight.delete(client.id)
+      else this.#inFlight.set(client.id, left)
       readFlow.resume(client, 'subscribing')
       whenLogged()
     })

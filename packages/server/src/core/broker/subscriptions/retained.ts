@@ -1,14 +1,13 @@
 /**
- * The last activity of each topic that its publisher has asked to keep: a table that is a function of the applied log,
- * whatever of the log is still kept. It never drops anything: what there is no room for is refused where it is
- * published.
+ * Projection of each topic's retained message, independent of log retention. It never evicts: messages over the size
+ * limit are rejected when published.
  */
 import { isExactFilter, retainedRowShape, type LogIndex, type LogRun, type RetainedRow } from '@jwp/protocol'
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
 import { keyed, type DroppedEntries, type StoredTable, type TableProjection } from '../projection.js'
 
-/** A topic has another last one since this place, or none. */
+/** A change of a topic's retained message, for undo. */
 interface Step {
   readonly index: LogIndex
   readonly topic: string
@@ -16,7 +15,7 @@ interface Step {
   readonly before: RetainedRow | undefined
 }
 
-/** What a row costs beside its texts, in bytes: small ones must not make the limit a lie. */
+/** Counted per row, so that the size limit also holds for small messages. */
 const rowOverheadBytes = 256
 
 export const retainedTable: StoredTable<RetainedRow> = {
@@ -30,31 +29,30 @@ export const retainedTable: StoredTable<RetainedRow> = {
 }
 
 export class Retained implements TableProjection {
-  /** In the order of the log. */
+  /** In log order. */
   #rows = new Map<string, RetainedRow>()
-  /** Within the log that is kept, oldest first. */
+  /** Undo steps within the retained log, oldest first. */
   #steps: Step[] = []
   #bytes = 0
   #orders = 0
-  /** How many of the topics begin with each first level. */
-  #beginnings = new Map<string, number>()
+  /** Topic counts by first segment. */
+  #firstSegments = new Map<string, number>()
 
-  /** Topics that have one. */
   get size(): number {
     return this.#rows.size
   }
 
-  /** Memory that they take, in bytes, roughly. */
+  /** Approximate memory use. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Who goes through `rows` has to begin anew when this number changes. */
+  /** Changes when iterators from `rows` become invalid. */
   get orders(): number {
     return this.#orders
   }
 
-  /** In the order of the log. What comes while somebody goes through them comes at the end. */
+  /** In log order. Rows added during iteration come last. */
   rows(): Iterator<RetainedRow> {
     return this.#rows.values()
   }
@@ -63,26 +61,24 @@ export class Retained implements TableProjection {
     return this.#rows.get(topic)
   }
 
-  /**
-   * False: nothing that this filter matches is retained. Else it has to be looked for, and there may be none either.
-   */
+  /** A quick check that may give false positives, but no false negatives. */
   mayMatch(filter: string): boolean {
     if (isExactFilter(filter)) return this.#rows.has(filter)
-    const first = firstLevelOf(filter)
-    return isExactFilter(first) ? this.#beginnings.has(first) : this.#rows.size > 0
+    const first = firstSegmentOf(filter)
+    return isExactFilter(first) ? this.#firstSegments.has(first) : this.#rows.size > 0
   }
 
-  /** What there would be in all with this line as the last one of its topic, in bytes. */
+  /** The total size if this line became its topic's retained message. */
   bytesWith(topic: string, lineBytes: number): number {
     return this.#bytes - bytesOf(this.of(topic)) + bytesFor(topic, lineBytes)
   }
 
-  /** The table as it was at `index`, in the order of the log. */
+  /** The table as it was at `index`, in log order. */
   rowsAt(index: LogIndex): RetainedRow[] {
     return [...this.#tableAt(index).values()]
   }
 
-  /** What changed of the table up to `index`, within the log that is kept. */
+  /** Changes within the retained log, up to `index`. */
   changesUpTo(index: LogIndex): (readonly [topic: string, row: RetainedRow | undefined])[] {
     const changes = new Map<string, RetainedRow | undefined>()
     for (const step of this.#steps) {
@@ -110,7 +106,7 @@ export class Retained implements TableProjection {
 
   settle(settled: LogIndex): void {
     if ((this.#steps[0]?.index ?? Infinity) > settled) return
-    for (const [, row] of this.changesUpTo(settled)) if (row !== undefined) keepAlone(row)
+    for (const [, row] of this.changesUpTo(settled)) if (row !== undefined) detachLine(row)
     const after = this.#steps.findIndex(({ index }) => index > settled)
     this.#steps.splice(0, after === -1 ? this.#steps.length : after)
   }
@@ -124,7 +120,7 @@ export class Retained implements TableProjection {
   }
 
   restart({ base: { retained } }: Restart): void {
-    for (const row of retained) keepAlone(row)
+    for (const row of retained) detachLine(row)
     this.#rows = new Map(retained.map((row) => [row.topic, row]))
     this.#steps = []
     this.#ordered()
@@ -136,7 +132,7 @@ export class Retained implements TableProjection {
     this.#bytes += bytesOf(row) - bytesOf(before)
     if (before === undefined && row !== undefined) this.#count(topic, 1)
     if (before !== undefined && row === undefined) this.#count(topic, -1)
-    // At the end, not at the place that it had.
+    // Delete first, to keep the map in log order.
     this.#rows.delete(topic)
     if (row !== undefined) this.#rows.set(topic, row)
   }
@@ -156,7 +152,7 @@ export class Retained implements TableProjection {
   #ordered(): void {
     this.#orders++
     this.#bytes = 0
-    this.#beginnings.clear()
+    this.#firstSegments.clear()
     for (const row of this.#rows.values()) {
       this.#bytes += bytesOf(row)
       this.#count(row.topic, 1)
@@ -164,10 +160,10 @@ export class Retained implements TableProjection {
   }
 
   #count(topic: string, more: 1 | -1): void {
-    const first = firstLevelOf(topic)
-    const count = (this.#beginnings.get(first) ?? 0) + more
-    if (count === 0) this.#beginnings.delete(first)
-    else this.#beginnings.set(first, count)
+    const first = firstSegmentOf(topic)
+    const count = (this.#firstSegments.get(first) ?? 0) + more
+    if (count === 0) this.#firstSegments.delete(first)
+    else this.#firstSegments.set(first, count)
   }
 }
 
@@ -181,13 +177,13 @@ function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined
   }
 }
 
-/** Once the log has dropped what came with it, a line must not keep all of that in memory. */
-function keepAlone(row: RetainedRow): void {
+/** Copies the line, so that it does not pin the buffer of a dropped run. */
+function detachLine(row: RetainedRow): void {
   const { line } = row
   if (line.length < line.buffer.byteLength) (row as { line: Uint8Array }).line = new Uint8Array(line)
 }
 
-const firstLevelOf = (name: string): string => name.split('/', 1)[0]!
+const firstSegmentOf = (name: string): string => name.split('/', 1)[0]!
 
 const bytesFor = (topic: string, lineBytes: number): number => topic.length + lineBytes + rowOverheadBytes
 

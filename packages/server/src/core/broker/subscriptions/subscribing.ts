@@ -1,4 +1,4 @@
-/** SUBSCRIBE and UNSUBSCRIBE: a client with the feature `topics` changes what it takes. */
+/** SUBSCRIBE and UNSUBSCRIBE, for clients with the feature `topics`. */
 import {
   anonymous,
   inboxKindOf,
@@ -33,7 +33,7 @@ import type { TopicReaders } from '../delivery/topic-readers.js'
 
 type SubscriptionAnswer = Extract<ServerCommand, { command: 'SUBSCRIBED' | 'UNSUBSCRIBED' }>
 
-/** What a client is told of what comes before anything new, and what that is. */
+/** A replay that precedes live messages, and its description for the client. */
 interface Past {
   readonly answer: Pick<SubscriptionAnswer, 'replay' | 'missed' | 'info'>
   readonly request: ReplayRequest
@@ -64,15 +64,15 @@ export class Subscribing implements SessionListener {
   }
 
   /**
-   * A login has succeeded: what was chosen on this connection before is over.
+   * Replaces the connection's subscriptions after a login.
    * @param at where delivery begins
-   * @param wholeAfter from there on nothing is left out
+   * @param wholeAfter the index after which no range is skipped
    */
   begin(client: ClientState, filters: readonly string[], at: LogIndex, wholeAfter: LogIndex): void {
     const { topicReaders, permissions } = this.#needs
     topicReaders.forget(client.id)
     const durable = this.#durableOf(client)
-    // What it might read then comes first. It hears of a later change when it gets there.
+    // Filters that were allowed at that index stay until delivery reaches the ACL change.
     const denied = this.#deniedOf(client, [...new Set([...filters, ...durable])], permissions.at(wholeAfter))
     topicReaders.add(
       client.id,
@@ -82,7 +82,7 @@ export class Subscribing implements SessionListener {
     if (denied.length > 0) this.#withdraw(client, denied, at)
   }
 
-  /** A rule changes at this place, up to which these clients have got everything. */
+  /** Call when delivery to these clients reaches an ACL change at `index`. */
   accessChanged(clients: readonly ClientId[], index: LogIndex): void {
     const { topicReaders, permissions, sessions } = this.#needs
     const [before, now] = [permissions.at(index - 1), permissions.at(index)]
@@ -123,13 +123,16 @@ export class Subscribing implements SessionListener {
       throw new InvalidCommand('a session inbox cannot be durable')
     const broadcasts = from !== undefined && replaysBroadcasts
     const past = this.#pastFor(client, allowed, broadcasts, from)
-    if (isDurable) return this.#subscribeForGood(client, allowed, denied, id, past)
+    if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past)
     topicReaders.add(client.id, allowed)
     this.#answer(client, 'SUBSCRIBED', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
     if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
   }
 
-  /** What comes before anything new; undefined: nothing. @throws InvalidCommand */
+  /**
+   * Undefined: nothing to replay.
+   * @throws InvalidCommand
+   */
   #pastFor(
     client: ClientState,
     filters: readonly string[],
@@ -149,8 +152,8 @@ export class Subscribing implements SessionListener {
     return { answer: { replay: true, ...answer }, request: { filters, broadcasts, ...beginning } }
   }
 
-  /** The filters hold at once, and the client hears of it when the log has them. */
-  #subscribeForGood(
+  /** The filters take effect at once; the client is answered when they are logged. */
+  #subscribeDurably(
     client: ClientState,
     filters: readonly string[],
     denied: readonly string[],
@@ -165,7 +168,7 @@ export class Subscribing implements SessionListener {
     const before = topicReaders.filtersOf(client.id)
     const begun = filters.filter((filter) => !before.has(filter))
     topicReaders.add(client.id, begun)
-    // What is new waits from now on, so that it follows the answer and what is past.
+    // Live messages wait from here on, so that they follow the answer and the replay.
     const replay = past === undefined ? undefined : replays.begin(client, { ...id, ...past.request })
     durableSubscriptions.begin(client, filters, streams.position(client.id) ?? 0, (held) => {
       const tooMany = filters.filter((filter) => !held.includes(filter))
@@ -185,7 +188,7 @@ export class Subscribing implements SessionListener {
     })
   }
 
-  /** Filters that it does not have are no error: they do not hold afterwards. */
+  /** Unknown filters are not an error. */
   unsubscribe(client: ClientState, filters: readonly string[]): void {
     const { topicReaders, durableSubscriptions, replays } = this.#needs
     topicReaders.remove(client.id, filters)
@@ -199,7 +202,7 @@ export class Subscribing implements SessionListener {
     this.#needs.topicReaders.forget(id)
   }
 
-  /** Another one's inbox is denied whatever rules say. */
+  /** Another client's inbox is denied regardless of the ACLs. */
   #deniedOf(
     { member, session }: ClientState,
     filters: readonly string[],
@@ -214,7 +217,7 @@ export class Subscribing implements SessionListener {
     )
   }
 
-  /** Of the durable ones nothing comes either, until the permission is back. */
+  /** Durable filters stay, but deliver nothing until permission is restored. */
   #withdraw(client: ClientState, filters: readonly string[], index: LogIndex): void {
     const { topicReaders, durableSubscriptions, outbox } = this.#needs
     const durable = durableSubscriptions.expectedOf(client)
@@ -223,28 +226,28 @@ export class Subscribing implements SessionListener {
       filters.filter((filter) => !durable.includes(filter)),
     )
     const why = 'no permission to read this'
-    outbox.sendToClient(client.id, { command: 'UNSUBSCRIBED', filters, ...this.#placeOf(index), why })
+    outbox.sendToClient(client.id, { command: 'UNSUBSCRIBED', filters, ...this.#positionOf(index), why })
   }
 
   #durableOf(client: ClientState): readonly string[] {
     return this.#needs.durableSubscriptions.of(client).map(([filter]) => filter)
   }
 
-  #placeOf(index: LogIndex): { epoch?: Epoch; index: LogIndex } {
+  #positionOf(index: LogIndex): { epoch?: Epoch; index: LogIndex } {
     const epoch = this.#needs.log.epochAt(index)
     return epoch === undefined ? { index } : { epoch, index }
   }
 
-  /** What was released before this place has been written already, and all that comes is chosen by the new filters. */
+  /** The answer carries the stream position from which the new filters apply. */
   #answer(
     client: ClientState,
     command: 'SUBSCRIBED' | 'UNSUBSCRIBED',
     what: Omit<SubscriptionAnswer, 'command' | 'epoch' | 'index'>,
   ): void {
     const { streams, outbox, readFlow } = this.#needs
-    const place = this.#placeOf(streams.position(client.id) ?? 0)
-    outbox.sendToClient(client.id, { command, ...what, ...place } satisfies ServerCommand)
-    // It does not read its answers: they must not pile up here.
+    const position = this.#positionOf(streams.position(client.id) ?? 0)
+    outbox.sendToClient(client.id, { command, ...what, ...position } satisfies ServerCommand)
+    // Answers must not pile up for a client that does not read them.
     if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
   }
 }
