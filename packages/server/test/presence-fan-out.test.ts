@@ -17,7 +17,7 @@ import { StreamReader } from '#dist/core/broker/delivery/stream-reader.js'
 import { StreamWriter } from '#dist/core/broker/delivery/stream-writer.js'
 import { Streams } from '#dist/core/broker/delivery/streams.js'
 import { ClientWindows } from '#dist/core/broker/subscriptions/client-windows.js'
-import type { ServerEffect } from '@jwp/server/core'
+import type { ServerEffectOf } from '@jwp/server/core'
 import { bytes, Ground, parsed, platform, term } from './support/pieces.js'
 
 const client = asClientId(1)
@@ -83,9 +83,9 @@ class Bench {
       sendToClient: (_: ClientId, command: ServerCommand) => {
         tell(command)
       },
-      push: (effect: ServerEffect) => {
-        if (effect.type !== 'deliver') return
-        for (const line of effect.lines) tell(parsed(line))
+      deliver: (_: readonly ClientId[], events: ServerEffectOf<'deliver'>['events']) => {
+        for (const line of events.flatMap(({ lines }) => lines)) tell(parsed(line))
+        return events.reduce((sum, { count }) => sum + count, 0)
       },
     }
     const sessions = { appliedNumber: () => 0, get: () => undefined, close: () => undefined }

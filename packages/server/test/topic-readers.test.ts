@@ -76,24 +76,23 @@ test('each client gets its lines once and in order, and those with equal lines s
         const parcel = new Parcel()
         const expected = new Map<ClientId, number[]>(stream.map((client) => [client, []]))
         for (const [k, chosen] of items.entries()) {
-          const lines = [Uint8Array.of(k)]
-          if (chosen === undefined) parcel.addForAll(lines, 1)
+          const event = { lines: [Uint8Array.of(k)], count: 1 }
+          if (chosen === undefined) parcel.addForAll(event)
           else
             parcel.addFor(
               chosen.map((place) => sets[place]!),
-              lines,
-              1,
+              event,
             )
           for (const [client, own] of expected)
             if (chosen === undefined || chosen.some((place) => sets[place]!.has(client))) own.push(k)
         }
         const got = new Map<ClientId, number[]>(stream.map((client) => [client, []]))
         const deliveries = parcel.deliveriesTo(new Set(stream))
-        for (const { clients: some, lines, activities } of deliveries) {
-          t.is(activities, lines.length)
-          for (const client of some) got.get(client)!.push(...lines.map((line) => line[0]!))
+        for (const { clients: some, events } of deliveries) {
+          for (const client of some) got.get(client)!.push(...events.map(({ lines }) => lines[0]![0]!))
         }
         t.deepEqual(got, expected)
+        t.is(parcel.activities, items.length)
         t.is(
           deliveries.flatMap(({ clients: some }) => some).length,
           [...got.values()].filter((own) => own[0] !== undefined).length,
@@ -107,6 +106,6 @@ test('each client gets its lines once and in order, and those with equal lines s
 test('readers with the same filter share one buffer', (t) => {
   const red = new Set(clients.slice(0, 3))
   const parcel = new Parcel()
-  for (let k = 0; k < 5; k++) parcel.addFor([red], [Uint8Array.of(k)], 1)
+  for (let k = 0; k < 5; k++) parcel.addFor([red], { lines: [Uint8Array.of(k)], count: 1 })
   t.is(parcel.deliveriesTo(new Set(clients)).length, 1)
 })

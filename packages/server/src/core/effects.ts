@@ -12,6 +12,7 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import type { AccountQuestion } from './broker/accounts/account-answer.js'
+import type { StreamEvent } from './broker/delivery/stream-event.js'
 import type { StoreChange } from './replication/storage/store-change.js'
 import type { TraceWord } from './broker/monitoring/passage.js'
 
@@ -51,8 +52,13 @@ export type ServerEffect =
   | { readonly type: 'send-to-client'; readonly client: ClientId; readonly command: ServerCommand }
   /** Close after what was sent has left. Nothing of this client is reported any more. */
   | { readonly type: 'close-client'; readonly client: ClientId }
-  /** Write these finished lines to each of these clients: build one buffer, write it to all. */
-  | { readonly type: 'deliver'; readonly clients: readonly ClientId[]; readonly lines: readonly Uint8Array[] }
+  /** Write these events to each of these clients. `lines` is their encoding as JSON lines: build one buffer for all. */
+  | {
+      readonly type: 'deliver'
+      readonly clients: readonly ClientId[]
+      readonly events: readonly StreamEvent[]
+      readonly lines: readonly Uint8Array[]
+    }
 
   /**
    * Stop reading this client's socket: its last command is still being decided, or the network is slower than its

@@ -8,6 +8,7 @@ import {
   type ServerMessage,
   type Refusal,
 } from '@jwp/protocol'
+import type { StreamEvent } from './broker/delivery/stream-event.js'
 import type { ServerEffect, ServerEvent } from './effects.js'
 
 type RefusalCommand = Extract<ServerCommand, { command: `${string}_FAIL${string}` | 'INVALID_MESSAGE' }>
@@ -41,6 +42,18 @@ export class Outbox {
       client,
       command: 'info' in command ? withVisibleInfo(command) : command,
     })
+  }
+
+  /** @returns the number of messages that each client gets */
+  deliver(clients: readonly ClientId[], events: readonly StreamEvent[]): number {
+    const lines: Uint8Array[] = []
+    let count = 0
+    for (const event of events) {
+      for (const line of event.lines) lines.push(line)
+      count += event.count
+    }
+    this.#effects.push({ type: 'deliver', clients, events, lines })
+    return count
   }
 
   report(event: ServerEvent): void {

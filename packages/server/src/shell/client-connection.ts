@@ -1,7 +1,7 @@
 /** What the shell needs of a client's connection: a socket with lines, or requests over HTTP that act as a client. */
 import type { LineConnection } from '@jwp/lines'
 import type { ServerCommand } from '@jwp/protocol'
-import type { ServerInputOf } from '@jwp/server/core'
+import type { ServerEffectOf, ServerInputOf } from '@jwp/server/core'
 
 export type BrokerCommand = ServerInputOf<'client-command'>['command']
 
@@ -12,7 +12,11 @@ type Source =
 
 export type ClientConnection = Source & ClientTransport
 
-export type ClientTransport = { writeCommand(command: ServerCommand): void } & Pick<
+export type ClientTransport = {
+  writeCommand(command: ServerCommand): void
+  /** One delivery in two forms: a socket writes `lines`, other adapters encode `events`. */
+  write(lines: Uint8Array, events: ServerEffectOf<'deliver'>['events']): void
+} & Pick<
   LineConnection,
   | 'onEnded'
   | 'onClosed'
@@ -24,7 +28,6 @@ export type ClientTransport = { writeCommand(command: ServerCommand): void } & P
   | 'reachedAt'
   | 'unsentBytes'
   | 'keepAlive'
-  | 'write'
   | 'pause'
   | 'resume'
   | 'close'

@@ -112,12 +112,12 @@ export class ClientShell {
     this.#connections.get(client)?.writeCommand(command)
   }
 
-  deliver({ clients, lines }: ServerEffectOf<'deliver'>): void {
+  deliver({ clients, events, lines }: ServerEffectOf<'deliver'>): void {
     const buffer = lines.length === 1 ? lines[0]! : Buffer.concat(lines)
     for (const client of clients) {
       const connection = this.#connections.get(client)
       if (connection === undefined) continue
-      connection.write(buffer)
+      connection.write(buffer, events)
       this.counters.writes++
       this.counters.bytesOut += buffer.length
     }

@@ -1,11 +1,12 @@
 /** What streams say between activities: who comes and goes, where an epoch begins, how far the log has come. */
-import { commandLine, type LogEntry, type Platform, type ServerCommand } from '@jwp/protocol'
+import type { LogEntry, Platform, ServerCommand } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
 import { onlineList } from '../presence/online-list.js'
 import type { Presence } from '../presence/presence.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Parcel } from './parcel.js'
 import type { Stream } from './stream.js'
+import { commandEvent } from './stream-event.js'
 import type { StreamWriter } from './stream-writer.js'
 
 export interface LogWordsNeeds {
@@ -30,9 +31,9 @@ export class LogWords {
   add(parcel: Parcel, stream: Stream, entry: LogEntry): number {
     let bytes = 0
     for (const command of this.#wordsOn(stream, entry)) {
-      const line = this.#needs.platform.encodeUtf8(commandLine(command))
-      parcel.addForAll([line], 0)
-      bytes += line.length
+      const event = commandEvent(command, this.#needs.platform)
+      parcel.addForAll(event)
+      bytes += event.lines[0]!.length
     }
     return bytes
   }

@@ -1,47 +1,38 @@
-/**
- * What a stream releases in a turn: lines for all of its clients, and lines for those that take a topic. Clients that get
- * the same share one buffer, however many topics and clients there are.
- */
+/** The events of one stream in one turn. Clients that get the same events share one delivery, and so one buffer. */
 import type { ClientId } from '@jwp/protocol'
+import type { StreamEvent } from './stream-event.js'
 import type { Readers } from './topic-readers.js'
 
 export interface Delivery {
   readonly clients: readonly ClientId[]
-  readonly lines: readonly Uint8Array[]
-  /** How many activities are among them. */
-  readonly activities: number
+  readonly events: readonly StreamEvent[]
 }
 
-/** Lines that not all get. */
+/** An event for the subscribers of some filters. */
 interface Chosen {
-  /** In the order of the log. */
+  /** Sort key: log order. */
   readonly place: number
-  /** So many lines for all come before. */
+  /** Number of common events that precede it. */
   readonly after: number
-  readonly lines: readonly Uint8Array[]
-  readonly activities: number
+  readonly event: StreamEvent
 }
 
 export class Parcel {
-  readonly #common: Uint8Array[] = []
-  /** By the readers of each filter. */
+  readonly #common: StreamEvent[] = []
   readonly #chosen = new Map<Readers, Chosen[]>()
   #places = 0
-  #commonActivities = 0
-  /** For whomever they are. */
+  /** Total number of messages. */
   activities = 0
 
-  /** @param activities how many are in these lines */
-  addForAll(lines: readonly Uint8Array[], activities: number): void {
-    for (const line of lines) this.#common.push(line)
-    this.#commonActivities += activities
-    this.activities += activities
+  addForAll(event: StreamEvent): void {
+    this.#common.push(event)
+    this.activities += event.count
   }
 
-  /** @param readers a client that is among them several times gets the lines once */
-  addFor(readers: readonly Readers[], lines: readonly Uint8Array[], activities: number): void {
-    const chosen: Chosen = { place: this.#places++, after: this.#common.length, lines, activities }
-    this.activities += activities
+  /** @param readers a client in several of these sets gets the event once */
+  addFor(readers: readonly Readers[], event: StreamEvent): void {
+    const chosen: Chosen = { place: this.#places++, after: this.#common.length, event }
+    this.activities += event.count
     for (const each of readers) {
       const before = this.#chosen.get(each)
       if (before === undefined) this.#chosen.set(each, [chosen])
@@ -49,12 +40,9 @@ export class Parcel {
     }
   }
 
-  /** Who of these gets what. */
   deliveriesTo(clients: Readers): Delivery[] {
-    const lines = this.#common
-    const activities = this.#commonActivities
-    if (this.#chosen.size === 0)
-      return this.#common.length === 0 ? [] : [{ clients: [...clients], lines, activities }]
+    const events = this.#common
+    if (this.#chosen.size === 0) return events.length === 0 ? [] : [{ clients: [...clients], events }]
     const takers = this.#takersAmong(clients)
     const members = new Map<Group, ClientId[]>()
     for (const [client, group] of takers) {
@@ -64,10 +52,10 @@ export class Parcel {
     }
     const deliveries = [...members].map(([{ chosen }, some]): Delivery => ({
       clients: some,
-      ...this.#linesOf(chosen),
+      events: this.#eventsOf(chosen),
     }))
-    if (this.#common.length > 0 && takers.size < clients.size)
-      deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), lines, activities })
+    if (events.length > 0 && takers.size < clients.size)
+      deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), events })
     return deliveries
   }
 
@@ -83,19 +71,17 @@ export class Parcel {
     return takers
   }
 
-  #linesOf(lists: readonly (readonly Chosen[])[]): Omit<Delivery, 'clients'> {
+  #eventsOf(lists: readonly (readonly Chosen[])[]): StreamEvent[] {
     const chosen =
       lists.length === 1 ? lists[0]! : [...new Set(lists.flat())].sort((a, b) => a.place - b.place)
-    const lines: Uint8Array[] = []
+    const events: StreamEvent[] = []
     let at = 0
-    let activities = this.#commonActivities
-    for (const { after, lines: own, activities: more } of chosen) {
-      activities += more
-      while (at < after) lines.push(this.#common[at++]!)
-      for (const line of own) lines.push(line)
+    for (const { after, event } of chosen) {
+      while (at < after) events.push(this.#common[at++]!)
+      events.push(event)
     }
-    while (at < this.#common.length) lines.push(this.#common[at++]!)
-    return { lines, activities }
+    while (at < this.#common.length) events.push(this.#common[at++]!)
+    return events
   }
 }
 

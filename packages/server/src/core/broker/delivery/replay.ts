@@ -20,10 +20,10 @@ import type { Outbox } from '../../outbox.js'
 import type { Directory } from '../accounts/directory.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { Retained } from '../subscriptions/retained.js'
-import { linesOf } from './activity-lines.js'
 import { PastLog } from './past-log.js'
 import { RetainedReader } from './retained-reader.js'
 import type { StreamFormat } from './stream.js'
+import { MessageBatch } from './stream-event.js'
 
 export interface ReplayNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runFrom' | 'runUpTo'>
@@ -32,8 +32,8 @@ export interface ReplayNeeds {
   readonly permissions: Pick<Permissions, 'now'>
   readonly sessions: Pick<Sessions, 'get'>
   readonly clientWindows: Pick<ClientWindows, 'roomOf' | 'sent'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-  readonly outbox: Pick<Outbox, 'push' | 'sendToClient'>
+  readonly platform: Pick<Platform, 'encodeUtf8' | 'decodeUtf8'>
+  readonly outbox: Pick<Outbox, 'deliver' | 'sendToClient'>
 }
 
 export interface ReplayRequest {
@@ -191,8 +191,7 @@ export class Replay {
 
   #write(run: LogRun, first: LogIndex, why: PastMark): void {
     const { outbox, clientWindows, platform } = this.#needs
-    const lines = linesOf(run, first, this.#format, platform, why)
-    outbox.push({ type: 'deliver', clients: [this.#client], lines })
+    outbox.deliver([this.#client], [new MessageBatch(run, first, this.#format, platform, why)])
     clientWindows.sent([this.#client], run.count)
   }
 

@@ -6,13 +6,13 @@ import type { ClientId, LogIndex, LogRun, Platform } from '@jwp/protocol'
 import { maxBatchBytes } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
-import { linesOf } from './activity-lines.js'
 import type { Gaps } from './gaps.js'
 import type { LogWords } from './log-words.js'
 import { owedSectionAfter, type OwedSection } from './owed-section.js'
 import { Parcel } from './parcel.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Stream } from './stream.js'
+import { MessageBatch } from './stream-event.js'
 import type { StreamWriter } from './stream-writer.js'
 import type { Streams } from './streams.js'
 import type { Readers, TopicReaders } from './topic-readers.js'
@@ -26,7 +26,7 @@ export interface StreamReaderNeeds {
   readonly sessions: Pick<Sessions, 'appliedNumber'>
   readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
   readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly platform: Pick<Platform, 'encodeUtf8' | 'decodeUtf8'>
   /** These clients have got all up to this place, where a rule changes. */
   readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
 }
@@ -121,10 +121,10 @@ export class StreamReader {
     stream.cursor += count
     if (from === count) return 0
     const part = run.slice(from, count)
-    const lines = linesOf(part, first + from, stream.format, this.#needs.platform)
-    if (takers === 'all') parcel.addForAll(lines, part.count)
+    const batch = new MessageBatch(part, first + from, stream.format, this.#needs.platform)
+    if (takers === 'all') parcel.addForAll(batch)
     else {
-      parcel.addFor(takers, lines, part.count)
+      parcel.addFor(takers, batch)
       this.#needs.words.owePlace(stream)
     }
     return part.byteLength

@@ -1,12 +1,13 @@
 /** What a stream has for its clients, as effects: one buffer for all that get the same. */
-import { commandLine, type ClientId, type Platform, type ServerCommand } from '@jwp/protocol'
+import type { ClientId, Platform, ServerCommand } from '@jwp/protocol'
 import type { ClientWindows } from '../subscriptions/client-windows.js'
 import type { Outbox } from '../../outbox.js'
 import type { Parcel } from './parcel.js'
 import type { Stream } from './stream.js'
+import { commandEvent } from './stream-event.js'
 
 export interface StreamWriterNeeds {
-  readonly outbox: Pick<Outbox, 'push'>
+  readonly outbox: Pick<Outbox, 'deliver'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly clientWindows: Pick<ClientWindows, 'sent'>
 }
@@ -21,8 +22,8 @@ export class StreamWriter {
   }
 
   write(stream: Stream, parcel: Parcel): void {
-    for (const { clients, lines, activities } of parcel.deliveriesTo(stream.clients)) {
-      this.#needs.outbox.push({ type: 'deliver', clients, lines })
+    for (const { clients, events } of parcel.deliveriesTo(stream.clients)) {
+      const activities = this.#needs.outbox.deliver(clients, events)
       this.activitiesWritten += clients.length * activities
       if (stream.isWindowed) this.#needs.clientWindows.sent(clients, activities)
     }
@@ -30,7 +31,6 @@ export class StreamWriter {
 
   /** The same for all clients of a stream. */
   writeCommand({ clients }: { readonly clients: ReadonlySet<ClientId> }, command: ServerCommand): void {
-    const lines = [this.#needs.platform.encodeUtf8(commandLine(command))]
-    this.#needs.outbox.push({ type: 'deliver', clients: [...clients], lines })
+    this.#needs.outbox.deliver([...clients], [commandEvent(command, this.#needs.platform)])
   }
 }

@@ -16,7 +16,7 @@ import {
 } from '@jwp/protocol'
 import type { Command } from '../../broker/commands.js'
 import type { Decoded } from '../../broker/invalid-command.js'
-import { eventIdOf, noEpoch, type EventCursor, type LogPosition } from './event-id.js'
+import { noEpoch, sse, type EventCursor, type LogPosition } from './sse-encoder.js'
 import { loginCommand, subscribeCommand, type HttpLogin } from './http-commands.js'
 
 export interface EventRequest {
@@ -39,8 +39,6 @@ export interface EventSessionOutput {
   end(): void
 }
 
-/** How long an EventSource waits before it reconnects; browsers default to 3 s. */
-export const retryField = 'retry: 500\n'
 /** Publishers whose last number is remembered, to recognise their messages after a merge. */
 const maxPublishers = 1_024
 const nothingSent = { replayedUpTo: 0, retainedUpTo: 0 }
@@ -97,7 +95,7 @@ export class EventSession {
     if (this.#written !== undefined) this.#output.toServer({ type: 'confirm', ...this.#written })
     const { epoch, index } = this.#cursor
     this.#written = isBlocked || this.#cursor === this.#request.resume?.cursor ? undefined : { epoch, index }
-    if (!isBlocked) this.#output.write(':\n\n')
+    if (!isBlocked) this.#output.write(sse.heartbeat)
   }
 
   /** @param json the message as one line */
@@ -109,11 +107,11 @@ export class EventSession {
       const progress = past === 'replayed' ? 'replayedUpTo' : 'retainedUpTo'
       if (pending === undefined || index <= pending[progress] || index > (this.#gapEnd ?? index)) return
       this.#cursor = { ...this.#cursor, pending: { ...pending, [progress]: index } }
-      return this.#output.write(`data: ${json}\n\n${this.#idField}\n`)
+      return this.#output.write(sse.past(json, this.#cursor))
     }
     if (!this.#advance({ epoch, index }) || n <= (this.#beforeTruncation.get(publisher) ?? 0)) return
     this.#remember(publisher, n)
-    this.#output.write(`${this.#idField}data: ${json}\n\n`)
+    this.#output.write(sse.live(json, this.#cursor))
   }
 
   command(command: ServerCommand): void {
@@ -145,14 +143,10 @@ export class EventSession {
     }
   }
 
-  get #idField(): string {
-    return `id: ${eventIdOf(this.#cursor)}\n`
-  }
-
   #open(): void {
     if (this.#isOpen) return
     this.#isOpen = true
-    this.#output.write(`:\n\n${retryField}${this.#idField}\n`)
+    this.#output.write(sse.open(this.#cursor))
   }
 
   #loggedIn(at: LogPosition): void {
@@ -187,7 +181,7 @@ export class EventSession {
     this.#liveFrom = this.#gapEnd = undefined
     this.#cursor = { ...this.#cursor, pending: undefined }
     if (liveFrom !== undefined) this.#advance(liveFrom)
-    if (this.#isOpen) this.#output.write(`${this.#idField}\n`)
+    if (this.#isOpen) this.#output.write(sse.position(this.#cursor))
   }
 
   #gap(gap: Extract<ServerCommand, { command: 'GAP' }>): void {
@@ -200,14 +194,13 @@ export class EventSession {
       this.#gapEnd = gap.to
       this.#cursor = { ...this.#cursor, pending: { replayedUpTo: gap.to, retainedUpTo: 0 } }
     }
-    this.#output.write(`event: gap\ndata: ${JSON.stringify(gap)}\n\n${this.#idField}\n`)
+    this.#output.write(sse.gap(gap, this.#cursor))
     if (mayBeStale) this.#subscribe(undefined)
   }
 
-  /** An id without data moves the subscriber's position, and is no event. */
   #moveTo({ epoch, index }: LogPosition, mayGoBack: boolean): void {
     if (!this.#isOpen || (this.#unanswered > 0 && this.#gapEnd === undefined)) return
-    if (this.#advance({ epoch, index }, mayGoBack)) this.#output.write(`${this.#idField}\n`)
+    if (this.#advance({ epoch, index }, mayGoBack)) this.#output.write(sse.position(this.#cursor))
   }
 
   /** False: the subscriber has been there, though this server may not have known it. */

@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { asSessionToken, positionAtEnd, type Lineage, type ServerCommand } from '@jwp/protocol'
+import { asSessionToken, type Lineage } from '@jwp/protocol'
 import {
   EventSession,
   parseEventId,
-  retryField,
+  sse,
   valuesIn,
   type EventRequest,
   type LogPosition,
@@ -65,7 +65,7 @@ export function rejectStream(response: ServerResponse, answer: HttpAnswer): void
   const isEventSource = /text\/event-stream/i.test(response.req.headers.accept ?? '')
   if (answer.code !== 503 || !isEventSource) return respond(response, answer)
   response.writeHead(200, { 'content-type': 'text/event-stream', ...liveStreamHeaders })
-  response.end(`: ${answer.text.replace(/[\r\n]+/g, ' ').trim()}\n${retryField}\n`)
+  response.end(sse.retryLater(answer.text))
 }
 
 function serve(
@@ -103,13 +103,8 @@ function serve(
     onAnswer: (answer) => {
       if (!response.writableEnded) session.command(answer)
     },
-    onLines: (lines) => {
-      for (const line of lines.toString().trimEnd().split('\n')) {
-        if (response.writableEnded) return
-        const position = positionAtEnd(line)
-        if (position === undefined) session.command(JSON.parse(line) as ServerCommand)
-        else session.message(position, line)
-      }
+    onMessage: (position, json) => {
+      if (!response.writableEnded) session.message(position, json)
     },
     onEnd: end,
     unsentBytes: () => response.writableLength,

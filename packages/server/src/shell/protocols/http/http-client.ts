@@ -1,13 +1,13 @@
 /** A client that speaks by requests over HTTP. To the rest of the server it is a connection like others. */
 import type { IncomingMessage } from 'node:http'
 import { hostOf, reachedAtOf } from '@jwp/lines'
-import type { ServerCommand } from '@jwp/protocol'
+import type { LinePosition, ServerCommand } from '@jwp/protocol'
+import type { ServerEffectOf } from '@jwp/server/core'
 import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
 
 export interface HttpClientHandlers {
   onAnswer(answer: ServerCommand): void
-  /** What a subscriber gets from the log: encoded lines, one or more. */
-  onLines?(lines: Buffer): void
+  onMessage?(position: LinePosition, json: string): void
   /** The server wants nothing more of it. */
   onEnd(): void
   /** Written, and not taken by the system yet. */
@@ -57,8 +57,12 @@ export class HttpClient implements ClientTransport {
     this.onClosed?.(isReset)
   }
 
-  write(lines: Uint8Array): void {
-    if (!this.#isOver) this.#handlers.onLines?.(Buffer.from(lines.buffer, lines.byteOffset, lines.byteLength))
+  write(_lines: Uint8Array, events: ServerEffectOf<'deliver'>['events']): void {
+    for (const event of events) {
+      if (event.command !== undefined) this.writeCommand(event.command)
+      for (const { position, json } of event.messages?.() ?? [])
+        if (!this.#isOver) this.#handlers.onMessage?.(position, json)
+    }
   }
 
   writeCommand(command: ServerCommand): void {

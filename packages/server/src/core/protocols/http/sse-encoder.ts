@@ -1,11 +1,11 @@
 /**
- * The id of a server-sent event: all that a server needs to continue the stream, since a reconnecting EventSource sends
- * nothing but its URL and the last id.
+ * The wire format of server-sent events. An event id holds all that a server needs to resume the stream, since a
+ * reconnecting EventSource sends only its URL and the last id.
  *
  *     42 3.alpha#x1        everything up to log index 42 of that epoch was sent
  *     42.17.9 3.alpha#x1   the same, but of the history only up to index 17, and of the retained messages up to index 9
  */
-import { asEpoch, type Epoch, type LogIndex } from '@jwp/protocol'
+import { asEpoch, type Epoch, type LogIndex, type ServerCommand } from '@jwp/protocol'
 
 export interface LogPosition {
   readonly epoch: Epoch
@@ -24,10 +24,24 @@ export const noEpoch = asEpoch('-')
 const unsafe = /[\p{Cc}\p{Zl}\p{Zp}]/gu
 const escaped = /\\u([\da-f]{4})/g
 
-export function eventIdOf({ epoch, index, pending }: EventCursor): string {
+function idField({ epoch, index, pending }: EventCursor): string {
   const progress = pending === undefined ? '' : `.${pending.replayedUpTo}.${pending.retainedUpTo}`
   const safe = epoch.replace(unsafe, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
-  return `${index}${progress} ${safe}`
+  return `id: ${index}${progress} ${safe}\n`
+}
+
+/** How long an EventSource waits before it reconnects; browsers default to 3 s. */
+const retryField = 'retry: 500\n'
+
+export const sse = {
+  heartbeat: ':\n\n',
+  open: (at: EventCursor): string => `:\n\n${retryField}${idField(at)}\n`,
+  /** An id without data moves the subscriber's position, and is no event. */
+  position: (at: EventCursor): string => `${idField(at)}\n`,
+  live: (json: string, at: EventCursor): string => `${idField(at)}data: ${json}\n\n`,
+  past: (json: string, at: EventCursor): string => `data: ${json}\n\n${idField(at)}\n`,
+  gap: (gap: ServerCommand, at: EventCursor): string => `event: gap\n${sse.past(JSON.stringify(gap), at)}`,
+  retryLater: (why: string): string => `: ${why.replace(/[\r\n]+/g, ' ').trim()}\n${retryField}\n`,
 }
 
 /** Undefined: no server wrote this id. */
