@@ -51,7 +51,7 @@ export function tokenOf({ token }: Fields): string | undefined {
   return token
 }
 
-/** Each one once. @throws InvalidCommand */
+/** Removes duplicates. @throws InvalidCommand */
 export function filtersOf(value: unknown, name: string): readonly string[] {
   if (!Array.isArray(value)) throw new InvalidCommand(`${name} must be an array of filters`)
   if (value.length > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
@@ -62,7 +62,7 @@ export function filtersOf(value: unknown, name: string): readonly string[] {
   return [...new Set(value as readonly string[])]
 }
 
-/** The topic of an activity; undefined: it is for everybody. @throws RefusedMessage */
+/** Undefined: a broadcast. @throws RefusedMessage */
 export function topicOf({ topic }: Fields): string | undefined {
   if (topic === undefined || topic === null) return undefined
   const whyNot = whyNoTopic(topic)
@@ -70,7 +70,7 @@ export function topicOf({ topic }: Fields): string | undefined {
   return topic as string
 }
 
-/** Whether an activity is to be kept as the last one of its topic. @throws RefusedMessage */
+/** The retain flag. @throws RefusedMessage */
 export function retainOf({ retain, topic }: Fields): boolean {
   if (retain === undefined || retain === null || retain === false) return false
   if (retain !== true)
@@ -80,7 +80,7 @@ export function retainOf({ retain, topic }: Fields): boolean {
   return true
 }
 
-/** Of something huge only the length is looked at: no character takes less than a byte. */
+/** Rejects huge strings by length alone: every character takes at least one byte. */
 function isLongerThan(text: string, bytes: number): boolean {
   return text.length > bytes || utf8Length(text) > bytes
 }

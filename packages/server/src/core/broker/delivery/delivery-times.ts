@@ -1,12 +1,12 @@
 /**
- * When what was written to a client that does not confirm. Such a client does not say what it has read. But a client
- * whose connection lives on for a second after something was written has read it, or has stopped reading altogether.
+ * Write times for clients that do not acknowledge. If a connection survives a write by a second, the client has either
+ * read the data or stopped reading altogether.
  */
 import type { LogIndex } from '@jwp/protocol'
 
-/** What was written so long ago, in milliseconds, counts as delivered. */
+/** Age at which a write counts as delivered. */
 const settledAfterMs = 1_000
-/** Of times closer to each other than this, in milliseconds, only the latest is kept. */
+/** Writes closer together than this are merged into the latest. */
 const spacingMs = 100
 
 interface Moment {
@@ -17,7 +17,7 @@ interface Moment {
 
 export class DeliveryTimes {
   static readonly settledAfterMs = settledAfterMs
-  /** Rising; the first is where delivery began, or what is settled. */
+  /** Ascending; the first is the start of delivery or the settled index. */
   #moments: Moment[]
 
   constructor(beganAt: LogIndex) {
@@ -41,7 +41,7 @@ export class DeliveryTimes {
     return this.#moments.findLast(({ atMs }) => atMs <= nowMs - settledAfterMs)?.index ?? 0
   }
 
-  /** What comes after `end` is other entries from now on, or is still with us. */
+  /** Entries after `end` were truncated, or are still buffered. */
   cutTo(end: LogIndex): void {
     for (const moment of this.#moments) moment.index = Math.min(moment.index, end)
   }
@@ -52,7 +52,7 @@ export class DeliveryTimes {
     return copy
   }
 
-  /** These, and the others from that time on. */
+  /** These times, followed by the others from the given time on. */
   followedBy(others: DeliveryTimes, fromMs: number): DeliveryTimes {
     const all = this.copy()
     for (const { index, atMs } of others.#moments)

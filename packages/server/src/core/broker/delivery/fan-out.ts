@@ -1,8 +1,6 @@
 /**
- * The applied log on its way to clients: at the end of a turn each stream brings what there is for its clients.
- *
- * What one turn releases becomes one buffer, written to all clients that are up to date. So nothing is dropped, and
- * nothing piles up in memory for a client that does not read.
+ * Delivers the applied log at the end of each turn. Up-to-date subscribers share one buffer. Slow ones read from the
+ * log at their own pace, so nothing is dropped or queued in memory for them.
  */
 import type { Commit } from '../../replication/log/commit.js'
 import { earliest } from '../../earliest.js'
@@ -37,12 +35,11 @@ export class FanOut {
     this.#needs = needs
   }
 
-  /** Some stream has more to read and may write: another turn is wanted at once. */
+  /** A writable stream is still behind: schedule another turn at once. */
   get hasMore(): boolean {
     return this.#hasMore
   }
 
-  /** End of a turn. */
   flush(): void {
     const { commit, time, options, streams, replays, reader, words } = this.#needs
     this.#hasMore = false
@@ -51,7 +48,7 @@ export class FanOut {
       if (time.nowMs < this.#nextDeliveryMs) return
       this.#nextDeliveryMs = time.nowMs + options.timing.deliverEveryMs
     }
-    // First: a stream may go on with what is new in the same turn.
+    // Replays first, so that a stream can continue with live messages in the same turn.
     replays.flush()
     this.#hasMore = replays.hasMore
     streams.partThoseWithLittleRoom(commit.applied)

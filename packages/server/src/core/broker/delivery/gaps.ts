@@ -1,4 +1,4 @@
-/** Parts of the log that a stream leaves out, and what its clients are told of them. */
+/** Skips log ranges for a stream, and notifies its clients. */
 import type { LogIndex } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
@@ -16,7 +16,7 @@ export interface GapsNeeds {
 
 export class Gaps {
   readonly #needs: GapsNeeds
-  /** Clients that the retention has passed by, and what they missed all together. */
+  /** Gaps reported to clients, and the total of messages that they missed. */
   sentCount = 0
   activitiesMissed = 0
 
@@ -24,7 +24,7 @@ export class Gaps {
     this.#needs = needs
   }
 
-  /** Skips what was sent while this user was away, and is not kept for it. */
+  /** Skips messages published while the user was offline that are not kept for it. */
   jump(stream: Stream, to: LogIndex): void {
     const from = stream.cursor + 1
     stream.skippedRanges = stream.skippedRanges.slice(1)
@@ -36,7 +36,7 @@ export class Gaps {
       this.#needs.outbox.sendToClient(client, { command: 'GAP', from, to, missed: 0, lineage })
   }
 
-  /** The retention has passed these clients by. */
+  /** The stream's cursor has fallen behind the retained log. */
   passBase(stream: Stream): void {
     const from = stream.cursor + 1
     const { log, words } = this.#needs
@@ -46,11 +46,11 @@ export class Gaps {
     stream.skippedRanges = stream.skippedRanges.filter(([, to]) => to > base)
     stream.cursor = base
     this.#tellMissed(stream, from, missed)
-    // Logins and logouts in the gap are sent nowhere else.
+    // Presence changes in the gap are lost, so resend the list.
     if (stream.presenceAfter !== undefined) words.tellOnline(stream)
   }
 
-  /** At the cursor is an entry that stands for messages that are no longer kept anywhere. */
+  /** The entry at the cursor is a placeholder for messages that no server retains. */
   tellSkipped(stream: Stream): void {
     let missed = 0
     for (const [publisher, from, to] of this.#needs.log.skippedAt(stream.cursor))
@@ -62,7 +62,7 @@ export class Gaps {
   #tellMissed(stream: Stream, from: LogIndex, missed: number): void {
     const { outbox, sessions, log } = this.#needs
     const to = stream.cursor
-    // Whole terms may lie in the gap: only we know where they ended.
+    // The gap may span whole epochs, whose boundaries the client cannot know.
     const lineage = stream.format === 'positioned' ? log.lineageUpTo(to) : []
     this.sentCount += stream.clients.size
     this.activitiesMissed += missed * stream.clients.size

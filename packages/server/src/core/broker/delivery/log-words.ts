@@ -1,4 +1,4 @@
-/** What streams say between activities: who comes and goes, where an epoch begins, how far the log has come. */
+/** The commands that streams carry between messages: PRESENCE, ONLINE, EPOCH and AT. */
 import type { LogEntry, Platform, ServerCommand } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
 import { onlineList } from '../presence/online-list.js'
@@ -17,7 +17,7 @@ export interface LogWordsNeeds {
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
-/** How long a client may be left without word while only others get something. */
+/** The longest delay of AT for a client whose filters match nothing. */
 const tellPlaceEveryMs = 1_000
 
 export class LogWords {
@@ -27,7 +27,7 @@ export class LogWords {
     this.#needs = needs
   }
 
-  /** What an entry other than an activity means to these clients. @returns how many bytes that is */
+  /** Adds the commands for an entry that is not a message. @returns their size in bytes */
   add(parcel: Parcel, stream: Stream, entry: LogEntry): number {
     let bytes = 0
     for (const command of this.#wordsOn(stream, entry)) {
@@ -50,7 +50,7 @@ export class LogWords {
       .map(({ username, online }) => ({ command: 'PRESENCE', username, online, timestamp, ...place }))
   }
 
-  /** Sends the list as it is now. Changes before that are not sent any more, wherever the stream is. */
+  /** Sends the current list, which supersedes all earlier presence changes. */
   tellOnline(stream: Stream): void {
     const { presence, writer } = this.#needs
     stream.isListDue = false
@@ -58,13 +58,13 @@ export class LogWords {
     writer.writeCommand(stream, { command: 'ONLINE', ...onlineList(presence) })
   }
 
-  /** Somebody here got nothing, and does not know how far the log has come. */
+  /** Schedules AT: an entry was filtered out for some client. */
   owePlace(stream: Stream): void {
     if (stream.format === 'positioned' && stream.taken !== 'broadcasts')
       stream.tellPlaceMs ??= this.#needs.time.nowMs + tellPlaceEveryMs
   }
 
-  /** So that they can go on from here elsewhere, and what they have seen does not grow older than what is kept. */
+  /** Keeps the clients' resume position within the retained log. */
   tellPlace(stream: Stream): void {
     const { cursor: index } = stream
     const epoch = this.#needs.log.epochAt(index)

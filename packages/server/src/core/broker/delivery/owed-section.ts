@@ -1,28 +1,28 @@
 /**
- * What a device with durable filters gets of the log before its login. Of the time when it was connected it is owed what
- * it chooses now, and of the time when it was not what its durable filters match; each of these holds from a place of its
- * own. Between two places where something of that changes lies a section, in which a topic is taken or is not.
+ * The backlog of a device with durable subscriptions. Its current filters apply to the periods when it was online, and
+ * its durable filters, each from its own log index, to those when it was offline. A section is a log range in which the
+ * set of active filters is constant.
  */
 import { filterMatches, type DurableFilter, type LogIndex } from '@jwp/protocol'
 
 export interface Owed {
   readonly durable: readonly DurableFilter[]
-  /** Filters that LOGIN has named: of these it takes also what came before they were durable. */
+  /** Filters named in LOGIN: these also match messages from before they became durable. */
   readonly asked: ReadonlySet<string>
-  /** It was not connected: from after the one index to the other, rising. */
+  /** Offline periods as ascending ranges (from, to]. */
   readonly awayRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
-  /** After this place it takes what it chooses. */
+  /** End of the backlog; the current filters apply after it. */
   readonly upTo: LogIndex
 }
 
 export interface OwedSection {
   readonly upTo: LogIndex
-  /** It was not connected then: what is for everybody is not for it. */
+  /** The device was offline, so it gets no broadcasts. */
   readonly isAway: boolean
   readonly takes: (topic: string) => boolean
 }
 
-/** @param chosen the client's filters now, durable ones included; @param after all up to here has been delivered */
+/** @param chosen the client's current filters, including durable ones; @param after the last delivered index */
 export function owedSectionAfter(owed: Owed, after: LogIndex, chosen: Iterable<string>): OwedSection {
   const { durable, asked, awayRanges } = owed
   const isAway = awayRanges.some(([from, to]) => after >= from && after < to)
@@ -45,7 +45,7 @@ export function owedSectionAfter(owed: Owed, after: LogIndex, chosen: Iterable<s
   }
 }
 
-/** The log was cut after `end`: of what comes there instead it takes what it chooses. */
+/** The log was truncated after `end`: the current filters apply to the new entries. */
 export function cutOwed({ durable, asked, awayRanges, upTo }: Owed, end: LogIndex): Owed {
   return {
     durable: durable.map(([filter, after]) => [filter, Math.min(after, end)] as const),

@@ -59,7 +59,7 @@ export class Parcel {
     return deliveries
   }
 
-  /** Those that get more than all get. The same filters lead to the same group. */
+  /** Groups the clients that get more than the common events by their matching filters. */
   #takersAmong(clients: Readers): Map<ClientId, Group> {
     const none = new Group([])
     const takers = new Map<ClientId, Group>()
@@ -85,7 +85,7 @@ export class Parcel {
   }
 }
 
-/** Clients that take the same of what this turn brings. */
+/** Clients with the same matching filters in this turn. */
 class Group {
   readonly #next = new Map<Readers, Group>()
 

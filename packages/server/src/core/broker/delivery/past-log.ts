@@ -1,6 +1,6 @@
 /**
- * The log up to a place, as it was when somebody began to read it. What is cut from the log meanwhile stays here: it
- * will come again at other places, and not to those who count as having got it.
+ * A stable view of the log up to an index. It keeps entries that are truncated meanwhile, since the reader's stream
+ * treats them as delivered when they reappear.
  */
 import type { LogIndex, LogRun } from '@jwp/protocol'
 import { KeptRuns } from '../../replication/log/kept-runs.js'
@@ -11,9 +11,9 @@ type WholeLog = Pick<Log, 'base' | 'runFrom' | 'runUpTo'>
 export class PastLog {
   readonly #log: WholeLog
   readonly end: LogIndex
-  /** The log has the same up to here… */
+  /** The view equals the live log up to this index. */
   #common: LogIndex
-  /** …and this is what followed. */
+  /** The truncated entries after it. */
   #cut: KeptRuns | undefined
 
   constructor(log: WholeLog, end: LogIndex) {
@@ -21,7 +21,7 @@ export class PastLog {
     this.end = this.#common = end
   }
 
-  /** What there is begins after this place: so much has been dropped meanwhile. */
+  /** Entries up to this index have been compacted. */
   get base(): LogIndex {
     return Math.min(this.#log.base, this.#common)
   }
@@ -36,7 +36,7 @@ export class PastLog {
     return index > this.#common ? this.#cut!.runUpTo(index) : this.#log.runUpTo(index)
   }
 
-  /** @param cut what stood in the log after `end`, oldest first */
+  /** @param cut the truncated entries, oldest first */
   cutTo(end: LogIndex, cut: readonly LogRun[]): void {
     if (end >= this.#common) return
     const runs = new KeptRuns(end)

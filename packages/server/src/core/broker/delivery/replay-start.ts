@@ -1,4 +1,4 @@
-/** Where in the log a replay begins, and what is not there any more. */
+/** Resolves the start of a replay to a log index, and reports what is past retention. */
 import {
   timestampAtUnixMs,
   unixMsOfTimestamp,
@@ -11,21 +11,21 @@ import {
 import type { Log } from '../../replication/log/log.js'
 
 export interface ReplayBeginning {
-  /** What comes after this place, and of what comes before it the last so many activities that match. */
+  /** Replay the entries after this index, and the last N matches before it. */
   readonly after?: LogIndex
   readonly last?: number
-  /** What the client is told of it. */
+  /** Fields for the reply. */
   readonly answer: {
-    /** So many activities, of all topics, are kept no longer. */
+    /** Messages past retention, of all topics. */
     readonly missed?: number
-    /** Why it is not all that was asked for. */
+    /** Why the replay is incomplete. */
     readonly info?: string
   }
 }
 
 type ReadableLog = Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'baseline' | 'lastOf'>
 
-/** @param end of what is replayed: all that follows is new to the client */
+/** @param end the last index to replay */
 export function beginningOf(
   from: ReplayStart,
   end: LogIndex,
@@ -50,7 +50,7 @@ function beginningAfter(
   end: LogIndex,
   log: ReadableLog,
 ): BeginningAt {
-  // A place that was cut counts as far as its epoch goes here.
+  // A truncated position maps to the end of its epoch in this log.
   const place = index === 0 ? 0 : log.lastOf(epoch, index)
   if (place === undefined)
     return {

@@ -1,6 +1,6 @@
 /**
- * What one SUBSCRIBE asks for of the past, for one client: it looks for where the last so many begin, reads the log
- * from there on, and then what is retained and was not among that. Each step does as much as there is room for.
+ * The replay for one SUBSCRIBE: scans back for the last N matches, reads the log from there, then sends the retained
+ * messages that were not among them. Each step is bounded by a byte budget.
  */
 import {
   anonymous,
@@ -38,22 +38,22 @@ export interface ReplayNeeds {
 
 export interface ReplayRequest {
   readonly filters: readonly string[]
-  /** Also what has no topic. */
+  /** Include messages without a topic. */
   readonly broadcasts: boolean
-  /** The log is read after this place; undefined: not at all… */
+  /** Replay after this log index; undefined: no history. */
   readonly after?: LogIndex | undefined
-  /** …and from where the last so many begin that match, up to there. */
+  /** Also replay the last N matches before that index. */
   readonly last?: number | undefined
-  /** What the client calls it. */
+  /** The client's request id. */
   readonly id?: number
 }
 
-/** How much may be done now, in bytes: what is looked at and not sent counts as well. */
+/** The remaining budget in bytes. Scanning counts as well as sending. */
 export interface Room {
   bytes: number
 }
 
-/** To look at a run or a retained activity, for each filter. */
+/** Cost of scanning one run or retained message, per filter. */
 const lookBytes = 16
 
 export class Replay {
@@ -63,20 +63,20 @@ export class Replay {
   readonly #past: PastLog
   readonly #broadcasts: boolean
   readonly #id: { readonly id?: number }
-  /** The client has been answered, so this may come. */
+  /** SUBSCRIBED has been sent. */
   isStarted = false
   #filters: readonly string[]
-  /** How many activities are still to be found, from the cursor back. */
+  /** Matches that the backward scan has yet to find. */
   #toFind: number
-  /** Everything between these two was read. */
+  /** The range (after, cursor] has been read. */
   #after: LogIndex
   #cursor: LogIndex
-  /** But for this, which was dropped before: from after the one index to the other. */
+  /** Ranges (from, to] that were compacted before they could be read. */
   readonly #lost: (readonly [from: LogIndex, to: LogIndex])[] = []
   #missed = 0
   #retained: RetainedReader | undefined
 
-  /** @param end all that follows is new to the client */
+  /** @param end the last index to replay */
   constructor(
     needs: ReplayNeeds,
     client: ClientId,
@@ -99,7 +99,6 @@ export class Replay {
     return this.#filters
   }
 
-  /** These are not wanted any more. */
   without(filters: readonly string[]): void {
     this.#filters = this.#filters.filter((filter) => !filters.includes(filter))
     this.#retained?.narrowTo(this.#filters)
@@ -110,8 +109,8 @@ export class Replay {
   }
 
   /**
-   * @param position how far the client was served: all after it is new to it
-   * @returns whether all of it was sent
+   * @param position the client's stream cursor
+   * @returns whether the replay is complete
    */
   advance(room: Room, position: LogIndex): boolean {
     const isWanted = this.#broadcasts || this.#filters.length > 0
@@ -134,7 +133,7 @@ export class Replay {
     return this.#sendRetained(room, Math.max(position, this.#needs.log.base))
   }
 
-  /** How many the client takes. */
+  /** Free slots in the client's window. */
   get #lines(): number {
     return this.#needs.clientWindows.roomOf(this.#client)
   }
@@ -170,7 +169,7 @@ export class Replay {
     this.#cursor = upTo
   }
 
-  /** @returns whether these were all */
+  /** @returns whether all have been sent */
   #sendRetained(room: Room, end: LogIndex): boolean {
     this.#retained ??= new RetainedReader(this.#needs.retained, this.#filters)
     for (;;) {
@@ -210,7 +209,7 @@ export class Replay {
     return permissions.now.with(member?.rules).allows(this.#username, 'subscribe', topic)
   }
 
-  /** It was written to whoever had this name before. */
+  /** The message was addressed to a previous owner of this username. */
   #isToAnother(topic: string | undefined, index: LogIndex): boolean {
     if (topic === undefined || inboxKindOf(topic) !== 'user') return false
     return index <= this.#needs.directory.heldSince(this.#username)

@@ -1,6 +1,6 @@
 /**
- * What clients get of the past after SUBSCRIBE. Meanwhile their streams stand still, so what is new follows it. All
- * replays share what one turn may do: a thousand of them take longer, and the server goes on with its other work.
+ * Schedules replays after SUBSCRIBE. A client's stream is paused meanwhile, so live messages follow the history. All
+ * replays share one budget per turn, so they cannot starve other work.
  */
 import type { ClientId, LogIndex, LogRun } from '@jwp/protocol'
 import { maxFilters } from '@jwp/protocol'
@@ -11,9 +11,9 @@ import type { LogProjection } from '../../replication/log/log-projection.js'
 import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'
 import type { Streams } from './streams.js'
 
-/** Of one turn, for all clients together; raise: replays are faster, and heartbeats wait longer. */
+/** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
 const turnBytes = 4_194_304
-/** Of one client before the next has its turn. */
+/** Budget per client in the round robin. */
 const clientBytes = 262_144
 
 export interface ReplaysNeeds extends ReplayNeeds {
@@ -21,15 +21,14 @@ export interface ReplaysNeeds extends ReplayNeeds {
 }
 
 export interface BegunReplay {
-  /** These are not wanted any more. */
   without(filters: readonly string[]): void
-  /** The client has been answered. */
+  /** Call once SUBSCRIBED has been sent. */
   start(): void
 }
 
 export class Replays implements LogProjection, SessionListener {
   readonly #needs: ReplaysNeeds
-  /** Of each client in the order in which they were asked for. The client that has waited longest comes first. */
+  /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
   #hasMore = false
 
@@ -37,12 +36,12 @@ export class Replays implements LogProjection, SessionListener {
     this.#needs = needs
   }
 
-  /** Some client could take more: another turn is wanted at once. */
+  /** A client can take more: schedule another turn at once. */
   get hasMore(): boolean {
     return this.#hasMore
   }
 
-  /** How many clients are served with what is past. */
+  /** Clients with a replay in progress. */
   get count(): number {
     return this.#waiting.size
   }
@@ -61,7 +60,7 @@ export class Replays implements LogProjection, SessionListener {
       )
   }
 
-  /** Nothing new comes to this client from now on, until it has got this. It gets nothing of it before `start`. */
+  /** Pauses live delivery until this replay is complete. The replay begins with `start`. */
   begin({ id, features }: ClientState, request: ReplayRequest): BegunReplay {
     const { streams } = this.#needs
     const format = features.has('resume') ? 'positioned' : 'plain'
@@ -75,7 +74,6 @@ export class Replays implements LogProjection, SessionListener {
     }
   }
 
-  /** The client does not want these any more. */
   withdraw(client: ClientId, filters: readonly string[]): void {
     for (const replay of this.#waiting.get(client) ?? []) replay.without(filters)
   }
@@ -84,7 +82,6 @@ export class Replays implements LogProjection, SessionListener {
     this.#waiting.delete(id)
   }
 
-  /** End of a turn. */
   flush(): void {
     this.#hasMore = false
     if (this.#waiting.size === 0) return
@@ -108,11 +105,11 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   apply(): void {
-    // What is new follows in the streams.
+    // Streams deliver new entries.
   }
 
   settle(): void {
-    // Each replay notices by itself that the log begins later.
+    // Each replay detects compaction itself.
   }
 
   restart(): void {
@@ -123,7 +120,7 @@ export class Replays implements LogProjection, SessionListener {
     // As above.
   }
 
-  /** Clients get what is past in the order of the answers. */
+  /** Replays run in the order of their SUBSCRIBED replies. */
   #start(client: ClientId, replay: Replay): void {
     const waiting = this.#waiting.get(client)
     if (waiting?.includes(replay) !== true) return
@@ -140,7 +137,7 @@ export class Replays implements LogProjection, SessionListener {
 
   #advance(client: ClientId, replays: Replay[], room: { bytes: number }): void {
     const { streams } = this.#needs
-    // Whoever comes next is served first in the next turn.
+    // Round robin across turns.
     this.#waiting.delete(client)
     while (replays.length > 0) {
       if (!replays[0]!.isStarted || !replays[0]!.advance(room, streams.position(client) ?? 0)) {

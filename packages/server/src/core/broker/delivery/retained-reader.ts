@@ -1,4 +1,4 @@
-/** Goes through the retained activities that filters match, in the order of the log, while others come and go. */
+/** Iterates over the retained messages that match some filters, in log order. Tolerates concurrent changes. */
 import { filterMatches, isExactFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import type { Retained } from '../subscriptions/retained.js'
 
@@ -7,7 +7,7 @@ type Table = Pick<Retained, 'of' | 'orders' | 'rows'>
 export class RetainedReader {
   readonly #table: Table
   #filters: readonly string[]
-  /** Without wildcards these are all that there can be. */
+  /** Set if no filter has a wildcard. */
   #topics: readonly string[] | undefined
   #rows: Iterator<RetainedRow>
   #orders: number
@@ -21,14 +21,14 @@ export class RetainedReader {
     this.#orders = table.orders
   }
 
-  /** From here on only what these match: what has come does not come again. */
+  /** Replaces the filters without repeating rows. */
   narrowTo(filters: readonly string[]): void {
     this.#filters = filters
     this.#topics = topicsOf(filters)
     this.#rows = this.#begin()
   }
 
-  /** Up to `end`. `'other'`: this one is not asked for, and there may be more. Undefined: there are no more. */
+  /** The next row up to `end`. `'other'`: a row was skipped, call again. Undefined: done. */
   next(end: LogIndex): RetainedRow | 'other' | undefined {
     if (this.#orders !== this.#table.orders) {
       this.#rows = this.#begin()
@@ -36,7 +36,7 @@ export class RetainedReader {
     }
     const { value, done } = this.#rows.next() as IteratorResult<RetainedRow, undefined>
     if (done === true || value.index > end) return undefined
-    // The order was made anew, or it has been replaced since it was looked up.
+    // Already returned before the table was reordered, or replaced since the lookup.
     if (value.index <= this.#last || this.#table.of(value.topic) !== value) return 'other'
     if (this.#topics === undefined && !this.#filters.some((filter) => filterMatches(filter, value.topic)))
       return 'other'

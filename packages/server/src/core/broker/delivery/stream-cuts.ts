@@ -1,7 +1,4 @@
-/**
- * The log was cut under streams that had read further: their clients must not get twice what they had, and must know
- * where they are now.
- */
+/** Rewinds streams after a log truncation: clients must learn their new position and get no duplicates. */
 import { noPublisher, type Epoch, type LogIndex, type LogRun } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
@@ -49,7 +46,7 @@ export class StreamCuts implements LogProjection {
     for (const stream of streams.all) {
       if (stream.format === 'positioned' && stream.cursor > common && epoch !== undefined)
         this.#tellCut(stream, epoch, common)
-      // What was dropped here, after they had it, may come again in other places of the new log.
+      // Delivered entries that were compacted here may reappear at other indexes of the new log.
       if (stream.format === 'plain' && stream.cursor > common && stream.cursor >= log.base)
         remember(stream, droppedBefore)
       stream.furthest = Math.max(stream.furthest, stream.cursor)
@@ -61,7 +58,7 @@ export class StreamCuts implements LogProjection {
     }
   }
 
-  /** Clients were told of logins or logouts that did not happen, or happened later. */
+  /** Presence changes that clients have seen were truncated. */
   presenceWasCut(): void {
     for (const stream of this.#needs.streams.all) stream.isListDue = stream.presenceAfter !== undefined
   }
@@ -71,7 +68,7 @@ export class StreamCuts implements LogProjection {
   }
 
   settle(): void {
-    // Only places are kept.
+    // Streams hold only log indexes.
   }
 
   endRestart(): void {
@@ -83,7 +80,7 @@ export class StreamCuts implements LogProjection {
   }
 }
 
-/** What it had of these entries, oldest first, that stood after `end`. */
+/** Records the delivered entries among those truncated after `end`, which `cut` lists oldest first. */
 function rememberCut(stream: Stream, end: LogIndex, cut: readonly LogRun[]): void {
   const had = new Map(stream.had)
   let left = stream.cursor - end

@@ -1,7 +1,4 @@
-/**
- * Reads the log for a stream: from its cursor on, as much as a turn may bring, whatever the filters of its clients are.
- * `Parcel` divides what is found.
- */
+/** Reads one turn's batch of the log for a stream. `Parcel` divides it among the subscribers. */
 import type { ClientId, LogIndex, LogRun, Platform } from '@jwp/protocol'
 import { maxBatchBytes } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
@@ -27,20 +24,19 @@ export interface StreamReaderNeeds {
   readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
   readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
   readonly platform: Pick<Platform, 'encodeUtf8' | 'decodeUtf8'>
-  /** These clients have got all up to this place, where a rule changes. */
+  /** These clients have reached an ACL change at this index. */
   readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
 }
 
 /**
- * What it counts to pass over a run that nobody here takes, in bytes: a client that is far behind must not take a whole
- * turn for looking through the log.
+ * Cost in bytes of skipping a run without subscribers, so that a lagging client cannot use a whole turn for scanning.
  */
 const passedRunBytes = 64
 
 export class StreamReader {
   readonly #needs: StreamReaderNeeds
 
-  /** Of the stream that is read, at its cursor; undefined: its clients take what they choose. */
+  /** The backlog section at the cursor; undefined: the current filters apply. */
   #section: OwedSection | undefined
 
   constructor(needs: StreamReaderNeeds) {
@@ -76,7 +72,7 @@ export class StreamReader {
         bytes += this.#addActivities(parcel, stream, run, maxBatchBytes - bytes, room)
       else if (run.kind === 'skip') {
         stream.cursor++
-        // It tells of a gap, which belongs between what comes before and after.
+        // Flush first, to keep GAP in order with the messages.
         writer.write(stream, parcel)
         parcel = new Parcel()
         gaps.tellSkipped(stream)
@@ -110,7 +106,7 @@ export class StreamReader {
     this.#section = owedSectionAfter(owed, cursor, this.#needs.topicReaders.filtersOf(only!))
   }
 
-  /** Lines of the next activities, up to so many and so many bytes, at least one. @returns how many bytes they are */
+  /** Adds at least one message, and at most `room` messages or `maxBytes`. @returns their size in bytes */
   #addActivities(parcel: Parcel, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
     const takers = this.#takersOf(run, stream)
     if (takers !== 'all' && takers.length === 0) return this.#passOver(stream, run)
@@ -130,7 +126,7 @@ export class StreamReader {
     return part.byteLength
   }
 
-  /** The clients that get these activities: others may be among them, but none of this stream is missing. */
+  /** The recipients of this run. The sets may include clients of other streams. */
   #takersOf(run: LogRun, stream: Stream): 'all' | readonly Readers[] {
     const { cursor, clients } = stream
     return this.#needs.readingRights.among(this.#askersOf(run, stream), run.topic, cursor + 1, clients)
@@ -146,7 +142,7 @@ export class StreamReader {
     return readers.some((each) => each.has(only!)) ? 'all' : []
   }
 
-  /** Nobody here takes it. @returns what it counts, in bytes */
+  /** @returns the cost in bytes */
   #passOver(stream: Stream, run: LogRun): number {
     stream.cursor += run.count
     this.#needs.words.owePlace(stream)

@@ -1,4 +1,4 @@
-/** What a stream has for its clients, as effects: one buffer for all that get the same. */
+/** Turns a stream's events into `deliver` effects. */
 import type { ClientId, Platform, ServerCommand } from '@jwp/protocol'
 import type { ClientWindows } from '../subscriptions/client-windows.js'
 import type { Outbox } from '../../outbox.js'
@@ -14,7 +14,7 @@ export interface StreamWriterNeeds {
 
 export class StreamWriter {
   readonly #needs: StreamWriterNeeds
-  /** Messages written to clients since the start: one counts as often as there are clients that get it. */
+  /** Messages delivered since startup, counted once per recipient. */
   activitiesWritten = 0
 
   constructor(needs: StreamWriterNeeds) {
@@ -29,7 +29,6 @@ export class StreamWriter {
     }
   }
 
-  /** The same for all clients of a stream. */
   writeCommand({ clients }: { readonly clients: ReadonlySet<ClientId> }, command: ServerCommand): void {
     this.#needs.outbox.deliver([...clients], [commandEvent(command, this.#needs.platform)])
   }

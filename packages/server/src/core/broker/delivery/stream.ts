@@ -1,35 +1,34 @@
-/** One way through the log: clients that stand at the same place of it and get the same kind of lines. */
+/** A cursor into the log, shared by clients with the same position and format. */
 import type { ClientId, LogIndex, PublisherId } from '@jwp/protocol'
 import { DeliveryTimes } from './delivery-times.js'
 import type { Owed } from './owed-section.js'
 
-/** Plain clients get finished lines; those with `resume` get each line with its log position. */
+/** `positioned`: each message carries its log position (feature `resume`). */
 export type StreamFormat = 'plain' | 'positioned'
 
-/** Clients without the feature `topics` take broadcasts; others also their topics, or these alone. */
+/** Clients without the feature `topics` get only broadcasts. */
 export type Taken = 'broadcasts' | 'topics' | 'both'
 
-/** What a client begins with. */
 export interface Subscription {
   readonly format: StreamFormat
   /** Default: broadcasts. */
   readonly taken?: Taken
   /** PRESENCE is sent for changes after this position; undefined: it is not sent. */
   readonly presenceAfter?: LogIndex | undefined
-  /** Delivery begins after this place… */
+  /** Delivery begins after this log index. */
   readonly after: LogIndex
-  /** …and leaves these out: from after the one index to the other. */
+  /** Ranges (from, to] that are not delivered. */
   readonly skippedRanges?: readonly (readonly [from: LogIndex, to: LogIndex])[]
-  /** Of a device with durable filters, instead of skipped ranges: what it gets of the log before its login. */
+  /** The backlog of a device with durable subscriptions; replaces `skippedRanges`. */
   readonly owed?: Owed | undefined
 }
 
 export interface Stream {
   readonly format: StreamFormat
   readonly taken: Taken
-  /** These clients have windows. They share no stream with others, which so cost no counting. */
+  /** The clients use flow control. They have separate streams, so that others need no counting. */
   readonly isWindowed: boolean
-  /** Something was passed over, so these clients are told by then where they are; undefined: they know. */
+  /** When to send AT because entries were filtered out; undefined: not due. */
   tellPlaceMs: number | undefined
   /**
    * PRESENCE is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
@@ -39,24 +38,23 @@ export interface Stream {
   isListDue: boolean
   /** Everything up to here was delivered. */
   cursor: LogIndex
-  /** Where the cursor was before the last write: if the socket was full, that is still in it. */
+  /** The cursor before the last write, which may still be buffered if the socket is full. */
   before: LogIndex
-  /** The furthest that the cursor has been: the log may have been cut since. */
+  /** The highest cursor before any truncation. */
   furthest: LogIndex
-  /** Ranges that are not delivered: from after the one index to the other, rising. */
+  /** Ascending ranges (from, to] that are not delivered. */
   skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
-  /** Until the cursor is there, its only client is a device that gets this; undefined: it takes what it chooses. */
+  /** The pending backlog of the stream's only client. */
   owed: Owed | undefined
   /**
-   * Delivered before the log was cut under these clients, by publisher's highest n: skipped when it comes again
-   * elsewhere in the log. Clients with `resume` do this themselves.
+   * Each publisher's highest sequence number delivered before a truncation, for deduplication. Clients with `resume`
+   * deduplicate themselves.
    */
   had: ReadonlyMap<PublisherId, number> | undefined
   readonly clients: Set<ClientId>
   blocked: boolean
-  /** Its only client gets something else first. */
+  /** Paused while its only client gets a replay. */
   isHeld: boolean
-  /** When what was written. */
   readonly times: DeliveryTimes
 }
 

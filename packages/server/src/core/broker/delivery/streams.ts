@@ -1,9 +1,6 @@
 /**
- * Which client reads the log in which stream, and how far it has come.
- *
- * All clients that are up to date share a stream. A client that is not (just resumed, or its socket is full) has a
- * stream of its own, reads the log from its own position at its own pace, and joins the shared one when it has caught
- * up. A client whose window is full is treated like one whose socket is.
+ * Assigns clients to streams. Up-to-date clients share one. A client that has just resumed, or whose socket or window
+ * is full, gets its own, and rejoins the shared stream when it has caught up.
  */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
@@ -30,7 +27,7 @@ export class Streams implements SessionListener {
     this.#timesBefore = new TimesBefore(needs.time)
   }
 
-  /** It changes when clients join, leave or part: to do so while walking it, copy it. */
+  /** Copy before iterating if clients may join, leave or be split off meanwhile. */
   get all(): readonly Stream[] {
     return this.#all
   }
@@ -60,7 +57,7 @@ export class Streams implements SessionListener {
     if (stream.clients.size === 0) this.#all = this.#all.filter((other) => other !== stream)
   }
 
-  /** Its socket is full: from here on it reads at its own pace. */
+  /** The socket is full: the client continues in its own stream. */
   blocked(client: ClientId): void {
     const stream = this.#byClient.get(client)
     if (stream !== undefined && !stream.blocked) this.#part(client, stream).blocked = true
@@ -69,39 +66,35 @@ export class Streams implements SessionListener {
   drained(client: ClientId): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
-    // What waited has only now left us.
+    // The buffered data counts as written now.
     stream.times.cutTo(stream.before)
     stream.times.wrote(stream.cursor, this.#needs.time.nowMs)
     stream.blocked = false
     stream.before = stream.cursor
   }
 
-  /** Its socket is full: what is only an answer can wait, or need not be given. */
+  /** The socket is full: optional replies can be delayed or dropped. */
   isBlocked(client: ClientId): boolean {
     return this.#byClient.get(client)?.blocked === true
   }
 
-  /** How far this client was served. */
   position(client: ClientId): LogIndex | undefined {
     return this.#byClient.get(client)?.cursor
   }
 
-  /** The highest place that this client was ever served, in a log that may have been cut since. */
+  /** The highest index ever sent to this client, even if the log was truncated since. */
   furthest(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     return stream === undefined ? 0 : Math.max(stream.furthest, stream.cursor)
   }
 
-  /** As `position`, without what is known to wait in its socket. 0: it has no stream. */
+  /** Like `position`, excluding data known to be buffered. 0: no stream. */
   writtenUpTo(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     return stream === undefined ? 0 : stream.blocked ? stream.before : stream.cursor
   }
 
-  /**
-   * Of `writtenUpTo` what was written long enough ago for a reading client to have read it: a client that is reset
-   * after that has not read for that long.
-   */
+  /** The part of `writtenUpTo` that is old enough for a responsive client to have read it. */
   settledUpTo(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return 0
@@ -109,7 +102,7 @@ export class Streams implements SessionListener {
     return Math.min(settled, this.writtenUpTo(client))
   }
 
-  /** It brings nothing until `release`. */
+  /** Pauses delivery until `release`. */
   hold(client: ClientId): void {
     const stream = this.#byClient.get(client)
     if (stream !== undefined) this.#part(client, stream).isHeld = true
@@ -120,24 +113,22 @@ export class Streams implements SessionListener {
     if (stream !== undefined) stream.isHeld = false
   }
 
-  /** Nothing can be written to it now. */
   isStuck(stream: Stream): boolean {
     return stream.isHeld || this.#isFull(stream)
   }
 
-  /** A socket, or the window of its only client. */
   #isFull(stream: Stream): boolean {
     return stream.blocked || (stream.isWindowed && this.roomIn(stream) === 0)
   }
 
-  /** How many activities it takes. Clients that share a stream have room for all that is applied. */
+  /** Free window slots. Clients that share a stream have room for all applied entries. */
   roomIn({ isWindowed, clients }: Stream): number {
     if (!isWindowed || clients.size !== 1) return Infinity
     const [only] = clients
     return this.#needs.clientWindows.roomOf(only!)
   }
 
-  /** Who may not have room for all up to here reads alone, up to where the window is full. */
+  /** Splits off the clients whose windows may be too small for all entries up to `applied`. */
   partThoseWithLittleRoom(applied: LogIndex): void {
     for (const stream of [...this.#all]) {
       if (!stream.isWindowed || stream.cursor >= applied) continue
@@ -148,7 +139,7 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** Those that stand at the same place become one. */
+  /** Merges equivalent streams with the same cursor. */
   unite(): void {
     if (this.#all.length < 2) return
     const shared = new Map<string, Stream>()
@@ -168,7 +159,7 @@ export class Streams implements SessionListener {
     })
   }
 
-  /** When what was written in a log that ends here now. */
+  /** Discards write times beyond a truncation. */
   cutTimesTo(end: LogIndex): void {
     this.#timesBefore.cutTo(end)
     for (const { times } of this.#all) times.cutTo(end)
@@ -188,7 +179,7 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** It gets a stream of its own. */
+  /** Moves the client to its own stream. */
   #part(client: ClientId, stream: Stream): Stream {
     const times = this.#timesBefore.of(client, stream).copy()
     this.leave(client)

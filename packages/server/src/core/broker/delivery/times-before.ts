@@ -1,7 +1,4 @@
-/**
- * When what was written to a client that has come to a shared stream lately: it had a stream of its own before, with
- * times of its own.
- */
+/** The write times of clients that recently moved from their own stream to a shared one. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { TurnTime } from '../../turn-time.js'
 import { DeliveryTimes } from './delivery-times.js'
@@ -9,23 +6,22 @@ import type { Stream } from './stream.js'
 
 export class TimesBefore {
   readonly #time: TurnTime
-  /** Until when they had another stream, and its times. */
   readonly #byClient = new Map<ClientId, { readonly untilMs: number; readonly times: DeliveryTimes }>()
 
   constructor(time: TurnTime) {
     this.#time = time
   }
 
-  /** Of all that was written to this client, in whichever stream. */
+  /** The client's write times across both streams. */
   of(client: ClientId, { times }: Stream): DeliveryTimes {
     const before = this.#byClient.get(client)
     return before === undefined ? times : before.times.followedBy(times, before.untilMs)
   }
 
-  /** It leaves this stream for a shared one. */
+  /** Call when the client leaves this stream for a shared one. */
   keep(client: ClientId, stream: Stream): void {
     const times = this.of(client, stream).copy()
-    // In the order in which they can be forgotten.
+    // Keep the map in expiry order.
     this.#byClient.delete(client)
     this.#byClient.set(client, { untilMs: this.#time.nowMs, times })
   }
@@ -34,7 +30,7 @@ export class TimesBefore {
     this.#byClient.delete(client)
   }
 
-  /** What was written so long ago that it counts as delivered. */
+  /** Drops records old enough to count as delivered. */
   forgetSettled(): void {
     if (this.#byClient.size === 0) return
     for (const [client, { untilMs }] of this.#byClient) {

@@ -1,24 +1,21 @@
 /**
- * Which clients take which topics. Filters form a tree by their levels, so finding those that match a topic costs by the
- * topic's length, not by the number of clients; and what was found is kept until a filter comes or goes that concerns it.
+ * The subscription index: a trie of filter levels, so a lookup depends on the topic's length, not on the number of
+ * clients. Results are cached until a matching filter is added or removed.
  */
 import { isExactFilter, isReservedTopic, type ClientId } from '@jwp/protocol'
 
-/** The clients of one filter. The same object as long as it has any. */
+/** The subscribers of one filter. The object keeps its identity while it is not empty. */
 export type Readers = ReadonlySet<ClientId>
 
 interface Level {
-  /**
-   * Levels between the name under which it stands and what it holds, where nothing branches off: a search costs by the
-   * number of filters that may match, and not by their levels as well. `#` is never among them.
-   */
+  /** Path compression: the levels without a branch between this node's key and its content. Never contains `#`. */
   between: readonly string[]
   readonly next: Map<string, Level>
   /** Of the filter that ends here. */
   readers: Set<ClientId> | undefined
 }
 
-/** Topics whose readers are remembered. Raise: more memory, fewer searches where there are more topics than this. */
+/** Size of the lookup cache, in topics. */
 const maxRemembered = 65_536
 
 const nobody: readonly Readers[] = []
@@ -28,7 +25,7 @@ export class TopicReaders {
   readonly #filters = new Map<ClientId, Set<string>>()
   readonly #found = new Map<string, readonly Readers[]>()
 
-  /** The readers of each filter that matches. A client may be among them several times. */
+  /** The subscribers of each matching filter. A client may be in several sets. */
   of(topic: string): readonly Readers[] {
     if (this.#filters.size === 0) return nobody
     let found = this.#found.get(topic)
@@ -61,7 +58,6 @@ export class TopicReaders {
     if (own.size === 0) this.#filters.delete(client)
   }
 
-  /** All of its filters. */
   forget(client: ClientId): void {
     this.remove(client, this.filtersOf(client))
   }
@@ -75,14 +71,14 @@ export class TopicReaders {
     return (at.readers = new Set())
   }
 
-  /** This filter has come, or gone. */
+  /** Invalidates the cache for a filter that was added or removed. */
   #changed(filter: string): void {
     if (isExactFilter(filter)) this.#found.delete(filter)
     else this.#found.clear()
   }
 }
 
-/** Where a filter goes on from its level `k`: what is missing is made, and what goes on differently branches off. */
+/** Descends from the filter's level `k`, creating or splitting nodes as needed. */
 function levelBelow({ next }: Level, levels: readonly string[], k: number): Level {
   const name = levels[k]!
   const rest = levels.slice(k + 1, levels.at(-1) === '#' ? -1 : undefined)
@@ -111,7 +107,7 @@ function readersIn(root: Level, levels: readonly string[], isReserved: boolean):
   for (let top = open.pop(); top !== undefined; top = open.pop()) {
     const [{ next, readers }, k] = top
     const takesWildcards = k > 0 || !isReserved
-    // It stands for the level before it as well.
+    // `#` also matches the parent level.
     const rest = takesWildcards ? next.get('#') : undefined
     if (rest?.readers !== undefined) found.push(rest.readers)
     if (k === levels.length) {
@@ -132,7 +128,7 @@ function matchesFrom(between: readonly string[], levels: readonly string[], from
   return true
 }
 
-/** What is empty then goes as well. @returns whether the filter has no readers any more */
+/** Prunes empty nodes. @returns whether the filter has no subscribers left */
 function removeFrom(level: Level, levels: readonly string[], k: number, client: ClientId): boolean {
   if (k === levels.length) {
     level.readers!.delete(client)

@@ -1,7 +1,6 @@
 /**
- * Clients that know more of the log than we do. Served at once, from the end of what we have, they would be handed what
- * lies between as if it were new: perhaps messages from before their time, late and out of order. So they wait until we
- * have caught up with them, or know that their history parts from ours.
+ * Delays clients that are ahead of this server's log until it has caught up or the histories are known to diverge.
+ * Otherwise they could get old messages as new ones, out of order.
  */
 import { commonPrefix, lineageEnd, type Lineage } from '@jwp/protocol'
 import type { ClientState } from './client-state.js'
@@ -26,9 +25,9 @@ export interface CatchingUpNeeds {
 
 interface Waiting {
   readonly decision: Decision
-  /** What the client has seen; undefined: it begins here. */
+  /** The client's lineage; undefined: a new session. */
   readonly lineage: Lineage | undefined
-  /** The longest wait for a history: it may be one that no server has any more. */
+  /** Timeout, since no server may have that history any more. */
   readonly untilMs: number
   readonly go: () => void
 }
@@ -46,8 +45,8 @@ export class CatchingUp {
   }
 
   /**
-   * Continues at once, or when this server knows as much.
-   * @param decide begins the decision that the client then waits for
+   * Continues as soon as this server has caught up.
+   * @param decide starts the pending request that the client waits for
    */
   wait(client: ClientState, lineage: Lineage | undefined, decide: () => Decision, go: () => void): void {
     if (this.#knowsAsMuch(lineage)) return go()
@@ -82,11 +81,11 @@ export class CatchingUp {
   #knowsAsMuch(lineage: Lineage | undefined): boolean {
     const { log, commit, role, loads } = this.#needs
     const { applied } = commit
-    // A client that has just begun has received nothing of the log yet, and would call all of it new.
+    // A new client has no position, and would treat the whole log as new.
     if (lineage === undefined) return loads.hasCaughtUp()
     if (lineageEnd(lineage) <= applied || commonPrefix(lineage, log.lineageUpTo(applied)) < applied)
       return true
-    // What a root does not have, no server will send to it.
+    // A root has no upstream to catch up from.
     return role.isRoot && applied === log.last
   }
 }

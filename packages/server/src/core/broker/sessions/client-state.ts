@@ -15,49 +15,46 @@ export interface Member {
   readonly username: string
   /** As the client gave it, to compare with what ACTIVITY_MESSAGE repeats; undefined for anonymous. */
   readonly secret: string | undefined
-  /** Of the account at login: another one under this name means that we lost the name in a merge. */
+  /** The account's verifier at login. A different one means that the name was lost in a merge. */
   readonly verifier: string | undefined
   /** Which account of this name it is (`accountOf`); absent for anonymous. */
   readonly account?: string | undefined
-  /** Of this user; absent: it has not named one. */
+  /** The user's device, if named. */
   readonly device?: string
-  /** What came with the login, beside the rules of the network. */
+  /** ACLs from the login, in addition to the cluster's. */
   readonly rules?: readonly SessionRule[]
-  /** The login ends then; absent: it does not end by itself. */
+  /** When the login expires; absent: never. */
   readonly untilMs?: number
   /** Its credentials expire this long before `untilMs`. */
   readonly graceMs?: number
 }
 
-/** An activity as it goes into the log. */
+/** A message ready for the log. */
 export interface FinishedMessage {
   readonly line: Uint8Array
-  /** Undefined: it is for everybody. */
+  /** Undefined: a broadcast. */
   readonly topic: string | undefined
-  /** What it does to what is kept of its topic. */
+  /** The effect on the topic's retained message. */
   readonly retain: RetainMark | undefined
 }
 
 /** The numbered session of a client with `ack` or `resume`. */
 export interface NumberedSession {
   readonly token: SessionToken
-  /** Its public half. */
+  /** The public session id. */
   readonly id: SessionId
   /** Whether the client names its holder: then the numbers belong to that holder. */
   readonly publisher: PublisherId
   readonly ackLevel: AckLevel
   /** The mark of the holder that the client names; else of this connection alone. */
   readonly mark: string
-  /** When it was resumed here; 0: it has begun here. */
+  /** The stamp of its resumption here; 0: it started here. */
   readonly stamp: number
-  /**
-   * Where the log says so; 0: nowhere, which is enough while no other holder says anything; undefined: that is on its
-   * way.
-   */
+  /** The log index that records this; 0: none, which suffices without a competing holder; undefined: pending. */
   toldAt: LogIndex | undefined
-  /** Highest id such that it and all below came in. */
+  /** Highest id received without a gap. */
   receivedUpTo: number
-  /** Finished lines of ids beyond the gap: no other piece needs to know of them before it is filled. */
+  /** Out-of-order messages, buffered until the gap is filled. */
   readonly early: Map<number, FinishedMessage>
   earlyBytes: number
 }
@@ -78,24 +75,22 @@ export interface ClientState {
   readonly capabilities: Capabilities
   /** The address that limits count it by; undefined: it is not counted. */
   readonly addressGroup: string | undefined
-  /** Many users are behind that address: its failures count for each name alone. */
+  /** The address is shared: failures are counted per username. */
   readonly isTrusted?: boolean
-  /** It is on another machine, and has reached us by this address of ours; undefined: it is on this one. */
+  /** The local address that a remote client connected to; undefined: a loopback client. */
   readonly reachedAt: string | undefined
-  /** When it said something last, or we began to read it again. */
+  /** Time of the last input, or of resuming reads. */
   heardMs: number
-  /** It was asked since whether it is there. */
+  /** A PING has been sent since. */
   isAsked: boolean
-  /** When it connected. */
   readonly openedMs: number
-  /** Logged in as. */
   member: Member | undefined
   /** Registered on this connection, not logged in yet. */
   registered: Member | undefined
-  /** The same member with the secret that it has asked for (PASSWD), until that counts. */
+  /** The member with its requested password (PASSWD), until the change commits. */
   renewed?: Member | undefined
   features: ReadonlySet<Feature>
   session: NumberedSession | undefined
-  /** It has said that it will send no more. */
+  /** The client has half-closed the connection. */
   hasEnded: boolean
 }

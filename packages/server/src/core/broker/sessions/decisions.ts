@@ -1,18 +1,17 @@
 /**
- * Logins and registrations that are being decided. Until one is, the client's further lines wait; each has a deadline,
- * by which the client hears that the network has not decided.
+ * Pending logins and registrations. A client's further commands are queued until the request completes or times out.
  */
 import type { TurnTime } from '../../turn-time.js'
 import type { ClientState } from './client-state.js'
 import type { ReadFlow } from './read-flow.js'
 import type { SessionListener } from './session-listener.js'
 
-/** Lines that may wait for a decision. What is in the socket when we stop reading it fits well. */
+/** Queue limit; large enough for the input in flight when reading pauses. */
 const maxWaitingLines = 4_096
 
 export interface Decision {
   readonly deadlineMs: number
-  /** What to say when the network has not decided in time. */
+  /** Sends the timeout error. */
   onDeadline(): void
 }
 
@@ -30,7 +29,6 @@ export class Decisions implements SessionListener {
     this.#needs = needs
   }
 
-  /** What is being decided for this client; undefined: nothing. */
   of(client: ClientState): Decision | undefined {
     return this.#open.get(client)
   }
@@ -39,25 +37,24 @@ export class Decisions implements SessionListener {
     return this.#waitingLines.has(client)
   }
 
-  /** How many from there wait for a decision. */
+  /** Pending requests from this address. */
   countFrom(addressGroup: string): number {
     let count = 0
     for (const client of this.#open.keys()) if (client.addressGroup === addressGroup) count++
     return count
   }
 
-  /** A login or registration begins: later lines wait. */
   begin(client: ClientState, decision: Decision): void {
     this.#open.set(client, decision)
     this.#needs.readFlow.pause(client, 'deciding')
   }
 
-  /** It has ended well. Call `nextLines` when the answer is out. */
+  /** The request has succeeded. Call `nextLines` after sending the reply. */
   end(client: ClientState): void {
     this.#open.delete(client)
   }
 
-  /** @returns false: too many wait already */
+  /** @returns false if the queue is full */
   keepLine(client: ClientState, run: () => void): boolean {
     const lines = this.#waitingLines.get(client) ?? []
     if (lines.length >= maxWaitingLines) return false
@@ -66,7 +63,7 @@ export class Decisions implements SessionListener {
     return true
   }
 
-  /** The answer is out: what came in meanwhile is handled, and the client is read again. */
+  /** Runs the queued commands and resumes reading. */
   nextLines(client: ClientState): void {
     const { readFlow } = this.#needs
     for (;;) {
@@ -93,7 +90,7 @@ export class Decisions implements SessionListener {
 
   nextDeadlineMs(): number | undefined {
     if (this.#open.size === 0) return undefined
-    // All have the same time, so the first to ask is the first to hear.
+    // All share one timeout, so the oldest expires first.
     for (const { deadlineMs } of this.#open.values()) return deadlineMs
     return undefined
   }

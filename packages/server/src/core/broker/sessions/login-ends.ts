@@ -1,6 +1,6 @@
 /**
- * Logins that hold for a while only, such as those by tokens. A client that renews it before that goes on. Others
- * are told and closed; their sessions stay, so whoever comes with a new token misses nothing.
+ * Expires time-limited logins, such as those by token, unless they are renewed. The connection is closed but the
+ * session stays, so a client that returns with a new token misses nothing.
  */
 import type { Outbox } from '../../outbox.js'
 import type { TurnTime } from '../../turn-time.js'
@@ -17,14 +17,13 @@ export interface LoginEndsNeeds {
 export class LoginEnds implements SessionListener {
   readonly #needs: LoginEndsNeeds
   readonly #ends = new Map<ClientState, number>()
-  /** None ends before that. */
+  /** Lower bound of the next expiry. */
   #nextMs = Infinity
 
   constructor(needs: LoginEndsNeeds) {
     this.#needs = needs
   }
 
-  /** It has logged in. */
   begin(client: ClientState): void {
     const { untilMs } = client.member ?? {}
     if (untilMs === undefined) return void this.#ends.delete(client)
@@ -32,7 +31,7 @@ export class LoginEnds implements SessionListener {
     this.#nextMs = Math.min(this.#nextMs, untilMs)
   }
 
-  /** What a client that can renew its login is told. */
+  /** The expiry field for clients that can renew. */
   expiryOf({ member, features }: ClientState): { readonly expiresInMs?: number } {
     const { untilMs, graceMs = 0 } = member ?? {}
     if (untilMs === undefined || !features.has('renewal')) return {}

@@ -1,7 +1,6 @@
 /**
- * Which clients are read. A client is paused while its login or registration is being decided, and while it publishes
- * faster than the network takes, changes its durable subscriptions faster than the log does, or asks for answers and does
- * not read them; it is read again when none of it is so.
+ * Read backpressure. A client is paused during a pending login or registration, while it publishes or changes durable
+ * subscriptions too fast, or while it does not read its replies. It resumes when no reason remains.
  */
 import type { Outbox } from '../../outbox.js'
 import type { ClientState } from './client-state.js'
@@ -11,7 +10,7 @@ export type PauseReason = 'deciding' | 'too-fast' | 'subscribing' | 'not-reading
 
 export interface ReadFlowNeeds {
   readonly outbox: Pick<Outbox, 'push'>
-  /** We begin to read it again: what it said meanwhile is still to come. */
+  /** Reading resumes; buffered input is still to come. */
   readonly onResumed: (client: ClientState) => void
 }
 
@@ -33,7 +32,6 @@ export class ReadFlow implements SessionListener {
     return deciding.has(client) || tooFast.has(client) || subscribing.has(client) || notReading.has(client)
   }
 
-  /** How many clients are paused for this reason. */
   countOf(reason: PauseReason): number {
     return this.#paused[reason].size
   }

@@ -1,7 +1,4 @@
-/**
- * The servers that a client with the feature `servers` may go to when this server dies, nearest first. Sent on
- * change.
- */
+/** The failover list for clients with the feature `servers`, nearest first. Sent on change. */
 import type { Address, ClientId, Endpoint } from '@jwp/protocol'
 import { endpointOf, sameEndpoint } from '@jwp/protocol'
 import type { ClientState } from './client-state.js'
@@ -27,18 +24,17 @@ export interface ServerListNeeds {
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
-/** Servers in the list of a client, at most. */
 const maxServers = 16
 
 export class ServerList implements SessionListener {
   readonly #needs: ServerListNeeds
   #told = ''
-  /** What the list was made of at the last look. Addresses are replaced, never changed. */
+  /** The inputs of the last check. Addresses are immutable, so identity comparison suffices. */
   #seen: readonly Address[] = []
   #nextMs = 0
-  /** It is a moment too soon for a look. */
+  /** A check was postponed by the rate limit. */
   #waits = false
-  /** Their sockets are full: only the last list counts, and it can wait until they read. */
+  /** Clients with full sockets: they get only the latest list, once drained. */
   readonly #due = new Set<ClientId>()
 
   constructor(needs: ServerListNeeds) {
@@ -73,7 +69,6 @@ export class ServerList implements SessionListener {
     return this.addresses().map((address) => endpointOf(seenByClient(client, address)))
   }
 
-  /** End of a turn. */
   advance(): void {
     const { time, options, sessions } = this.#needs
     this.#waits = time.nowMs < this.#nextMs
@@ -93,7 +88,6 @@ export class ServerList implements SessionListener {
     return this.#waits ? this.#nextMs : undefined
   }
 
-  /** The client reads again. */
   drained(client: ClientId): void {
     const state = this.#due.has(client) ? this.#needs.sessions.get(client) : undefined
     if (state !== undefined) this.#tell(state)

@@ -1,7 +1,6 @@
 /**
- * How far each session has confirmed here: a client that has lost what it knew of the log, but not its session, goes on
- * from there. When the log forgets a session, its cursor goes with it. Of a session that has only read, the log knows
- * nothing: it is forgotten here, after the same lifetime.
+ * Each session's acknowledged log index on this server, from which a client that has lost its position resumes. A
+ * cursor expires with its session. Read-only sessions are not in the log, and expire here after the same lifetime.
  */
 import type { LogIndex, PublisherId } from '@jwp/protocol'
 import type { Sessions } from './sessions.js'
@@ -11,7 +10,7 @@ import type { TurnTime } from '../../turn-time.js'
 
 interface Cursor {
   index: LogIndex
-  /** When it was last seen that somebody may need it; 0: it is from the disk, and no time has gone by here yet. */
+  /** When it was last in use; 0: just loaded from disk. */
   neededMs: number
 }
 
@@ -24,16 +23,16 @@ export interface SessionCursorsNeeds {
 
 export class SessionCursors {
   readonly #needs: SessionCursorsNeeds
-  /** The one that was needed longest ago comes first. */
+  /** In least-recently-used order. */
   readonly #cursors = new Map<PublisherId, Cursor>()
-  /** For the disk. 0: forgotten. */
+  /** Changes to persist. 0: deleted. */
   #changed = new Map<PublisherId, LogIndex>()
 
   constructor(needs: SessionCursorsNeeds) {
     this.#needs = needs
   }
 
-  /** Undefined: it never has. */
+  /** Undefined: nothing acknowledged. */
   of(publisher: PublisherId): LogIndex | undefined {
     return this.#cursors.get(publisher)?.index
   }
@@ -43,13 +42,12 @@ export class SessionCursors {
     this.#cursors.set(publisher, { index, neededMs: 0 })
   }
 
-  /** A session has confirmed what it has handled. */
   confirmed(publisher: PublisherId, index: LogIndex): void {
     if (this.of(publisher) !== index) this.#note(publisher, index)
     this.#needed(publisher, index)
   }
 
-  /** The session is forgotten everywhere. */
+  /** The session has expired cluster-wide. */
   forget(publisher: PublisherId): void {
     if (this.#cursors.delete(publisher)) this.#note(publisher, 0)
   }

@@ -1,13 +1,13 @@
-/** Pieces that have to know that a client's connection is gone. `wiring.ts` names them in one ordered list. */
+/** Components that are notified, in a fixed order, when a client disconnects. */
 import type { ClientState } from './client-state.js'
 
 /** How a client leaves this server. */
 export interface Departure {
-  /** Its connection did not end in order: what was written last may never have been read. */
+  /** The connection was reset: the last writes may be unread. */
   readonly isReset?: boolean
   /** It was sent to another server, or is there already. */
   readonly isMoving?: boolean
-  /** The server ends the connection. `client-closed` tells later how it ended, and so whether what was written last was read. */
+  /** The server is closing the connection. `client-closed` reports later whether it closed cleanly. */
   readonly isEnding?: boolean
 }
 

@@ -18,7 +18,7 @@ export class Sessions implements LogProjection {
   readonly #clients = new Map<ClientId, ClientState>()
   readonly #byPublisher = new Map<PublisherId, ClientState>()
   readonly #bySession = new Map<SessionId, ClientState>()
-  /** Highest n of each publisher in the applied log: what WELCOME's `expect` and repeated ids are judged by. */
+  /** Each publisher's highest applied sequence number, for `expect` and deduplication. */
   readonly #appliedNumbers: PublisherNumbers
 
   constructor(needs: SessionsNeeds) {
@@ -64,7 +64,7 @@ export class Sessions implements LogProjection {
     return this.#bySession.get(session)
   }
 
-  /** Those that are held here. */
+  /** The sessions connected to this server. */
   *numbered(): Generator<NumberedSession> {
     for (const { session } of this.#bySession.values()) if (session !== undefined) yield session
   }
@@ -107,7 +107,7 @@ export class Sessions implements LogProjection {
   }
 
   endRestart(): void {
-    // Clients keep their sessions; what they have sent is judged by the new numbers.
+    // Clients keep their sessions; their messages are checked against the new sequence numbers.
   }
 
   /** Closes a connection from our side. */

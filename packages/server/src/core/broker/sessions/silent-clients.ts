@@ -1,7 +1,7 @@
 /**
- * Gives up clients whose line is cut: they say nothing, and the kernel reports nothing for many minutes. A client
- * with features gets a PING after half of the limit, and any line of it is an answer. A client that this server does
- * not read is not given up, nor is any client right after this process stood still.
+ * Heartbeat timeout for dead connections, which the kernel takes minutes to report. A client with features gets a PING
+ * after half the timeout, and any input counts as a reply. Paused clients are exempt, as are all clients right after
+ * this process has stalled.
  */
 import type { ClientState } from './client-state.js'
 import type { TurnTime } from '../../turn-time.js'
@@ -31,7 +31,6 @@ export class SilentClients {
     this.#needs = needs
   }
 
-  /** A client has come. */
   opened(): void {
     const { sessions, time } = this.#needs
     if (sessions.count === 1) this.#nextLookMs = time.nowMs + this.#everyMs
@@ -47,7 +46,7 @@ export class SilentClients {
     const { time } = this.#needs
     if (dueMs === undefined || time.nowMs < dueMs) return
     this.#nextLookMs = time.nowMs + this.#everyMs
-    // What they said may lie unread in their sockets.
+    // Their input may be unread in the sockets.
     const wasLate = time.nowMs - dueMs > this.#everyMs / 2
     for (const client of [...this.#needs.sessions.all()]) {
       if (client.features.size === 0) continue
@@ -70,7 +69,7 @@ export class SilentClients {
         forMs: Math.round(silentMs),
         username: client.member?.username ?? '',
       })
-      // Whatever was written since its line was cut it cannot have read, whether it confirms or not.
+      // Data written since the connection died is unread, whether or not the client acknowledges.
       sessions.close(client, { isReset: true })
     } else if (silentMs >= limitMs / 2 && !client.isAsked) {
       client.isAsked = true

@@ -1,14 +1,12 @@
 /**
- * One session, one holder. A client that shows a session's token continues it, at any server. The connection that had
- * it before is closed, wherever in the tree it is, and gets a reason if it belongs to another holder. The later
- * resumption wins, by stamps that grow like Lamport's, so of two at once exactly one holder is left.
+ * Ensures one holder per session. A client with a session's token can resume it on any server. The previous connection
+ * is closed, with an error if it belongs to another holder. Lamport timestamps order concurrent resumptions; the later
+ * one wins.
  *
- * Each server publishes in the log which sessions were resumed there. So trees that merge settle it without further
- * messages: each side gets with the log what the other side published, once. A session that was never resumed needs
- * no entry: a holder elsewhere has resumed it, and its server publishes that.
+ * Each server logs the sessions resumed on it, so merging partitions resolve conflicts from the log alone. A session
+ * that was never resumed needs no entry, since any competing holder has logged one.
  *
- * A client that changes its server stays one holder (`holder` in its LOGIN): it does not take over its own session
- * when a login that it has given up is answered late.
+ * A client keeps its `holder` across servers, so a late reply to an abandoned login does not take over its own session.
  */
 import {
   MalformedMessage,
@@ -44,7 +42,7 @@ export interface TakeoversNeeds {
 
 export class Takeovers implements LogProjection, TreeListener {
   readonly #needs: TakeoversNeeds
-  /** Highest that was heard of. */
+  /** Highest stamp seen. */
   #highestStamp = 0
   /** Still to be published in the log. */
   #news: SessionHolding[] = []
@@ -57,7 +55,7 @@ export class Takeovers implements LogProjection, TreeListener {
     return this.#news.length > 0
   }
 
-  /** For AUTHENTICATION_SUCCESS and PATH: what the log has dropped may have been higher than anything in it. */
+  /** For AUTHENTICATION_SUCCESS and PATH: compacted entries may have had higher stamps than the remaining ones. */
   stampForChildren(): { readonly resumedStamp?: number } {
     return this.#highestStamp === 0 ? {} : { resumedStamp: this.#highestStamp }
   }
@@ -66,7 +64,7 @@ export class Takeovers implements LogProjection, TreeListener {
     this.#highestStamp = Math.max(this.#highestStamp, stamp)
   }
 
-  /** A client here continues its session: all servers will learn of it. Returns the stamp of that. */
+  /** Announces a local resumption to the cluster. @returns its stamp */
   resumed(session: SessionId, mark: string): number {
     const { calendar, log } = this.#needs
     const nowMs = Math.max(Math.floor(calendar.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
@@ -85,7 +83,7 @@ export class Takeovers implements LogProjection, TreeListener {
         code: 'session-taken-over',
       })
     }
-    // Its user is where the session is.
+    // Presence follows the session.
     this.#needs.sessions.close(before, { isMoving: true })
   }
 
@@ -123,15 +121,14 @@ export class Takeovers implements LogProjection, TreeListener {
   }
 
   /**
-   * The new log lacks holdings that this server or others had published. Then even sessions that were never resumed
-   * are named: a server where one of them was resumed may have published that in a part that is no longer kept, and
-   * answers.
+   * The new log lacks some resumption entries. Announce even sessions that were never resumed, so that a server whose
+   * entry was compacted responds.
    */
   sayAgain(): void {
     for (const session of this.#needs.sessions.numbered()) this.#say(session)
   }
 
-  /** Before the turn's entries are ordered, or go up. */
+  /** Call before the turn's entries are ordered or forwarded. */
   flush(): void {
     const { ownEntries, platform } = this.#needs
     const news = this.#news
@@ -143,7 +140,7 @@ export class Takeovers implements LogProjection, TreeListener {
     }
   }
 
-  /** It may stand for entries of ours that are in no log any more. */
+  /** The entry may replace entries of this server that no log retains. */
   #skipped(entry: LogEntry): void {
     const { log, self } = this.#needs
     if (log.marksOf(entry).some(([publisher]) => publisher === self.publisher)) this.sayAgain()
@@ -157,8 +154,7 @@ export class Takeovers implements LogProjection, TreeListener {
     index: LogIndex,
   ): void {
     const order = stamp - ours.stamp || compare(mark, ours.mark) || compare(home, this.#needs.self.publisher)
-    // The same program was there before it came here, faster than the log could tell: the stamps were given by two
-    // servers that had not heard of each other.
+    // The same holder moved here before its earlier entry had replicated, so the two stamps are concurrent.
     const hasMovedHere = mark === ours.mark && ours.toldAt === undefined
     if (order > 0) {
       if (!hasMovedHere) this.end(client, mark)
@@ -173,7 +169,7 @@ export class Takeovers implements LogProjection, TreeListener {
     this.#news.push([session.id, session.stamp, session.mark])
   }
 
-  /** A body that is something else says nothing, everywhere alike. */
+  /** Every server ignores a malformed body alike. */
   #holdingsOf({ kind, body }: LogEntry): readonly SessionHolding[] {
     try {
       return resumedBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(body)), kind).sessions

@@ -1,9 +1,9 @@
 /**
- * What the address of a request asks for: `/events?subscribe=team/%23`. Forms write a space as `+`, and filters have it
- * as a wildcard. Both are understood: a `+` that is a whole level is the wildcard, any other one is a space.
+ * Parses query strings such as `/events?subscribe=team/%23`. A `+` that is a whole topic level is the wildcard; any
+ * other is a form-encoded space.
  */
 
-/** All values of this name, in their order. Undefined: one of them is not written as addresses are. */
+/** All values of a parameter, in order. Undefined: invalid percent-encoding. */
 export function valuesIn(address: string, name: string): readonly string[] | undefined {
   const start = address.indexOf('?')
   if (start === -1) return []
@@ -24,7 +24,7 @@ function decoded(text: string): string | undefined {
   try {
     return decodeURIComponent(levels.join(''))
   } catch {
-    // Half a character would make another topic of it.
+    // A partial character would change the topic.
     return undefined
   }
 }

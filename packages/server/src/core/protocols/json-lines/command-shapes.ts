@@ -1,4 +1,4 @@
-/** What a client's line says, or what is wrong with it in the protocol's words. Nothing is trusted before this. */
+/** Validates and decodes the fields of client commands. */
 import type { AckLevel, Activity, Feature, Lineage, Resume, SessionToken } from '@jwp/protocol'
 import {
   ackLevels,
@@ -15,7 +15,7 @@ import type { TopicChoice } from '../../broker/accounts/login-request.js'
 import { InvalidCommand } from '../../broker/invalid-command.js'
 import { filtersOf, secretOf, type Fields } from '../arguments.js'
 
-/** The furthest that a date can be from 1970. */
+/** The range of a `Date`. */
 const maxUnixMs = 8.64e15
 
 export const hasCommand = (value: unknown): value is Fields & { readonly command: string } =>
@@ -28,7 +28,7 @@ export function newSecretOf({ newSecret }: Fields): string {
   return secret
 }
 
-/** Features that we do not know are not granted; that is no error. @throws InvalidCommand */
+/** Unknown features are ignored. @throws InvalidCommand */
 export function featuresOf(fields: Fields): ReadonlySet<Feature> {
   const asked = fields['features']
   if (asked === undefined || asked === null) return new Set()
@@ -37,7 +37,7 @@ export function featuresOf(fields: Fields): ReadonlySet<Feature> {
   return new Set(features.filter((feature) => asked.includes(feature)))
 }
 
-/** The versions that a client with features can speak: as it says, else the first. @throws InvalidCommand */
+/** The client's protocol versions; the first by default. @throws InvalidCommand */
 export function versionsOf(fields: Fields): VersionRange {
   const { versions } = fields
   if (versions === undefined || versions === null) return [1, 1]
@@ -65,7 +65,7 @@ export function holderOf(fields: Fields): string {
   return holder
 }
 
-/** Undefined: it does not ask for the places of what it has published before. @throws InvalidCommand */
+/** Undefined: the client does not request the positions of its earlier messages. @throws InvalidCommand */
 export function placedUpToOf({ placedUpTo }: Fields): number | undefined {
   if (placedUpTo === undefined || placedUpTo === null) return undefined
   if (typeof placedUpTo !== 'number' || !Number.isSafeInteger(placedUpTo) || placedUpTo < 0)
@@ -80,7 +80,7 @@ export function isDurable({ durable }: Fields): boolean {
   return durable === true
 }
 
-/** What SUBSCRIBE asks for of the past; undefined: nothing but what is retained. @throws InvalidCommand */
+/** The requested history; undefined: only retained messages. @throws InvalidCommand */
 export function replayStartOf({ from }: Fields): ReplayStart | undefined {
   if (from === undefined || from === null) return undefined
   if (isObject(from)) {
@@ -113,7 +113,7 @@ export function cursorsOf({
   return cursors
 }
 
-/** What the client calls its SUBSCRIBE, if it calls it anything. @throws InvalidCommand */
+/** The optional request id of SUBSCRIBE. @throws InvalidCommand */
 export function subscribeIdOf({ id }: Fields): number | undefined {
   if (id === undefined || id === null) return undefined
   if (!isCount(id)) throw new InvalidCommand('the id of SUBSCRIBE must be a whole number, 0 or more')
@@ -128,7 +128,7 @@ export function deviceOf({ device }: Fields): string {
   return device as string
 }
 
-/** What a client with `topics` takes from its login on. @throws InvalidCommand */
+/** The initial subscriptions of a client with `topics`. @throws InvalidCommand */
 export function choiceOf({ subscribe, broadcasts, window }: Fields): TopicChoice {
   if (broadcasts !== undefined && broadcasts !== null && typeof broadcasts !== 'boolean')
     throw new InvalidCommand('broadcasts must be true or false')

@@ -172,7 +172,7 @@ function messageOf(
   }
 }
 
-/** Of an activity that came without its bytes. */
+/** Encodes a payload that arrived without its raw bytes. */
 function payloadOf(fields: Fields, platform: Platform): Uint8Array {
   const read = readClientLine(platform.encodeUtf8(JSON.stringify({ activity: activityOf(fields) })), platform)
   return read.ok && read.line.activity !== undefined ? read.line.activity : new Uint8Array()

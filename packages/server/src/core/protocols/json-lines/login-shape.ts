@@ -22,7 +22,7 @@ export function loginRequestOf(fields: Fields): LoginRequest {
   const holder = holderOf(fields)
   const placedUpTo = features.has('places') ? placedUpToOf(fields) : undefined
   const choice = features.has('topics') ? choiceOf(fields) : undefined
-  // A name that belongs to nobody is owed nothing.
+  // Anonymous users have no backlog.
   const device = features.has('topics') && username !== anonymous ? deviceOf(fields) : ''
   const versions = features.size > 0 ? versionsOf(fields) : clientProtocolVersions
   return {

@@ -1,4 +1,4 @@
-/** A client that speaks by requests over HTTP. To the rest of the server it is a connection like others. */
+/** Presents HTTP requests to the server as a client connection. */
 import type { IncomingMessage } from 'node:http'
 import { hostOf, reachedAtOf } from '@jwp/lines'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
@@ -8,9 +8,9 @@ import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
 export interface HttpClientHandlers {
   onAnswer(answer: ServerCommand): void
   onMessage?(position: LinePosition, json: string): void
-  /** The server wants nothing more of it. */
+  /** The server has closed the client. */
   onEnd(): void
-  /** Written, and not taken by the system yet. */
+  /** Bytes not yet flushed to the kernel. */
   unsentBytes(): number
 }
 
@@ -25,7 +25,7 @@ export class HttpClient implements ClientTransport {
   readonly remoteHost: string
   readonly reachedAt: string
   readonly #handlers: HttpClientHandlers
-  /** What was said while nothing was to be read. */
+  /** Commands queued while paused. */
   #waiting: BrokerCommand[] = []
   #isPaused = false
   #isOver = false
@@ -50,7 +50,7 @@ export class HttpClient implements ClientTransport {
     else this.onCommand?.(command)
   }
 
-  /** The other end has gone. */
+  /** The peer has disconnected. */
   leave(isReset = false): void {
     if (this.#isOver) return
     this.#isOver = true
@@ -82,11 +82,11 @@ export class HttpClient implements ClientTransport {
     if (this.#isOver) return
     this.#isOver = true
     this.#handlers.onEnd()
-    // As of a socket: not before this function has returned.
+    // Asynchronous, as for a socket.
     setImmediate(() => this.onOver?.(false))
   }
 
-  /** The system looks after the connection that the requests come over. */
+  /** The HTTP server manages the underlying connection. */
   keepAlive(): void {
     // Nothing to do.
   }

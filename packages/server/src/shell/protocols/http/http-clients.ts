@@ -1,4 +1,4 @@
-/** Requests that act as clients: `POST /publish` and `GET /events`, for curl and whatever speaks HTTP alone. */
+/** Routes `POST /publish` and `GET /events`. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { maxLineBytes } from '@jwp/protocol'
@@ -25,15 +25,15 @@ export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, Idempo
   readonly open: (connection: ClientConnection, options: { isVisitor: boolean; isPinned: boolean }) => void
   /** Users may log in with tokens. */
   readonly takesTokens: boolean
-  /** Why the request may not act as a client, for people. */
+  /** Why the request is forbidden, if it is. */
   readonly whyNot: (request: IncomingMessage) => string | undefined
-  /** There is no room for one more. */
+  /** Why no connection slot is available, if none is. */
   readonly whyFull: (
     request: IncomingMessage,
     response: ServerResponse,
     isStream: boolean,
   ) => string | undefined
-  /** Messages per second of one connection; undefined: as fast as they come. */
+  /** Messages per second per connection; undefined: unlimited. */
   readonly maxRate: number | undefined
 }
 
@@ -51,7 +51,7 @@ export class HttpClients {
     this.#needs = needs
   }
 
-  /** False: this request is somebody else's. */
+  /** False: not one of these routes. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
     const path = request.url?.split('?', 1)[0] ?? ''
     if (!Object.hasOwn(methodsOf, path)) return false
@@ -125,7 +125,7 @@ export class HttpClients {
   }
 }
 
-/** What the headers already tell. */
+/** Validates the body's headers. */
 function whyBadBody({ headers }: IncomingMessage): HttpAnswer | undefined {
   if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(headers['content-type'] ?? ''))
     return { code: 415, text: 'send JSON, with the header "content-type: application/json"\n' }

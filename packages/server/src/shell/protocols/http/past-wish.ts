@@ -1,8 +1,8 @@
-/** What a reader over HTTP wants of what was said before: `?last=10`, or `?from=2026-12-24T18:00Z`. */
+/** The history that an SSE subscriber requests: `?last=10`, or `?from=2026-12-24T18:00Z`. */
 import type { ReplayStart } from '@jwp/protocol'
 import { valuesIn } from '@jwp/server/core'
 
-/** A text: what is wrong with it. Undefined: it wants nothing but what is retained. */
+/** A string is an error message. Undefined: only retained messages. */
 export function pastWishOf(address: string): ReplayStart | string | undefined {
   const [last, from] = [valuesIn(address, 'last')?.[0], valuesIn(address, 'from')?.[0]]
   if (last !== undefined && from !== undefined) return 'last and from cannot be used together'

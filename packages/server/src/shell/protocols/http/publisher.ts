@@ -1,6 +1,6 @@
 /**
- * Publishes what comes by POST /publish over one connection. Its requests come one after the other, so one session numbers
- * them: the name is checked once, and their order is kept.
+ * Handles POST /publish for one connection. Its requests share one session, so the user is authenticated once and order
+ * is preserved.
  */
 import type { IncomingMessage } from 'node:http'
 import { parseUtf8Line, readUtf8ClientLine } from '@jwp/lines'
@@ -22,7 +22,7 @@ import { HttpClient } from './http-client.js'
 import { isSameMessage, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
 import { badAddress, httpError, refusalOf, type Told } from './refusals.js'
 
-/** For the message to be logged, in milliseconds. A tree that heals needs less. */
+/** Timeout for a message to be logged; longer than a failover. */
 const answerWithinMs = 30_000
 
 const unknownFate =
@@ -44,7 +44,7 @@ export class Publisher {
   readonly #log: IdempotencyNeeds
   #publisher: PublisherId | undefined
   #client: HttpClient | undefined
-  /** Whose session it is, and which. */
+  /** Identifies the session's credentials and token. */
   #key = ''
   /** Of the next message. */
   #nextId = 1
@@ -72,7 +72,7 @@ export class Publisher {
       return { code: 400, text: `${[parsed.info, findJsonError(body) ?? []].flat().join(': ')}\n` }
     if (typeof parsed.value !== 'object' || parsed.value === null || Array.isArray(parsed.value))
       return { code: 400, text: 'the body must be a JSON object\n' }
-    // As of a variable that is not set: all that comes with it would be taken for repetitions of the first.
+    // An empty key, as from an unset variable, would make every message a duplicate of the first.
     if (request.headers['idempotency-key'] === '')
       return { code: 400, text: 'the activity was not published: its Idempotency-Key is empty\n' }
     const topics = valuesIn(request.url ?? '', 'topic')
@@ -146,7 +146,7 @@ export class Publisher {
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
         this.#hear?.(undefined)
-        // An answer that comes late must not be taken for that of the next question.
+        // A late reply must not be matched to the next request.
         this.#client?.leave()
       }, answerWithinMs)
       this.#hear = (told) => {

@@ -1,4 +1,4 @@
-/** What the server says to a client that it refuses, as an answer over HTTP: the same words, and a number. */
+/** Encodes the broker's errors as HTTP responses. */
 import { isTemporary, type NotPublishedReason, type RefusalCode } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
 import { errorCodeHeader } from './respond.js'
@@ -28,7 +28,7 @@ export const httpError = (status: number, code: RefusalCode | undefined, info: s
   ...(code !== undefined && { headers: { [errorCodeHeader]: code } }),
 })
 
-/** Undefined: it is no refusal. */
+/** Undefined: the command is not an error. */
 export function refusalOf({
   command,
   info = '',
