@@ -41,6 +41,7 @@ function refusal({ code, text }: Said, command: string, advice = `${command} --h
           exitCode: exitCodes.refused,
         })
       : new CliFailure(error, { advice, exitCode: exitCodes.failed })
+  // Released servers send no error code, so this matches the text, which all versions share.
   if (text.includes('speaks TLS only'))
     return new CliFailure('this server requires TLS', {
       advice: 'pass --tls-cert, --tls-key and --tls-ca',

@@ -4,7 +4,7 @@
  */
 import type { ClientTls } from '@jwp/client'
 import type { Endpoint } from '@jwp/protocol'
-import { asClient, dialLines, type DialTls } from '@jwp/lines'
+import { asClient, failureInfo, flawOf, openSocket, tlsFailureInfo, type DialTls } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 
@@ -13,42 +13,47 @@ const limitMs = 5_000
 /** @throws CliFailure when the connection does not open. */
 export function reachServer({ hostname, port }: Endpoint, tls: ClientTls | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
-    const fail = (message: string, advice: string): void => {
-      clearTimeout(patience)
+    const target = { host: hostname, port, tls: tls && dialTlsFrom(tls) }
+    const fail = (message: string, advice: string): void =>
       reject(new CliFailure(message, { advice, exitCode: exitCodes.unreachable }))
+    const failWith = (error: NodeJS.ErrnoException | undefined): void => {
+      const code = error?.code ?? ''
+      if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
+        fail(`unknown host ${hostname}`, 'check the spelling of -rh, or give an IP address')
+      else if (tlsFailureInfo(code, '') !== undefined) fail(failureInfo(target, error), tlsAdvice(code))
+      else
+        fail(
+          `no server is listening at ${hostname}:${port}`,
+          `use another port (-rp), or start a server: jwp server -lp ${port}`,
+        )
     }
-    const patience = setTimeout(() => {
+    if (flawOf(target) !== undefined) return failWith(undefined)
+    const timeout = setTimeout(() => {
       attempt.cancel()
       fail(`${hostname}:${port} is not responding`, 'check the host, port (-rh, -rp) and firewalls')
     }, limitMs)
-    const attempt = dialLines(
-      { host: hostname, port, tls: tls && dialTlsFrom(tls) },
-      {
-        onOpen: (connection) => {
-          clearTimeout(patience)
-          connection.close()
-          resolve()
-        },
-        onFailure: (_why, info) => {
-          if (info.includes('there is no host'))
-            fail(`unknown host ${hostname}`, 'check the spelling of -rh, or give an IP address')
-          else if (info.includes('the TLS handshake failed'))
-            fail(info, 'omit --tls and --tls-ca if the cluster does not use TLS')
-          else if (info.includes('for another host'))
-            fail(info, 'pass a host name listed in the certificate as -rh')
-          else if (info.includes('no CA that this side trusts'))
-            fail(info, "pass the cluster's CA as --tls-ca <file>")
-          else if (info.includes('cannot be trusted'))
-            fail(info, "ask the server's operator to install a valid certificate")
-          else
-            fail(
-              `no server is listening at ${hostname}:${port}`,
-              `use another port (-rp), or start a server: jwp server -lp ${port}`,
-            )
-        },
+    const attempt = openSocket(target, {
+      onOpen: (socket) => {
+        clearTimeout(timeout)
+        socket.on('error', () => undefined)
+        socket.resume().unref().end()
+        resolve()
       },
-    )
+      onFailure: (error) => {
+        clearTimeout(timeout)
+        failWith(error)
+      },
+    })
   })
+}
+
+/** @param code Node's error code of a TLS failure */
+function tlsAdvice(code: string): string {
+  if (/^ERR_SSL_|^EPROTO$/.test(code)) return 'omit --tls and --tls-ca if the cluster does not use TLS'
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'pass a host name listed in the certificate as -rh'
+  return /SELF_SIGNED|VERIFY_LEAF|GET_ISSUER|CERT_SIGNATURE_FAILURE/.test(code)
+    ? "pass the cluster's CA as --tls-ca <file>"
+    : "ask the server's operator to install a valid certificate"
 }
 
 /** @throws CliFailure when the CA is none. */
