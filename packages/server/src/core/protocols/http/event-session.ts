@@ -107,6 +107,8 @@ export class EventSession {
       const progress = past === 'replayed' ? 'replayedUpTo' : 'retainedUpTo'
       if (pending === undefined || index <= pending[progress] || index > (this.#gapEnd ?? index)) return
       this.#cursor = { ...this.#cursor, pending: { ...pending, [progress]: index } }
+      // A resumed stream's history may run past its position. The next server would send that part again as live.
+      if (past === 'replayed' && index > this.#cursor.index) this.#advance({ epoch, index })
       return this.#output.write(sse.past(json, this.#cursor))
     }
     if (!this.#advance({ epoch, index }) || n <= (this.#beforeTruncation.get(publisher) ?? 0)) return
