@@ -48,15 +48,25 @@ export class PastDelivery {
       }
   }
 
+  /**
+   * Delivery without duplicates is guaranteed within the retention. After a gap the program drops its retained values
+   * and gets the current ones, so each gap permits one more copy of a message, marked as retained.
+   */
   #judgeOnce(name: string, got: readonly LateDelivery[]): void {
-    const had = new Set<string>()
+    /** For each delivered message, the number of gaps that its copies account for. */
+    const had = new Map<string, number>()
     let isNew = false
-    for (const { key, past } of got) {
+    for (const { key, past, gaps } of got) {
+      const accounted = had.get(key) ?? 0
+      if (past === 'retained' && accounted < gaps) {
+        had.set(key, accounted + 1)
+        continue
+      }
       if (had.has(key)) this.#accuse('late subscribers get each message once', `${name} has got ${key} again`)
       // What its server did not have yet, and the program had, may come among what is new; its order is judged below.
       if (past === 'retained' && isNew)
         this.#accuse('history precedes live messages', `${name} has got ${key} after what is new`)
-      had.add(key)
+      had.set(key, gaps)
       isNew ||= past === undefined
     }
   }

@@ -19,6 +19,8 @@ export interface LateDelivery {
   readonly index: LogIndex
   /** Undefined: it is new. */
   readonly past: 'replayed' | 'retained' | undefined
+  /** Gaps reported between the start of the subscription's live delivery and this message. */
+  readonly gaps: number
 }
 
 export interface LateSubscription {
@@ -35,6 +37,8 @@ export interface LateSubscription {
   hasEnded: boolean
   /** How many servers were asked, or the same one so many times. */
   asked: number
+  /** Gaps reported since its live delivery began. */
+  gaps: number
 }
 
 /** The first two are held by the program's first subscription as well, the others by none. */
@@ -93,14 +97,20 @@ export class LateSubscriptions {
     const { publisher, n, epoch, index, past, topic } = broadcast
     const delivery = { key: `${publisher}:${n}`, epoch, index, past }
     if (subscription !== undefined) {
-      this.#numbered(subscription)?.got.push(delivery)
+      const late = this.#numbered(subscription)
+      late?.got.push({ ...delivery, gaps: late.gaps })
       return
     }
     this.#last.set(publisher, n)
     this.#places.push({ epoch, index })
-    for (const { filters, got, begunBefore, hasEnded } of this.all)
+    for (const { filters, got, begunBefore, hasEnded, gaps } of this.all)
       if (begunBefore !== undefined && !hasEnded && filters.some((filter) => filterMatches(filter, topic!)))
-        got.push(delivery)
+        got.push({ ...delivery, gaps })
+  }
+
+  /** The library has reported a gap. */
+  noteGap(): void {
+    for (const late of this.all) if (late.begunBefore !== undefined) late.gaps++
   }
 
   began(subscription: number): void {
@@ -119,6 +129,7 @@ export class LateSubscriptions {
       begunBefore: undefined,
       hasEnded: false,
       asked: 0,
+      gaps: 0,
     }
     this.all.push({ number, filters, from, got: [], ...fresh })
     this.#handle({ type: 'subscribe', filters, subscription: number, from })

@@ -197,7 +197,10 @@ export class RoomClient {
   }
 
   #hear(event: ClientEvent): void {
-    if (event.event === 'gap') this.hasGap = true
+    if (event.event === 'gap') {
+      this.hasGap = true
+      this.late.noteGap()
+    }
     if (event.event !== 'warning') return
     if (/(?:kept no longer|past retention)$|this place is not in the log/.test(event.info))
       this.isPastCut = true

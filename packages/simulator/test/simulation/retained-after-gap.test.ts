@@ -1,0 +1,46 @@
+/** The checker of late subscriptions accepts one retained copy of a message per gap, and no other duplicate. */
+import test from 'ava'
+import type { ShadowLog } from '#dist/world/checks/log-shadow.js'
+import { PastDelivery } from '#dist/world/checks/past-delivery.js'
+import type { RoomRules } from '#dist/world/checks/room-rules.js'
+import type { LateDelivery } from '#dist/world/processes/late-subscriptions.js'
+import type { RoomClient } from '#dist/world/processes/room-client.js'
+
+const once = 'late subscribers get each message once'
+const historyFirst = 'history precedes live messages'
+
+const delivery =
+  (past: LateDelivery['past']) =>
+  (key: string, gaps: number): LateDelivery => ({ key, epoch: 'e', index: 1, past, gaps })
+const live = delivery(undefined)
+const replayed = delivery('replayed')
+const retained = delivery('retained')
+
+function violationsOf(...got: LateDelivery[]): string[] {
+  const violations: string[] = []
+  const reader = { options: { name: 'r1' }, late: { all: [{ number: 1, filters: ['room/+'], got }] } }
+  const checker = new PastDelivery(
+    () => true,
+    (guarantee) => void violations.push(guarantee),
+  )
+  checker.judge({} as ShadowLog, [reader as unknown as RoomClient], {} as RoomRules, false)
+  return violations
+}
+
+test('each gap permits one retained copy of a message', (t) => {
+  t.deepEqual(violationsOf(live('a', 0), retained('a', 1), retained('b', 1)), [])
+  t.deepEqual(violationsOf(live('a', 0), retained('a', 2), retained('a', 2)), [])
+})
+
+test('a retained copy needs a gap of its own', (t) => {
+  t.deepEqual(violationsOf(live('a', 0), retained('a', 0)), [once, historyFirst])
+  t.deepEqual(violationsOf(live('a', 1), retained('a', 1)), [once, historyFirst])
+  t.deepEqual(violationsOf(retained('a', 1), retained('a', 1)), [once])
+  t.deepEqual(violationsOf(live('a', 0), retained('b', 0)), [historyFirst])
+})
+
+test('a gap permits no live or replayed duplicate', (t) => {
+  t.deepEqual(violationsOf(live('a', 0), live('a', 1)), [once])
+  t.deepEqual(violationsOf(retained('a', 1), live('a', 1)), [once])
+  t.deepEqual(violationsOf(live('a', 0), replayed('a', 1)), [once])
+})
