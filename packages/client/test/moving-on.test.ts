@@ -141,6 +141,21 @@ test('a silent server is asked, then left', (t) => {
   t.true(bench.take().some(({ type }) => type === 'disconnect'))
 })
 
+test('on a high-latency link a PING is given four round trips', (t) => {
+  const bench = new CoreBench()
+  bench.give({ type: 'start' })
+  bench.advance(900)
+  bench.give({ type: 'connected' })
+  bench.say(welcomeLine())
+  bench.take()
+  bench.advance(1_000)
+  t.deepEqual(lines(bench), [{ command: 'PING' }])
+  bench.advance(3_599)
+  t.false(bench.take().some(({ type }) => type === 'disconnect'))
+  bench.advance(1)
+  t.true(bench.take().some(({ type }) => type === 'disconnect'))
+})
+
 test('a client that slept gives up no server', (t) => {
   const bench = new CoreBench()
   bench.logIn()

@@ -8,6 +8,8 @@ import type { ClientLimits } from './options.js'
 const lateMs = 500
 /** A client that does not read cannot answer a question: it sends a PING by itself, this often, in milliseconds. */
 const sayEveryMs = 5_000
+/** A PING is given this many round trips, as on server links: each TCP retransmission costs at least one. */
+const roundTripsPerPing = 4
 
 export type Verdict = { readonly is: 'ping' } | { readonly is: 'leave'; readonly why: string }
 
@@ -20,9 +22,15 @@ export class Liveness {
   #isPaused = false
   /** While paused: when the last PING was sent. */
   #saidMs = 0
+  #roundTripMs = 0
 
   constructor(limits: ClientLimits) {
     this.#limits = limits
+  }
+
+  /** The time that the connection took to open is the estimate of its round trip. */
+  connected(tookMs: number): void {
+    this.#roundTripMs = tookMs
   }
 
   /** A connection begins. */
@@ -68,7 +76,7 @@ export class Liveness {
 
   /** What is due now. */
   verdict(nowMs: number): Verdict | undefined {
-    const { ackWaitMs, silenceLimitMs } = this.#limits
+    const { ackWaitMs, pingEveryMs } = this.#limits
     if (nowMs >= this.#ackDeadlineMs())
       return { is: 'leave', why: `no message was committed within ${ackWaitMs} ms` }
     if (this.#isPaused && nowMs >= this.#saidMs + sayEveryMs) {
@@ -77,7 +85,7 @@ export class Liveness {
     }
     if (nowMs < this.#silenceDeadlineMs()) return undefined
     if (this.#pingedMs !== undefined)
-      return { is: 'leave', why: `heartbeat timeout after ${silenceLimitMs} ms` }
+      return { is: 'leave', why: `heartbeat timeout after ${pingEveryMs + this.#pongWaitMs()} ms` }
     this.#pingedMs = nowMs
     return { is: 'ping' }
   }
@@ -91,10 +99,16 @@ export class Liveness {
 
   #silenceDeadlineMs(): number {
     if (this.#isPaused) return Infinity
-    const { pingEveryMs, silenceLimitMs } = this.#limits
-    if (this.#pingedMs === undefined) return this.#heardMs + pingEveryMs
+    if (this.#pingedMs === undefined) return this.#heardMs + this.#limits.pingEveryMs
     // Silence counts from the question on: no server has to speak unasked.
-    return this.#pingedMs + Math.max(pingEveryMs, silenceLimitMs - pingEveryMs)
+    return this.#pingedMs + this.#pongWaitMs()
+  }
+
+  #pongWaitMs(): number {
+    const { pingEveryMs, silenceLimitMs, connectAtMostMs } = this.#limits
+    // Capped, since a slow connect may have other causes than distance.
+    const forDistanceMs = Math.min(Math.ceil(roundTripsPerPing * this.#roundTripMs), connectAtMostMs)
+    return Math.max(pingEveryMs, silenceLimitMs - pingEveryMs, forDistanceMs)
   }
 
   #ackDeadlineMs(): number {

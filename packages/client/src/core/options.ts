@@ -58,7 +58,10 @@ export interface ClientLimits {
   readonly ackWaitMs: number
   /** Silence after which the server is asked whether it lives, in milliseconds. */
   readonly pingEveryMs: number
-  /** Silence after which the server is left, in milliseconds. At least twice `pingEveryMs`. */
+  /**
+   * Silence after which the server is left, in milliseconds. At least twice `pingEveryMs`. On a high-latency link it is
+   * longer: a PING is given four round trips, up to `connectAtMostMs`.
+   */
   readonly silenceLimitMs: number
   /** For one connection to open, in milliseconds; longer at a server that is known, or was found, to be far away. */
   readonly connectWithinMs: number

@@ -4,6 +4,7 @@
  */
 import { Random, type Endpoint } from '@jwp/protocol'
 import { ConnectLimits } from './connect-limits.js'
+import type { Liveness } from './liveness.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
 import { isStable, onlineForMs, type LoggingIn, type Phase } from './phase.js'
@@ -15,6 +16,7 @@ export interface ServerSearchNeeds {
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'push' | 'report'>
   readonly retryBudget: Pick<RetryBudget, 'spendOnRedirect'>
+  readonly liveness: Pick<Liveness, 'connected'>
   /** The connection is over, or was never there. */
   readonly onLost: () => void
 }
@@ -55,6 +57,7 @@ export class ServerSearch {
     const { endpoint, sinceMs } = this.#phase
     const { nowMs } = this.#needs.time
     this.#connectLimits.answered(endpoint, nowMs - sinceMs)
+    this.#needs.liveness.connected(nowMs - sinceMs)
     const deadlineMs = nowMs + this.#needs.options.limits.loginWithinMs
     this.#phase = { is: 'logging-in', endpoint, deadlineMs }
     return true
