@@ -14,6 +14,8 @@ interface Loop {
   /** Messages handed to it, and how many of them it has not handled. */
   readonly got: Set<string>
   pending: number
+  /** A suspension is scheduled, so the program is not idle: resuming can write a cursor to the log. */
+  willSuspend: boolean
 }
 
 export class DurableLoops {
@@ -34,7 +36,10 @@ export class DurableLoops {
   }
 
   get whyWaiting(): string | undefined {
-    const loop = [...this.#loops.values()].find(({ state, pending }) => state !== 'live' || pending > 0)
+    const loops = [...this.#loops.values()]
+    const suspending = loops.find(({ willSuspend }) => willSuspend)
+    if (suspending !== undefined) return `is about to suspend ${suspending.filter}`
+    const loop = loops.find(({ state, pending }) => state !== 'live' || pending > 0)
     return loop && `has ${loop.filter} ${loop.state}, with ${loop.pending} messages to handle`
   }
 
@@ -50,7 +55,14 @@ export class DurableLoops {
         this.handled.add(`${filter} ${publisher}:${n}`)
         this.#handle({ type: 'handled', epoch, index, subscription })
       })
-      const loop: Loop = { filter, handling, state: 'unopened', got: new Set(), pending: 0 }
+      const loop: Loop = {
+        filter,
+        handling,
+        state: 'unopened',
+        got: new Set(),
+        pending: 0,
+        willSuspend: false,
+      }
       this.#loops.set(subscription, loop)
       queue.after(random.pick([0, 0, 300, 2_500]), () => this.#open(subscription))
     }
@@ -70,7 +82,8 @@ export class DurableLoops {
     if (loop?.state !== 'opening') return
     loop.state = 'live'
     const { queue, random } = this.#parts
-    if (random.chance(0.3)) queue.after(random.between(0, 1_000), () => this.#suspend(subscription, loop))
+    loop.willSuspend = random.chance(0.3)
+    if (loop.willSuspend) queue.after(random.between(0, 1_000), () => this.#suspend(subscription, loop))
   }
 
   /** @param only the subscription that it is for; undefined: it is live */
@@ -97,6 +110,7 @@ export class DurableLoops {
 
   #suspend(subscription: number, loop: Loop): void {
     loop.state = 'suspended'
+    loop.willSuspend = false
     this.#handle({ type: 'suspend', subscription })
     this.#parts.queue.after(this.#parts.random.between(0, 1_500), () => {
       loop.state = 'opening'
