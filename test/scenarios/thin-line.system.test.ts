@@ -23,5 +23,5 @@ test('a server joins over a line on which its log takes seconds, and no server i
   const changes = `${a.printed()}${b.printed()}`.match(
     /lost child|cannot join|orphaned|attached|joined|became root/g,
   )
-  t.deepEqual(changes, ['root of', 'joined', 'attached'])
+  t.deepEqual(changes, ['became root', 'joined', 'attached'])
 })
