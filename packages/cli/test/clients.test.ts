@@ -49,7 +49,10 @@ test.serial(
 
     const taken = await jwp.run(`client -rp ${port} -u aaron`)
     t.is(taken.exitCode, 4)
-    t.regex(taken.stderr, /error: aaron is already registered with the system\ntry: log in with -u aaron -s <password>/)
+    t.regex(
+      taken.stderr,
+      /error: aaron is already registered with the system\ntry: log in with -u aaron -s <password>/,
+    )
     const unknown = await jwp.run(`client -rp ${port} -u zoe -s wrong`)
     t.is(unknown.exitCode, 4)
     t.regex(

@@ -16,7 +16,7 @@ async function begin(t: ExecutionContext, columns: number): Promise<[JwpSession,
     environment: { JWP_RUNTIME_DIR: jwp.folder },
   })
   t.teardown(() => terminal.close())
-  await terminal.shows(/Type to publish/)
+  await terminal.shows(/Type to\s+publish/)
   return [jwp, port!, terminal]
 }
 
@@ -27,7 +27,7 @@ test('a slash is a command, what starts like JSON and is none is asked about, an
   terminal.type('/help\r')
   await terminal.shows(/· \/who +list online users/)
   terminal.type('/who\r')
-  await terminal.shows(/· here: no named users/)
+  await terminal.shows(/· online: no named users/)
   terminal.type('/hlep\r')
   await terminal.shows(/unknown command \/hlep: did you mean \/help\?/)
   terminal.type('//help\r')
@@ -96,7 +96,7 @@ test('the host that a server sends the client to is shown with what cannot be se
     { columns: 100, environment: { JWP_RUNTIME_DIR: jwp.folder } },
   )
   t.teardown(() => terminal.close())
-  await terminal.shows(/at local\\u200bhost:\d+\. Type to publish/)
+  await terminal.shows(/to local\\u200bhost:\d+\. Type to publish/)
   t.notRegex(terminal.text(), /\u200b/)
   terminal.type('\u0004')
   t.is(await terminal.ended, 0)
