@@ -39,7 +39,7 @@ test.serial("today's server and tools explain why they cannot use a server of fe
   ]
   for (const command of [server, ...tools.map((argv) => network.start(argv[0]!, 0, [...argv, ...at]))]) {
     t.not(await command.ended, 0)
-    t.regex(command.printed(), /release fe26327.*\ntry: .*same JWP version/)
+    t.regex(command.printed(), /release fe26327.*\ntry: .*(same|server's) JWP version/)
     t.notRegex(command.printed(), wrongHints)
   }
   t.regex(server.printed(), advice)
