@@ -108,13 +108,19 @@ test('what was stored comes back: all changes added up, after any number of star
 test('a process that is killed while it writes leaves a prefix of its changes, with all that was reported stored', async (t) => {
   const sample: Turn[] = fc.sample(turns, { numRuns: 200, seed: 7 }).flat()
   const { states } = changesOf(sample)
-  const forms = states.map((state) => JSON.stringify(canonical(state)))
+  // The order of an object's keys is not part of the state.
+  const withSortedKeys = (_key: string, value: unknown): unknown =>
+    typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value
+  const formOf = (state: StoredState): string => JSON.stringify(canonical(state), withSortedKeys)
+  const forms = states.map(formOf)
   t.true(states.length > 200)
   for (const killAfter of [1, 2, 17, 60, 130]) {
     const path = newFolder(t)
     const told = await writeAndBeKilled(path, killAfter)
     t.true(told >= killAfter && told < states.length)
-    const found = forms.lastIndexOf(JSON.stringify(canonical(await restoredFrom(path))))
+    const found = forms.lastIndexOf(formOf(await restoredFrom(path)))
     t.true(found >= told, `changes up to ${told} were reported, those up to ${found} are there`)
   }
 })
