@@ -5,7 +5,7 @@ import { neighboursOf, readPackages } from './support/source-files.js'
 const core = 'packages/server/src/core/'
 /** Files beside the layers that all of them may use. The others there stack the layers, and stand above them. */
 const shared =
-  /^(earliest|effects|equal-in-constant-time|event-fields|inputs|options|outbox|self|shared|table-changes|turn-news|turn-time)\.ts$/
+  /^(earliest|effects|equal-in-constant-time|event-fields|inputs|options|outbox|self|shared|table-changes|turn-changes|turn-time)\.ts$/
 const layers = ['replication', 'broker', 'protocols']
 
 function heightOf(path: string): number {

@@ -10,7 +10,7 @@ import test, { type ExecutionContext } from 'ava'
 import { AccountProgram } from '#dist/shell/accounts/account-program.js'
 import { AccountService } from '#dist/shell/accounts/account-service.js'
 import type { AccountSource } from '#dist/shell/accounts/account-source.js'
-import { OutsideAccounts } from '#dist/shell/accounts/outside-accounts.js'
+import { ExternalAccounts } from '#dist/shell/accounts/external-accounts.js'
 import { readAccount } from '#dist/shell/accounts/read-account.js'
 
 const withinMs = 20_000
@@ -121,7 +121,7 @@ test('an answer is taken for what it says, and nonsense for none', (t) => {
 function asking(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) {
   const told: ServerInput[] = []
   const warnings: string[] = []
-  const accounts = new OutsideAccounts({
+  const accounts = new ExternalAccounts({
     ...{ source: { ask, end: () => undefined }, tokens: undefined, withinMs: limitMs, cacheMs },
     handle: (input) => told.push(input),
     warn: (info) => warnings.push(info),

@@ -30,7 +30,7 @@ class Bench extends Ground {
   readonly attachment = new Attachment({
     ...{ self: this.self, time: this.time, role: this.role, terms: this.terms, log: this.log },
     ...{ links: this.links, deadpool: this.deadpool, clocks: this.clocks, outbox: this.outbox },
-    spokenLevels: this.spokenLevels,
+    supportedLevels: this.supportedLevels,
     topology: { announce: () => this.told.push('announce to the children') },
     search: {
       begin: ({ left }: { readonly left: Address | undefined }) =>

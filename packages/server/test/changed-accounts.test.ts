@@ -18,8 +18,8 @@ class Tables {
     return this
   }
 
-  cutTo(end: number): void {
-    for (const table of this.#both) table.cutTo(end)
+  truncateTo(end: number): void {
+    for (const table of this.#both) table.truncateTo(end)
   }
 
   settle(index: number): void {
@@ -93,7 +93,7 @@ test('what was cut leaves no trace, and a snapshot at any place is enough to go 
       const settled = Math.min(settledAt, end)
       const tables = new Tables().apply(log, 1)
       tables.settle(settled)
-      tables.cutTo(end)
+      tables.truncateTo(end)
       const kept = log.slice(0, end)
       t.deepEqual(tables.all, new Tables().apply(kept, 1).all)
       tables.apply(other, end + 1)

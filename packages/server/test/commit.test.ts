@@ -125,9 +125,9 @@ test('a cut takes commit and what is applied back, a snapshot sets both', (t) =>
   bench.slowest = 5
   bench.advanceTo()
   bench.commit.advanceApplied(4)
-  bench.commit.cutTo(3)
+  bench.commit.truncateTo(3)
   t.deepEqual([bench.commit.index, bench.commit.applied], [3, 3])
-  bench.commit.cutTo(4)
+  bench.commit.truncateTo(4)
   t.deepEqual([bench.commit.index, bench.commit.applied], [3, 3], 'a cut never moves them forward')
   bench.commit.restartAt(9)
   t.deepEqual([bench.commit.index, bench.commit.applied], [9, 9])

@@ -37,7 +37,7 @@ test('who comes to a stream that is up to date keeps its own times until then', 
 test('what was cut is not settled', (t) => {
   const times = new DeliveryTimes(0)
   times.wrote(10, 1_000)
-  times.cutTo(4)
+  times.truncateTo(4)
   t.is(times.settledAt(5_000), 4)
   times.wrote(12, 5_000)
   t.is(times.settledAt(5_500), 4)

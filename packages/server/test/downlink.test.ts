@@ -174,8 +174,8 @@ test('a child that has more than our log after a cut is told so, though nothing 
   bench.links.get(behind)!.blockedSinceMs = 0
   bench.flush()
   bench.links.get(behind)!.blockedSinceMs = undefined
-  bench.log.cutTo(1)
-  bench.downlink.cutTo(1)
+  bench.log.truncateTo(1)
+  bench.downlink.truncateTo(1)
   t.is(bench.downlink.sentTo(ahead), 1)
   t.deepEqual(bench.flush(), [
     { link: ahead, log: [2, 1, 0], ack: true, cut: true },
@@ -188,8 +188,8 @@ test('after a cut new entries alone say it', (t) => {
   const bench = rootWith(3)
   const child = bench.join('child')
   bench.flush()
-  bench.log.cutTo(1)
-  bench.downlink.cutTo(1)
+  bench.log.truncateTo(1)
+  bench.downlink.truncateTo(1)
   bench.write(['b'], 2, 'me')
   t.deepEqual(bench.flush(), [{ link: child, log: [2, 2, 0], ack: true }])
   t.deepEqual(bench.flush(), [])
@@ -203,7 +203,7 @@ test('a committed index beyond a cut counts as not told', (t) => {
   bench.join('child')
   bench.flush()
   t.true(bench.downlink.committedAtAll(2))
-  bench.downlink.cutTo(1)
+  bench.downlink.truncateTo(1)
   t.false(bench.downlink.committedAtAll(2))
 })
 

@@ -153,7 +153,7 @@ test('a new term begins with nobody in sync, and a cut takes acknowledgements ba
   const bench = new Bench()
   const { link } = bench.join('x')
   bench.inSync.acknowledged(link, 9, 0)
-  bench.inSync.cutTo(4)
+  bench.inSync.truncateTo(4)
   t.is(bench.inSync.acknowledgedByAll(), 4)
   bench.inSync.becameRoot()
   t.deepEqual(bench.heirs(), [])

@@ -51,7 +51,7 @@ class Bench extends Ground {
     ...{ position: this.position, log: this.log, links: this.links, children: this.children },
     ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },
     otherNetworks: new ForeignServers(),
-    ...{ spokenLevels: this.spokenLevels, networkLevel: this.networkLevel },
+    ...{ supportedLevels: this.supportedLevels, networkLevel: this.networkLevel },
     topology: { pathBelow: () => [{ id: this.self.id, address: this.self.address }], heirs: () => [] },
     listeners: { childJoined: (joined) => this.joined.push(joined) },
     resumedStamp: () => ({}),

@@ -36,7 +36,7 @@ test('after any appends, cuts and drops every entry that a plain array has is fo
           list.push(...entriesIn([run]))
         } else if (each.do === 'cut') {
           const end = dropped + Math.floor(each.share * list.length)
-          t.deepEqual(entriesIn(kept.cutTo(end)), list.splice(end - dropped))
+          t.deepEqual(entriesIn(kept.truncateTo(end)), list.splice(end - dropped))
         } else {
           const index = dropped + Math.ceil(each.share * list.length)
           t.deepEqual(entriesIn(kept.dropTo(index)), list.slice(0, index - dropped))
@@ -81,7 +81,7 @@ test('the beginning of a run goes with its entries, the rest of it stays', (t) =
   kept.append(logRun(11, 5, 1))
   const numbers = (runs: readonly LogRun[]): number[] => entriesIn(runs).map(({ n }) => n)
   t.deepEqual(numbers(kept.dropTo(12)), [11, 12])
-  t.deepEqual(numbers(kept.cutTo(14)), [15])
+  t.deepEqual(numbers(kept.truncateTo(14)), [15])
   t.deepEqual(numbers(kept.dropTo(12)), [], 'they are dropped already')
   t.deepEqual(numbers(kept.dropTo(99)), [13, 14], 'no more than there is')
   t.deepEqual([kept.isEmpty, kept.last, kept.newest], [true, 14, undefined])

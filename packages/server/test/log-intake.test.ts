@@ -29,9 +29,9 @@ class Bench extends Ground {
     outbox: this.outbox,
     commit: { learned: (index) => this.learned.push(index) },
     truncation: {
-      cutTo: (end): EntryRun[] => {
+      truncateTo: (end): EntryRun[] => {
         this.cuts.push(end)
-        return this.log.cutTo(end)
+        return this.log.truncateTo(end)
       },
       replaced: (_waiting, by) => (this.isReplaced ? by.count : 0),
     },
@@ -152,7 +152,7 @@ test('what is cut while it waits for the disk is not acknowledged', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2'], { ack: true })
   bench.intake.acknowledge()
-  bench.intake.cutTo(1)
+  bench.intake.truncateTo(1)
   bench.store()
   t.deepEqual(bench.acks(), [1])
 })

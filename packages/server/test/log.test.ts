@@ -58,7 +58,7 @@ test('an entry that leaves a gap in its publisher is refused', (t) => {
 
 test('a cut gives back what it removed, and forgets its numbers', (t) => {
   const log = sample()
-  const removed = entriesIn(log.cutTo(2))
+  const removed = entriesIn(log.truncateTo(2))
   t.deepEqual(
     removed.map(({ publisher, n }) => [publisher as string, n]),
     [
@@ -104,7 +104,7 @@ test('what is dropped leaves a baseline from which another log can go on', (t) =
 test('a cut never goes below what was dropped', (t) => {
   const log = sample()
   log.dropTo(3)
-  t.is(countOf(log.cutTo(1)), 2)
+  t.is(countOf(log.truncateTo(1)), 2)
   t.is(log.last, 3)
   t.is(log.lastTimestamp, 3)
   t.deepEqual(log.lineage, [[asEpoch('1.a'), 3]])
@@ -135,7 +135,7 @@ test('after any appends, cuts and drops the log agrees with a plain list', (t) =
           list.push(next)
         } else if (each.do === 'cut') {
           const end = Math.max(log.base, Math.floor(list.length * each.share))
-          t.deepEqual(entriesIn(log.cutTo(end)), list.splice(end))
+          t.deepEqual(entriesIn(log.truncateTo(end)), list.splice(end))
         } else log.dropTo(Math.floor(list.length * each.share))
         t.is(log.last, list.length)
         for (let index = 1; index <= list.length; index++) {
@@ -168,7 +168,7 @@ test('activities are counted exactly over what is dropped, cut and taken over', 
             LogRun.of(isActivity ? entry('1.a', log.last + 1, 'p', ++n) : marker('1.a', log.last + 1)),
           )
         const kept = areActivities.slice(0, cut)
-        log.cutTo(cut)
+        log.truncateTo(cut)
         log.dropTo(drop)
         const after = Math.min(from, log.last)
         const expected = kept.slice(after).filter(Boolean).length

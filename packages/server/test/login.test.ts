@@ -69,7 +69,7 @@ class Bench extends Ground {
     decisions: this.decisions,
     cursors: { of: (publisher) => this.cursors.get(publisher) },
     presence: { at: 0, online: function* () {}, row: () => undefined },
-    acknowledgements: { placesOf: () => [] },
+    acknowledgements: { positionsOf: () => [] },
     tracker: { begins: (_, at) => this.told.push(`begins at ${at}`) },
     subscribing: { begin: (_, filters) => this.told.push(`subscribe to ${filters.join(' ')}`) },
     durableSubscriptions: { of: () => [] },

@@ -30,7 +30,7 @@ test('messages that follow one another in the log are one piece, and a piece can
 test('what is cut from the log gets the place at which it is logged again', (t) => {
   const places = new MessagePlaces()
   places.add(run(1, 3, 100), 11)
-  places.cutTo(12)
+  places.truncateTo(12)
   places.add(run(3, 1, 300), 15)
   t.deepEqual(places.between(0, 3), [
     { id: 1, count: 2, epoch, index: 11, timestamp: 100 },

@@ -2,13 +2,13 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches, type DurableFilter } from '@jwp/protocol'
-import { cutOwed, owedSectionAfter, type Owed } from '#dist/core/broker/delivery/owed-section.js'
+import { cutOwed, owedSectionAfter, type DurableBacklog } from '#dist/core/broker/delivery/owed-section.js'
 
 const length = 20
 const filters = ['a', 'b', 'a/#', '+']
 const topics = [undefined, 'a', 'b', 'a/b']
 
-const owed: fc.Arbitrary<Owed> = fc
+const owed: fc.Arbitrary<DurableBacklog> = fc
   .record({
     durable: fc
       .uniqueArray(fc.tuple(fc.constantFrom(...filters), fc.nat(length)), { selector: ([filter]) => filter })
@@ -25,7 +25,7 @@ const owed: fc.Arbitrary<Owed> = fc
   })
 
 /** What it takes at each place up to `upTo`, section by section. */
-function takenOf(all: Owed, chosen: readonly string[]): string[] {
+function takenOf(all: DurableBacklog, chosen: readonly string[]): string[] {
   const taken: string[] = []
   for (let after = 0; after < all.upTo;) {
     const section = owedSectionAfter(all, after, chosen)
@@ -37,7 +37,7 @@ function takenOf(all: Owed, chosen: readonly string[]): string[] {
   return taken
 }
 
-function expected({ durable, asked, awayRanges, upTo }: Owed, chosen: readonly string[]): string[] {
+function expected({ durable, asked, awayRanges, upTo }: DurableBacklog, chosen: readonly string[]): string[] {
   const taken: string[] = []
   for (let index = 1; index <= upTo; index++)
     for (const topic of topics) {

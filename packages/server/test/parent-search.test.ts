@@ -57,9 +57,9 @@ class Bench extends Ground {
     windows: new PollWindows({ time: this.time, timers: this.timers, retry: this.retry, links: this.links }),
     question: new JoinQuestion({
       ...{ self: this.self, log: this.log, children: this.children, role: this.role },
-      spokenLevels: this.spokenLevels,
+      supportedLevels: this.supportedLevels,
     }),
-    spokenLevels: this.spokenLevels,
+    supportedLevels: this.supportedLevels,
     founding: {
       found: (how) => {
         this.founded.push(how)
@@ -281,7 +281,7 @@ test('a server that was no heir founds only after the grace, when nobody is left
 
 test('a server without a log waits longer than that', (t) => {
   const bench = new Bench({ timing: { graceMs: 2_000, freshAloneMs: 10_000 } })
-  bench.log.cutTo(0)
+  bench.log.truncateTo(0)
   bench.begin(['parent', 'root'], [], { parent: gone, root: gone })
   bench.pass(11_900)
   t.deepEqual(bench.founded, [])

@@ -45,7 +45,7 @@ test('each place has the rules that held there', (t) => {
   )
   permissions.settle(15)
   t.deepEqual([mayRead(permissions, 19), mayRead(permissions, 20)], [false, true])
-  permissions.cutTo(19)
+  permissions.truncateTo(19)
   t.false(mayRead(permissions, 100))
 })
 

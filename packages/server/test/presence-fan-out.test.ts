@@ -11,7 +11,7 @@ import {
 } from '@jwp/protocol'
 import { FanOut } from '#dist/core/broker/delivery/fan-out.js'
 import { Gaps } from '#dist/core/broker/delivery/gaps.js'
-import { LogWords } from '#dist/core/broker/delivery/log-words.js'
+import { ControlEvents } from '#dist/core/broker/delivery/control-events.js'
 import { StreamCuts } from '#dist/core/broker/delivery/stream-cuts.js'
 import { StreamReader } from '#dist/core/broker/delivery/stream-reader.js'
 import { StreamWriter } from '#dist/core/broker/delivery/stream-writer.js'
@@ -90,7 +90,7 @@ class Bench {
     }
     const sessions = { appliedNumber: () => 0, get: () => undefined, close: () => undefined }
     const writer = new StreamWriter({ outbox, clientWindows, platform })
-    const words = new LogWords({ time, log, presence, writer, platform })
+    const words = new ControlEvents({ time, log, presence, writer, platform })
     const gaps = new Gaps({ log, sessions, words, outbox })
     this.streams = new Streams({ time, clientWindows })
     const { streams } = this
@@ -153,7 +153,7 @@ test('when a cut took back who came, the list comes anew, also to who reads late
     bench.applied = 3
     bench.online = ['ann']
     if (wasTold) bench.cuts.presenceWasCut()
-    bench.cuts.cutTo(3, [])
+    bench.cuts.truncateTo(3, [])
     t.deepEqual(bench.take(), ['EPOCH 3'])
     bench.applied = 4
     bench.streams.drained(client)

@@ -156,7 +156,7 @@ test('what was cut is confirmed no longer', (t) => {
   bench.applyAll()
   bench.tracker.confirmed(client, 40)
   t.deepEqual(bench.confirm(), { upTo: 1, at: at(40), behind: [] })
-  bench.tracker.cutTo(20)
+  bench.tracker.truncateTo(20)
   bench.tracker.confirmed(client, 30)
   t.deepEqual(bench.confirm(), { upTo: 1, at: at(30), behind: [] })
 })
@@ -344,7 +344,7 @@ test('while a connection ends no mark says more of it than is certain, and a cut
   bench.tracker.tick()
   t.deepEqual(bench.said, [['delivered', { upTo: 2, at: at(7), behind: [] }]])
   bench.said = []
-  bench.tracker.cutTo(5)
+  bench.tracker.truncateTo(5)
   bench.tracker.ended(asClientId(1), false)
   t.deepEqual(bench.said, [['logout', { connection: 1, at: at(5), recipient: 'user1' }]])
 })

@@ -118,7 +118,7 @@ test('cutting and applying other entries equals applying the final log', (t) => 
       const end = Math.min(keep, first.length)
       const presence = applyAll(fresh(), first)
       presence.settle(Math.min(settled, end))
-      presence.cutTo(end)
+      presence.truncateTo(end)
       applyAll(presence, second, end)
       const final = [...first.slice(0, end), ...second]
       t.deepEqual(sorted(presence.tableAt(final.length)), tableOf(final))
@@ -205,9 +205,9 @@ test('a cut says whether anybody must be told how it is now', (t) => {
       entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 1]], behind: [] }),
     ],
   )
-  presence.cutTo(2)
+  presence.truncateTo(2)
   t.is(cuts, 0)
-  presence.cutTo(1)
+  presence.truncateTo(1)
   t.is(cuts, 1)
   t.is(presence.onlineCount, 0)
 })

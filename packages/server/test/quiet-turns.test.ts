@@ -2,7 +2,7 @@
 import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'
-import { TurnNews } from '#dist/core/turn-news.js'
+import { TurnChanges } from '#dist/core/turn-changes.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 
 /** A turn whose pieces only count how often they are called, beside links that want to be called when the test says. */
@@ -10,7 +10,7 @@ function turnWithCounts() {
   const counts = { ticks: 0, ends: 0, linkTicks: 0 }
   const due = { atMs: undefined as number | undefined, linksAtMs: 50, isRetentionDue: false }
   const time = { nowMs: 0 }
-  const news = new TurnNews()
+  const news = new TurnChanges()
   const idle = new Proxy<Record<string, unknown>>(
     { size: 0, index: 0, applied: 0 },
     {

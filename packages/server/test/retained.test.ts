@@ -73,7 +73,7 @@ test('after anything that happens to the log it is the fold of the log, in its o
         else if ('cut' in each) {
           const end = log.length - Math.floor(each.cut * (log.length - base))
           log = log.slice(0, end)
-          retained.cutTo(end)
+          retained.truncateTo(end)
         } else if ('settle' in each) {
           const settled = base + Math.floor(each.settle * (log.length - base))
           const changes = new Map(retained.changesUpTo(settled))

@@ -28,7 +28,7 @@ test('what the parent asks for counts up to there, and never beyond the end of t
   demand.learned(5)
   demand.learned(3)
   t.is(demand.upTo, 5)
-  demand.cutTo(4)
+  demand.truncateTo(4)
   t.is(demand.upTo, 4)
   demand.restartAt()
   t.is(demand.upTo, 0)

@@ -2,7 +2,7 @@
 import { asClientId, filterMatches, type ClientId } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { Parcel } from '#dist/core/broker/delivery/parcel.js'
+import { EventBuffer } from '#dist/core/broker/delivery/event-buffer.js'
 import { TopicReaders } from '#dist/core/broker/delivery/topic-readers.js'
 
 const clients = [1, 2, 3, 4].map(asClientId)
@@ -73,13 +73,13 @@ test('each client gets its lines once and in order, and those with equal lines s
       fc.uniqueArray(fc.constantFrom(...clients), { minLength: 1 }),
       (items, members, stream) => {
         const sets = members.map((some) => new Set(some))
-        const parcel = new Parcel()
+        const buffer = new EventBuffer()
         const expected = new Map<ClientId, number[]>(stream.map((client) => [client, []]))
         for (const [k, chosen] of items.entries()) {
           const event = { lines: [Uint8Array.of(k)], count: 1 }
-          if (chosen === undefined) parcel.addForAll(event)
+          if (chosen === undefined) buffer.addForAll(event)
           else
-            parcel.addFor(
+            buffer.addFor(
               chosen.map((place) => sets[place]!),
               event,
             )
@@ -87,12 +87,12 @@ test('each client gets its lines once and in order, and those with equal lines s
             if (chosen === undefined || chosen.some((place) => sets[place]!.has(client))) own.push(k)
         }
         const got = new Map<ClientId, number[]>(stream.map((client) => [client, []]))
-        const deliveries = parcel.deliveriesTo(new Set(stream))
+        const deliveries = buffer.deliveriesTo(new Set(stream))
         for (const { clients: some, events } of deliveries) {
           for (const client of some) got.get(client)!.push(...events.map(({ lines }) => lines[0]![0]!))
         }
         t.deepEqual(got, expected)
-        t.is(parcel.activities, items.length)
+        t.is(buffer.activities, items.length)
         t.is(
           deliveries.flatMap(({ clients: some }) => some).length,
           [...got.values()].filter((own) => own[0] !== undefined).length,
@@ -105,7 +105,7 @@ test('each client gets its lines once and in order, and those with equal lines s
 
 test('readers with the same filter share one buffer', (t) => {
   const red = new Set(clients.slice(0, 3))
-  const parcel = new Parcel()
-  for (let k = 0; k < 5; k++) parcel.addFor([red], { lines: [Uint8Array.of(k)], count: 1 })
-  t.is(parcel.deliveriesTo(new Set(clients)).length, 1)
+  const buffer = new EventBuffer()
+  for (let k = 0; k < 5; k++) buffer.addFor([red], { lines: [Uint8Array.of(k)], count: 1 })
+  t.is(buffer.deliveriesTo(new Set(clients)).length, 1)
 })

@@ -10,9 +10,9 @@ class Bench extends Ground {
   readonly told: string[] = []
   readonly truncation = new Truncation({
     ...{ log: this.log, queue: this.queue, outbox: this.outbox, commit: this.commit },
-    followers: { cutTo: (end: number) => void this.told.push(`log ends at ${end}`) },
+    followers: { truncateTo: (end: number) => void this.told.push(`log ends at ${end}`) },
     projections: {
-      cutTo: (end: number, cut: readonly LogRun[]) =>
+      truncateTo: (end: number, cut: readonly LogRun[]) =>
         void this.told.push(`undo after ${end}: ${namesIn(cut).join(' ')}`),
     },
   })
@@ -25,7 +25,7 @@ class Bench extends Ground {
 test('what is cut waits again, oldest first, and is in the log no more', (t) => {
   const bench = new Bench()
   bench.write(['a', 'b', 'a'])
-  t.deepEqual(namesIn(bench.truncation.cutTo(1)), ['b1', 'a2'])
+  t.deepEqual(namesIn(bench.truncation.truncateTo(1)), ['b1', 'a2'])
   t.is(bench.log.last, 1)
   t.deepEqual(bench.waiting().sort(), ['a2', 'b1'])
   t.is(bench.log.lastNumber(asPublisherId('a')), 1, 'a2 may come again')
@@ -39,7 +39,7 @@ test('the marker of a term belongs to nobody, and does not wait again', (t) => {
   const bench = new Bench()
   bench.write(['a'])
   bench.write(['-', 'a'], 2)
-  t.deepEqual(namesIn(bench.truncation.cutTo(1)), ['a2'])
+  t.deepEqual(namesIn(bench.truncation.truncateTo(1)), ['a2'])
   t.deepEqual(bench.waiting(), ['a2'])
 })
 
@@ -47,7 +47,7 @@ test('who keeps places in the log follows first; then only what was applied is u
   const bench = new Bench()
   bench.write(['a', 'a', 'a', 'a'])
   bench.commit.applied = 3
-  bench.truncation.cutTo(1)
+  bench.truncation.truncateTo(1)
   t.deepEqual(bench.told, ['log ends at 1', 'undo after 1: a2 a3'], 'a4 was never applied')
 })
 
@@ -55,14 +55,14 @@ test('what was not applied is undone by no projection', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a'])
   bench.commit.applied = 2
-  bench.truncation.cutTo(2)
+  bench.truncation.truncateTo(2)
   t.deepEqual(bench.told, ['log ends at 2'])
 })
 
 test('a cut at the end, or behind it, changes nothing and is told to nobody', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a'])
-  for (const end of [2, 3]) t.deepEqual(bench.truncation.cutTo(end), [])
+  for (const end of [2, 3]) t.deepEqual(bench.truncation.truncateTo(end), [])
   t.is(bench.log.last, 2)
   t.deepEqual([bench.told, bench.waiting(), bench.take()], [[], [], []])
 })
@@ -72,9 +72,9 @@ test('entries that were dropped from memory cannot be cut: the rest is, and all 
   bench.write(['a', 'a', 'a', 'a'])
   bench.commit.applied = 4
   bench.log.dropTo(2)
-  t.deepEqual(namesIn(bench.truncation.cutTo(0)), ['a3', 'a4'])
+  t.deepEqual(namesIn(bench.truncation.truncateTo(0)), ['a3', 'a4'])
   t.deepEqual(bench.told, ['log ends at 2', 'undo after 2: a3 a4'])
-  t.deepEqual(bench.truncation.cutTo(0), [], 'nothing is left to cut')
+  t.deepEqual(bench.truncation.truncateTo(0), [], 'nothing is left to cut')
 })
 
 test('a new parent makes the log end where it is the same as the log of the root above it', (t) => {
@@ -106,7 +106,7 @@ test('a new parent makes the log end where it is the same as the log of the root
 function cutA2(): Bench {
   const bench = new Bench()
   bench.write(['a', 'a'])
-  bench.truncation.cutTo(1)
+  bench.truncation.truncateTo(1)
   return bench
 }
 
@@ -140,7 +140,7 @@ test('a message that has left the queue is replaced by nothing later', (t) => {
 test('of a run only those count that were cut and are others now', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a', 'a'])
-  bench.truncation.cutTo(1)
+  bench.truncation.truncateTo(1)
   bench.queue.add(pendingRun('a', 5))
   const by = EntryRun.ofBodies(a, 'activity', 2, ['a2', 'x3', 'x4', 'x5'].map(bytes))
   t.is(bench.truncation.replaced(bench.queue.take(a, 2, 4), by), 2, 'a5 was never in the log')
@@ -151,7 +151,7 @@ test('what waits already stays as it is when the same number is cut', (t) => {
   bench.write(['a'])
   const sooner = pending('a', 1, 'sooner')
   bench.queue.add(EntryRun.of(sooner))
-  bench.truncation.cutTo(0)
+  bench.truncation.truncateTo(0)
   t.deepEqual(bench.queue.get(a, 1), sooner)
   t.is(bench.truncation.replaced(bench.queue.take(a, 1, 1), pendingRun('a', 1)), 0, 'that one was never cut')
 })

@@ -217,7 +217,7 @@ test('what was told in a part of the log that is cut comes again by itself', (t)
   const stamp = bench.resume()
   bench.flush()
   bench.hear(7, stamp, 'aaaaaaaa', self)
-  bench.takeovers.cutTo(6)
+  bench.takeovers.truncateTo(6)
   bench.hear(7, 5)
   t.deepEqual(bench.flush(), [])
   bench.hear(8, stamp, 'aaaaaaaa', self)
@@ -230,7 +230,7 @@ test('a log that starts over without what was told is told all that is held here
   bench.begin('aaaaaaaa', other)
   const stamp = bench.resume()
   bench.flush()
-  bench.takeovers.sayAgain()
+  bench.takeovers.republish()
   t.deepEqual(bench.flush(), [
     [
       [other, 0, 'aaaaaaaa'],

@@ -17,7 +17,7 @@ import type { ServerInput, ServerInputOf } from './inputs.js'
 import type { ServerOptions } from './options.js'
 import type { DrainProgress } from './broker/placement/draining.js'
 import { inspectionOf, statusOf, type Inspection } from './status.js'
-import type { TurnNews } from './turn-news.js'
+import type { TurnChanges } from './turn-changes.js'
 import type { Users } from './broker/accounts/users.js'
 import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
 import type { Command } from './broker/commands.js'
@@ -210,7 +210,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 }
 
 /** The minimum classification of an input; components may raise it. */
-function noteInput(news: TurnNews, input: ServerInput): void {
+function noteInput(news: TurnChanges, input: ServerInput): void {
   switch (input.type) {
     case 'tick':
     case 'turn-ended':
@@ -227,7 +227,7 @@ function noteInput(news: TurnNews, input: ServerInput): void {
   }
 }
 
-function noteMessage(news: TurnNews, message: ServerInputOf<'link-message'>['message']): void {
+function noteMessage(news: TurnChanges, message: ServerInputOf<'link-message'>['message']): void {
   switch (message.type) {
     case 'HEARTBEAT':
     case 'ACK':

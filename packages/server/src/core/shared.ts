@@ -4,7 +4,7 @@ import type { ServerEvent } from './effects.js'
 import type { ServerOptions } from './options.js'
 import { Outbox } from './outbox.js'
 import { Self } from './self.js'
-import { TurnNews } from './turn-news.js'
+import { TurnChanges } from './turn-changes.js'
 
 export interface Shared {
   readonly self: Self
@@ -12,7 +12,7 @@ export interface Shared {
   readonly platform: Platform
   readonly random: Random
   readonly time: { nowMs: number }
-  readonly news: TurnNews
+  readonly news: TurnChanges
   readonly outbox: Outbox
 }
 
@@ -21,7 +21,7 @@ export function createShared(
   platform: Platform,
   onReport: (event: ServerEvent) => void,
 ): Shared {
-  const news = new TurnNews()
+  const news = new TurnChanges()
   const outbox = new Outbox((event) => {
     news.note()
     onReport(event)

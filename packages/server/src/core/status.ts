@@ -37,7 +37,7 @@ import type { Deadpool } from './replication/tree/deadpool.js'
 import type { LastSearch } from './replication/tree/last-search.js'
 import type { LinkTable } from './replication/tree/link-table.js'
 import type { RoleKeeper } from './replication/tree/role.js'
-import type { SpokenLevels } from './replication/tree/spoken-levels.js'
+import type { SupportedLevels } from './replication/tree/supported-levels.js'
 import type { Topology } from './replication/tree/topology.js'
 import type { Timed } from './turn.js'
 
@@ -111,7 +111,7 @@ export interface StatusNeeds {
   readonly calendar: WallClock
   readonly links: LinkTable
   readonly lastSearch: LastSearch
-  readonly spokenLevels: SpokenLevels
+  readonly supportedLevels: SupportedLevels
   readonly networkLevel: NetworkLevel
 }
 
@@ -162,7 +162,7 @@ export function statusOf(needs: StatusNeeds): ServerStatus {
     id: self.id,
     version: softwareVersion,
     protocol: serverProtocolVersions,
-    levels: needs.spokenLevels.whole(),
+    levels: needs.supportedLevels.whole(),
     name: self.address.name,
     hostname: self.address.host,
     port: self.address.port,

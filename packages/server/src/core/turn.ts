@@ -20,7 +20,7 @@ import type { Persistence } from './replication/storage/persistence.js'
 import type { Leaving } from './replication/tree/leaving.js'
 import type { LinkRouter } from './replication/tree/link-router.js'
 import type { Membership } from './replication/tree/membership.js'
-import type { TurnNews } from './turn-news.js'
+import type { TurnChanges } from './turn-changes.js'
 import type { TurnTime } from './turn-time.js'
 import type { Tracing } from './broker/monitoring/tracing.js'
 
@@ -36,7 +36,7 @@ export interface Timed {
 
 export interface TurnNeeds {
   readonly time: TurnTime
-  readonly news: Pick<TurnNews, 'note' | 'has' | 'hasTraffic' | 'clear'>
+  readonly news: Pick<TurnChanges, 'note' | 'has' | 'hasTraffic' | 'clear'>
   /** Heartbeats and their timeouts: the only work in an idle cluster. */
   readonly linkRouter: Pick<LinkRouter, 'tick' | 'nextDeadlineMs'>
   /** All other timed components, in call order. */

@@ -1,6 +1,6 @@
 /** Hands each effect of the core to the piece of the shell that can do it. */
 import type { ServerEffect, ServerEffectOf } from '@jwp/server/core'
-import type { OutsideAccounts } from './accounts/outside-accounts.js'
+import type { ExternalAccounts } from './accounts/external-accounts.js'
 import type { ClientShell } from './client-shell.js'
 import type { ClockLine } from './clock-line.js'
 import type { ContactsKeeper } from './contacts-file.js'
@@ -17,7 +17,7 @@ export interface EffectHandlers {
   readonly clients: ClientShell
   readonly clock: ClockLine
   readonly hashing: SecretHashing
-  readonly accounts: OutsideAccounts
+  readonly accounts: ExternalAccounts
   readonly operators: OperatorRequests
   readonly traces: Pick<TraceRoute, 'traced'>
   readonly contacts: Pick<ContactsKeeper, 'remember'>

@@ -7,7 +7,7 @@ import { dataOptions, liveOptions, serverOptions } from '@jwp/server/options'
 import { asServer, certificateWarning, steadyUnixMs, type DialTls, type TlsIdentity } from '@jwp/lines'
 import type { SharedPort } from '@jwp/transport'
 import { openAccounts } from './accounts/open-accounts.js'
-import type { OutsideAccounts } from './accounts/outside-accounts.js'
+import type { ExternalAccounts } from './accounts/external-accounts.js'
 import { execute, type EffectHandlers } from './execute.js'
 import { checkOptions } from './check-options.js'
 import { ClientShell } from './client-shell.js'
@@ -100,7 +100,7 @@ class ServerShell implements RunningServer {
   readonly #links: LinkShell
   readonly #clock: ClockLine
   readonly #hashing: SecretHashing
-  readonly #accounts: OutsideAccounts
+  readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
   readonly #http: HttpServer
   /** All who dial have this object. Undefined: plain. */

@@ -44,7 +44,7 @@ import { LinkTable } from '#dist/core/replication/tree/link-table.js'
 import { OwnPosition } from '#dist/core/replication/tree/position.js'
 import { RetryBudget } from '#dist/core/replication/tree/retry-budget.js'
 import { RoleKeeper } from '#dist/core/replication/tree/role.js'
-import { SpokenLevels } from '#dist/core/replication/tree/spoken-levels.js'
+import { SupportedLevels } from '#dist/core/replication/tree/supported-levels.js'
 import { Terms } from '#dist/core/replication/tree/terms.js'
 import { Timers } from '#dist/core/replication/tree/timers.js'
 import type { ChildJoined, TreeListener } from '#dist/core/replication/tree/tree-listener.js'
@@ -159,7 +159,7 @@ export class Ground {
   readonly timers: Timers
   readonly retry: RetryBudget
   readonly networkLevel = new NetworkLevel({ platform })
-  readonly spokenLevels: SpokenLevels
+  readonly supportedLevels: SupportedLevels
   /** What the listeners of the tree were told, in order. */
   readonly joined: ChildJoined[] = []
   /** Told of children that are lost. */
@@ -185,7 +185,7 @@ export class Ground {
     this.timers = new Timers({ options: all, random, links, deadpool, children })
     this.retry = new RetryBudget({ time, timers: this.timers, deadpool })
     const { role, networkLevel } = this
-    this.spokenLevels = new SpokenLevels({ self, options: all, role, children, networkLevel })
+    this.supportedLevels = new SupportedLevels({ self, options: all, role, children, networkLevel })
   }
 
   /** An open link to a parent, of which this server is a child from now on. */

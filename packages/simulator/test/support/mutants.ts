@@ -89,7 +89,7 @@ export const mutants: readonly Mutant[] = [
     title: 'a new root opens its term without a marker',
     file: 'server/dist/core/replication/tree/founding.js',
     from: 'listeners.becameRoot(how);',
-    to: 'log.cutTo(log.last - 1); listeners.becameRoot(how);',
+    to: 'log.truncateTo(log.last - 1); listeners.becameRoot(how);',
     in: 'processes',
   },
   {
@@ -228,7 +228,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'the table of presence is not cut with the log',
     file: 'server/dist/core/broker/presence/presence-state.js',
-    from: 'for (const step of this.#steps.cutTo(end))',
+    from: 'for (const step of this.#steps.truncateTo(end))',
     to: 'for (const step of [])',
     in: 'people',
   },
@@ -430,7 +430,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'who gets nothing is not told where the log is',
-    file: 'server/dist/core/broker/delivery/log-words.js',
+    file: 'server/dist/core/broker/delivery/control-events.js',
     from: "this.#needs.writer.writeCommand(stream, { command: 'AT', epoch, index })",
     to: 'undefined',
     in: 'processes',
@@ -528,21 +528,21 @@ export const mutants: readonly Mutant[] = [
   },
   {
     title: 'a server that is being drained keeps its children',
-    file: 'server/dist/core/replication/tree/handing-on.js',
+    file: 'server/dist/core/replication/tree/child-handover.js',
     from: 'this.#releaseChildren(deadpool.path[0]?.address);',
     to: '{}',
     in: 'processes',
   },
   {
     title: 'a root that is being drained stays the root',
-    file: 'server/dist/core/replication/tree/handing-on.js',
+    file: 'server/dist/core/replication/tree/child-handover.js',
     from: 'role.isRoot && inSync.hasSuccessor && !merging.isMerging',
     to: 'false',
     in: 'processes',
   },
   {
     title: 'old servers are taken into a network of a newer level',
-    file: 'server/dist/core/replication/tree/spoken-levels.js',
+    file: 'server/dist/core/replication/tree/supported-levels.js',
     from: 'return whyApart(role.isOrphan ? this.own() : this.whole(), levelsOf(name, levels));',
     to: 'return undefined;',
     in: 'processes',
@@ -606,7 +606,7 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'changes of accounts that a snapshot lacks are not said again',
     file: 'server/dist/core/broker/accounts/amendments.js',
-    from: 'accountChanges.sayAgain(change);',
+    from: 'accountChanges.republish(change);',
     to: '{}',
     in: 'people',
   },

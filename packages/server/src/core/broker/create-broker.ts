@@ -18,7 +18,7 @@ import { LoginRenewal } from './accounts/login-renewal.js'
 import { Login } from './accounts/login.js'
 import { MemberRights } from './accounts/member-rights.js'
 import { NumberedSessions } from './accounts/numbered-sessions.js'
-import { OutsideAccounts } from './accounts/outside-accounts.js'
+import { ExternalAccounts } from './accounts/external-accounts.js'
 import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
 import { Registration } from './accounts/registration.js'
 import { SecretChange } from './accounts/secret-change.js'
@@ -30,7 +30,7 @@ import { Permissions } from './acl/permissions.js'
 import { ReadingRights } from './acl/reading-rights.js'
 import { FanOut } from './delivery/fan-out.js'
 import { Gaps } from './delivery/gaps.js'
-import { LogWords } from './delivery/log-words.js'
+import { ControlEvents } from './delivery/control-events.js'
 import { Replays } from './delivery/replays.js'
 import { StreamCuts } from './delivery/stream-cuts.js'
 import { StreamReader } from './delivery/stream-reader.js'
@@ -47,7 +47,7 @@ import { IdleEnd } from './placement/idle-end.js'
 import { Loads } from './placement/loads.js'
 import { Movable } from './placement/movable.js'
 import { Provisioning } from './placement/provisioning.js'
-import { Refuge } from './placement/refuge.js'
+import { DrainTargets } from './placement/drain-targets.js'
 import { Shutdown } from './placement/shutdown.js'
 import { StartPermits } from './placement/start-permits.js'
 import { AbsentDevices } from './presence/absent-devices.js'
@@ -129,7 +129,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const readingRights = new ReadingRights({ ...base, ownRules })
   const streams = new Streams({ time, clientWindows })
   const writer = new StreamWriter({ ...base, clientWindows })
-  const words = new LogWords({ ...base, writer })
+  const words = new ControlEvents({ ...base, writer })
   const gaps = new Gaps({ ...base, words })
   const streamCuts = new StreamCuts({ ...base, streams })
   const reader = new StreamReader({
@@ -184,8 +184,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const balance = new Balance({ ...base, loads, capacity, movable })
   const startPermits = new StartPermits({ ...base, loads })
   const provisioning = new Provisioning({ ...base, startPermits, capacity, loads })
-  const refuge = new Refuge({ ...base, loads, serverList })
-  const draining: Draining = new Draining({ ...base, movable, refuge })
+  const drainTargets = new DrainTargets({ ...base, loads, serverList })
+  const draining: Draining = new Draining({ ...base, movable, drainTargets })
   const idleEnd = new IdleEnd({ ...base, capacity, loads, provisioning })
 
   // Accounts and logins
@@ -216,7 +216,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     ownRules,
     loginEnds,
   })
-  const outsideAccounts = new OutsideAccounts({ ...base, memberRights, registration, jobs })
+  const outsideAccounts = new ExternalAccounts({ ...base, memberRights, registration, jobs })
   const login = new Login({
     ...base,
     loginGuard,
@@ -305,8 +305,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     cursors,
     stamps: takeovers,
     messages: new PeerMessages({ sweep, startPermits, loads, loginFlood, balance, status }),
-    linkOwners: { offer: balance, 'capacity-request': capacity, refuge },
-    shutdown: new Shutdown({ sessions, capacity, refuge, tracker, outbox }),
+    linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
+    shutdown: new Shutdown({ sessions, capacity, drainTargets, tracker, outbox }),
     treeListeners: { first: takeovers, beforeLog: sweep, afterLog: loads },
     logFollower: tracing,
     // Clients learn of a truncation before the tables change under them. The tracker follows this server's own entries:

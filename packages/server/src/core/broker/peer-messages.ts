@@ -34,7 +34,7 @@ export class PeerMessages {
     this.status = needs.status
   }
 
-  hear(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean {
+  handle(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean {
     const { sweep, startPermits, loads, loginFlood } = this.#needs
     if ((senderOf[message.type] ?? from) !== from) return false
     if (message.type === 'LOST') sweep.serverLeft()

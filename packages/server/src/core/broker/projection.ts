@@ -25,7 +25,7 @@ export interface DroppedEntries {
 /** The components through which merge rules publish. */
 export interface Republish {
   readonly registration: { enterAgain(account: RegisterBody): void }
-  readonly accountChanges: { sayAgain(change: AccountBody): void }
+  readonly accountChanges: { republish(change: AccountBody): void }
   readonly accessChanges: { keep(before: readonly AccessRow[]): void }
 }
 

@@ -33,7 +33,7 @@ import { Children } from './tree/children.js'
 import { Deadpool } from './tree/deadpool.js'
 import { ForeignServers } from './tree/foreign-servers.js'
 import { Founding } from './tree/founding.js'
-import { HandingOn } from './tree/handing-on.js'
+import { ChildHandover } from './tree/child-handover.js'
 import { JoinQuestion } from './tree/join-question.js'
 import { JoinRequests } from './tree/join-requests.js'
 import { LastSearch } from './tree/last-search.js'
@@ -51,7 +51,7 @@ import { PollWindows } from './tree/poll-windows.js'
 import { OwnPosition } from './tree/position.js'
 import { RetryBudget } from './tree/retry-budget.js'
 import { RoleKeeper } from './tree/role.js'
-import { SpokenLevels } from './tree/spoken-levels.js'
+import { SupportedLevels } from './tree/supported-levels.js'
 import { Terms } from './tree/terms.js'
 import { Timers } from './tree/timers.js'
 import { Topology } from './tree/topology.js'
@@ -65,7 +65,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const { options, platform, time } = shared
   /** A component further up must find the tree as those further down have left it. */
   const treeListeners: TreeListeners = new TreeListeners(() => [
-    spokenLevels,
+    supportedLevels,
     levelGuard,
     host.treeListeners.first,
     deadpool,
@@ -114,9 +114,9 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const clocks = new ClockChoice(options.clock)
   const calendar = new WallClock({ ...shared, log })
   const networkLevel = new NetworkLevel({ platform })
-  const spokenLevels = new SpokenLevels({ ...shared, role, children, networkLevel })
+  const supportedLevels = new SupportedLevels({ ...shared, role, children, networkLevel })
   const tree = { role, terms, links, children, deadpool, timers, retry }
-  const base = { ...shared, ...tree, log, queue, clocks, calendar, networkLevel, spokenLevels, host }
+  const base = { ...shared, ...tree, log, queue, clocks, calendar, networkLevel, supportedLevels, host }
 
   const lastSearch = new LastSearch(base)
   const liveness: Liveness = new Liveness({
@@ -246,7 +246,14 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     listeners: treeListeners,
     onMergeLost: (link) => merging.lost(link),
   })
-  const handingOn: HandingOn = new HandingOn({ ...base, inSync, commit, membership, merging, attachment })
+  const childHandover: ChildHandover = new ChildHandover({
+    ...base,
+    inSync,
+    commit,
+    membership,
+    merging,
+    attachment,
+  })
   const neighbours = new NeighbourMessages({ liveness, membership })
   const linkRouter = new LinkRouter({
     ...base,
@@ -297,7 +304,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       networkLevel,
       levelGate,
       membership,
-      handingOn,
+      childHandover,
       leaving,
       snapshotInstall,
     },
@@ -317,7 +324,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       topology,
       clocks,
       lastSearch,
-      spokenLevels,
+      supportedLevels,
     },
     timed: [
       search,

@@ -53,7 +53,7 @@ export interface ReplicationHost {
     readonly hasChanged: boolean
     restore(publisher: PublisherId, index: LogIndex): void
     takeChanges(): (readonly [PublisherId, LogIndex])[]
-    cutTo(end: LogIndex): void
+    truncateTo(end: LogIndex): void
     forget(publisher: PublisherId): void
   }
   /** A counter that parents pass on to their children. */
@@ -64,7 +64,7 @@ export interface ReplicationHost {
   /** The host's own traffic on links between servers. */
   readonly messages: {
     /** False: the host does not know this message from that side. */
-    hear(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean
+    handle(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean
     offered(link: LinkId, message: ServerMessageOf<'OFFER'>): void
     linkGone(link: LinkId): void
     status(): ServerStatus

@@ -5,7 +5,7 @@ import { serverOptions } from '@jwp/server/options'
 import { CannotStart, type ServerProcessOptions } from '../server-process-options.js'
 import { AccountProgram } from './account-program.js'
 import { AccountService } from './account-service.js'
-import { OutsideAccounts } from './outside-accounts.js'
+import { ExternalAccounts } from './external-accounts.js'
 import { SigningKeys } from './signing-keys.js'
 import { TokenReader } from './token-reader.js'
 
@@ -14,7 +14,7 @@ export function openAccounts(
   options: ServerProcessOptions,
   handle: (input: ServerInput) => void,
   warn: (info: string) => void,
-): OutsideAccounts {
+): ExternalAccounts {
   const settings = settingsFrom(serverOptions, options)
   const { authCommand, authUrl, authTimeoutMs: withinMs, authCacheMs: cacheMs } = settings
   if (authCommand !== undefined && authUrl !== undefined)
@@ -28,7 +28,7 @@ export function openAccounts(
       : authUrl !== undefined
         ? new AccountService(authUrl)
         : undefined
-  return new OutsideAccounts({ source, tokens: tokensFrom(settings, warn), withinMs, cacheMs, handle, warn })
+  return new ExternalAccounts({ source, tokens: tokensFrom(settings, warn), withinMs, cacheMs, handle, warn })
 }
 
 function tokensFrom(

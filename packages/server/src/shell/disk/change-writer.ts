@@ -89,7 +89,7 @@ export class ChangeWriter {
     const { restart, cutTo, append, drop, commit, highestEpochNumber, cursors } = change
     if (this.bringsNewFormat(change)) this.#facts.set('format', (this.#format = formatOf(change)))
     if (restart !== undefined) yield* this.#restart(restart)
-    if (cutTo !== undefined) log.cutTo(cutTo)
+    if (cutTo !== undefined) log.truncateTo(cutTo)
     if (append !== undefined) log.append(append.from, append.runs)
     if (drop !== undefined) yield* this.#drop(drop)
     if (commit !== undefined) this.#facts.set('commit', commit)

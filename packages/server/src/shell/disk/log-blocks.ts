@@ -41,7 +41,7 @@ export class LogBlocks {
     this.#end = index
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     if (end >= this.#end) return
     this.write()
     this.#end = end

@@ -55,7 +55,7 @@ export class AccountChanges {
   }
 
   /** Republishes a change that the current log lacks. */
-  sayAgain(change: AccountBody): void {
+  republish(change: AccountBody): void {
     const { ownEntries, platform } = this.#needs
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(change)))
   }

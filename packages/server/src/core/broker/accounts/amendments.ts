@@ -111,7 +111,7 @@ export class Amendments implements TableProjection {
     if (body.does !== 'kick') this.#change(index, body, [entry.publisher, entry.n])
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     const cut = this.#stepsAfter(end)
     this.#steps.length -= cut.length
     for (const { row, before } of cut.reverse()) this.#put(row, before)
@@ -140,7 +140,7 @@ export class Amendments implements TableProjection {
     const before = [...this.#rows.values()]
     return () => {
       const missing = before.flatMap((row) => missingChanges(row, this.rowOf(row)))
-      for (const change of missing) accountChanges.sayAgain(change)
+      for (const change of missing) accountChanges.republish(change)
     }
   }
 

@@ -45,7 +45,7 @@ export class AuditTrail implements TableProjection {
     if (deed !== undefined) this.#rows = [...this.#rows, { index, timestamp: entry.timestamp, ...deed }]
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     if ((this.#rows.at(-1)?.index ?? 0) > end) this.#rows = this.#rows.filter(({ index }) => index <= end)
   }
 

@@ -133,7 +133,7 @@ export class Directory implements TableProjection {
       this.#gone = this.#gone.filter(({ index }) => index > settled)
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const [name, user] of this.#users) if (user.index > end) this.#users.delete(name)
     for (const { index, user } of this.#gone.toReversed())
       if (index > end && user.index <= end) this.#users.set(user.username, user)

@@ -59,7 +59,7 @@ export class Dismissals implements LogProjection {
     else this.changed(said.username)
   }
 
-  cutTo(): void {
+  truncateTo(): void {
     // Users dismissed by truncated entries may log in again.
     this.#recordClients()
   }

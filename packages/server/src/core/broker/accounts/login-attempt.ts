@@ -30,7 +30,7 @@ import type { TurnTime } from '../../turn-time.js'
 import type { Authentication } from './authentication.js'
 import type { LoginGuard } from './login-guard.js'
 import type { MemberRights } from './member-rights.js'
-import type { OutsideAccounts } from './outside-accounts.js'
+import type { ExternalAccounts } from './external-accounts.js'
 import { isNumbered, type LoginRequest } from './login-request.js'
 import type { NumberedSessions } from './numbered-sessions.js'
 import type { ProvisionalAccounts } from './provisional-accounts.js'
@@ -69,7 +69,7 @@ export interface LoginAttemptNeeds {
   readonly options: Pick<ServerOptions, 'timing'>
   readonly loginGuard: Pick<LoginGuard, 'failed' | 'whyNot'>
   readonly authentication: Pick<Authentication, 'check' | 'whyNot'>
-  readonly outsideAccounts: Pick<OutsideAccounts, 'check' | 'decide'>
+  readonly outsideAccounts: Pick<ExternalAccounts, 'check' | 'decide'>
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'of'>
   readonly capacity: Pick<Capacity, 'ask'>
   readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>

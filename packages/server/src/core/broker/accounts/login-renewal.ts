@@ -13,11 +13,11 @@ import type { Streams } from '../delivery/streams.js'
 import type { Outbox } from '../../outbox.js'
 import type { LoginGuard } from './login-guard.js'
 import type { LoginCredentials } from './login-request.js'
-import type { OutsideAccounts } from './outside-accounts.js'
+import type { ExternalAccounts } from './external-accounts.js'
 import { outsideAccount } from './outside-user.js'
 
 export interface LoginRenewalNeeds {
-  readonly outsideAccounts: Pick<OutsideAccounts, 'check'>
+  readonly outsideAccounts: Pick<ExternalAccounts, 'check'>
   readonly loginGuard: Pick<LoginGuard, 'failed' | 'whyNot'>
   readonly loginEnds: Pick<LoginEnds, 'begin' | 'expiryOf'>
   readonly ownRules: Pick<OwnRules, 'begin'>

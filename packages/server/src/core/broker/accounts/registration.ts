@@ -119,7 +119,7 @@ export class Registration implements LogProjection {
     // The directory reports each outcome through `applied`.
   }
 
-  cutTo(): void {
+  truncateTo(): void {
     // Clients are notified when a truncated registration is decided again.
   }
 

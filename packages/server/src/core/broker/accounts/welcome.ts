@@ -14,7 +14,7 @@ import type { Decisions } from '../sessions/decisions.js'
 import type { LoginEnds } from '../sessions/login-ends.js'
 import type { OwnRules } from '../acl/own-rules.js'
 import type { DurableSubscriptions } from '../subscriptions/durable-subscriptions.js'
-import type { Owed } from '../delivery/owed-section.js'
+import type { DurableBacklog } from '../delivery/owed-section.js'
 import type { Taken } from '../delivery/stream.js'
 import type { Streams } from '../delivery/streams.js'
 import type { ServerList } from '../sessions/server-list.js'
@@ -55,7 +55,7 @@ export interface WelcomeNeeds {
   readonly tracker: Pick<PresenceTracker, 'begins'>
   readonly streams: Pick<Streams, 'join' | 'position'>
   readonly numbered: Pick<NumberedSessions, 'begin'>
-  readonly acknowledgements: Pick<Acknowledgements, 'placesOf'>
+  readonly acknowledgements: Pick<Acknowledgements, 'positionsOf'>
   readonly decisions: Pick<Decisions, 'nextLines'>
   readonly ownRules: Pick<OwnRules, 'begin'>
   readonly loginEnds: Pick<LoginEnds, 'begin' | 'expiryOf'>
@@ -188,7 +188,7 @@ export class Welcome {
     { placedUpTo = Infinity }: LoginRequest,
   ): { places?: readonly MessagePlace[] } {
     if (placedUpTo >= receivedUpTo) return {}
-    return { places: this.#needs.acknowledgements.placesOf(publisher, placedUpTo, receivedUpTo) }
+    return { places: this.#needs.acknowledgements.positionsOf(publisher, placedUpTo, receivedUpTo) }
   }
 
   /** Warns if the device is also connected elsewhere, since both connections share one backlog. */
@@ -214,7 +214,7 @@ export class Welcome {
     { choice }: LoginRequest,
     { skippedRanges, cursors }: Backlog,
     durable: readonly DurableFilter[],
-  ): Owed {
+  ): DurableBacklog {
     return {
       durable: cursors ?? durable,
       asked: new Set(choice?.filters),

@@ -103,7 +103,7 @@ export class Permissions implements TableProjection {
     this.#changed()
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     if ((this.#steps.at(-1)?.index ?? 0) <= end) return
     this.#steps = this.#steps.filter(({ index }) => index <= end)
     this.#changed()

@@ -42,7 +42,7 @@ export class DeliveryTimes {
   }
 
   /** Entries after `end` were truncated, or are still buffered. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const moment of this.#moments) moment.index = Math.min(moment.index, end)
   }
 

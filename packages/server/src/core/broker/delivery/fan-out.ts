@@ -6,7 +6,7 @@ import type { Commit } from '../../replication/log/commit.js'
 import { earliest } from '../../earliest.js'
 import type { ServerOptions } from '../../options.js'
 import type { TurnTime } from '../../turn-time.js'
-import type { LogWords } from './log-words.js'
+import type { ControlEvents } from './control-events.js'
 import type { Replays } from './replays.js'
 import type { StreamReader } from './stream-reader.js'
 import type { Streams } from './streams.js'
@@ -21,7 +21,7 @@ export interface FanOutNeeds {
   >
   readonly reader: Pick<StreamReader, 'read'>
   readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore'>
-  readonly words: Pick<LogWords, 'tellOnline' | 'tellPlace'>
+  readonly words: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
 
 export class FanOut {
@@ -54,13 +54,13 @@ export class FanOut {
     streams.partThoseWithLittleRoom(commit.applied)
     for (const stream of [...streams.all]) {
       if (streams.isStuck(stream)) continue
-      if (stream.isListDue) words.tellOnline(stream)
+      if (stream.isListDue) words.sendOnline(stream)
       if (stream.cursor < commit.applied) {
         reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
         stream.times.wrote(stream.cursor, time.nowMs)
         if (stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
       }
-      if (stream.tellPlaceMs !== undefined && time.nowMs >= stream.tellPlaceMs) words.tellPlace(stream)
+      if (stream.positionDueMs !== undefined && time.nowMs >= stream.positionDueMs) words.sendPosition(stream)
     }
     streams.unite()
     this.#appliedBefore = commit.applied
@@ -73,9 +73,9 @@ export class FanOut {
     let nextMs: number | undefined
     for (const stream of streams.all) {
       if (streams.isStuck(stream)) continue
-      const { cursor, tellPlaceMs } = stream
+      const { cursor, positionDueMs } = stream
       if (isPaced && cursor < commit.applied) return this.#nextDeliveryMs
-      if (tellPlaceMs !== undefined) nextMs = earliest(nextMs, tellPlaceMs)
+      if (positionDueMs !== undefined) nextMs = earliest(nextMs, positionDueMs)
     }
     return nextMs !== undefined && isPaced ? Math.max(nextMs, this.#nextDeliveryMs) : nextMs
   }

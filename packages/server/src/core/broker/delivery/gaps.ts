@@ -4,13 +4,13 @@ import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
 import { countBacklog } from '../presence/backlog.js'
-import type { LogWords } from './log-words.js'
+import type { ControlEvents } from './control-events.js'
 import type { Stream } from './stream.js'
 
 export interface GapsNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'lineageUpTo' | 'skippedAt'>
   readonly sessions: Pick<Sessions, 'get' | 'close'>
-  readonly words: Pick<LogWords, 'tellOnline'>
+  readonly words: Pick<ControlEvents, 'sendOnline'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
@@ -47,7 +47,7 @@ export class Gaps {
     stream.cursor = base
     this.#tellMissed(stream, from, missed)
     // Presence changes in the gap are lost, so resend the list.
-    if (stream.presenceAfter !== undefined) words.tellOnline(stream)
+    if (stream.presenceAfter !== undefined) words.sendOnline(stream)
   }
 
   /** The entry at the cursor is a placeholder for messages that no server retains. */

@@ -5,7 +5,7 @@
  */
 import { filterMatches, type DurableFilter, type LogIndex } from '@jwp/protocol'
 
-export interface Owed {
+export interface DurableBacklog {
   readonly durable: readonly DurableFilter[]
   /** Filters named in LOGIN: these also match messages from before they became durable. */
   readonly asked: ReadonlySet<string>
@@ -23,7 +23,11 @@ export interface OwedSection {
 }
 
 /** @param chosen the client's current filters, including durable ones; @param after the last delivered index */
-export function owedSectionAfter(owed: Owed, after: LogIndex, chosen: Iterable<string>): OwedSection {
+export function owedSectionAfter(
+  owed: DurableBacklog,
+  after: LogIndex,
+  chosen: Iterable<string>,
+): OwedSection {
   const { durable, asked, awayRanges } = owed
   const isAway = awayRanges.some(([from, to]) => after >= from && after < to)
   const places = new Map(durable)
@@ -46,7 +50,7 @@ export function owedSectionAfter(owed: Owed, after: LogIndex, chosen: Iterable<s
 }
 
 /** The log was truncated after `end`: the current filters apply to the new entries. */
-export function cutOwed({ durable, asked, awayRanges, upTo }: Owed, end: LogIndex): Owed {
+export function cutOwed({ durable, asked, awayRanges, upTo }: DurableBacklog, end: LogIndex): DurableBacklog {
   return {
     durable: durable.map(([filter, after]) => [filter, Math.min(after, end)] as const),
     asked,

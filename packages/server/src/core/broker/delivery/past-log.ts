@@ -37,7 +37,7 @@ export class PastLog {
   }
 
   /** @param cut the truncated entries, oldest first */
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
     if (end >= this.#common) return
     const runs = new KeptRuns(end)
     for (const run of cut) {

@@ -104,8 +104,8 @@ export class Replay {
     this.#retained?.narrowTo(this.#filters)
   }
 
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
-    this.#past.cutTo(end, cut)
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
+    this.#past.truncateTo(end, cut)
   }
 
   /**

@@ -100,8 +100,8 @@ export class Replays implements LogProjection, SessionListener {
     }
   }
 
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
-    for (const replays of this.#waiting.values()) for (const replay of replays) replay.cutTo(end, cut)
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
+    for (const replays of this.#waiting.values()) for (const replay of replays) replay.truncateTo(end, cut)
   }
 
   apply(): void {

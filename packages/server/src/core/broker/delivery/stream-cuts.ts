@@ -20,7 +20,7 @@ export class StreamCuts implements LogProjection {
     this.#needs = needs
   }
 
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
     const { streams, log } = this.#needs
     const epoch = log.epochAt(end)
     streams.cutTimesTo(end)

@@ -1,12 +1,12 @@
-/** Reads one turn's batch of the log for a stream. `Parcel` divides it among the subscribers. */
+/** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
 import type { ClientId, LogIndex, LogRun, Platform } from '@jwp/protocol'
 import { maxBatchBytes } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Gaps } from './gaps.js'
-import type { LogWords } from './log-words.js'
+import type { ControlEvents } from './control-events.js'
 import { owedSectionAfter, type OwedSection } from './owed-section.js'
-import { Parcel } from './parcel.js'
+import { EventBuffer } from './event-buffer.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Stream } from './stream.js'
 import { MessageBatch } from './stream-event.js'
@@ -18,7 +18,7 @@ export interface StreamReaderNeeds {
   readonly log: Pick<Log, 'base' | 'runFrom'>
   readonly streams: Pick<Streams, 'roomIn'>
   readonly writer: Pick<StreamWriter, 'write'>
-  readonly words: Pick<LogWords, 'add' | 'owePlace'>
+  readonly words: Pick<ControlEvents, 'add' | 'schedulePosition'>
   readonly gaps: Pick<Gaps, 'jump' | 'passBase' | 'tellSkipped'>
   readonly sessions: Pick<Sessions, 'appliedNumber'>
   readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
@@ -53,15 +53,15 @@ export class StreamReader {
     this.#section = undefined
     if (stream.cursor < log.base) gaps.passBase(stream)
     readingRights.begin(isBehind)
-    let parcel = new Parcel()
+    let buffer = new EventBuffer()
     let bytes = 0
     while (stream.cursor < applied && bytes < maxBatchBytes && stream.clients.size > 0) {
-      const room = streams.roomIn(stream) - parcel.activities
+      const room = streams.roomIn(stream) - buffer.activities
       if (room === 0) break
       const hole = stream.skippedRanges[0]
       if (hole !== undefined && stream.cursor >= hole[0]) {
-        writer.write(stream, parcel)
-        parcel = new Parcel()
+        writer.write(stream, buffer)
+        buffer = new EventBuffer()
         gaps.jump(stream, hole[1])
         continue
       }
@@ -69,26 +69,26 @@ export class StreamReader {
       const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd)
       const run = log.runFrom(stream.cursor + 1, to)
       if (run.kind === 'activity')
-        bytes += this.#addActivities(parcel, stream, run, maxBatchBytes - bytes, room)
+        bytes += this.#addActivities(buffer, stream, run, maxBatchBytes - bytes, room)
       else if (run.kind === 'skip') {
         stream.cursor++
         // Flush first, to keep GAP in order with the messages.
-        writer.write(stream, parcel)
-        parcel = new Parcel()
+        writer.write(stream, buffer)
+        buffer = new EventBuffer()
         gaps.tellSkipped(stream)
       } else if (run.kind === 'access') {
         stream.cursor++
-        writer.write(stream, parcel)
-        parcel = new Parcel()
+        writer.write(stream, buffer)
+        buffer = new EventBuffer()
         this.#needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
         readingRights.begin(isBehind)
       } else {
         stream.cursor++
-        bytes += words.add(parcel, stream, run.entryAt(0))
+        bytes += words.add(buffer, stream, run.entryAt(0))
       }
     }
-    writer.write(stream, parcel)
+    writer.write(stream, buffer)
     if (stream.cursor >= (stream.owed?.upTo ?? Infinity)) stream.owed = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
   }
@@ -107,7 +107,7 @@ export class StreamReader {
   }
 
   /** Adds at least one message, and at most `room` messages or `maxBytes`. @returns their size in bytes */
-  #addActivities(parcel: Parcel, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
+  #addActivities(buffer: EventBuffer, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
     const takers = this.#takersOf(run, stream)
     if (takers !== 'all' && takers.length === 0) return this.#passOver(stream, run)
     const count = Math.min(run.endWithin(0, maxBytes), room)
@@ -118,10 +118,10 @@ export class StreamReader {
     if (from === count) return 0
     const part = run.slice(from, count)
     const batch = new MessageBatch(part, first + from, stream.format, this.#needs.platform)
-    if (takers === 'all') parcel.addForAll(batch)
+    if (takers === 'all') buffer.addForAll(batch)
     else {
-      parcel.addFor(takers, batch)
-      this.#needs.words.owePlace(stream)
+      buffer.addFor(takers, batch)
+      this.#needs.words.schedulePosition(stream)
     }
     return part.byteLength
   }
@@ -145,7 +145,7 @@ export class StreamReader {
   /** @returns the cost in bytes */
   #passOver(stream: Stream, run: LogRun): number {
     stream.cursor += run.count
-    this.#needs.words.owePlace(stream)
+    this.#needs.words.schedulePosition(stream)
     return passedRunBytes
   }
 

@@ -2,7 +2,7 @@
 import type { ClientId, Platform, ServerCommand } from '@jwp/protocol'
 import type { ClientWindows } from '../subscriptions/client-windows.js'
 import type { Outbox } from '../../outbox.js'
-import type { Parcel } from './parcel.js'
+import type { EventBuffer } from './event-buffer.js'
 import type { Stream } from './stream.js'
 import { commandEvent } from './stream-event.js'
 
@@ -21,8 +21,8 @@ export class StreamWriter {
     this.#needs = needs
   }
 
-  write(stream: Stream, parcel: Parcel): void {
-    for (const { clients, events } of parcel.deliveriesTo(stream.clients)) {
+  write(stream: Stream, buffer: EventBuffer): void {
+    for (const { clients, events } of buffer.deliveriesTo(stream.clients)) {
       const activities = this.#needs.outbox.deliver(clients, events)
       this.activitiesWritten += clients.length * activities
       if (stream.isWindowed) this.#needs.clientWindows.sent(clients, activities)

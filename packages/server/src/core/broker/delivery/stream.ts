@@ -1,7 +1,7 @@
 /** A cursor into the log, shared by clients with the same position and format. */
 import type { ClientId, LogIndex, PublisherId } from '@jwp/protocol'
 import { DeliveryTimes } from './delivery-times.js'
-import type { Owed } from './owed-section.js'
+import type { DurableBacklog } from './owed-section.js'
 
 /** `positioned`: each message carries its log position (feature `resume`). */
 export type StreamFormat = 'plain' | 'positioned'
@@ -20,7 +20,7 @@ export interface Subscription {
   /** Ranges (from, to] that are not delivered. */
   readonly skippedRanges?: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** The backlog of a device with durable subscriptions; replaces `skippedRanges`. */
-  readonly owed?: Owed | undefined
+  readonly owed?: DurableBacklog | undefined
 }
 
 export interface Stream {
@@ -29,7 +29,7 @@ export interface Stream {
   /** The clients use flow control. They have separate streams, so that others need no counting. */
   readonly isWindowed: boolean
   /** When to send AT because entries were filtered out; undefined: not due. */
-  tellPlaceMs: number | undefined
+  positionDueMs: number | undefined
   /**
    * PRESENCE is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
    */
@@ -45,7 +45,7 @@ export interface Stream {
   /** Ascending ranges (from, to] that are not delivered. */
   skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** The pending backlog of the stream's only client. */
-  owed: Owed | undefined
+  owed: DurableBacklog | undefined
   /**
    * Each publisher's highest sequence number delivered before a truncation, for deduplication. Clients with `resume`
    * deduplicate themselves.
@@ -65,7 +65,7 @@ export function streamOf(
 ): Stream {
   return {
     ...{ format, taken, isWindowed, presenceAfter, skippedRanges, owed },
-    tellPlaceMs: undefined,
+    positionDueMs: undefined,
     isListDue: false,
     cursor: after,
     before: after,

@@ -67,7 +67,7 @@ export class Streams implements SessionListener {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
     // The buffered data counts as written now.
-    stream.times.cutTo(stream.before)
+    stream.times.truncateTo(stream.before)
     stream.times.wrote(stream.cursor, this.#needs.time.nowMs)
     stream.blocked = false
     stream.before = stream.cursor
@@ -161,8 +161,8 @@ export class Streams implements SessionListener {
 
   /** Discards write times beyond a truncation. */
   cutTimesTo(end: LogIndex): void {
-    this.#timesBefore.cutTo(end)
-    for (const { times } of this.#all) times.cutTo(end)
+    this.#timesBefore.truncateTo(end)
+    for (const { times } of this.#all) times.truncateTo(end)
   }
 
   forgetSettledTimes(): void {
@@ -170,7 +170,7 @@ export class Streams implements SessionListener {
   }
 
   #moveAll(from: Stream, to: Stream): void {
-    to.tellPlaceMs = earliest(to.tellPlaceMs, from.tellPlaceMs)
+    to.positionDueMs = earliest(to.positionDueMs, from.positionDueMs)
     for (const client of from.clients) {
       if (from.format === 'plain') this.#timesBefore.keep(client, from)
       to.clients.add(client)

@@ -39,7 +39,7 @@ export class TimesBefore {
     }
   }
 
-  cutTo(end: LogIndex): void {
-    for (const { times } of this.#byClient.values()) times.cutTo(end)
+  truncateTo(end: LogIndex): void {
+    for (const { times } of this.#byClient.values()) times.truncateTo(end)
   }
 }

@@ -99,7 +99,7 @@ export class Trace {
     return this.#followed.length === 0
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#followed = this.#followed.filter(({ index }) => index <= end)
   }
 

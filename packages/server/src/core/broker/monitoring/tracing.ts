@@ -54,15 +54,15 @@ export class Tracing implements LogFollower {
       if (trace.matches(run.topic)) return this.#arrivals.came(run, { atMs: this.#needs.time.nowMs, from })
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#seen = Math.min(this.#seen, end)
-    for (const trace of this.#traces.values()) trace.cutTo(end)
+    for (const trace of this.#traces.values()) trace.truncateTo(end)
   }
 
   /** Entries covered by a snapshot are not traced. */
   restartAt(index: LogIndex): void {
     this.#seen = index
-    for (const trace of this.#traces.values()) trace.cutTo(0)
+    for (const trace of this.#traces.values()) trace.truncateTo(0)
   }
 
   /** Called at the end of a turn, after delivery to clients. */

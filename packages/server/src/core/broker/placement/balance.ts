@@ -31,7 +31,7 @@ export interface BalanceNeeds extends OffersNeeds, RedirectingNeeds {
   readonly time: TurnTime
   readonly outbox: Pick<Outbox, 'report' | 'sendToClient'>
   readonly sessions: Pick<Sessions, 'all' | 'close'>
-  readonly movable: Pick<Movable, 'mayGo'>
+  readonly movable: Pick<Movable, 'canMove'>
 }
 
 /** Minimum load difference for redirecting a new client. */
@@ -171,7 +171,7 @@ export class Balance implements LinkOwner {
     const { loads, time } = this.#needs
     // A slot reserved for a client that cannot move would block others until it expires.
     for (const client of this.#newClients)
-      if (!this.#needs.movable.mayGo(client)) this.#newClients.delete(client)
+      if (!this.#needs.movable.canMove(client)) this.#newClients.delete(client)
     const residents = maySendResidents && this.#hasTooMany() ? this.#movableClients().length : 0
     for (;;) {
       const pending = this.#offers.pending
@@ -229,7 +229,7 @@ export class Balance implements LinkOwner {
     for (const client of this.#newClients) {
       if (left === 0) break
       this.#newClients.delete(client)
-      if (!this.#needs.movable.mayGo(client)) continue
+      if (!this.#needs.movable.canMove(client)) continue
       redirect(this.#needs, client, to)
       this.redirectedCount++
       left--
@@ -248,7 +248,7 @@ export class Balance implements LinkOwner {
     const ranks: ClientState[][] = [[], [], []]
     for (const client of sessions.all()) {
       if (!client.capabilities.followsRedirects) continue
-      if (time.nowMs - client.openedMs < minStayMs || !this.#needs.movable.mayGo(client)) continue
+      if (time.nowMs - client.openedMs < minStayMs || !this.#needs.movable.canMove(client)) continue
       const rank = client.features.has('resume') ? 0 : client.member?.username === anonymous ? 2 : 1
       ranks[rank]!.push(client)
     }

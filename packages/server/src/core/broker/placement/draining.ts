@@ -7,22 +7,25 @@ import type { ClientState } from '../sessions/client-state.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Outbox } from '../../outbox.js'
 import type { Children } from '../../replication/tree/children.js'
-import type { HandingOn } from '../../replication/tree/handing-on.js'
+import type { ChildHandover } from '../../replication/tree/child-handover.js'
 import type { Membership } from '../../replication/tree/membership.js'
 import type { RoleKeeper } from '../../replication/tree/role.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Movable } from './movable.js'
 import { redirect, type RedirectingNeeds } from './redirecting.js'
-import type { Refuge } from './refuge.js'
+import type { DrainTargets } from './drain-targets.js'
 
 export interface DrainingNeeds extends RedirectingNeeds {
   readonly time: TurnTime
   readonly role: Pick<RoleKeeper, 'drain' | 'isDraining' | 'isLeaving' | 'isOrphan' | 'isRoot'>
   readonly children: Pick<Children, 'count'>
   readonly sessions: Pick<Sessions, 'all' | 'close' | 'count'>
-  readonly movable: Pick<Movable, 'isIdleVisitor' | 'mayGo'>
-  readonly refuge: Pick<Refuge, 'answeredCount' | 'ask' | 'end' | 'isKnown' | 'nextDeadlineMs' | 'promised'>
-  readonly handingOn: Pick<HandingOn, 'advance'>
+  readonly movable: Pick<Movable, 'isIdleVisitor' | 'canMove'>
+  readonly drainTargets: Pick<
+    DrainTargets,
+    'answeredCount' | 'ask' | 'end' | 'isKnown' | 'nextDeadlineMs' | 'promised'
+  >
+  readonly childHandover: Pick<ChildHandover, 'advance'>
   readonly membership: Pick<Membership, 'changed'>
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'sendToClient'>
 }
@@ -74,9 +77,9 @@ export class Draining {
 
   /** Runs at the end of a turn, after delivery. */
   advance(): void {
-    const { role, handingOn } = this.#needs
+    const { role, childHandover } = this.#needs
     if (!role.isDraining || role.isLeaving) return
-    handingOn.advance()
+    childHandover.advance()
     if (role.isOrphan) return this.#stopAsking()
     if (this.#isAsking) this.#redirectClients()
     else this.#startRound()
@@ -88,9 +91,9 @@ export class Draining {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { role, sessions, refuge } = this.#needs
+    const { role, sessions, drainTargets } = this.#needs
     if (!role.isDraining || role.isLeaving || role.isOrphan) return undefined
-    if (this.#isAsking) return refuge.nextDeadlineMs()
+    if (this.#isAsking) return drainTargets.nextDeadlineMs()
     return sessions.count > 0 ? this.#nextRoundMs : undefined
   }
 
@@ -124,7 +127,7 @@ export class Draining {
 
   /** Starts a round: requests slots for the clients that can move. */
   #startRound(): void {
-    const { time, sessions, movable, refuge, children, role } = this.#needs
+    const { time, sessions, movable, drainTargets, children, role } = this.#needs
     if (sessions.count > 0 && time.nowMs < this.#nextRoundMs) return
     this.#nextRoundMs = time.nowMs + pauseMs
     const members = this.#members()
@@ -132,7 +135,7 @@ export class Draining {
     for (const client of members) if (movable.isIdleVisitor(client)) sessions.close(client)
     const ready = this.#ready()
     if (ready.length > 0) {
-      refuge.ask(Math.min(ready.length, maxPerRound))
+      drainTargets.ask(Math.min(ready.length, maxPerRound))
       this.#isAsking = true
       this.#redirectClients()
     } else if (members.length > 0) this.#whyBlocked = 'the remaining clients are not reading'
@@ -140,15 +143,15 @@ export class Draining {
 
   /** Redirects clients once all requests for slots are answered. */
   #redirectClients(): void {
-    const { time, refuge } = this.#needs
-    if (!refuge.isKnown) return
+    const { time, drainTargets } = this.#needs
+    if (!drainTargets.isKnown) return
     this.#isAsking = false
     this.#nextRoundMs = time.nowMs + pauseMs
-    const slots = refuge.promised()
+    const slots = drainTargets.promised()
     this.#whyBlocked =
       slots.length > 0
         ? undefined
-        : refuge.answeredCount > 0
+        : drainTargets.answeredCount > 0
           ? 'no other server has capacity for the remaining clients'
           : 'no other server is reachable'
     for (const [at, client] of this.#ready().slice(0, slots.length).entries())
@@ -158,7 +161,7 @@ export class Draining {
   /** Excludes publish-only clients: they know no other server, and are closed when idle. */
   #ready(): ClientState[] {
     return this.#members().filter(
-      (client) => client.capabilities.receivesMessages && this.#needs.movable.mayGo(client),
+      (client) => client.capabilities.receivesMessages && this.#needs.movable.canMove(client),
     )
   }
 
@@ -167,7 +170,7 @@ export class Draining {
   }
 
   #stopAsking(): void {
-    if (this.#isAsking) this.#needs.refuge.end()
+    if (this.#isAsking) this.#needs.drainTargets.end()
     this.#isAsking = false
   }
 

@@ -22,7 +22,7 @@ export class Movable {
   }
 
   /** The client has no pending request, and has been sent everything applied. */
-  mayGo(client: ClientState): boolean {
+  canMove(client: ClientState): boolean {
     const { sessions, decisions, readFlow, streams, commit } = this.#needs
     return (
       sessions.get(client.id) === client &&

@@ -4,12 +4,12 @@ import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Capacity } from './capacity.js'
 import { redirect } from './redirecting.js'
-import type { Refuge } from './refuge.js'
+import type { DrainTargets } from './drain-targets.js'
 
 export interface ShutdownNeeds {
   readonly sessions: Pick<Sessions, 'all' | 'count' | 'close'>
   readonly capacity: Pick<Capacity, 'close'>
-  readonly refuge: Pick<Refuge, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
+  readonly drainTargets: Pick<DrainTargets, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
   readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
@@ -28,19 +28,19 @@ export class Shutdown {
   }
 
   begin(): void {
-    const { capacity, sessions, refuge } = this.#needs
+    const { capacity, sessions, drainTargets } = this.#needs
     capacity.close()
     for (const client of [...sessions.all()]) if (client.member === undefined) sessions.close(client)
-    refuge.ask(sessions.count)
+    drainTargets.ask(sessions.count)
     this.#hasClients = true
   }
 
   /** @returns whether all clients are gone */
   advance(): boolean {
-    const { sessions, refuge } = this.#needs
-    if (!this.#hasClients || !refuge.isKnown) return !this.#hasClients
+    const { sessions, drainTargets } = this.#needs
+    if (!this.#hasClients || !drainTargets.isKnown) return !this.#hasClients
     this.#hasClients = false
-    const take = refuge.take()
+    const take = drainTargets.take()
     for (const client of [...sessions.all()]) {
       const target = client.member === undefined ? undefined : take()
       if (target !== undefined) redirect(this.#needs, client, target)
@@ -50,6 +50,6 @@ export class Shutdown {
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#hasClients ? this.#needs.refuge.nextDeadlineMs() : undefined
+    return this.#hasClients ? this.#needs.drainTargets.nextDeadlineMs() : undefined
   }
 }

@@ -167,7 +167,7 @@ export class PresenceState {
   /** @returns whether an undone entry had brought a user online or offline */
   protected undoAfter(end: LogIndex): boolean {
     let wasAnnounced = false
-    for (const step of this.#steps.cutTo(end)) {
+    for (const step of this.#steps.truncateTo(end)) {
       wasAnnounced ||= step.changes.length > 0
       for (const [recipient, row] of step.users.reverse()) this.#put(recipient, row)
       for (const [home, row] of step.homes.reverse()) this.#putHome(home, row)

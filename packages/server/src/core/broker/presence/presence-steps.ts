@@ -40,7 +40,7 @@ export class PresenceSteps {
   }
 
   /** Removes and returns the steps after `end`, newest first. */
-  cutTo(end: LogIndex): PresenceStep[] {
+  truncateTo(end: LogIndex): PresenceStep[] {
     return this.#steps.splice(this.#firstAfter(end)).reverse()
   }
 

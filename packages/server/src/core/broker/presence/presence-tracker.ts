@@ -183,14 +183,14 @@ export class PresenceTracker implements LogProjection, SessionListener {
 
   /** Local logins that the snapshot lacks are republished in `endRestart`. */
   restart({ common }: Pick<Restart, 'common'>): void {
-    this.cutTo(common)
+    this.truncateTo(common)
   }
 
   endRestart(): void {
-    this.sayAgain()
+    this.republish()
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#publishedOffset = Math.min(this.#publishedOffset, end)
     for (const { ending } of this.#ending.values())
       if (ending !== undefined) {
@@ -204,7 +204,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   /** Republishes local logins that the log lacks, after a snapshot or after this server was declared gone. */
-  sayAgain(): void {
+  republish(): void {
     const { presence, self } = this.#needs
     const missing = [...this.#locals.values()].filter(
       ({ logged, number }) => logged && !presence.isConnected(self.publisher, number),
@@ -226,7 +226,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
   endApply(): void {
     if (!this.#isForgotten) return
     this.#isForgotten = false
-    this.sayAgain()
+    this.republish()
   }
 
   /** Call when this server is declared gone, or its entries were lost. */

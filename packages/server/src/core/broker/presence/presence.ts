@@ -110,7 +110,7 @@ export class Presence extends PresenceState implements TableProjection {
     })
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#at = Math.min(this.#at, end)
     if (this.undoAfter(end)) this.#needs.onAnnouncedWasCut()
   }

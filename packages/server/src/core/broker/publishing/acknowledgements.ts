@@ -78,7 +78,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   /** The known log positions of the ids in (`after`, `upTo`]. */
-  placesOf(publisher: PublisherId, after: number, upTo: number): readonly MessagePlace[] {
+  positionsOf(publisher: PublisherId, after: number, upTo: number): readonly MessagePlace[] {
     return this.#progress.get(publisher)?.places?.between(after, upTo) ?? []
   }
 
@@ -137,9 +137,9 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   /** Truncated messages will be logged again at other indexes. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const [publisher, { waiting, places }] of this.#progress) {
-      places?.cutTo(end)
+      places?.truncateTo(end)
       const kept = waiting.findIndex(([index]) => index > end)
       if (kept === -1) continue
       waiting.length = kept

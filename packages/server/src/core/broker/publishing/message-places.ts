@@ -21,7 +21,7 @@ export class MessagePlaces {
   }
 
   /** Truncated messages will be logged again at other indexes. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#ranges = this.#ranges
       .filter(({ index }) => index <= end)
       .map((range) => ({ ...range, count: Math.min(range.count, end - range.index + 1) }))

@@ -52,7 +52,7 @@ export class SessionCursors {
     if (this.#cursors.delete(publisher)) this.#note(publisher, 0)
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const [publisher, cursor] of this.#cursors) {
       if (cursor.index <= end) continue
       cursor.index = end

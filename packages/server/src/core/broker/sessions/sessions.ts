@@ -90,7 +90,7 @@ export class Sessions implements LogProjection {
     this.#appliedNumbers.append(LogRun.of(entry), index)
   }
 
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
     let last = end + countOf(cut)
     for (const run of [...cut].reverse()) {
       this.#appliedNumbers.cut(run, last - run.count + 1)

@@ -103,7 +103,7 @@ export class Takeovers implements LogProjection, TreeListener {
   }
 
   /** Positions after this are truncated: what was published there is on its way again. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const session of this.#needs.sessions.numbered())
       if (session.toldAt !== undefined && session.toldAt > end) session.toldAt = undefined
   }
@@ -117,14 +117,14 @@ export class Takeovers implements LogProjection, TreeListener {
   }
 
   endRestart(): void {
-    this.sayAgain()
+    this.republish()
   }
 
   /**
    * The new log lacks some resumption entries. Announce even sessions that were never resumed, so that a server whose
    * entry was compacted responds.
    */
-  sayAgain(): void {
+  republish(): void {
     for (const session of this.#needs.sessions.numbered()) this.#say(session)
   }
 
@@ -143,7 +143,7 @@ export class Takeovers implements LogProjection, TreeListener {
   /** The entry may replace entries of this server that no log retains. */
   #skipped(entry: LogEntry): void {
     const { log, self } = this.#needs
-    if (log.marksOf(entry).some(([publisher]) => publisher === self.publisher)) this.sayAgain()
+    if (log.marksOf(entry).some(([publisher]) => publisher === self.publisher)) this.republish()
   }
 
   #compare(

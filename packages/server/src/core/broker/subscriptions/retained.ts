@@ -97,7 +97,7 @@ export class Retained implements TableProjection {
     // Only activities are retained.
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     if ((this.#steps.at(-1)?.index ?? 0) <= end) return
     this.#rows = this.#tableAt(end)
     this.#steps = this.#steps.filter(({ index }) => index <= end)

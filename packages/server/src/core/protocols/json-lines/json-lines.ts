@@ -11,7 +11,7 @@ import type { Clients, Decoder } from '../../broker/clients.js'
 import type { Command, Message } from '../../broker/commands.js'
 import { InvalidCommand, type Decoded } from '../../broker/invalid-command.js'
 import type { ServerInputOf } from '../../inputs.js'
-import type { TurnNews } from '../../turn-news.js'
+import type { TurnChanges } from '../../turn-changes.js'
 import {
   asInvalid,
   attempt,
@@ -38,10 +38,10 @@ import { loginRequestOf } from './login-shape.js'
 
 export class JsonLines {
   readonly #clients: Clients
-  readonly #news: Pick<TurnNews, 'note'>
+  readonly #news: Pick<TurnChanges, 'note'>
   readonly #decode: Decoder<ClientLine>
 
-  constructor(clients: Clients, news: Pick<TurnNews, 'note'>, platform: Platform) {
+  constructor(clients: Clients, news: Pick<TurnChanges, 'note'>, platform: Platform) {
     this.#clients = clients
     this.#news = news
     this.#decode = (line, features) => decodeLine(line, features, platform)

@@ -17,7 +17,7 @@ export class ActivityCount {
     if (this.#others.length > 2 * maxRememberedOthers) this.#others.splice(0, maxRememberedOthers)
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#others.length = this.#othersUpTo(end)
   }
 

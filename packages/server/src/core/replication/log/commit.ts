@@ -6,7 +6,7 @@ import type { LinkId, LogIndex } from '@jwp/protocol'
 import type { AloneCheck } from '../tree/alone-check.js'
 import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
-import type { TurnNews } from '../../turn-news.js'
+import type { TurnChanges } from '../../turn-changes.js'
 import type { InSyncChildren } from './in-sync-children.js'
 import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
@@ -15,7 +15,7 @@ export interface CommitNeeds {
   readonly log: Pick<Log, 'last'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly children: Pick<Children, 'count'>
-  readonly news: Pick<TurnNews, 'note' | 'noteTraffic'>
+  readonly news: Pick<TurnChanges, 'note' | 'noteTraffic'>
   readonly inSync: Pick<
     InSyncChildren,
     'acknowledged' | 'acknowledgedByAll' | 'dropLaggards' | 'isInSync' | 'nextDeadlineMs'
@@ -53,7 +53,7 @@ export class Commit implements LogFollower {
     this.#index = Math.max(this.#index, Math.min(index, this.#needs.log.last))
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#index = Math.min(this.#index, end)
     this.#applied = Math.min(this.#applied, end)
   }

@@ -100,7 +100,7 @@ export class Downlink implements TreeListener, LogFollower {
     this.#cursors.delete(link)
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const cursor of this.#cursors.values()) {
       if (cursor.sent > end) cursor.hasStaleTail = true
       cursor.sent = Math.min(cursor.sent, end)

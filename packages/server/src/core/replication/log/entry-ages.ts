@@ -35,7 +35,7 @@ export class EntryAges {
     if (this.#marks.length > maxMarks) this.#thinOut()
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     while (this.#marks.length > 0 && this.#marks.at(-1)!.index > end) this.#marks.pop()
   }
 

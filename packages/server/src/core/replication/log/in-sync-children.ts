@@ -65,7 +65,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
     }
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const state of this.#states.values()) state.acknowledged = Math.min(state.acknowledged, end)
   }
 

@@ -57,7 +57,7 @@ export class KeptRuns {
   }
 
   /** Removes the entries after `end`, and returns their runs, oldest first. */
-  cutTo(end: LogIndex): LogRun[] {
+  truncateTo(end: LogIndex): LogRun[] {
     const removed: LogRun[] = []
     while (this.#last > end) {
       const run = this.#runs.pop()!

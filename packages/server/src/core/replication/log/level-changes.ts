@@ -8,7 +8,7 @@ import type { Outbox } from '../../outbox.js'
 import type { NetworkLevel } from './network-level.js'
 import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
-import type { SpokenLevels } from '../tree/spoken-levels.js'
+import type { SupportedLevels } from '../tree/supported-levels.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { OwnEntries } from './own-entries.js'
 
@@ -22,7 +22,7 @@ export interface LevelChangesNeeds {
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan'>
   readonly children: Pick<Children, 'treeSize'>
   readonly networkLevel: Pick<NetworkLevel, 'now' | 'inLog'>
-  readonly spokenLevels: Pick<SpokenLevels, 'newest' | 'whole'>
+  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'whole'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly outbox: Pick<Outbox, 'push'>
@@ -62,17 +62,17 @@ export class LevelChanges {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { role, options, networkLevel, spokenLevels } = this.#needs
+    const { role, options, networkLevel, supportedLevels } = this.#needs
     const { level: policy } = options.limits
-    const mayRise = (policy === 'auto' || policy === 'newest') && networkLevel.inLog < spokenLevels.newest
+    const mayRise = (policy === 'auto' || policy === 'newest') && networkLevel.inLog < supportedLevels.newest
     const isAhead = networkLevel.now > networkLevel.inLog
     return role.isRoot && !this.#isUnderWay && (mayRise || isAhead) ? this.#nextCheckMs : undefined
   }
 
   /** The level that the cluster should be at. */
   #levelDue(): number {
-    const { time, options, children, networkLevel, spokenLevels } = this.#needs
-    const { speaks } = spokenLevels.whole()
+    const { time, options, children, networkLevel, supportedLevels } = this.#needs
+    const { speaks } = supportedLevels.whole()
     const { level: policy } = options.limits
     const seen = `${speaks} ${children.treeSize()}`
     if (seen !== this.#seen) this.#sinceMs = time.nowMs
@@ -83,15 +83,15 @@ export class LevelChanges {
   }
 
   #whyNot(level: number): string | undefined {
-    const { role, networkLevel, spokenLevels } = this.#needs
+    const { role, networkLevel, supportedLevels } = this.#needs
     const { now } = networkLevel
     if (level <= now)
       return `the cluster is already at feature level ${now}${level < now ? ', and the level cannot be lowered' : ''}`
-    if (level > spokenLevels.newest)
-      return `this version of JWP supports feature levels up to ${spokenLevels.newest}: upgrade all servers`
+    if (level > supportedLevels.newest)
+      return `this version of JWP supports feature levels up to ${supportedLevels.newest}: upgrade all servers`
     if (role.isOrphan)
       return "this server is disconnected from its cluster and cannot check the other servers' versions: nothing was changed"
-    const whole = spokenLevels.whole()
+    const whole = supportedLevels.whole()
     return whole.speaks < level ? whyTooOld(level, whole) : undefined
   }
 

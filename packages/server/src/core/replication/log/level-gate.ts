@@ -6,7 +6,7 @@ import { levelOfKind, type EntryKind, type LevelBody, type Platform } from '@jwp
 import type { ServerOptions } from '../../options.js'
 import type { NetworkLevel } from './network-level.js'
 import type { RoleKeeper } from '../tree/role.js'
-import type { SpokenLevels } from '../tree/spoken-levels.js'
+import type { SupportedLevels } from '../tree/supported-levels.js'
 import type { Commit } from './commit.js'
 import type { Log } from './log.js'
 import type { OwnEntries } from './own-entries.js'
@@ -17,7 +17,7 @@ export interface LevelGateNeeds {
   readonly log: Pick<Log, 'last'>
   readonly commit: Pick<Commit, 'index'>
   readonly networkLevel: Pick<NetworkLevel, 'now'>
-  readonly spokenLevels: Pick<SpokenLevels, 'oldest'>
+  readonly supportedLevels: Pick<SupportedLevels, 'oldest'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
@@ -40,8 +40,8 @@ export class LevelGate {
   }
 
   #risesOnNeedTo(level: number): boolean {
-    const { options, spokenLevels } = this.#needs
-    return options.limits.level !== 'keep' && level <= spokenLevels.oldest
+    const { options, supportedLevels } = this.#needs
+    return options.limits.level !== 'keep' && level <= supportedLevels.oldest
   }
 
   /** Why no entry of this kind may be published; undefined: it may, after `open`. */

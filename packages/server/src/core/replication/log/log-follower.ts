@@ -6,7 +6,7 @@ import type { LogIndex } from '@jwp/protocol'
 
 export interface LogFollower {
   /** The log was truncated after `end`; different entries may reuse the later indexes. */
-  cutTo(end: LogIndex): void
+  truncateTo(end: LogIndex): void
   /** The log restarts from a snapshot at `index`. */
   restartAt(index: LogIndex): void
 }
@@ -24,8 +24,8 @@ export class LogFollowers implements LogFollower {
     return (this.#list ??= this.#ordered())
   }
 
-  cutTo(end: LogIndex): void {
-    for (const follower of this.#all) follower.cutTo(end)
+  truncateTo(end: LogIndex): void {
+    for (const follower of this.#all) follower.truncateTo(end)
   }
 
   restartAt(index: LogIndex): void {

@@ -21,7 +21,7 @@ export interface LogIntakeNeeds {
   readonly log: Pick<Log, 'last' | 'base' | 'epochAt' | 'append' | 'lastEpochNumber' | 'marksOf'>
   readonly queue: Pick<OutboundQueue, 'removeUpTo' | 'take'>
   readonly commit: Pick<Commit, 'learned'>
-  readonly truncation: Pick<Truncation, 'cutTo' | 'replaced'>
+  readonly truncation: Pick<Truncation, 'truncateTo' | 'replaced'>
   readonly uplink: Pick<Uplink, 'again' | 'held'>
   readonly stable: Pick<StableIndex, 'moveTo'>
   readonly demand: Pick<StabilityDemand, 'learned'>
@@ -60,7 +60,7 @@ export class LogIntake implements TreeListener, LogFollower {
   }
 
   /** Pending acknowledgements must not cover truncated entries. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     for (const ack of this.#unstoredAcks) ack.index = Math.min(ack.index, end)
   }
 
@@ -82,7 +82,8 @@ export class LogIntake implements TreeListener, LogFollower {
       index += run.count
     }
     // Entries of another epoch truncate a stale tail implicitly; an idle cluster needs this explicit flag.
-    if (message.cut === true && message.runs.length === 0) cut.push(...truncation.cutTo(message.from - 1))
+    if (message.cut === true && message.runs.length === 0)
+      cut.push(...truncation.truncateTo(message.from - 1))
     if (cut.length > 0) uplink.again(cut)
     this.#reportReplaced()
     commit.learned(message.commit)
@@ -128,7 +129,7 @@ export class LogIntake implements TreeListener, LogFollower {
     if (index === end) return
     if (index <= log.last) {
       if (index <= log.base) throw new RangeError(`LOG changes entry ${index}, which all servers had applied`)
-      for (const removed of truncation.cutTo(index - 1)) cut.push(removed)
+      for (const removed of truncation.truncateTo(index - 1)) cut.push(removed)
     }
     this.#append(run.slice(index - first))
   }

@@ -23,7 +23,7 @@ export interface LogProjection {
   /** A run of entries has been applied: what concerns other pieces may be said now. */
   endApply?(): void
   /** The log was cut after `end`; of what was applied these entries are gone, oldest first. */
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void
   /** No entry up to here will be cut any more: what would have undone them can be forgotten. */
   settle(index: LogIndex): void
   /** The log still has its old state; the projection takes over the new base as a whole. */
@@ -67,8 +67,8 @@ export class LogProjections implements LogProjection {
     for (const projection of this.#ofEnds) projection.endApply!()
   }
 
-  cutTo(end: LogIndex, cut: readonly LogRun[]): void {
-    for (const projection of this.#all) projection.cutTo(end, cut)
+  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
+    for (const projection of this.#all) projection.truncateTo(end, cut)
   }
 
   settle(index: LogIndex): void {

@@ -170,12 +170,12 @@ export class Log {
   }
 
   /** Removes the entries after `end` and returns them, oldest first. Never truncates below the base. */
-  cutTo(end: LogIndex): LogRun[] {
+  truncateTo(end: LogIndex): LogRun[] {
     const keep = Math.max(end, this.#base)
     if (keep >= this.last) return []
     let last = this.last
-    const removed = this.#runs.cutTo(keep)
-    this.#activities.cutTo(keep)
+    const removed = this.#runs.truncateTo(keep)
+    this.#activities.truncateTo(keep)
     for (const run of [...removed].reverse()) {
       this.#bytes -= sizeOf(run)
       this.#lastNumbers.cut(run, last - run.count + 1)

@@ -47,7 +47,7 @@ export class NetworkLevel implements LogProjection {
     this.saw(level)
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#steps = this.#steps.filter(([index]) => index <= end)
   }
 

@@ -96,7 +96,7 @@ export class OwnEntries implements LogProjection {
     // Waiting callers are answered in `endRestart`.
   }
 
-  cutTo(): void {
+  truncateTo(): void {
     // An entry's callback does not fire again when it is reapplied.
   }
 

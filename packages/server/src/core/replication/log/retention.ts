@@ -50,13 +50,13 @@ export class Retention implements LogFollower {
     this.#needs = needs
   }
 
-  cutTo(end: LogIndex): void {
-    this.#ages.cutTo(end)
+  truncateTo(end: LogIndex): void {
+    this.#ages.truncateTo(end)
   }
 
   /** All entries of the new log age from this moment. */
   restartAt(): void {
-    this.#ages.cutTo(-1)
+    this.#ages.truncateTo(-1)
   }
 
   get isDue(): boolean {

@@ -80,7 +80,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
     }
   }
 
-  cutTo(): void {
+  truncateTo(): void {
     // A truncated entry still proves that its publisher was active.
   }
 

@@ -27,7 +27,7 @@ export interface SnapshotInstallNeeds {
   readonly self: Pick<Self, 'publisher'>
   readonly log: Pick<Log, 'base' | 'baseline' | 'commonWith' | 'has' | 'lastNumber' | 'restart'>
   readonly queue: Pick<OutboundQueue, 'publishers' | 'take'>
-  readonly truncation: Pick<Truncation, 'cutTo'>
+  readonly truncation: Pick<Truncation, 'truncateTo'>
   readonly followers: Pick<LogFollower, 'restartAt'>
   readonly projections: Pick<LogProjections, 'restart' | 'endRestart'>
   readonly persistence: Pick<Persistence, 'restarted'>
@@ -106,7 +106,7 @@ export class SnapshotInstall implements TreeListener {
     const { log, truncation, followers, projections, persistence, intake, children, uplink } = this.#needs
     const { deadpool, host } = this.#needs
     const common = log.commonWith(snapshot.lineage)
-    const cut = truncation.cutTo(common)
+    const cut = truncation.truncateTo(common)
     const droppedBefore = log.baseline().marks
     const living = this.#numbersOfTheLiving()
     // What this server has dropped of the common part is lost to no server, even if its publisher is forgotten by

@@ -42,7 +42,7 @@ export class StabilityDemand implements LogFollower {
     this.#upTo = Math.max(this.#upTo, index)
   }
 
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#upTo = Math.min(this.#upTo, end)
   }
 

@@ -44,7 +44,7 @@ export class StableIndex implements TreeListener, LogFollower {
   }
 
   /** Indexes after `end` will hold different entries, which not every server has. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#index = Math.min(this.#index, end)
   }
 

@@ -13,11 +13,11 @@ import type { Log } from './log.js'
 import type { OutboundQueue } from './outbound-queue.js'
 
 export interface TruncationNeeds {
-  readonly log: Pick<Log, 'last' | 'cutTo'>
+  readonly log: Pick<Log, 'last' | 'truncateTo'>
   readonly commit: Pick<Commit, 'applied'>
   readonly queue: Pick<OutboundQueue, 'add'>
-  readonly followers: Pick<LogFollower, 'cutTo'>
-  readonly projections: Pick<LogProjection, 'cutTo'>
+  readonly followers: Pick<LogFollower, 'truncateTo'>
+  readonly projections: Pick<LogProjection, 'truncateTo'>
   readonly outbox: Pick<Outbox, 'report'>
 }
 
@@ -30,19 +30,19 @@ export class Truncation implements TreeListener {
 
   /** Against the root's log, not the parent's: the parent may merely lag. */
   parentFound({ common }: ParentFound): void {
-    this.cutTo(common)
+    this.truncateTo(common)
   }
 
   /** Removes the entries after `end`; they become pending again. Returns them, oldest first. */
-  cutTo(end: LogIndex): EntryRun[] {
+  truncateTo(end: LogIndex): EntryRun[] {
     const { log, commit, followers, projections, outbox } = this.#needs
     if (end >= log.last) return []
-    const removed = log.cutTo(end)
+    const removed = log.truncateTo(end)
     if (removed.length === 0) return []
     const newEnd = log.last
     const cutApplied = firstOf(removed, commit.applied - newEnd)
-    followers.cutTo(newEnd)
-    if (cutApplied.length > 0) projections.cutTo(newEnd, cutApplied)
+    followers.truncateTo(newEnd)
+    if (cutApplied.length > 0) projections.truncateTo(newEnd, cutApplied)
     outbox.report({ event: 'entries-cut', from: newEnd + 1, count: countOf(removed) })
     return this.#requeue(removed)
   }

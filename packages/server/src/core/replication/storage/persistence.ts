@@ -18,9 +18,9 @@ import type { Outbox } from '../../outbox.js'
 import type { NetworkLevel } from '../log/network-level.js'
 import type { LogProjection } from '../log/log-projection.js'
 import type { RoleKeeper } from '../tree/role.js'
-import type { SpokenLevels } from '../tree/spoken-levels.js'
+import type { SupportedLevels } from '../tree/supported-levels.js'
 import type { Terms } from '../tree/terms.js'
-import type { TurnNews } from '../../turn-news.js'
+import type { TurnChanges } from '../../turn-changes.js'
 import type { TurnTime } from '../../turn-time.js'
 import { QueueJournal } from './queue-journal.js'
 import type { BaseAdvance, StoreChange, StoredBase, StoredState } from './store-change.js'
@@ -53,7 +53,7 @@ type Writable<Of> = { -readonly [Key in keyof Of]: Of[Key] }
 export interface PersistenceNeeds {
   readonly host: Pick<ReplicationHost, 'cursors' | 'tables'>
   readonly time: TurnTime
-  readonly news: Pick<TurnNews, 'note'>
+  readonly news: Pick<TurnChanges, 'note'>
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isLeaving'>
   readonly options: Pick<ServerOptions, 'disk'>
   readonly log: Pick<
@@ -74,7 +74,7 @@ export interface PersistenceNeeds {
   readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
   readonly terms: Pick<Terms, 'highest' | 'saw'>
   readonly networkLevel: Pick<NetworkLevel, 'at'>
-  readonly spokenLevels: Pick<SpokenLevels, 'oldest' | 'hadServerAt'>
+  readonly supportedLevels: Pick<SupportedLevels, 'oldest' | 'hadServerAt'>
   readonly followers: Pick<LogFollower, 'restartAt'>
   readonly projections: Pick<LogProjection, 'restart'>
   readonly outbox: Pick<Outbox, 'push' | 'report'>
@@ -139,7 +139,7 @@ export class Persistence implements LogFollower {
    * able to leave memory with the log.
    */
   restore(state: StoredState | undefined): void {
-    const { log, queue, terms, commit, followers, projections, host, spokenLevels } = this.#needs
+    const { log, queue, terms, commit, followers, projections, host, supportedLevels } = this.#needs
     if (!this.isOn) return
     if (state !== undefined) {
       const { base } = state
@@ -152,7 +152,7 @@ export class Persistence implements LogFollower {
       commit.learned(this.#commit)
       this.#highestEpochNumber = state.highestEpochNumber
       this.#oldestLevel = state.oldestLevel ?? 1
-      spokenLevels.hadServerAt(this.#oldestLevel)
+      supportedLevels.hadServerAt(this.#oldestLevel)
       terms.saw(Math.max(state.highestEpochNumber, log.lastEpochNumber))
       for (const [publisher, index] of state.cursors)
         host.cursors.restore(publisher, Math.min(index, log.last))
@@ -181,8 +181,8 @@ export class Persistence implements LogFollower {
   }
 
   /** The log was cut: what was stored beyond says nothing any more. */
-  cutTo(end: LogIndex): void {
-    this.#needs.host.cursors.cutTo(end)
+  truncateTo(end: LogIndex): void {
+    this.#needs.host.cursors.truncateTo(end)
     if (!this.isOn) return
     this.#storedIndex = Math.min(this.#storedIndex, end)
     for (const change of this.#inFlight) change.last = Math.min(change.last, end)
@@ -293,7 +293,7 @@ export class Persistence implements LogFollower {
   }
 
   #hasChanged(): boolean {
-    const { log, terms, host, spokenLevels } = this.#needs
+    const { log, terms, host, supportedLevels } = this.#needs
     return (
       log.last > Math.max(this.#end, log.base) ||
       !this.#journal.isEmpty ||
@@ -301,7 +301,7 @@ export class Persistence implements LogFollower {
       this.#isCut ||
       this.#drop !== undefined ||
       terms.highest > this.#highestEpochNumber ||
-      spokenLevels.oldest < (this.#oldestLevel ?? 0) ||
+      supportedLevels.oldest < (this.#oldestLevel ?? 0) ||
       host.cursors.hasChanged ||
       this.#isMarkDue()
     )
@@ -315,7 +315,7 @@ export class Persistence implements LogFollower {
   }
 
   #changeSince(): Omit<StoreChange, 'number'> | undefined {
-    const { log, terms, commit: committed, host, spokenLevels } = this.#needs
+    const { log, terms, commit: committed, host, supportedLevels } = this.#needs
     const change: Writable<Omit<StoreChange, 'number'>> = this.#journal.take()
     if (this.#restart !== undefined) change.restart = this.#restart
     if (this.#isCut) change.cutTo = this.#end
@@ -327,7 +327,7 @@ export class Persistence implements LogFollower {
     const commit = committed.index
     if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isMarkDue()))
       change.commit = commit
-    const { oldest } = spokenLevels
+    const { oldest } = supportedLevels
     if (this.#oldestLevel === undefined ? Object.keys(change).length > 0 : oldest < this.#oldestLevel)
       change.oldestLevel = this.#oldestLevel = oldest
     if (Object.keys(change).length === 0) return undefined

@@ -10,7 +10,7 @@ import type { JoinRequests } from './join-requests.js'
 import type { LinkTable } from './link-table.js'
 import type { ParentSearch } from './parent-search.js'
 import type { RoleKeeper } from './role.js'
-import type { SpokenLevels } from './spoken-levels.js'
+import type { SupportedLevels } from './supported-levels.js'
 import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
 import type { TreeListener } from './tree-listener.js'
@@ -29,7 +29,7 @@ export interface AttachmentNeeds {
   readonly topology: Pick<Topology, 'announce'>
   readonly search: Pick<ParentSearch, 'begin' | 'end' | 'lost' | 'backOff' | 'stayed'>
   readonly joinRequests: Pick<JoinRequests, 'orphaned'>
-  readonly spokenLevels: Pick<SpokenLevels, 'whyNotWith'>
+  readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
   readonly listeners: Required<Pick<TreeListener, 'parentFound' | 'parentLost'>>
   readonly outbox: Pick<Outbox, 'report'>
   /** A merge request ended without success. */
@@ -47,14 +47,14 @@ export class Attachment {
 
   /** Handles AUTHENTICATION_SUCCESS for the pending join or merge request. */
   accepted(link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>): void {
-    const { self, time, role, terms, log, links, clocks, search, spokenLevels, listeners, outbox } =
+    const { self, time, role, terms, log, links, clocks, search, supportedLevels, listeners, outbox } =
       this.#needs
     const peer = links.get(link)
     if (peer === undefined) return
     // Safety net behind the CHECK walk: neither a cycle nor incompatible feature levels may exist, even briefly.
     const whyNot = this.#hasSelf(answer.path)
       ? 'its path to the root leads through this server'
-      : spokenLevels.whyNotWith(answer.path[0]?.address.name ?? '', answer.levels)
+      : supportedLevels.whyNotWith(answer.path[0]?.address.name ?? '', answer.levels)
     if (whyNot !== undefined) {
       links.close(link)
       search.lost(link, 'gone', whyNot)

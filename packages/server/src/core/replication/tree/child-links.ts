@@ -12,7 +12,7 @@ import type { ReplicationHost } from '../host.js'
 
 export interface ChildLinksNeeds {
   readonly host: Pick<ReplicationHost, 'messages'>
-  readonly neighbours: Pick<NeighbourMessages, 'hear'>
+  readonly neighbours: Pick<NeighbourMessages, 'handle'>
   readonly children: Pick<Children, 'get' | 'drop'>
   readonly joinRequests: Pick<JoinRequests, 'checkAsked'>
   readonly membership: Pick<Membership, 'received'>
@@ -56,7 +56,7 @@ export class ChildLinks implements LinkOwner {
         joinRequests.checkAsked(link, message)
         return true
       default:
-        return neighbours.hear(peer, message) || host.messages.hear(link, message, 'child')
+        return neighbours.handle(peer, message) || host.messages.handle(link, message, 'child')
     }
   }
 }

@@ -4,14 +4,14 @@ import type { Log } from '../log/log.js'
 import type { Self } from '../../self.js'
 import type { Children } from './children.js'
 import type { RoleKeeper } from './role.js'
-import type { SpokenLevels } from './spoken-levels.js'
+import type { SupportedLevels } from './supported-levels.js'
 
 export interface JoinQuestionNeeds {
   readonly self: Pick<Self, 'id' | 'address'>
   readonly log: Pick<Log, 'lineage' | 'base' | 'last'>
   readonly children: Pick<Children, 'treeSize'>
   readonly role: Pick<RoleKeeper, 'rootSinceMs'>
-  readonly spokenLevels: Pick<SpokenLevels, 'newest' | 'own' | 'below'>
+  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'own' | 'below'>
 }
 
 export class JoinQuestion {
@@ -29,7 +29,7 @@ export class JoinQuestion {
     { secret }: Address,
     kind: { readonly dry: boolean; readonly root: boolean },
   ): ServerMessageOf<'AUTHENTICATE'> {
-    const { self, log, children, role, spokenLevels } = this.#needs
+    const { self, log, children, role, supportedLevels } = this.#needs
     return {
       type: 'AUTHENTICATE',
       secret,
@@ -45,8 +45,8 @@ export class JoinQuestion {
       sinceMs: role.rootSinceMs,
       root: kind.root,
       dry: kind.dry,
-      speaks: spokenLevels.newest,
-      levels: kind.root ? spokenLevels.below() : spokenLevels.own(),
+      speaks: supportedLevels.newest,
+      levels: kind.root ? supportedLevels.below() : supportedLevels.own(),
     }
   }
 }

@@ -25,7 +25,7 @@ import type { Merging } from './merging.js'
 import type { OwnPosition } from './position.js'
 import { twoNetworks } from './restored-words.js'
 import type { RoleKeeper } from './role.js'
-import type { SpokenLevels } from './spoken-levels.js'
+import type { SupportedLevels } from './supported-levels.js'
 import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
 import type { TreeListener } from './tree-listener.js'
@@ -66,7 +66,7 @@ export interface JoinRequestsNeeds {
   readonly clocks: Pick<ClockChoice, 'known'>
   readonly otherNetworks: Pick<ForeignServers, 'note'>
   readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge'>
-  readonly spokenLevels: Pick<SpokenLevels, 'newest' | 'whole' | 'whyNotWith'>
+  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'whole' | 'whyNotWith'>
   readonly networkLevel: Pick<NetworkLevel, 'saw'>
   readonly listeners: Required<Pick<TreeListener, 'childJoined'>>
   readonly outbox: Pick<Outbox, 'report'>
@@ -171,7 +171,7 @@ export class JoinRequests {
   }
 
   #respond(link: LinkId, message: Authenticate, decision: Decision): void {
-    const { links, role, position, deadpool, spokenLevels, isSnapshotDue } = this.#needs
+    const { links, role, position, deadpool, supportedLevels, isSnapshotDue } = this.#needs
     const peer = links.get(link)
     if (peer === undefined || peer.purpose !== 'unknown') return
     // A requester with a duplicate name must not replace the contact of the name's live owner.
@@ -186,7 +186,7 @@ export class JoinRequests {
     else if (holdsMoreThan(decision.rootLineage, message)) links.send(link, { type: 'REFUSE', why: 'senior' })
     // A snapshot is about to replace our log, so a new child would have to start over twice.
     else if (isSnapshotDue()) links.send(link, { type: 'REFUSE', why: 'busy' })
-    else if (message.dry) links.send(link, { type: 'REFUSE', why: 'rooted', levels: spokenLevels.whole() })
+    else if (message.dry) links.send(link, { type: 'REFUSE', why: 'rooted', levels: supportedLevels.whole() })
     // The state may have changed while the check was in flight: revalidate.
     else if (role.isOrphan) links.send(link, { type: 'REFUSE', why: 'orphan', position: position.now() })
     else if (!message.root && this.#hasNoRoomFor(message)) {
@@ -205,7 +205,8 @@ export class JoinRequests {
 
   #accept(link: LinkId, message: Authenticate, rootLineage: Lineage): void {
     const { self, options, terms, log, links, children, deadpool, topology, clocks } = this.#needs
-    const { listeners, outbox, logEnd, stableIndex, resumedStamp, spokenLevels, networkLevel } = this.#needs
+    const { listeners, outbox, logEnd, stableIndex, resumedStamp, supportedLevels, networkLevel } =
+      this.#needs
     const old = children.named(message.name)
     if (old !== undefined) children.drop(old, 'restarted under the same name')
     const address = addressOf(message)
@@ -230,8 +231,8 @@ export class JoinRequests {
         .filter((a) => !sameEndpoint(a, address))
         .slice(0, options.limits.maxChildren + 32),
       clock: clocks.known,
-      speaks: spokenLevels.newest,
-      levels: spokenLevels.whole(),
+      speaks: supportedLevels.newest,
+      levels: supportedLevels.whole(),
       you: address,
     })
     deadpool.met([address])
@@ -280,7 +281,7 @@ export class JoinRequests {
 
   /** Rejects with an error if either side's software is too old for the other's log. */
   #rejectIncompatible({ name, levels }: Authenticate | Check): Decision | undefined {
-    const apart = this.#needs.spokenLevels.whyNotWith(name, levels)
+    const apart = this.#needs.supportedLevels.whyNotWith(name, levels)
     return apart === undefined ? undefined : { ok: false, refusal: { why: 'busy' }, apart }
   }
 

@@ -4,7 +4,7 @@
  */
 import { type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
-import type { TurnNews } from '../../turn-news.js'
+import type { TurnChanges } from '../../turn-changes.js'
 import type { TurnTime } from '../../turn-time.js'
 import { endpointKey } from './endpoint-key.js'
 import type { ForeignServers } from './foreign-servers.js'
@@ -23,7 +23,7 @@ export interface LinkRouterNeeds {
   readonly foreign: Pick<ForeignServers, 'note'>
   readonly owners: Readonly<Record<LinkPurpose, LinkOwner>>
   readonly outbox: Pick<Outbox, 'report'>
-  readonly news: Pick<TurnNews, 'note'>
+  readonly news: Pick<TurnChanges, 'note'>
 }
 
 export class LinkRouter {

@@ -13,7 +13,7 @@ import { firstByteTimeoutMs, unprovedLinkLimitMs } from '@jwp/protocol'
 import { earliest } from '../../earliest.js'
 import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
-import type { TurnNews } from '../../turn-news.js'
+import type { TurnChanges } from '../../turn-changes.js'
 import type { TurnTime } from '../../turn-time.js'
 import { latencyCapMs } from './latency-samples.js'
 import type { LinkTable, PeerLink } from './link-table.js'
@@ -43,7 +43,7 @@ export interface LivenessNeeds {
   readonly options: Pick<ServerOptions, 'timing'>
   readonly links: Pick<LinkTable, 'get' | 'all' | 'send'>
   readonly outbox: Pick<Outbox, 'report'>
-  readonly news: Pick<TurnNews, 'note'>
+  readonly news: Pick<TurnChanges, 'note'>
   /** The applied index to report to this neighbour. */
   readonly appliedFor: (peer: PeerLink) => LogIndex
 }

@@ -9,13 +9,13 @@ import type { StabilityDemand } from '../log/stability-demand.js'
 import type { StableIndex } from '../log/stable-index.js'
 import type { ServerOptions } from '../../options.js'
 import type { Self } from '../../self.js'
-import type { TurnNews } from '../../turn-news.js'
+import type { TurnChanges } from '../../turn-changes.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { LinkTable, PeerLink } from './link-table.js'
 import type { RoleKeeper } from './role.js'
-import type { SpokenLevels } from './spoken-levels.js'
+import type { SupportedLevels } from './supported-levels.js'
 import type { Timers } from './timers.js'
 import type { TreeListener } from './tree-listener.js'
 
@@ -42,10 +42,10 @@ export interface MembershipNeeds {
   readonly stable: Pick<StableIndex, 'index' | 'moveTo' | 'reported' | 'appliedBy' | 'appliedBelow'>
   readonly demand: Pick<StabilityDemand, 'upTo'>
   readonly commit: Pick<Commit, 'applied'>
-  readonly news: Pick<TurnNews, 'noteTraffic'>
+  readonly news: Pick<TurnChanges, 'noteTraffic'>
   /** A child started or stopped draining, which may reorder the heirs. */
   readonly onDrainingChanged: () => void
-  readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whole' | 'learned' | 'heardOf'>
+  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'whole' | 'learned' | 'heardOf'>
 }
 
 export class Membership implements TreeListener {
@@ -111,7 +111,7 @@ export class Membership implements TreeListener {
 
   /** REPORT, from a child. */
   received(link: LinkId, message: ServerMessageOf<'REPORT'>): void {
-    const { children, deadpool, stable, spokenLevels, onDrainingChanged } = this.#needs
+    const { children, deadpool, stable, supportedLevels, onDrainingChanged } = this.#needs
     const child = children.get(link)
     if (child === undefined) return
     const { applied, members, strangers = [], draining: isDraining = false } = message
@@ -120,7 +120,7 @@ export class Membership implements TreeListener {
     const levels = levelsOf(child.address.name, message.levels)
     stable.reported(link, applied)
     children.reported(link, { size, members, unknownPeers: strangers, levels, isDraining })
-    spokenLevels.heardOf(levels)
+    supportedLevels.heardOf(levels)
     if (isDraining !== wasDraining) onDrainingChanged()
     deadpool.met(members)
     deadpool.heardOf(strangers)
@@ -135,10 +135,10 @@ export class Membership implements TreeListener {
 
   /** SOME, from the parent. */
   learnedMembers({ members, levels }: ServerMessageOf<'SOME'>): void {
-    const { deadpool, spokenLevels } = this.#needs
+    const { deadpool, supportedLevels } = this.#needs
     deadpool.membersAre(members)
     deadpool.met(members)
-    spokenLevels.learned(deadpool.path[0]?.address.name ?? '', levels)
+    supportedLevels.learned(deadpool.path[0]?.address.name ?? '', levels)
     this.changed()
   }
 
@@ -168,7 +168,7 @@ export class Membership implements TreeListener {
   }
 
   #reportUp(): void {
-    const { role, links, children, deadpool, stable, spokenLevels } = this.#needs
+    const { role, links, children, deadpool, stable, supportedLevels } = this.#needs
     const applied = stable.appliedBelow()
     if (role.isRoot) {
       deadpool.membersAre(children.sample())
@@ -184,7 +184,7 @@ export class Membership implements TreeListener {
       members: children.sample(),
       ...(strangers.length > 0 ? { strangers } : {}),
       ...(role.isDraining ? { draining: true } : {}),
-      levels: spokenLevels.below(),
+      levels: supportedLevels.below(),
     }
     const text = JSON.stringify(report)
     if (text === this.#reported) return
@@ -214,9 +214,9 @@ export class Membership implements TreeListener {
   }
 
   #sendDown(): void {
-    const { children, links, deadpool, stable, spokenLevels } = this.#needs
+    const { children, links, deadpool, stable, supportedLevels } = this.#needs
     const members = deadpool.members.slice(0, maxSampledMembers)
-    const levels = spokenLevels.whole()
+    const levels = supportedLevels.whole()
     const text = JSON.stringify([members, levels, [...children.all()].map((child) => child.link)])
     const sendMembers = text !== this.#sentMembers
     this.#sentMembers = text

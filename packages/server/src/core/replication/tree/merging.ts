@@ -21,7 +21,7 @@ import type { LinkTable, PeerLink } from './link-table.js'
 import { twoNetworks } from './restored-words.js'
 import type { RetryBudget } from './retry-budget.js'
 import type { RoleKeeper } from './role.js'
-import type { SpokenLevels } from './spoken-levels.js'
+import type { SupportedLevels } from './supported-levels.js'
 import type { Timers } from './timers.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
 
@@ -55,7 +55,7 @@ export interface MergingNeeds {
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
   readonly otherNetworks: Pick<ForeignServers, 'isPausing' | 'note'>
-  readonly spokenLevels: Pick<SpokenLevels, 'below' | 'whyNotWith'>
+  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'whyNotWith'>
   readonly question: Pick<JoinQuestion, 'to'>
   readonly links: Pick<LinkTable, 'dial' | 'get' | 'send' | 'close'>
   readonly outbox: Pick<Outbox, 'report'>
@@ -173,16 +173,16 @@ export class Merging implements TreeListener, LinkOwner {
 
   /** Answers another root's PROBE. */
   probed(link: LinkId, message: ServerMessageOf<'PROBE'>): void {
-    const { role, self, log, children, deadpool, links, spokenLevels } = this.#needs
+    const { role, self, log, children, deadpool, links, supportedLevels } = this.#needs
     deadpool.met([message.address])
-    const apart = role.isRoot ? spokenLevels.whyNotWith(message.address.name, message.levels) : undefined
+    const apart = role.isRoot ? supportedLevels.whyNotWith(message.address.name, message.levels) : undefined
     if (apart !== undefined) {
       links.send(link, { type: 'AUTHENTICATION_FAIL', info: apart, versions: versionsWithLevels })
       links.close(link)
     } else if (role.isRoot) {
       const own = { length: log.last, size: children.treeSize(), sinceMs: role.rootSinceMs }
       const root = { id: self.id, address: self.address }
-      links.send(link, { type: 'PROBE_RESULT', root, own, levels: spokenLevels.below() })
+      links.send(link, { type: 'PROBE_RESULT', root, own, levels: supportedLevels.below() })
       if (message.id !== self.id && this.weAreJuniorTo(message)) this.askToMerge(message.address)
     } else {
       const root = role.isOrphan ? undefined : deadpool.path.at(-1)
@@ -192,12 +192,12 @@ export class Merging implements TreeListener, LinkOwner {
 
   #probeAnswered(link: LinkId, message: ServerMessageOf<'PROBE_RESULT'>): undefined {
     if (!this.#probes.delete(link)) return
-    const { links, self, role, outbox, foreign, otherNetworks, spokenLevels, time } = this.#needs
+    const { links, self, role, outbox, foreign, otherNetworks, supportedLevels, time } = this.#needs
     const dialled = links.get(link)?.dialled
     links.close(link)
     const { root, own, levels } = message
     const isOther = role.isRoot && root !== undefined && root.id !== self.id
-    const apart = isOther && own !== undefined && spokenLevels.whyNotWith(root.address.name, levels)
+    const apart = isOther && own !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
     if (dialled !== undefined && typeof apart !== 'string') foreign.forget(dialled)
     if (!isOther) return
     if (otherNetworks.isPausing(root.address, time.nowMs)) {
@@ -268,7 +268,7 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   #sendProbe(link: LinkId): void {
-    const { links, self, log, children, role, spokenLevels } = this.#needs
+    const { links, self, log, children, role, supportedLevels } = this.#needs
     const to = links.get(link)?.dialled
     if (to === undefined) return
     links.send(link, {
@@ -279,7 +279,7 @@ export class Merging implements TreeListener, LinkOwner {
       length: log.last,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
-      levels: spokenLevels.below(),
+      levels: supportedLevels.below(),
     })
   }
 }

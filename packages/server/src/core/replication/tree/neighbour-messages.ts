@@ -17,7 +17,7 @@ export class NeighbourMessages {
   }
 
   /** @returns whether any neighbour may send this message */
-  hear(peer: PeerLink, message: ServerMessage): boolean {
+  handle(peer: PeerLink, message: ServerMessage): boolean {
     if (message.type !== 'HEARTBEAT') return false
     // First, so that the heartbeats triggered by this one carry the new index.
     this.#needs.membership.learnedApplied(peer, message)

@@ -15,7 +15,7 @@ import type { ReplicationHost } from '../host.js'
 
 export interface ParentLinkNeeds {
   readonly host: Pick<ReplicationHost, 'messages'>
-  readonly neighbours: Pick<NeighbourMessages, 'hear'>
+  readonly neighbours: Pick<NeighbourMessages, 'handle'>
   readonly attachment: Pick<Attachment, 'pathChanged' | 'parentLeaves' | 'lost'>
   readonly joinRequests: Pick<JoinRequests, 'checkAnswered'>
   readonly membership: Pick<Membership, 'learnedStable' | 'learnedMembers'>
@@ -92,7 +92,7 @@ export class ParentLink implements LinkOwner {
       case 'REFUSE':
         return true
       default:
-        return neighbours.hear(peer, message) || host.messages.hear(link, message, 'parent')
+        return neighbours.handle(peer, message) || host.messages.handle(link, message, 'parent')
     }
   }
 }

@@ -27,7 +27,7 @@ import type { OwnPosition } from './position.js'
 import { twoNetworks } from './restored-words.js'
 import type { RetryBudget } from './retry-budget.js'
 import type { RoleKeeper } from './role.js'
-import type { SpokenLevels } from './spoken-levels.js'
+import type { SupportedLevels } from './supported-levels.js'
 import type { Timers } from './timers.js'
 
 interface Attempt {
@@ -82,7 +82,7 @@ export interface ParentSearchNeeds {
   readonly deadpool: Pick<Deadpool, 'path' | 'heirs' | 'candidates' | 'refused'>
   readonly named: NamedParent
   readonly question: Pick<JoinQuestion, 'to'>
-  readonly spokenLevels: Pick<SpokenLevels, 'whyNotWith'>
+  readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
   readonly founding: Pick<Founding, 'found'>
   readonly outbox: Pick<Outbox, 'push' | 'report'>
   /** Our join request was accepted. */
@@ -274,7 +274,7 @@ export class ParentSearch implements LinkOwner {
   #whyNotBelow(link: LinkId, { why, levels }: ServerMessageOf<'REFUSE'>): string | undefined {
     const name = this.#addressAt(link)?.name
     return why === 'rooted' && name !== undefined
-      ? this.#needs.spokenLevels.whyNotWith(name, levels)
+      ? this.#needs.supportedLevels.whyNotWith(name, levels)
       : undefined
   }
 

@@ -5,7 +5,7 @@
  * - traffic: activities have advanced, but no server, client or account has changed. Most turns under load;
  * - news: anything else.
  */
-export class TurnNews {
+export class TurnChanges {
   #has = true
   #hasTraffic = false
 

@@ -10,7 +10,7 @@ import type { Children } from './children.js'
 import type { RoleKeeper } from './role.js'
 import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
 
-export interface SpokenLevelsNeeds {
+export interface SupportedLevelsNeeds {
   readonly self: Pick<Self, 'address'>
   readonly options: Pick<ServerOptions, 'newestLevel'>
   readonly role: Pick<RoleKeeper, 'now' | 'isOrphan'>
@@ -18,13 +18,13 @@ export interface SpokenLevelsNeeds {
   readonly networkLevel: Pick<NetworkLevel, 'now' | 'saw'>
 }
 
-export class SpokenLevels implements TreeListener {
-  readonly #needs: SpokenLevelsNeeds
+export class SupportedLevels implements TreeListener {
+  readonly #needs: SupportedLevelsNeeds
   /** The whole tree's levels, as reported by the parent. */
   #above: TreeLevels | undefined
   #oldest = Infinity
 
-  constructor(needs: SpokenLevelsNeeds) {
+  constructor(needs: SupportedLevelsNeeds) {
     this.#needs = needs
   }
 

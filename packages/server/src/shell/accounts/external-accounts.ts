@@ -25,7 +25,7 @@ const mostAtOnce = 4
 /** When more than these wait, further ones could not be answered before their clients have given up. */
 const maxWaiting = 256
 
-export class OutsideAccounts {
+export class ExternalAccounts {
   readonly #options: OutsideAccountsOptions
   readonly #queue = new PQueue({ concurrency: mostAtOnce })
   readonly #cache: AnswerCache

@@ -4,12 +4,12 @@ import type { Log } from '../../replication/log/log.js'
 import { onlineList } from '../presence/online-list.js'
 import type { Presence } from '../presence/presence.js'
 import type { TurnTime } from '../../turn-time.js'
-import type { Parcel } from './parcel.js'
+import type { EventBuffer } from './event-buffer.js'
 import type { Stream } from './stream.js'
 import { commandEvent } from './stream-event.js'
 import type { StreamWriter } from './stream-writer.js'
 
-export interface LogWordsNeeds {
+export interface ControlEventsNeeds {
   readonly time: TurnTime
   readonly log: Pick<Log, 'epochAt'>
   readonly presence: Pick<Presence, 'at' | 'changesAt' | 'online'>
@@ -18,27 +18,27 @@ export interface LogWordsNeeds {
 }
 
 /** The longest delay of AT for a client whose filters match nothing. */
-const tellPlaceEveryMs = 1_000
+const positionIntervalMs = 1_000
 
-export class LogWords {
-  readonly #needs: LogWordsNeeds
+export class ControlEvents {
+  readonly #needs: ControlEventsNeeds
 
-  constructor(needs: LogWordsNeeds) {
+  constructor(needs: ControlEventsNeeds) {
     this.#needs = needs
   }
 
   /** Adds the commands for an entry that is not a message. @returns their size in bytes */
-  add(parcel: Parcel, stream: Stream, entry: LogEntry): number {
+  add(buffer: EventBuffer, stream: Stream, entry: LogEntry): number {
     let bytes = 0
-    for (const command of this.#wordsOn(stream, entry)) {
+    for (const command of this.#commandsFor(stream, entry)) {
       const event = commandEvent(command, this.#needs.platform)
-      parcel.addForAll(event)
+      buffer.addForAll(event)
       bytes += event.lines[0]!.length
     }
     return bytes
   }
 
-  #wordsOn(
+  #commandsFor(
     { format, presenceAfter, cursor: index }: Stream,
     { kind, epoch, timestamp }: LogEntry,
   ): ServerCommand[] {
@@ -51,7 +51,7 @@ export class LogWords {
   }
 
   /** Sends the current list, which supersedes all earlier presence changes. */
-  tellOnline(stream: Stream): void {
+  sendOnline(stream: Stream): void {
     const { presence, writer } = this.#needs
     stream.isListDue = false
     stream.presenceAfter = presence.at
@@ -59,16 +59,16 @@ export class LogWords {
   }
 
   /** Schedules AT: an entry was filtered out for some client. */
-  owePlace(stream: Stream): void {
+  schedulePosition(stream: Stream): void {
     if (stream.format === 'positioned' && stream.taken !== 'broadcasts')
-      stream.tellPlaceMs ??= this.#needs.time.nowMs + tellPlaceEveryMs
+      stream.positionDueMs ??= this.#needs.time.nowMs + positionIntervalMs
   }
 
   /** Keeps the clients' resume position within the retained log. */
-  tellPlace(stream: Stream): void {
+  sendPosition(stream: Stream): void {
     const { cursor: index } = stream
     const epoch = this.#needs.log.epochAt(index)
-    stream.tellPlaceMs = undefined
+    stream.positionDueMs = undefined
     if (epoch !== undefined) this.#needs.writer.writeCommand(stream, { command: 'AT', epoch, index })
   }
 }

@@ -17,7 +17,7 @@ import type { Membership } from './membership.js'
 import type { Merging } from './merging.js'
 import type { RoleKeeper } from './role.js'
 
-export interface HandingOnNeeds {
+export interface ChildHandoverNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'timing'>
   readonly role: Pick<RoleKeeper, 'isOrphan' | 'isRoot' | 'search'>
@@ -33,12 +33,12 @@ export interface HandingOnNeeds {
   readonly outbox: Pick<Outbox, 'report'>
 }
 
-export class HandingOn {
-  readonly #needs: HandingOnNeeds
+export class ChildHandover {
+  readonly #needs: ChildHandoverNeeds
   /** Since when this root has been able to step down. */
   #readySinceMs: number | undefined
 
-  constructor(needs: HandingOnNeeds) {
+  constructor(needs: ChildHandoverNeeds) {
     this.#needs = needs
   }
 

@@ -15,7 +15,7 @@ import { whyNoName } from './name-rules.js'
 import { outsideAccount } from './outside-user.js'
 import type { Registration } from './registration.js'
 
-export interface OutsideAccountsNeeds {
+export interface ExternalAccountsNeeds {
   readonly options: Pick<ServerOptions, 'outsideAccounts'>
   readonly time: TurnTime
   readonly directory: Pick<Directory, 'find' | 'isFree'>
@@ -33,10 +33,10 @@ export interface Applicant {
   readonly undecided: (info: string) => void
 }
 
-export class OutsideAccounts {
-  readonly #needs: OutsideAccountsNeeds
+export class ExternalAccounts {
+  readonly #needs: ExternalAccountsNeeds
 
-  constructor(needs: OutsideAccountsNeeds) {
+  constructor(needs: ExternalAccountsNeeds) {
     this.#needs = needs
   }
 

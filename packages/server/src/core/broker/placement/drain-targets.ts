@@ -14,7 +14,7 @@ import type { Timers } from '../../replication/tree/timers.js'
 import type { ServerOptions } from '../../options.js'
 import type { Self } from '../../self.js'
 
-export interface RefugeNeeds {
+export interface DrainTargetsNeeds {
   readonly loads: Pick<Loads, 'known'>
   readonly serverList: Pick<ServerList, 'addresses'>
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'send'>
@@ -33,8 +33,8 @@ interface Exchange {
   places: number | undefined
 }
 
-export class Refuge implements LinkOwner {
-  readonly #needs: RefugeNeeds
+export class DrainTargets implements LinkOwner {
+  readonly #needs: DrainTargetsNeeds
   readonly #exchanges = new Map<LinkId, Exchange>()
   /** In request order: nearer servers first among equal loads. */
   readonly #asked: Exchange[] = []
@@ -42,7 +42,7 @@ export class Refuge implements LinkOwner {
   #share = 0
   #untilMs: number | undefined
 
-  constructor(needs: RefugeNeeds) {
+  constructor(needs: DrainTargetsNeeds) {
     this.#needs = needs
   }
 

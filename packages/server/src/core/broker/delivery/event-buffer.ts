@@ -17,7 +17,7 @@ interface Chosen {
   readonly event: StreamEvent
 }
 
-export class Parcel {
+export class EventBuffer {
   readonly #common: StreamEvent[] = []
   readonly #chosen = new Map<Readers, Chosen[]>()
   #places = 0
