@@ -87,7 +87,11 @@ export function finishLines({ bytes, spans }: ActivityLines, ending: Uint8Array)
 /** Why a reader gets an activity that is not new. */
 export type PastMark = 'replayed' | 'retained'
 
-/** The topic of an activity, for readers with `topics`: it follows the finished line less its last two bytes. */
+/** Line `k` of the run without its final "}\n", so that the topic and position can follow. */
+export const openLine = (run: LogRun, k: number): Uint8Array =>
+  run.bytes.subarray(run.bodyStart(k), run.ends[k]! - 2)
+
+/** The topic of an activity, for readers with `topics`: it follows `openLine`. */
 export function topicAfter(topic: string | undefined, past?: PastMark): string {
   return `${aboutOf(topic, past)}}\n`
 }

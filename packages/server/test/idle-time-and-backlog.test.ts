@@ -1,6 +1,7 @@
 /** A user whose line is cut, or ended by us: what was written last is owed again if it cannot have been read. */
 import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
-import type { ServerEffect, ServerInput } from '@jwp/server/core'
+import { encodeJsonLines, type ServerEffect, type ServerInput } from '@jwp/server/core'
+import { platform } from './support/pieces.js'
 import test from 'ava'
 import { CoreAtHand } from './support/core-at-hand.js'
 
@@ -58,7 +59,9 @@ class Root {
     if (effect.type === 'close-client') this.closed.add(effect.client)
     if (effect.type === 'stop') this.hasStopped = true
     if (effect.type !== 'deliver') return
-    const text = effect.lines.map((line) => new TextDecoder().decode(line)).join('')
+    const text = encodeJsonLines(effect.events, platform)
+      .map((line) => new TextDecoder().decode(line))
+      .join('')
     for (const client of effect.clients) this.#heard.set(client, this.heard(client) + text)
   }
 

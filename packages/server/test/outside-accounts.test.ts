@@ -1,6 +1,7 @@
 /** Names that somebody else knows: who is asked, what comes with the answer, and when it ends. */
 import type { ClientId, SessionRule } from '@jwp/protocol'
-import type { ServerInputOf } from '@jwp/server/core'
+import { encodeJsonLines, type ServerInputOf } from '@jwp/server/core'
+import { platform } from './support/pieces.js'
 import test from 'ava'
 import { Hop, verifierOf } from './support/hop-in-a-tree.js'
 
@@ -109,7 +110,7 @@ test('rules that come with the login are about this session alone', (t) => {
   const taken = (client: ClientId): string[] =>
     hop.effects.flatMap((effect) =>
       effect.type === 'deliver' && effect.clients.includes(client)
-        ? (Buffer.concat(effect.lines)
+        ? (Buffer.concat(encodeJsonLines(effect.events, platform))
             .toString()
             .match(/psst|new"/g) ?? [])
         : [],

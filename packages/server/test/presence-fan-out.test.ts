@@ -17,7 +17,7 @@ import { StreamReader } from '#dist/core/broker/delivery/stream-reader.js'
 import { StreamWriter } from '#dist/core/broker/delivery/stream-writer.js'
 import { Streams } from '#dist/core/broker/delivery/streams.js'
 import { ClientWindows } from '#dist/core/broker/subscriptions/client-windows.js'
-import type { ServerEffectOf } from '@jwp/server/core'
+import { encodeJsonLines, type ServerEffectOf } from '@jwp/server/core'
 import { bytes, Ground, parsed, platform, term } from './support/pieces.js'
 
 const client = asClientId(1)
@@ -84,25 +84,24 @@ class Bench {
         tell(command)
       },
       deliver: (_: readonly ClientId[], events: ServerEffectOf<'deliver'>['events']) => {
-        for (const line of events.flatMap(({ lines }) => lines)) tell(parsed(line))
-        return events.reduce((sum, { count }) => sum + count, 0)
+        for (const line of encodeJsonLines(events, platform)) tell(parsed(line))
       },
     }
     const sessions = { appliedNumber: () => 0, get: () => undefined, close: () => undefined }
-    const writer = new StreamWriter({ outbox, clientWindows, platform })
-    const words = new ControlEvents({ time, log, presence, writer, platform })
-    const gaps = new Gaps({ log, sessions, words, outbox })
+    const writer = new StreamWriter({ outbox, clientWindows })
+    const control = new ControlEvents({ time, log, presence, writer })
+    const gaps = new Gaps({ log, sessions, control, outbox })
     this.streams = new Streams({ time, clientWindows })
     const { streams } = this
     this.cuts = new StreamCuts({ streams, log, outbox })
     const reader = new StreamReader({
-      ...{ log, streams, writer, words, gaps, sessions, platform },
+      ...{ log, streams, writer, control, gaps, sessions },
       topicReaders: { of: () => [], filtersOf: () => new Set() },
       readingRights: { begin: () => undefined, among: (takers) => takers },
       onAccessChanged: () => undefined,
     })
     const replays = { count: 0, hasMore: false, flush: () => undefined }
-    this.#fanOut = new FanOut({ time, options, commit, streams, replays, reader, words })
+    this.#fanOut = new FanOut({ time, options, commit, streams, replays, reader, control })
   }
 
   take(): string[] {

@@ -2,6 +2,7 @@
 import { asClientId, filterMatches, type ClientId } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
+import type { MessageBatch } from '#dist/core/broker/delivery/stream-event.js'
 import { EventBuffer } from '#dist/core/broker/delivery/event-buffer.js'
 import { TopicReaders } from '#dist/core/broker/delivery/topic-readers.js'
 
@@ -76,7 +77,7 @@ test('each client gets its lines once and in order, and those with equal lines s
         const buffer = new EventBuffer()
         const expected = new Map<ClientId, number[]>(stream.map((client) => [client, []]))
         for (const [k, chosen] of items.entries()) {
-          const event = { lines: [Uint8Array.of(k)], count: 1 }
+          const event = batchAt(k)
           if (chosen === undefined) buffer.addForAll(event)
           else
             buffer.addFor(
@@ -89,7 +90,8 @@ test('each client gets its lines once and in order, and those with equal lines s
         const got = new Map<ClientId, number[]>(stream.map((client) => [client, []]))
         const deliveries = buffer.deliveriesTo(new Set(stream))
         for (const { clients: some, events } of deliveries) {
-          for (const client of some) got.get(client)!.push(...events.map(({ lines }) => lines[0]![0]!))
+          for (const client of some)
+            got.get(client)!.push(...events.map((event) => (event as MessageBatch).first))
         }
         t.deepEqual(got, expected)
         t.is(buffer.activities, items.length)
@@ -106,6 +108,10 @@ test('each client gets its lines once and in order, and those with equal lines s
 test('readers with the same filter share one buffer', (t) => {
   const red = new Set(clients.slice(0, 3))
   const buffer = new EventBuffer()
-  for (let k = 0; k < 5; k++) buffer.addFor([red], { lines: [Uint8Array.of(k)], count: 1 })
+  for (let k = 0; k < 5; k++) buffer.addFor([red], batchAt(k))
   t.is(buffer.deliveriesTo(new Set(clients)).length, 1)
 })
+
+function batchAt(first: number): MessageBatch {
+  return { run: { count: 1 } as MessageBatch['run'], first, format: 'plain', past: undefined }
+}

@@ -52,12 +52,11 @@ export type ServerEffect =
   | { readonly type: 'send-to-client'; readonly client: ClientId; readonly command: ServerCommand }
   /** Close after what was sent has left. Nothing of this client is reported any more. */
   | { readonly type: 'close-client'; readonly client: ClientId }
-  /** Write these events to each of these clients. `lines` is their encoding as JSON lines: build one buffer for all. */
+  /** Write these events to each of these clients, in the encoding of its protocol. */
   | {
       readonly type: 'deliver'
       readonly clients: readonly ClientId[]
       readonly events: readonly StreamEvent[]
-      readonly lines: readonly Uint8Array[]
     }
 
   /**

@@ -44,16 +44,8 @@ export class Outbox {
     })
   }
 
-  /** @returns the number of messages that each client gets */
-  deliver(clients: readonly ClientId[], events: readonly StreamEvent[]): number {
-    const lines: Uint8Array[] = []
-    let count = 0
-    for (const event of events) {
-      for (const line of event.lines) lines.push(line)
-      count += event.count
-    }
-    this.#effects.push({ type: 'deliver', clients, events, lines })
-    return count
+  deliver(clients: readonly ClientId[], events: readonly StreamEvent[]): void {
+    this.#effects.push({ type: 'deliver', clients, events })
   }
 
   report(event: ServerEvent): void {

@@ -1,21 +1,23 @@
 /** What the shell needs of a client's connection: a socket with lines, or requests over HTTP that act as a client. */
 import type { LineConnection } from '@jwp/lines'
 import type { ServerCommand } from '@jwp/protocol'
-import type { ServerEffectOf, ServerInputOf } from '@jwp/server/core'
+import type { ServerInputOf, StreamEvent } from '@jwp/server/core'
 
 export type BrokerCommand = ServerInputOf<'client-command'>['command']
 
-/** A connection passes on JSON lines, or the commands that its adapter has decoded. */
+/** A connection carries JSON lines, or has an adapter that decodes commands and encodes events. */
 type Source =
-  | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled'>
-  | { onCommand: ((command: BrokerCommand) => void) | undefined }
+  | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled' | 'write'>
+  | {
+      onCommand: ((command: BrokerCommand) => void) | undefined
+      /** Encodes and writes the events. @returns the number of bytes */
+      deliver(events: readonly StreamEvent[]): number
+    }
 
 export type ClientConnection = Source & ClientTransport
 
 export type ClientTransport = {
   writeCommand(command: ServerCommand): void
-  /** One delivery in two forms: a socket writes `lines`, other adapters encode `events`. */
-  write(lines: Uint8Array, events: ServerEffectOf<'deliver'>['events']): void
 } & Pick<
   LineConnection,
   | 'onEnded'

@@ -1,10 +1,14 @@
 /** Carries clients between the core and their sockets. The same buffer goes to all clients that are up to date. */
 import { randomBytes } from 'node:crypto'
 import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
-import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
+import { encodeJsonLines, type ServerEffectOf, type ServerInput } from '@jwp/server/core'
 import { addressGroup, type AddressRanges } from '@jwp/transport'
 import type { ClientConnection } from './client-connection.js'
 import { PacedReader } from './paced-reader.js'
+import { nodePlatform } from './platform.js'
+
+const joined = (chunks: Uint8Array[]): Uint8Array =>
+  chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
 
 export class ClientShell {
   readonly #handle: (input: ServerInput) => void
@@ -112,14 +116,18 @@ export class ClientShell {
     this.#connections.get(client)?.writeCommand(command)
   }
 
-  deliver({ clients, events, lines }: ServerEffectOf<'deliver'>): void {
-    const buffer = lines.length === 1 ? lines[0]! : Buffer.concat(lines)
+  deliver({ clients, events }: ServerEffectOf<'deliver'>): void {
+    let lines: Uint8Array | undefined
     for (const client of clients) {
       const connection = this.#connections.get(client)
       if (connection === undefined) continue
-      connection.write(buffer, events)
       this.counters.writes++
-      this.counters.bytesOut += buffer.length
+      if ('deliver' in connection) this.counters.bytesOut += connection.deliver(events)
+      else {
+        lines ??= joined(encodeJsonLines(events, nodePlatform))
+        connection.write(lines)
+        this.counters.bytesOut += lines.length
+      }
     }
   }
 

@@ -17,7 +17,7 @@ import {
   type ServerCommand,
   type ServerMessage,
 } from '@jwp/protocol'
-import type { ServerCore, ServerEffect, ServerInput } from '@jwp/server/core'
+import { encodeJsonLines, type ServerCore, type ServerEffect, type ServerInput } from '@jwp/server/core'
 import { authenticate } from './authenticate.js'
 import { address, clock, makeCore, platform as plain, type CoreOptions } from './make-core.js'
 
@@ -183,7 +183,8 @@ export class Hop {
     if (effect.type === 'send') this.#sent.push(effect)
     if (effect.type === 'send-to-client') this.answers.push(effect.command)
     if (effect.type === 'deliver')
-      for (const line of effect.lines) this.delivered.push(Buffer.from(line).toString())
+      for (const line of encodeJsonLines(effect.events, platform))
+        this.delivered.push(Buffer.from(line).toString())
     if (effect.type === 'close') this.#closed.push(effect.link)
   }
 

@@ -39,6 +39,7 @@ import { Streams } from './delivery/streams.js'
 import { TopicReaders } from './delivery/topic-readers.js'
 import { Housekeeping } from './housekeeping.js'
 import { Tracing } from './monitoring/tracing.js'
+import { MessageCodec } from './message-codec.js'
 import { PeerMessages } from './peer-messages.js'
 import { Balance } from './placement/balance.js'
 import { Capacity } from './placement/capacity.js'
@@ -81,7 +82,7 @@ import { BrokerTables } from './tables.js'
 export type Broker = ReturnType<typeof createBroker>
 
 export function createBroker(shared: Shared, services: Replication['services'], status: () => ServerStatus) {
-  const below = { ...shared, ...services }
+  const below = { ...shared, ...services, codec: new MessageCodec(shared.platform) }
   const { self, options, platform, time, news, outbox, role, ownEntries, networkLevel, snapshotInstall } =
     below
 
@@ -129,21 +130,21 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const readingRights = new ReadingRights({ ...base, ownRules })
   const streams = new Streams({ time, clientWindows })
   const writer = new StreamWriter({ ...base, clientWindows })
-  const words = new ControlEvents({ ...base, writer })
-  const gaps = new Gaps({ ...base, words })
+  const control = new ControlEvents({ ...base, writer })
+  const gaps = new Gaps({ ...base, control })
   const streamCuts = new StreamCuts({ ...base, streams })
   const reader = new StreamReader({
     ...base,
     streams,
     writer,
-    words,
+    control,
     gaps,
     topicReaders,
     readingRights,
     onAccessChanged: (clients, index) => subscribing.accessChanged(clients, index),
   })
   const replays = new Replays({ ...base, clientWindows, streams })
-  const fanOut = new FanOut({ ...base, streams, replays, reader, words })
+  const fanOut = new FanOut({ ...base, streams, replays, reader, control })
   const durableSubscriptions = new DurableSubscriptions({ ...base, readFlow })
   const subscribing: Subscribing = new Subscribing({
     ...base,

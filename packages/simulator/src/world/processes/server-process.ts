@@ -24,6 +24,7 @@ import {
   serverId,
 } from '@jwp/protocol'
 import {
+  encodeJsonLines,
   ServerCore,
   type GrowthOptions,
   type Limits,
@@ -396,12 +397,14 @@ export class ServerProcess implements Listener {
         return this.#dial(effect.link, effect.address)
       case 'close':
         return this.#closeLink(effect.link)
-      case 'deliver':
+      case 'deliver': {
+        const lines = encodeJsonLines(effect.events, this.#platform)
         for (const client of effect.clients) {
-          observers.serverDelivers(this, client, effect.lines)
-          this.#clients.get(client)?.writeChunks(effect.lines)
+          observers.serverDelivers(this, client, lines)
+          this.#clients.get(client)?.writeChunks(lines)
         }
         return
+      }
       case 'send-to-client':
         observers.serverTells(this, effect.client, effect.command)
         this.#clients.get(effect.client)?.writeLine(jsonForOneLine(effect.command))

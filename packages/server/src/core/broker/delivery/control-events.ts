@@ -1,12 +1,11 @@
 /** The commands that streams carry between messages: PRESENCE, ONLINE, EPOCH and AT. */
-import type { LogEntry, Platform, ServerCommand } from '@jwp/protocol'
+import type { LogEntry, ServerCommand } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
 import { onlineList } from '../presence/online-list.js'
 import type { Presence } from '../presence/presence.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { EventBuffer } from './event-buffer.js'
 import type { Stream } from './stream.js'
-import { commandEvent } from './stream-event.js'
 import type { StreamWriter } from './stream-writer.js'
 
 export interface ControlEventsNeeds {
@@ -14,11 +13,12 @@ export interface ControlEventsNeeds {
   readonly log: Pick<Log, 'epochAt'>
   readonly presence: Pick<Presence, 'at' | 'changesAt' | 'online'>
   readonly writer: Pick<StreamWriter, 'writeCommand'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
 /** The longest delay of AT for a client whose filters match nothing. */
 const positionIntervalMs = 1_000
+/** The approximate size of a command, without a username. */
+const commandBytes = 128
 
 export class ControlEvents {
   readonly #needs: ControlEventsNeeds
@@ -27,13 +27,12 @@ export class ControlEvents {
     this.#needs = needs
   }
 
-  /** Adds the commands for an entry that is not a message. @returns their size in bytes */
+  /** Adds the commands for an entry that is not a message. @returns their estimated size in bytes */
   add(buffer: EventBuffer, stream: Stream, entry: LogEntry): number {
     let bytes = 0
     for (const command of this.#commandsFor(stream, entry)) {
-      const event = commandEvent(command, this.#needs.platform)
-      buffer.addForAll(event)
-      bytes += event.lines[0]!.length
+      buffer.addForAll({ command })
+      bytes += commandBytes + (command.command === 'PRESENCE' ? command.username.length : 0)
     }
     return bytes
   }

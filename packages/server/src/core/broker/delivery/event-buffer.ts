@@ -26,13 +26,13 @@ export class EventBuffer {
 
   addForAll(event: StreamEvent): void {
     this.#common.push(event)
-    this.activities += event.count
+    this.activities += event.run?.count ?? 0
   }
 
   /** @param readers a client in several of these sets gets the event once */
   addFor(readers: readonly Readers[], event: StreamEvent): void {
     const chosen: Chosen = { place: this.#places++, after: this.#common.length, event }
-    this.activities += event.count
+    this.activities += event.run?.count ?? 0
     for (const each of readers) {
       const before = this.#chosen.get(each)
       if (before === undefined) this.#chosen.set(each, [chosen])

@@ -21,7 +21,7 @@ export interface FanOutNeeds {
   >
   readonly reader: Pick<StreamReader, 'read'>
   readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore'>
-  readonly words: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
+  readonly control: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
 
 export class FanOut {
@@ -41,7 +41,7 @@ export class FanOut {
   }
 
   flush(): void {
-    const { commit, time, options, streams, replays, reader, words } = this.#needs
+    const { commit, time, options, streams, replays, reader, control } = this.#needs
     this.#hasMore = false
     streams.forgetSettledTimes()
     if (options.timing.deliverEveryMs > 0) {
@@ -54,13 +54,14 @@ export class FanOut {
     streams.partThoseWithLittleRoom(commit.applied)
     for (const stream of [...streams.all]) {
       if (streams.isStuck(stream)) continue
-      if (stream.isListDue) words.sendOnline(stream)
+      if (stream.isListDue) control.sendOnline(stream)
       if (stream.cursor < commit.applied) {
         reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
         stream.times.wrote(stream.cursor, time.nowMs)
         if (stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
       }
-      if (stream.positionDueMs !== undefined && time.nowMs >= stream.positionDueMs) words.sendPosition(stream)
+      if (stream.positionDueMs !== undefined && time.nowMs >= stream.positionDueMs)
+        control.sendPosition(stream)
     }
     streams.unite()
     this.#appliedBefore = commit.applied

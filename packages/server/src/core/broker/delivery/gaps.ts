@@ -10,7 +10,7 @@ import type { Stream } from './stream.js'
 export interface GapsNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'lineageUpTo' | 'skippedAt'>
   readonly sessions: Pick<Sessions, 'get' | 'close'>
-  readonly words: Pick<ControlEvents, 'sendOnline'>
+  readonly control: Pick<ControlEvents, 'sendOnline'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
@@ -39,7 +39,7 @@ export class Gaps {
   /** The stream's cursor has fallen behind the retained log. */
   passBase(stream: Stream): void {
     const from = stream.cursor + 1
-    const { log, words } = this.#needs
+    const { log, control } = this.#needs
     const { base } = log
     const backlog = { after: stream.cursor, skippedRanges: stream.skippedRanges }
     const missed = countBacklog(backlog, base, (after, upTo) => log.activitiesBetween(after, upTo))
@@ -47,7 +47,7 @@ export class Gaps {
     stream.cursor = base
     this.#tellMissed(stream, from, missed)
     // Presence changes in the gap are lost, so resend the list.
-    if (stream.presenceAfter !== undefined) words.sendOnline(stream)
+    if (stream.presenceAfter !== undefined) control.sendOnline(stream)
   }
 
   /** The entry at the cursor is a placeholder for messages that no server retains. */

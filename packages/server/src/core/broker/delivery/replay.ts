@@ -10,7 +10,6 @@ import {
   type ClientId,
   type LogIndex,
   type PastMark,
-  type Platform,
   type RetainedRow,
 } from '@jwp/protocol'
 import type { ClientWindows } from '../subscriptions/client-windows.js'
@@ -23,7 +22,6 @@ import type { Retained } from '../subscriptions/retained.js'
 import { PastLog } from './past-log.js'
 import { RetainedReader } from './retained-reader.js'
 import type { StreamFormat } from './stream.js'
-import { MessageBatch } from './stream-event.js'
 
 export interface ReplayNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runFrom' | 'runUpTo'>
@@ -32,7 +30,6 @@ export interface ReplayNeeds {
   readonly permissions: Pick<Permissions, 'now'>
   readonly sessions: Pick<Sessions, 'get'>
   readonly clientWindows: Pick<ClientWindows, 'roomOf' | 'sent'>
-  readonly platform: Pick<Platform, 'encodeUtf8' | 'decodeUtf8'>
   readonly outbox: Pick<Outbox, 'deliver' | 'sendToClient'>
 }
 
@@ -188,9 +185,9 @@ export class Replay {
     return index > this.#after && !this.#lost.some(([from, to]) => index > from && index <= to)
   }
 
-  #write(run: LogRun, first: LogIndex, why: PastMark): void {
-    const { outbox, clientWindows, platform } = this.#needs
-    outbox.deliver([this.#client], [new MessageBatch(run, first, this.#format, platform, why)])
+  #write(run: LogRun, first: LogIndex, past: PastMark): void {
+    const { outbox, clientWindows } = this.#needs
+    outbox.deliver([this.#client], [{ run, first, format: this.#format, past }])
     clientWindows.sent([this.#client], run.count)
   }
 

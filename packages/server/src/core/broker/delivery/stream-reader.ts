@@ -1,6 +1,5 @@
 /** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
-import type { ClientId, LogIndex, LogRun, Platform } from '@jwp/protocol'
-import { maxBatchBytes } from '@jwp/protocol'
+import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Gaps } from './gaps.js'
@@ -9,7 +8,6 @@ import { owedSectionAfter, type OwedSection } from './owed-section.js'
 import { EventBuffer } from './event-buffer.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Stream } from './stream.js'
-import { MessageBatch } from './stream-event.js'
 import type { StreamWriter } from './stream-writer.js'
 import type { Streams } from './streams.js'
 import type { Readers, TopicReaders } from './topic-readers.js'
@@ -18,12 +16,11 @@ export interface StreamReaderNeeds {
   readonly log: Pick<Log, 'base' | 'runFrom'>
   readonly streams: Pick<Streams, 'roomIn'>
   readonly writer: Pick<StreamWriter, 'write'>
-  readonly words: Pick<ControlEvents, 'add' | 'schedulePosition'>
+  readonly control: Pick<ControlEvents, 'add' | 'schedulePosition'>
   readonly gaps: Pick<Gaps, 'jump' | 'passBase' | 'tellSkipped'>
   readonly sessions: Pick<Sessions, 'appliedNumber'>
   readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
   readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
-  readonly platform: Pick<Platform, 'encodeUtf8' | 'decodeUtf8'>
   /** These clients have reached an ACL change at this index. */
   readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
 }
@@ -48,7 +45,7 @@ export class StreamReader {
    * @param isBehind the stream had not reached the end of the log in the previous turn
    */
   read(stream: Stream, applied: LogIndex, isBehind: boolean): void {
-    const { log, streams, writer, words, gaps, readingRights } = this.#needs
+    const { log, streams, writer, control, gaps, readingRights } = this.#needs
     stream.before = stream.cursor
     this.#section = undefined
     if (stream.cursor < log.base) gaps.passBase(stream)
@@ -65,8 +62,7 @@ export class StreamReader {
         gaps.jump(stream, hole[1])
         continue
       }
-      this.#beginSection(stream)
-      const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd)
+      const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd(stream))
       const run = log.runFrom(stream.cursor + 1, to)
       if (run.kind === 'activity')
         bytes += this.#addActivities(buffer, stream, run, maxBatchBytes - bytes, room)
@@ -85,7 +81,7 @@ export class StreamReader {
         readingRights.begin(isBehind)
       } else {
         stream.cursor++
-        bytes += words.add(buffer, stream, run.entryAt(0))
+        bytes += control.add(buffer, stream, run.entryAt(0))
       }
     }
     writer.write(stream, buffer)
@@ -93,46 +89,44 @@ export class StreamReader {
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
   }
 
-  get #sectionEnd(): LogIndex {
+  /** Enters the backlog section at the cursor. @returns its last index */
+  #sectionEnd({ owed, cursor, clients }: Stream): LogIndex {
+    if (owed !== undefined && cursor >= (this.#section?.upTo ?? 0)) {
+      const [only] = clients
+      const { topicReaders } = this.#needs
+      this.#section =
+        cursor < owed.upTo ? owedSectionAfter(owed, cursor, topicReaders.filtersOf(only!)) : undefined
+    }
     return this.#section?.upTo ?? Infinity
-  }
-
-  #beginSection(stream: Stream): void {
-    const { owed, cursor, clients } = stream
-    if (owed === undefined || cursor < (this.#section?.upTo ?? 0)) return
-    this.#section = undefined
-    if (cursor >= owed.upTo) return
-    const [only] = clients
-    this.#section = owedSectionAfter(owed, cursor, this.#needs.topicReaders.filtersOf(only!))
   }
 
   /** Adds at least one message, and at most `room` messages or `maxBytes`. @returns their size in bytes */
   #addActivities(buffer: EventBuffer, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
-    const takers = this.#takersOf(run, stream)
-    if (takers !== 'all' && takers.length === 0) return this.#passOver(stream, run)
+    const { readingRights, control } = this.#needs
+    const first = stream.cursor + 1
+    const recipients = readingRights.among(this.#subscribersOf(run, stream), run.topic, first, stream.clients)
+    if (recipients !== 'all' && recipients.length === 0) {
+      stream.cursor += run.count
+      control.schedulePosition(stream)
+      return passedRunBytes
+    }
     const count = Math.min(run.endWithin(0, maxBytes), room)
     const had = stream.had?.get(run.publisher) ?? 0
     const from = Math.min(count, run.countUpTo(had))
-    const first = stream.cursor + 1
     stream.cursor += count
     if (from === count) return 0
     const part = run.slice(from, count)
-    const batch = new MessageBatch(part, first + from, stream.format, this.#needs.platform)
-    if (takers === 'all') buffer.addForAll(batch)
+    const batch = { run: part, first: first + from, format: stream.format, past: undefined }
+    if (recipients === 'all') buffer.addForAll(batch)
     else {
-      buffer.addFor(takers, batch)
-      this.#needs.words.schedulePosition(stream)
+      buffer.addFor(recipients, batch)
+      control.schedulePosition(stream)
     }
     return part.byteLength
   }
 
-  /** The recipients of this run. The sets may include clients of other streams. */
-  #takersOf(run: LogRun, stream: Stream): 'all' | readonly Readers[] {
-    const { cursor, clients } = stream
-    return this.#needs.readingRights.among(this.#askersOf(run, stream), run.topic, cursor + 1, clients)
-  }
-
-  #askersOf({ topic }: LogRun, { taken, clients }: Stream): 'all' | readonly Readers[] {
+  /** The subscribers of this run, before ACLs. The sets may include clients of other streams. */
+  #subscribersOf({ topic }: LogRun, { taken, clients }: Stream): 'all' | readonly Readers[] {
     if (topic === undefined) return taken === 'topics' || this.#section?.isAway === true ? [] : 'all'
     if (taken === 'broadcasts') return []
     if (this.#section !== undefined) return this.#section.takes(topic) ? 'all' : []
@@ -140,13 +134,6 @@ export class StreamReader {
     if (clients.size > 1) return readers
     const [only] = clients
     return readers.some((each) => each.has(only!)) ? 'all' : []
-  }
-
-  /** @returns the cost in bytes */
-  #passOver(stream: Stream, run: LogRun): number {
-    stream.cursor += run.count
-    this.#needs.words.schedulePosition(stream)
-    return passedRunBytes
   }
 
   #forgetHad(stream: Stream): void {

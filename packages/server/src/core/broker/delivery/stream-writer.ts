@@ -1,14 +1,12 @@
 /** Turns a stream's events into `deliver` effects. */
-import type { ClientId, Platform, ServerCommand } from '@jwp/protocol'
+import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { ClientWindows } from '../subscriptions/client-windows.js'
 import type { Outbox } from '../../outbox.js'
 import type { EventBuffer } from './event-buffer.js'
 import type { Stream } from './stream.js'
-import { commandEvent } from './stream-event.js'
 
 export interface StreamWriterNeeds {
   readonly outbox: Pick<Outbox, 'deliver'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly clientWindows: Pick<ClientWindows, 'sent'>
 }
 
@@ -23,13 +21,14 @@ export class StreamWriter {
 
   write(stream: Stream, buffer: EventBuffer): void {
     for (const { clients, events } of buffer.deliveriesTo(stream.clients)) {
-      const activities = this.#needs.outbox.deliver(clients, events)
+      this.#needs.outbox.deliver(clients, events)
+      const activities = events.reduce((sum, { run }) => sum + (run?.count ?? 0), 0)
       this.activitiesWritten += clients.length * activities
       if (stream.isWindowed) this.#needs.clientWindows.sent(clients, activities)
     }
   }
 
   writeCommand({ clients }: { readonly clients: ReadonlySet<ClientId> }, command: ServerCommand): void {
-    this.#needs.outbox.deliver([...clients], [commandEvent(command, this.#needs.platform)])
+    this.#needs.outbox.deliver([...clients], [{ command }])
   }
 }

@@ -5,16 +5,14 @@
  * match in each is chosen, so the sample is a function of the log.
  */
 import {
-  activityOfLine,
   broadcastFilter,
   filterMatches,
   ticksPerMs,
-  userOfLine,
   type LogIndex,
   type LogRun,
-  type Platform,
   type Timestamp,
 } from '@jwp/protocol'
+import type { MessageCodec } from '../message-codec.js'
 import type { Arrivals } from './arrivals.js'
 import type { Reach } from './audience.js'
 import type { Passage, TraceWish } from './passage.js'
@@ -27,7 +25,7 @@ const maxCachedTopics = 4_096
 
 export interface TraceNeeds {
   readonly arrivals: Pick<Arrivals, 'of'>
-  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly codec: Pick<MessageCodec, 'payloadOf' | 'userOf'>
 }
 
 export class Trace {
@@ -104,15 +102,15 @@ export class Trace {
   }
 
   #follow(run: LogRun, k: number, index: LogIndex, here: Pick<Passage, 'isPlacedHere' | 'loggedMs'>): void {
-    const { arrivals, platform } = this.#needs
+    const { arrivals, codec } = this.#needs
     const { epoch, publisher, topic } = run
     const body = run.bodyAt(k)
     const n = run.firstN + k
     const timestamp = run.firstTimestamp + k
     this.#followed.push({
       ...{ epoch, index, timestamp, publisher, n, topic, bytes: body.length },
-      username: userOfLine(body, platform),
-      activity: this.#options.withActivities ? activityOfLine(body, maxActivityBytes, platform) : undefined,
+      username: codec.userOf(body),
+      activity: this.#options.withActivities ? codec.payloadOf(body, maxActivityBytes) : undefined,
       passedOver: this.#passedOver,
       arrived: arrivals.of(publisher, n),
       ...here,

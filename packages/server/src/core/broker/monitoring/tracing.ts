@@ -2,13 +2,14 @@
  * Runs operators' traces. They are evaluated once at the end of each turn, which is also when its output leaves this
  * server. Without an active trace, nothing is recorded or scanned.
  */
-import type { EntryRun, LogIndex, Platform } from '@jwp/protocol'
+import type { EntryRun, LogIndex } from '@jwp/protocol'
 import type { Commit } from '../../replication/log/commit.js'
 import type { LogFollower } from '../../replication/log/log-follower.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
 import type { RoleKeeper } from '../../replication/tree/role.js'
 import type { TurnTime } from '../../turn-time.js'
+import type { MessageCodec } from '../message-codec.js'
 import { Arrivals, type Arrival } from './arrivals.js'
 import { reachOf, type AudienceNeeds } from './audience.js'
 import type { TraceWish } from './passage.js'
@@ -19,7 +20,7 @@ export interface TracingNeeds extends AudienceNeeds {
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly log: Pick<Log, 'base' | 'last' | 'lastTimestamp' | 'runsBetween'>
   readonly commit: Pick<Commit, 'applied' | 'index'>
-  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly codec: Pick<MessageCodec, 'payloadOf' | 'userOf'>
   readonly outbox: Pick<Outbox, 'push'>
 }
 
@@ -35,9 +36,9 @@ export class Tracing implements LogFollower {
   }
 
   begin(id: number, options: TraceWish): void {
-    const { log, platform, outbox } = this.#needs
+    const { log, codec, outbox } = this.#needs
     if (this.#traces.size === 0) this.#seen = log.last
-    const trace = new Trace({ arrivals: this.#arrivals, platform }, options, log.lastTimestamp)
+    const trace = new Trace({ arrivals: this.#arrivals, codec }, options, log.lastTimestamp)
     this.#traces.set(id, trace)
     outbox.push({ type: 'traced', trace: id, word: { says: 'begins', from: trace.from } })
   }

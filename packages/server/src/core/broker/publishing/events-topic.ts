@@ -2,11 +2,12 @@
  * Publishes server events to `$sys/events`. They go through the log, so a subscriber misses none on failover. Since
  * every server stores them, they are published only while an ACL rule allows reading them.
  */
-import { anonymous, endingFor, eventsTopic, finishLine, jsonForOneLine, type Platform } from '@jwp/protocol'
+import { anonymous, eventsTopic, jsonForOneLine, type Platform } from '@jwp/protocol'
 import type { ServerEvent } from '../../effects.js'
 import { besideOwnFields } from '../../event-fields.js'
 import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { Permissions } from '../acl/permissions.js'
+import type { MessageCodec } from '../message-codec.js'
 import type { Self } from '../../self.js'
 import type { RoleKeeper } from '../../replication/tree/role.js'
 
@@ -15,6 +16,7 @@ export interface EventsTopicNeeds {
   readonly role: Pick<RoleKeeper, 'isOrphan'>
   readonly permissions: Pick<Permissions, 'now'>
   readonly ownEntries: Pick<OwnEntries, 'publishActivity'>
+  readonly codec: Pick<MessageCodec, 'build'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
@@ -59,17 +61,11 @@ export class EventsTopic {
   /** End of a turn. */
   flush(): void {
     if (!this.hasMore) return
-    for (const event of this.#waiting.splice(0))
-      this.#needs.ownEntries.publishActivity({
-        line: this.#lineOf(event),
-        topic: eventsTopic,
-        retain: undefined,
-      })
-  }
-
-  #lineOf(event: ServerEvent): Uint8Array {
-    const { self, platform } = this.#needs
-    const members = jsonForOneLine({ server: self.address.name, ...besideOwnFields(event) }).slice(1, -1)
-    return finishLine(platform.encodeUtf8(members), endingFor(anonymous, platform))
+    const { self, codec, platform, ownEntries } = this.#needs
+    for (const event of this.#waiting.splice(0)) {
+      const payload = jsonForOneLine({ server: self.address.name, ...besideOwnFields(event) }).slice(1, -1)
+      const body = codec.build({ username: anonymous }, platform.encodeUtf8(payload))
+      ownEntries.publishActivity({ body, topic: eventsTopic, retain: undefined })
+    }
   }
 }

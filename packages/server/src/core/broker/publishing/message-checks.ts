@@ -2,7 +2,8 @@
 import type { ServerOptions } from '../../options.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { Retained } from '../subscriptions/retained.js'
-import type { FinishedMessage, Member } from '../sessions/client-state.js'
+import type { StoredMessage } from '../message-codec.js'
+import type { Member } from '../sessions/client-state.js'
 import { RefusedMessage } from '../invalid-command.js'
 
 export interface MessageChecksNeeds {
@@ -24,7 +25,7 @@ export class MessageChecks {
   }
 
   /** @throws RefusedMessage */
-  mustBeAllowed({ username, rules }: Member, { topic, retain, line }: FinishedMessage): void {
+  mustBeAllowed({ username, rules }: Member, { topic, retain, body }: StoredMessage): void {
     if (!this.#needs.permissions.now.with(rules).allows(username, 'publish', topic)) {
       const what = topic === undefined ? 'what has no topic' : `to ${JSON.stringify(topic)}`
       throw new RefusedMessage(
@@ -32,17 +33,17 @@ export class MessageChecks {
         'forbidden',
       )
     }
-    if (retain === 'keep') this.#mustFit(topic!, line)
+    if (retain === 'keep') this.#mustFit(topic!, body)
   }
 
   /**
    * Messages in flight are not counted, so the limit may be exceeded.
    * @throws RefusedMessage
    */
-  #mustFit(topic: string, line: Uint8Array): void {
+  #mustFit(topic: string, body: Uint8Array): void {
     const { retained, options } = this.#needs
     const { retainedBytes } = options.limits
-    const bytes = retained.bytesWith(topic, line.length)
+    const bytes = retained.bytesWith(topic, body.length)
     if (bytes <= retainedBytes || bytes <= retained.bytes) return
     throw new RefusedMessage(
       `the activity was not published: retained messages would take ${bytes} bytes, over the limit of ${retainedBytes} (--retained-bytes); clear other topics by retaining an empty message`,

@@ -2,20 +2,14 @@
  * Orders clients' messages by sequence number. The log has no gaps per publisher, so messages after a gap wait until
  * the missing one arrives or is withdrawn.
  */
-import {
-  EntryRun,
-  finishLines,
-  maxIdWindow,
-  type ActivityLines,
-  type PublisherId,
-  type TopicStretch,
-} from '@jwp/protocol'
+import { EntryRun, maxIdWindow, type FinishedLines, type PublisherId, type TopicStretch } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
 import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
 import type { StabilityDemand } from '../../replication/log/stability-demand.js'
 import type { Uplink } from '../../replication/log/uplink.js'
 import type { Acknowledgements } from './acknowledgements.js'
-import type { FinishedMessage, NumberedSession } from '../sessions/client-state.js'
+import type { StoredMessage } from '../message-codec.js'
+import type { NumberedSession } from '../sessions/client-state.js'
 import { InvalidCommand } from '../invalid-command.js'
 
 export interface MessageNumbersNeeds {
@@ -30,7 +24,7 @@ export interface MessageNumbersNeeds {
 const maxEarlyBytes = 4_194_304
 
 /** Placeholder that fills the gap of a withdrawn message. */
-const withdrawn: FinishedMessage = { line: new Uint8Array(0), topic: undefined, retain: undefined }
+const withdrawn: StoredMessage = { body: new Uint8Array(0), topic: undefined, retain: undefined }
 
 export class MessageNumbers {
   readonly #needs: MessageNumbersNeeds
@@ -59,7 +53,7 @@ export class MessageNumbers {
    * Publishes a new message once all earlier ones are published.
    * @throws InvalidCommand
    */
-  take(session: NumberedSession, id: number, message: FinishedMessage): void {
+  take(session: NumberedSession, id: number, message: StoredMessage): void {
     if (id === session.receivedUpTo + 1) this.#publishRun(session, id, message)
     else this.#keepEarly(session, id, message)
   }
@@ -79,20 +73,21 @@ export class MessageNumbers {
 
   recordPublisher(publisher: PublisherId): void {
     if (this.hasPublisher(publisher)) return
-    this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.line }))
+    this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.body }))
+  }
+
+  /** Whether a batch that starts with this id may take the fast path. */
+  isNext(session: NumberedSession, id: number | undefined): boolean {
+    return id === session.receivedUpTo + 1 && session.early.size === 0
   }
 
   /** Fast path for a session's next messages. False: use the slow path; some may already be published. */
-  takeLines(
+  takeBatch(
     session: NumberedSession,
-    lines: ActivityLines,
-    ending: Uint8Array,
+    { bytes, ends }: FinishedLines,
     topics: readonly TopicStretch[],
   ): boolean {
-    const { firstId } = lines
-    if (firstId !== session.receivedUpTo + 1 || session.early.size > 0) return false
-    const { bytes, ends } = finishLines(lines, ending)
-    const all = new EntryRun(session.publisher, 'activity', firstId, bytes, 0, ends)
+    const all = new EntryRun(session.publisher, 'activity', session.receivedUpTo + 1, bytes, 0, ends)
     let from = 0
     for (const { topic, end } of topics) {
       const run = all.slice(from, end).about(topic)
@@ -116,17 +111,17 @@ export class MessageNumbers {
 
   #received(session: NumberedSession, n: number): void {
     session.receivedUpTo = n
-    session.earlyBytes -= session.early.get(n)?.line.length ?? 0
+    session.earlyBytes -= session.early.get(n)?.body.length ?? 0
     session.early.delete(n)
   }
 
   /** Publishes this message and the buffered ones that follow it. */
-  #publishRun(session: NumberedSession, id: number, message: FinishedMessage): void {
+  #publishRun(session: NumberedSession, id: number, message: StoredMessage): void {
     this.#awaitLevel(session)
     const { publisher } = session
-    let next: FinishedMessage | undefined = message
+    let next: StoredMessage | undefined = message
     for (let n = id; next !== undefined; next = session.early.get(++n)) {
-      const { line: body, topic, retain } = next
+      const { body, topic, retain } = next
       this.#received(session, n)
       const kind = next === withdrawn ? 'barrier' : 'activity'
       this.#needs.uplink.publish(EntryRun.of({ publisher, n, kind, body, topic, retain }))
@@ -142,8 +137,8 @@ export class MessageNumbers {
    * Buffered in the session and freed with it, since the gap may never be filled. In the queue it would be replicated
    * to the root and stay there for ever.
    */
-  #keepEarly(session: NumberedSession, id: number, message: FinishedMessage): void {
-    const { length } = message.line
+  #keepEarly(session: NumberedSession, id: number, message: StoredMessage): void {
+    const { length } = message.body
     if (session.earlyBytes + length > maxEarlyBytes) {
       throw new InvalidCommand(
         `more than ${maxEarlyBytes} bytes are buffered waiting for id ${session.receivedUpTo + 1}`,

@@ -1,14 +1,9 @@
 /** Checks a message and its publisher, adds `authenticated_user`, and hands it to replication. */
 import {
   anonymous,
-  endingFor,
-  finishLine,
-  finishLines,
   refusal,
   whyNoTopic,
-  whyTooLong,
   type ActivityLines,
-  type Platform,
   type Refusal,
   type RetainMark,
   type TopicStretch,
@@ -19,7 +14,8 @@ import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { CommandOf } from '../commands.js'
 import type { Streams } from '../delivery/streams.js'
 import { InvalidCommand, RefusedMessage, valid } from '../invalid-command.js'
-import type { ClientState, FinishedMessage, Member } from '../sessions/client-state.js'
+import type { MessageCodec, StoredMessage } from '../message-codec.js'
+import type { ClientState, Member } from '../sessions/client-state.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Backpressure } from './backpressure.js'
@@ -32,16 +28,14 @@ export interface PublishingNeeds {
   readonly ownEntries: Pick<OwnEntries, 'publishActivity' | 'publishLines'>
   readonly readFlow: Pick<ReadFlow, 'pause'>
   readonly backpressure: Pick<Backpressure, 'apply'>
-  readonly numbers: Pick<MessageNumbers, 'isNew' | 'take' | 'takeLines' | 'withdraw'>
-  readonly platform: Platform
+  readonly numbers: Pick<MessageNumbers, 'isNew' | 'isNext' | 'take' | 'takeBatch' | 'withdraw'>
+  readonly codec: Pick<MessageCodec, 'build' | 'buildBatch' | 'whyTooLong'>
   readonly streams: Pick<Streams, 'isBlocked'>
   readonly messageChecks: Pick<MessageChecks, 'areNeededFor' | 'mustBeAllowed'>
 }
 
 export class Publishing {
   readonly #needs: PublishingNeeds
-  /** Cached line suffix per member. */
-  readonly #endings = new WeakMap<Member, Uint8Array>()
 
   constructor(needs: PublishingNeeds) {
     this.#needs = needs
@@ -70,13 +64,13 @@ export class Publishing {
   }
 
   /** The message as the log stores it. @throws InvalidCommand */
-  finish(member: Member, { message }: CommandOf<'publish'>): FinishedMessage {
+  finish(member: Member, { message }: CommandOf<'publish'>): StoredMessage {
     const { payload, topic, isRetained } = valid(message)
-    const ending = this.#endingOf(member)
-    const tooLong = whyTooLong(payload.length, ending.length)
+    const { codec } = this.#needs
+    const tooLong = codec.whyTooLong(member, payload.length)
     if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
     return {
-      line: finishLine(payload, ending),
+      body: codec.build(member, payload),
       topic,
       retain: isRetained ? retainMarkOf(payload) : undefined,
     }
@@ -111,35 +105,24 @@ export class Publishing {
    */
   publishLines(client: ClientState, lines: ActivityLines): boolean {
     const { member, session } = client
-    const { numbers, ownEntries, messageChecks } = this.#needs
+    const { numbers, ownEntries, messageChecks, codec, backpressure } = this.#needs
     if (member === undefined || messageChecks.areNeededFor(member)) return false
-    const ending = this.#endingOf(member)
-    if (whyTooLong(lines.end, ending.length) !== undefined) return false
+    if (codec.whyTooLong(member, lines.end) !== undefined) return false
     const topics = topicsOf(client, lines)
     if (topics === undefined) return false
-    let isPublished = true
-    if (session !== undefined && client.features.has('ack'))
-      isPublished = numbers.takeLines(session, lines, ending, topics)
-    else ownEntries.publishLines(finishLines(lines, ending), topics)
-    if (isPublished) this.#needs.backpressure.apply(client)
-    return isPublished
+    if (!isNumbering(client)) ownEntries.publishLines(codec.buildBatch(member, lines), topics)
+    else if (!numbers.isNext(session!, lines.firstId)) return false
+    else if (!numbers.takeBatch(session!, codec.buildBatch(member, lines), topics)) return false
+    backpressure.apply(client)
+    return true
   }
 
-  #publishNumbered(client: ClientState, id: number, message: FinishedMessage): void {
+  #publishNumbered(client: ClientState, id: number, message: StoredMessage): void {
     const { numbers, messageChecks } = this.#needs
     if (!numbers.isNew(client.session!, id)) return
     // Checked only for new ids, so that a resent message stays accepted.
     messageChecks.mustBeAllowed(client.member!, message)
     numbers.take(client.session!, id, message)
-  }
-
-  #endingOf(member: Member): Uint8Array {
-    let ending = this.#endings.get(member)
-    if (ending === undefined) {
-      ending = endingFor(member.username, this.#needs.platform)
-      this.#endings.set(member, ending)
-    }
-    return ending
   }
 }
 

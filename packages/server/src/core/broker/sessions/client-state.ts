@@ -5,11 +5,11 @@ import type {
   Feature,
   LogIndex,
   PublisherId,
-  RetainMark,
   SessionId,
   SessionRule,
   SessionToken,
 } from '@jwp/protocol'
+import type { StoredMessage } from '../message-codec.js'
 
 export interface Member {
   readonly username: string
@@ -29,15 +29,6 @@ export interface Member {
   readonly graceMs?: number
 }
 
-/** A message ready for the log. */
-export interface FinishedMessage {
-  readonly line: Uint8Array
-  /** Undefined: a broadcast. */
-  readonly topic: string | undefined
-  /** The effect on the topic's retained message. */
-  readonly retain: RetainMark | undefined
-}
-
 /** The numbered session of a client with `ack` or `resume`. */
 export interface NumberedSession {
   readonly token: SessionToken
@@ -55,7 +46,7 @@ export interface NumberedSession {
   /** Highest id received without a gap. */
   receivedUpTo: number
   /** Out-of-order messages, buffered until the gap is filled. */
-  readonly early: Map<number, FinishedMessage>
+  readonly early: Map<number, StoredMessage>
   earlyBytes: number
 }
 

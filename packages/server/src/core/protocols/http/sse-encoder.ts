@@ -5,7 +5,8 @@
  *     42 3.alpha#x1        everything up to log index 42 of that epoch was sent
  *     42.17.9 3.alpha#x1   the same, but of the history only up to index 17, and of the retained messages up to index 9
  */
-import { asEpoch, type Epoch, type LogIndex, type ServerCommand } from '@jwp/protocol'
+import { asEpoch, openLine, placesAfter, type Epoch, type LogIndex, type ServerCommand } from '@jwp/protocol'
+import { encodeOnce, type MessageBatch } from '../../broker/delivery/stream-event.js'
 
 export interface LogPosition {
   readonly epoch: Epoch
@@ -43,6 +44,16 @@ export const sse = {
   gap: (gap: ServerCommand, at: EventCursor): string => `event: gap\n${sse.past(JSON.stringify(gap), at)}`,
   retryLater: (why: string): string => `: ${why.replace(/[\r\n]+/g, ' ').trim()}\n${retryField}\n`,
 }
+
+/** The position and the `data` field of each message. */
+export const sseMessages = encodeOnce(({ run, first, past }: MessageBatch, platform) => {
+  const { epoch, publisher, firstN } = run
+  const positionOf = placesAfter(run, past)
+  return Array.from({ length: run.count }, (_, k) => ({
+    position: { epoch, index: first + k, publisher, n: firstN + k, ...(past && { past }) },
+    json: platform.decodeUtf8(openLine(run, k)) + positionOf(k, first + k).trimEnd(),
+  }))
+})
 
 /** Undefined: no server wrote this id. */
 export function parseEventId(id: string): EventCursor | undefined {

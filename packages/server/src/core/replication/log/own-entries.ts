@@ -54,11 +54,7 @@ export class OwnEntries implements LogProjection {
     return n
   }
 
-  publishActivity({
-    line: body,
-    topic,
-    retain,
-  }: { readonly line: Uint8Array } & Pick<PendingEntry, 'topic' | 'retain'>): void {
+  publishActivity({ body, topic, retain }: Pick<PendingEntry, 'body' | 'topic' | 'retain'>): void {
     this.#publish({ kind: 'activity', body, topic, retain })
   }
 

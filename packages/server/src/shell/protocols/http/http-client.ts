@@ -2,8 +2,9 @@
 import type { IncomingMessage } from 'node:http'
 import { hostOf, reachedAtOf } from '@jwp/lines'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
-import type { ServerEffectOf } from '@jwp/server/core'
+import { sseMessages, type StreamEvent } from '@jwp/server/core'
 import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
+import { nodePlatform } from '../../platform.js'
 
 export interface HttpClientHandlers {
   onAnswer(answer: ServerCommand): void
@@ -57,12 +58,16 @@ export class HttpClient implements ClientTransport {
     this.onClosed?.(isReset)
   }
 
-  write(_lines: Uint8Array, events: ServerEffectOf<'deliver'>['events']): void {
-    for (const event of events) {
-      if (event.command !== undefined) this.writeCommand(event.command)
-      for (const { position, json } of event.messages?.() ?? [])
-        if (!this.#isOver) this.#handlers.onMessage?.(position, json)
-    }
+  deliver(events: readonly StreamEvent[]): number {
+    let bytes = 0
+    for (const event of events)
+      if (event.run === undefined) this.writeCommand(event.command)
+      else
+        for (const { position, json } of sseMessages(event, nodePlatform)) {
+          if (!this.#isOver) this.#handlers.onMessage?.(position, json)
+          bytes += Buffer.byteLength(json) + 1
+        }
+    return bytes
   }
 
   writeCommand(command: ServerCommand): void {

@@ -1,0 +1,52 @@
+/** The stored form of a message: a body that holds its payload and its user. No other broker module knows the layout. */
+import * as stored from '@jwp/protocol'
+import type { ActivityLines, FinishedLines, Platform, RetainMark } from '@jwp/protocol'
+
+/** A message ready for the log. */
+export interface StoredMessage {
+  readonly body: Uint8Array
+  /** Undefined: a broadcast. */
+  readonly topic: string | undefined
+  /** The effect on the topic's retained message. */
+  readonly retain: RetainMark | undefined
+}
+
+interface User {
+  readonly username: string
+}
+
+export class MessageCodec {
+  readonly #suffixes = new WeakMap<User, Uint8Array>()
+
+  constructor(private readonly platform: Platform) {}
+
+  /** @param payload the members of a JSON object, without its braces */
+  build(user: User, payload: Uint8Array): Uint8Array {
+    return stored.finishLine(payload, this.#suffixOf(user))
+  }
+
+  buildBatch(user: User, payloads: ActivityLines): FinishedLines {
+    return stored.finishLines(payloads, this.#suffixOf(user))
+  }
+
+  /** Undefined: a payload of this size fits. */
+  whyTooLong(user: User, payloadBytes: number): string | undefined {
+    return stored.whyTooLong(payloadBytes, this.#suffixOf(user).length)
+  }
+
+  userOf(body: Uint8Array): string {
+    return stored.userOfLine(body, this.platform)
+  }
+
+  /** The payload as JSON, including `authenticated_user`. A longer one is cut and ends in an ellipsis. */
+  payloadOf(body: Uint8Array, maxBytes: number): string {
+    return stored.activityOfLine(body, maxBytes, this.platform)
+  }
+
+  #suffixOf(user: User): Uint8Array {
+    let suffix = this.#suffixes.get(user)
+    if (suffix === undefined)
+      this.#suffixes.set(user, (suffix = stored.endingFor(user.username, this.platform)))
+    return suffix
+  }
+}
