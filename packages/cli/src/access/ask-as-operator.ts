@@ -11,7 +11,6 @@ import { contextOf, isFromThisMachine, type TlsIdentity } from '@jwp/lines'
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { listLocalServers, type LocalServer } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { Silence, unanswered } from './unanswered.js'
 
 /** A server waits 10 s for the log before it answers. One that says nothing for longer hangs, or its line is cut. */
@@ -38,22 +37,18 @@ export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere:
   const isHere = isLoopbackHost(host)
   const server = findLocalServer(host, port)
   const place = port ?? server?.port ?? (host === defaultHost ? undefined : defaultServerPort)
-  if (place === undefined)
-    throw new CliFailure('no local server found for this user', {
-      advice: elsewhere,
-      exitCode: exitCodes.unreachable,
-    })
+  if (place === undefined) throw CliFailure.unreachable('no local server found for this user', elsewhere)
   const shown = token ?? server?.operatorToken
   if (shown === undefined)
-    throw new CliFailure(`no operator token found for ${host}:${place}`, {
-      advice: 'set JWP_OPERATOR_TOKEN to the token the server was started with',
-      exitCode: exitCodes.refused,
-    })
+    throw CliFailure.refused(
+      `no operator token found for ${host}:${place}`,
+      'set JWP_OPERATOR_TOKEN to the token the server was started with',
+    )
   if (/[^\t\x20-\x7e\x80-\xff]/.test(shown))
-    throw new CliFailure('the operator token contains characters that are invalid in an HTTP header', {
-      advice: 'use letters and digits only, for example from: openssl rand -hex 16',
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      'the operator token contains characters that are invalid in an HTTP header',
+      'use letters and digits only, for example from: openssl rand -hex 16',
+    )
   // The token goes over no network that it need not: a server of this machine listens here, whatever it is called.
   const reached = server?.bindHost ?? (server === undefined || isHere ? host : 'localhost')
   return { host: reached, port: place, token: shown, tls }
@@ -146,7 +141,7 @@ function unsentRequest({ host, port, token, tls }: OperatorPlace, more: RequestO
 }
 
 const inTheClear = ({ host, port }: OperatorPlace): CliFailure =>
-  new CliFailure(`refusing to send the operator token to ${host}:${port} without TLS`, {
-    advice: 'pass --tls-cert, --tls-key and --tls-ca, or run the command on that host',
-    exitCode: exitCodes.refused,
-  })
+  CliFailure.refused(
+    `refusing to send the operator token to ${host}:${port} without TLS`,
+    'pass --tls-cert, --tls-key and --tls-ca, or run the command on that host',
+  )

@@ -1,7 +1,6 @@
 /** Finds the server that an operator means: by its name, by host and port, or by a port of this machine. */
 import type { TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { parseEndpoint } from '../options/parse-endpoint.js'
 import { allPlaces } from './all-places.js'
 import { localServers, operatorPlace, type OperatorPlace } from './ask-as-operator.js'
@@ -22,10 +21,10 @@ export async function findServer({ server, token, tls }: NamedServer): Promise<O
   const asked = { host: 'localhost', port: undefined, token, tls }
   const found = (await allPlaces(operatorPlace(asked, advice), asked)).find(({ name }) => name === server)
   if (found === undefined)
-    throw new CliFailure(`no reachable server is named ${JSON.stringify(server)}`, {
-      advice: 'jwp tree, to list server names',
-      exitCode: exitCodes.unreachable,
-    })
+    throw CliFailure.unreachable(
+      `no reachable server is named ${JSON.stringify(server)}`,
+      'jwp tree, to list server names',
+    )
   if (found.place instanceof CliFailure) throw found.place
   return found.place
 }

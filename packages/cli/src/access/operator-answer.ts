@@ -2,7 +2,38 @@
 import type { IncomingMessage } from 'node:http'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { requestAsOperator, saidIn, type OperatorPlace, type Said } from './ask-as-operator.js'
+import {
+  askAsOperator,
+  operatorPlace,
+  requestAsOperator,
+  saidIn,
+  type AskedPlace,
+  type OperatorPlace,
+  type Said,
+} from './ask-as-operator.js'
+
+/** The server that a command's flags name. It is looked up at the first request. */
+export class OperatorClient {
+  readonly #asked: AskedPlace
+  readonly #hints: { readonly command: string; readonly advice?: string; readonly shortest?: string }
+  #place: OperatorPlace | undefined
+
+  constructor(asked: AskedPlace, hints: { command: string; advice?: string; shortest?: string }) {
+    this.#asked = asked
+    this.#hints = hints
+  }
+
+  get place(): OperatorPlace {
+    const { command, shortest = command } = this.#hints
+    return (this.#place ??= operatorPlace(this.#asked, `${shortest} -rh <host> -rp <port>`))
+  }
+
+  /** GET, or POST with a change. A committed change is answered with its log index. @throws CliFailure */
+  async ask<Answer = { index: number }>(path: string, change?: object): Promise<Answer> {
+    const { command, advice } = this.#hints
+    return operatorAnswer(await askAsOperator(this.place, path, change), command, advice) as Answer
+  }
+}
 
 /**
  * @param command which an older server may not know
@@ -40,17 +71,14 @@ function refusal({ code, text }: Said, command: string, advice = `${command} --h
           advice: "pass the server's current token with --operator-token-file",
           exitCode: exitCodes.refused,
         })
-      : new CliFailure(error, { advice, exitCode: exitCodes.failed })
+      : CliFailure.failed(error, advice)
   // Released servers send no error code, so this matches the text, which all versions share.
   if (text.includes('speaks TLS only'))
-    return new CliFailure('this server requires TLS', {
-      advice: 'pass --tls-cert, --tls-key and --tls-ca',
-      exitCode: exitCodes.refused,
-    })
-  return new CliFailure(`the server does not support "${command}"`, {
-    advice: 'jwp tree, to check server versions',
-    exitCode: exitCodes.unreachable,
-  })
+    return CliFailure.refused('this server requires TLS', 'pass --tls-cert, --tls-key and --tls-ca')
+  return CliFailure.unreachable(
+    `the server does not support "${command}"`,
+    'jwp tree, to check server versions',
+  )
 }
 
 function objectIn(text: string): Record<string, unknown> | undefined {

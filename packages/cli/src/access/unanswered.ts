@@ -1,7 +1,6 @@
 /** Why an operator has got no answer, in words, and whether a change may have been made all the same. */
 import { tlsFailureInfo } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 export class Silence extends Error {
   constructor(forMs: number) {
@@ -16,7 +15,7 @@ export function unanswered(
 ): CliFailure {
   if (cause instanceof CliFailure) return cause
   const failure = (message: string, advice: string): CliFailure =>
-    new CliFailure(message, { advice, exitCode: exitCodes.unreachable, cause })
+    CliFailure.unreachable(message, advice, cause)
   const ofTls = tlsFailureInfo(cause.code ?? '', cause.message)
   if (ofTls !== undefined)
     return failure(

@@ -3,14 +3,13 @@
  * that looks whole and is not.
  */
 import { createWriteStream } from 'node:fs'
-import { open, rename, rm } from 'node:fs/promises'
+import { rename, rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { visibleLines } from '@jwp/protocol'
 import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
 import { operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
 import { operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { counted } from '../terminal/readable-numbers.js'
 
 /** @throws CliFailure */
@@ -19,8 +18,8 @@ export async function runBackup(file: string, asked: AskedPlace): Promise<void> 
   const response = await operatorStream(place, '/backup', 'jwp backup')
   const draft = `${file}.${process.pid}.part`
   try {
-    await pipeline(response, createWriteStream(draft, { mode: 0o600, flags: 'wx' }))
-    await flush(draft)
+    // Flushed: a power failure must not leave a name without its bytes.
+    await pipeline(response, createWriteStream(draft, { mode: 0o600, flags: 'wx', flush: true }))
     const { about, entries } = await checkBackup(draft)
     await rename(draft, file)
     const what = [
@@ -31,11 +30,11 @@ export async function runBackup(file: string, asked: AskedPlace): Promise<void> 
     process.stdout.write(visibleLines(`${file}: ${what.join(', ')}, taken at ${about.made}\n`))
   } catch (error) {
     await rm(draft, { force: true })
-    throw new CliFailure(`no backup was written to ${file}: ${whyNot(error)}`, {
-      advice: 'run it again, or use another server (-rp) if this one is down',
-      exitCode: exitCodes.failed,
-      cause: error,
-    })
+    throw CliFailure.failed(
+      `no backup was written to ${file}: ${whyNot(error)}`,
+      'run it again, or use another server (-rp) if this one is down',
+      error,
+    )
   }
 }
 
@@ -47,10 +46,4 @@ function whyNot(error: unknown): string {
   if (code === 'ECONNRESET' || code === 'ERR_STREAM_PREMATURE_CLOSE')
     return 'the server closed the connection'
   return describeTrouble(error)
-}
-
-/** A machine that loses power must not leave a name without its bytes. */
-async function flush(path: string): Promise<void> {
-  const file = await open(path, 'r+')
-  await file.sync().finally(() => file.close())
 }

@@ -2,7 +2,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { Cast } from './cast.js'
 import { heldItsPromises, type ChaosReport, type RoundReport } from './chaos-report.js'
 import type { ChaosSettings } from './chaos-settings.js'
@@ -107,10 +106,10 @@ async function startAll({ settings, folder, fleet, watch, stage }: ChaosRun): Pr
   await fleet.startAll()
   if ((await waitUntil(() => watch.isWhole(), { everyMs: 20, limitMs: startLimitMs })) !== undefined) return
   const kept = await keepLogs(folder, settings.seed)
-  throw new CliFailure(`the servers did not form one tree within ${startLimitMs / 1_000} seconds`, {
-    advice: `retry when the machine is less busy; if it persists, please report it with the logs in ${kept}`,
-    exitCode: exitCodes.failed,
-  })
+  throw CliFailure.failed(
+    `the servers did not form one tree within ${startLimitMs / 1_000} seconds`,
+    `retry when the machine is less busy; if it persists, please report it with the logs in ${kept}`,
+  )
 }
 
 interface Played {

@@ -1,6 +1,5 @@
 /** What this run has besides servers, a clock and clients: as far as this machine has what it takes. */
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { EtcdProcess } from './etcd-process.js'
 import { drawExtras, withNeeds, type Extra } from './extra.js'
 import { loopbackAddresses } from './loopback-addresses.js'
@@ -21,8 +20,7 @@ export async function chooseExtras(seed: number, asked?: readonly Extra[]): Prom
   for (const extra of wanted) {
     const why = await whyNot(extra)
     if (why === undefined) continue
-    if (asked !== undefined)
-      throw new CliFailure(`--with ${extra} is unavailable: ${why}`, { exitCode: exitCodes.usage })
+    if (asked !== undefined) throw CliFailure.usage(`--with ${extra} is unavailable: ${why}`)
     leftOut.push({ extra, why })
   }
   return { extras: wanted.filter((extra) => leftOut.every((each) => each.extra !== extra)), leftOut }

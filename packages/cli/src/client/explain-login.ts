@@ -1,7 +1,6 @@
 /** Why a login or a registration failed, and what to do about it. */
 import { LoginFailed, Refused, RegisterFailed, type RefusalCode } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 /** The user name and secret, as far as they were given. */
 export interface Who {
@@ -16,25 +15,22 @@ export function explainLogin(error: unknown, who: Who): unknown {
   if (!isOurs) return error
   const { message, code } = error
   if (code === 'tls-required') {
-    return new CliFailure(message.replace(/^[A-Z_]+: /, ''), {
-      advice: "pass the cluster's CA as --tls-ca <file>, or --tls if the system trusts it",
-      exitCode: exitCodes.refused,
-    })
+    return CliFailure.refused(
+      message.replace(/^[A-Z_]+: /, ''),
+      "pass the cluster's CA as --tls-ca <file>, or --tls if the system trusts it",
+    )
   }
   if (code === 'unsupported-version') {
-    return new CliFailure(message, {
-      advice: "upgrade the servers, or use a client of the server's JWP version",
-      exitCode: exitCodes.refused,
-    })
+    return CliFailure.refused(message, "upgrade the servers, or use a client of the server's JWP version")
   }
   if (error instanceof Refused) {
-    return new CliFailure(`that port does not accept logins: ${message}`, {
-      advice: "pass a server's port as -rp; jwp tree lists local servers",
-      exitCode: exitCodes.refused,
-    })
+    return CliFailure.refused(
+      `that port does not accept logins: ${message}`,
+      "pass a server's port as -rp; jwp tree lists local servers",
+    )
   }
   const advice = error instanceof RegisterFailed ? afterRegister(code, who) : afterLogin(code, who)
-  return new CliFailure(message, { advice, exitCode: exitCodes.refused })
+  return CliFailure.refused(message, advice)
 }
 
 function afterRegister(code: RefusalCode | undefined, { username, newSecret }: Who): string {

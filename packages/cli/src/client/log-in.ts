@@ -3,7 +3,6 @@ import { connect, register, type ClientTls, type Connection } from '@jwp/client'
 import { anonymous, visibleText, type Endpoint } from '@jwp/protocol'
 import { randomBytes } from 'node:crypto'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { explainLogin } from './explain-login.js'
 import { reachServer } from './reach-server.js'
 
@@ -72,7 +71,7 @@ async function registerWith(
 }
 
 const notOnline = ({ hostname, port }: Endpoint) =>
-  new CliFailure(`login at ${hostname}:${port} timed out after ${onlineLimitMs / 1_000} seconds`, {
-    advice: 'jwp tree, to check the state of the cluster',
-    exitCode: exitCodes.unreachable,
-  })
+  CliFailure.unreachable(
+    `login at ${hostname}:${port} timed out after ${onlineLimitMs / 1_000} seconds`,
+    'jwp tree, to check the state of the cluster',
+  )

@@ -6,7 +6,6 @@ import type { ClientTls } from '@jwp/client'
 import type { Endpoint } from '@jwp/protocol'
 import { asClient, failureInfo, flawOf, openSocket, tlsFailureInfo, type DialTls } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 const limitMs = 5_000
 
@@ -14,8 +13,7 @@ const limitMs = 5_000
 export function reachServer({ hostname, port }: Endpoint, tls: ClientTls | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
     const target = { host: hostname, port, tls: tls && dialTlsFrom(tls) }
-    const fail = (message: string, advice: string): void =>
-      reject(new CliFailure(message, { advice, exitCode: exitCodes.unreachable }))
+    const fail = (message: string, advice: string): void => reject(CliFailure.unreachable(message, advice))
     const failWith = (error: NodeJS.ErrnoException | undefined): void => {
       const code = error?.code ?? ''
       if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
@@ -61,9 +59,6 @@ function dialTlsFrom(tls: ClientTls): DialTls {
   try {
     return asClient(tls)
   } catch (error) {
-    throw new CliFailure(`--tls-ca is not a certificate: ${(error as Error).message}`, {
-      advice: 'pass a PEM file',
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(`--tls-ca is not a certificate: ${(error as Error).message}`, 'pass a PEM file')
   }
 }

@@ -1,7 +1,6 @@
 /** `jwp pub`: publishes to one topic, and ends when the network has acknowledged everything. */
 import type { Receipt } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from '../run/end-request.js'
 import { logIn, type LoginSettings } from './log-in.js'
 import { complain, publishInput } from './publish-input.js'
@@ -21,10 +20,10 @@ export interface PubSettings extends Omit<LoginSettings, 'presence'> {
 export async function runPub({ topic, retain, text, json, ...login }: PubSettings): Promise<void> {
   const activity = text === undefined ? undefined : activityOfTypedLine(text)
   if (text !== undefined && activity === undefined)
-    throw new CliFailure(`neither plain text nor a JSON object: ${text}`, {
-      advice: `jwp pub ${topic} '{"text":"hello"}'`,
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      `neither plain text nor a JSON object: ${text}`,
+      `jwp pub ${topic} '{"text":"hello"}'`,
+    )
   const connection = await logIn({ ...login, presence: false, broadcasts: false })
   const stop = new AbortController()
   const requests = endRequests(() => stop.abort())

@@ -2,7 +2,6 @@
 import { NotAllowed, type PastStart } from '@jwp/client'
 import { once } from 'node:events'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from '../run/end-request.js'
 import { checkCount } from '../run/unmet-count.js'
 import { paletteFor } from '../terminal/palette.js'
@@ -65,10 +64,7 @@ export async function runSub({
     }
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error
-    throw new CliFailure(error.message, {
-      advice: 'log in (-u, -s) as a user with subscribe permission',
-      exitCode: exitCodes.refused,
-    })
+    throw CliFailure.refused(error.message, 'log in (-u, -s) as a user with subscribe permission')
   } finally {
     await connection.close()
     requests.ignore()

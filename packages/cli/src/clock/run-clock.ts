@@ -1,7 +1,7 @@
 /** `jwp clock`: one clock for as long as this process lives. */
 import { CannotStartClock, startClock, type ClockProcessOptions, type RunningClock } from '@jwp/clock-server'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes, type ExitCode } from '../failure/exit-codes.js'
+import { type ExitCode } from '../failure/exit-codes.js'
 import type { FromFiles } from '../reload/renewals.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { tlsAdvice } from '../secrets/tls-files.js'
@@ -26,24 +26,18 @@ async function start(options: ClockProcessOptions): Promise<RunningClock> {
     if (!(error instanceof CannotStartClock)) throw error
     switch (error.code) {
       case 'port-in-use':
-        throw new CliFailure(`port ${options.listenPort} is in use`, {
-          advice: "use another port (-lp), unless your cluster's clock already runs there",
-          exitCode: exitCodes.cannotListen,
-        })
+        throw CliFailure.cannotListen(
+          `port ${options.listenPort} is in use`,
+          "use another port (-lp), unless your cluster's clock already runs there",
+        )
       case 'cannot-listen':
-        throw new CliFailure(error.message, {
-          advice: 'use another port or address (-lp, -lh)',
-          exitCode: exitCodes.cannotListen,
-        })
+        throw CliFailure.cannotListen(error.message, 'use another port or address (-lp, -lh)')
       case 'bad-option':
-        throw new CliFailure(error.message, { advice: 'jwp clock --help', exitCode: exitCodes.usage })
+        throw CliFailure.usage(error.message, 'jwp clock --help')
       case 'tls':
-        throw new CliFailure(error.message, {
-          advice: tlsAdvice,
-          exitCode: exitCodes.usage,
-        })
+        throw CliFailure.usage(error.message, tlsAdvice)
       case 'file':
-        throw new CliFailure(error.message, { exitCode: exitCodes.failed })
+        throw CliFailure.failed(error.message)
     }
   }
 }

@@ -1,56 +1,80 @@
-import { Command } from '@oclif/core/command'
-import { defineOptions, text, toggle } from '@jwp/protocol/options'
+import { accessKinds, whyNobody, whyNoRuleFilter } from '@jwp/protocol'
+import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { prose } from '../flags/prose.js'
-import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
+import { operatorName } from '../access/operator-name.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { print, printJson } from '../terminal/print.js'
 
-const accessOptions = defineOptions({
-  port: operatorOptions.port,
-  host: operatorOptions.host,
-  who: {
-    flag: 'who',
-    kind: text('<who>'),
-    default: 'everyone',
-    help: 'Principal of the rule: everyone, anonymous or user:NAME',
-  },
-  operatorToken: operatorOptions.operatorToken,
-  as: operatorOptions.as,
-  json: { flag: 'json', kind: toggle, help: 'Print the rules as one JSON object' },
-})
+interface Rule {
+  readonly who: string
+  readonly may: string
+  readonly filter: string
+  readonly verdict: string
+}
 
-export default class AccessCommand extends Command {
-  static override summary = 'Manage ACLs: who may publish or subscribe to which topics.'
+const verdicts: Readonly<Record<string, string>> = { allow: 'allow', deny: 'deny', reset: 'default' }
 
-  static override description = prose(
+export default operatorCommand({
+  summary: 'Manage ACLs: who may publish or subscribe to which topics.',
+  description:
     'A rule names a principal, an operation (publish or subscribe) and a topic filter; $broadcast matches messages without a\ntopic. Deny rules win. Anything no rule matches is allowed, unless the servers run with --access closed. "reset" removes a\nrule. A change applies on all servers to everything after its log index.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
-  )
-
-  static override usage =
-    'access list | access allow|deny|reset publish|subscribe <filter> [--who <who>] [flags]'
-
-  static override examples = [
-    { description: 'List all rules', command: 'jwp access list' },
-    {
-      description: 'Stop anonymous clients from publishing news',
-      command: "jwp access deny publish 'news/#' --who anonymous",
-    },
-    {
-      description: 'Hide a topic from one user',
-      command: 'jwp access deny subscribe team/secret --who user:aaron',
-    },
-  ]
-
-  static override args = {
+  usage: 'access list | access allow|deny|reset publish|subscribe <filter> [--who <who>] [flags]',
+  examples: {
+    'List all rules': 'jwp access list',
+    'Stop anonymous clients from publishing news': "jwp access deny publish 'news/#' --who anonymous",
+    'Hide a topic from one user': 'jwp access deny subscribe team/secret --who user:aaron',
+  },
+  args: {
     action: argument({ required: true, description: 'list, allow, deny or reset' }),
     may: argument({ description: 'publish or subscribe' }),
     filter: argument({ description: 'Topic filter, such as team/#, or $broadcast' }),
-  }
+  },
+  options: {
+    who: {
+      flag: 'who',
+      kind: text('<who>'),
+      default: 'everyone',
+      help: 'Principal of the rule: everyone, anonymous or user:NAME',
+    },
+    as: operatorOptions.as,
+    json: { flag: 'json', kind: toggle, help: 'Print the rules as one JSON object' },
+  },
+  advice: 'jwp access list',
+  shortest: 'jwp access list',
+  async run(settings, server) {
+    if (settings.action !== 'list') {
+      const { index } = await server.ask('/access', { ...ruleOf(settings), by: operatorName(settings.as) })
+      return print(`done: applies after log index ${index}`)
+    }
+    const { rules } = await server.ask<{ rules: Rule[] }>('/access')
+    if (settings.json) printJson({ rules })
+    else if (rules.length === 0) print('no ACL rules')
+    else for (const { verdict, may, filter, who } of rules) print(`${verdict} ${may} ${filter} --who ${who}`)
+  },
+})
 
-  static override flags = operatorFlags(accessOptions)
-
-  async run(): Promise<void> {
-    const { args, flags } = await this.parse(AccessCommand)
-    const { runAccess } = await import('../access/run-access.js')
-    await runAccess({ ...(await operatorSettings(accessOptions, flags)), ...args })
-  }
+function ruleOf({
+  action,
+  may,
+  filter,
+  who,
+}: {
+  action: string
+  may: string | undefined
+  filter: string | undefined
+  who: string
+}): Rule {
+  const verdict = Object.hasOwn(verdicts, action) ? verdicts[action] : undefined
+  if (verdict === undefined)
+    throw wrong(`unknown action ${JSON.stringify(action)}: expected list, allow, deny, reset`)
+  if (may === undefined || !accessKinds.some((kind) => kind === may))
+    throw wrong(`a rule requires an operation: ${accessKinds.join(', ')}`)
+  if (filter === undefined) throw wrong('a rule requires a topic filter')
+  const whyNot = whyNoRuleFilter(filter) ?? whyNobody(who)
+  if (whyNot !== undefined) throw wrong(whyNot)
+  return { who, may, filter, verdict }
 }
+
+const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp access deny subscribe 'team/#'")

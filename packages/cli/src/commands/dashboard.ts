@@ -1,35 +1,33 @@
-import { Command } from '@oclif/core/command'
-import { defineOptions, toggle } from '@jwp/protocol/options'
-import { prose } from '../flags/prose.js'
-import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+import { visibleText } from '@jwp/protocol'
+import { toggle } from '@jwp/protocol/options'
+import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { print, printJson } from '../terminal/print.js'
 
-const dashboardOptions = defineOptions({
-  port: { ...operatorOptions.port, help: 'Port of the server that serves the dashboard' },
-  host: operatorOptions.host,
-  operatorToken: operatorOptions.operatorToken,
-  open: { flag: 'open', kind: toggle, help: 'Also open the URL in a browser' },
-  json: { flag: 'json', kind: toggle, help: 'Print the URL as a JSON object' },
-})
-
-export default class DashboardCommand extends Command {
-  static override summary = 'Print a login URL for the live dashboard.'
-
-  static override description = prose(
+export default operatorCommand({
+  summary: 'Print a login URL for the live dashboard.',
+  description:
     "Every server serves a live view of the tree. A browser on the same host can open it directly at the server's address. For\nremote or proxied access, this command prints a single-use URL that expires after 30 seconds. Access lasts while the tab\nstays open.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 printed; 1 cannot open a browser; 2 usage; 4 wrong token; 5 server unreachable.",
-  )
-
-  static override usage = 'dashboard [-rh <host>] [-rp <port>] [--open] [flags]'
-
-  static override examples = [
-    { description: "Open the local cluster's dashboard", command: 'jwp dashboard --open' },
-    { description: 'Use a specific server', command: 'jwp dashboard -rp 3782' },
-  ]
-
-  static override flags = operatorFlags(dashboardOptions)
-
-  async run(): Promise<void> {
-    const { flags } = await this.parse(DashboardCommand)
-    const { runDashboard } = await import('../dashboard/run-dashboard.js')
-    await runDashboard(await operatorSettings(dashboardOptions, flags))
-  }
-}
+  usage: 'dashboard [-rh <host>] [-rp <port>] [--open] [flags]',
+  examples: {
+    "Open the local cluster's dashboard": 'jwp dashboard --open',
+    'Use a specific server': 'jwp dashboard -rp 3782',
+  },
+  options: {
+    port: { ...operatorOptions.port, help: 'Port of the server that serves the dashboard' },
+    open: { flag: 'open', kind: toggle, help: 'Also open the URL in a browser' },
+    json: { flag: 'json', kind: toggle, help: 'Print the URL as a JSON object' },
+  },
+  async run({ open, json }, server) {
+    const { code } = await server.ask<{ code: unknown }>('/tree/code', {})
+    const { host, port, tls } = server.place
+    const origin = `${tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`
+    const address = `${origin}/tree#code=${visibleText(String(code))}`
+    if (json) printJson({ address })
+    else print(address)
+    const { openBrowser } = await import('../dashboard/open-browser.js')
+    if (open && !(await openBrowser(address)))
+      throw CliFailure.failed('cannot open a browser', 'open the address above within 30 seconds')
+  },
+})

@@ -1,38 +1,52 @@
-import { Command } from '@oclif/core/command'
-import { defineOptions, toggle } from '@jwp/protocol/options'
+import type { LevelAnswer } from '@jwp/server'
+import { toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
-import { prose } from '../flags/prose.js'
-import { operatorFlags, operatorOptions, operatorSettings } from '../options/operator-options.js'
+import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
+import { operatorName } from '../access/operator-name.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { print, printJson } from '../terminal/print.js'
 
-const levelOptions = defineOptions({
-  port: { ...operatorOptions.port, help: 'Port of any server in the cluster' },
-  host: operatorOptions.host,
-  operatorToken: operatorOptions.operatorToken,
-  as: operatorOptions.as,
-  json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+export default operatorCommand({
+  summary: "Show or raise the cluster's feature level.",
+  description:
+    'Servers of two versions can share a cluster. New features become available when the feature level is raised. Raise it once\nall servers are upgraded and you will not roll back: older servers are rejected from then on. Without a number, prints the\ncurrent level and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  usage: 'level [<number>] [-rh <host>] [-rp <port>] [flags]',
+  examples: {
+    'Show the level and any outdated servers': 'jwp level',
+    'Finish an upgrade': 'jwp level 2',
+  },
+  args: { level: argument({ description: 'The feature level to raise the cluster to' }) },
+  options: {
+    port: { ...operatorOptions.port, help: 'Port of any server in the cluster' },
+    as: operatorOptions.as,
+    json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+  },
+  advice: 'jwp level',
+  async run({ level, as, json }, server) {
+    const change = level === undefined ? undefined : { level: levelFrom(level), by: operatorName(as) }
+    const answer = await server.ask<LevelAnswer & { index: number }>('/level', change)
+    if (json) printJson(answer)
+    else if (change === undefined) print(wordsOf(answer))
+    else print(`done: feature level ${change.level} applies after log index ${answer.index}`)
+  },
 })
 
-export default class LevelCommand extends Command {
-  static override summary = "Show or raise the cluster's feature level."
-
-  static override description = prose(
-    'Servers of two versions can share a cluster. New features become available when the feature level is raised. Raise it once\nall servers are upgraded and you will not roll back: older servers are rejected from then on. Without a number, prints the\ncurrent level and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+function levelFrom(text: string): number {
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)
+  throw CliFailure.usage(
+    `${JSON.stringify(text)} is not a feature level`,
+    'jwp level, to see which level the servers support',
   )
+}
 
-  static override usage = 'level [<number>] [-rh <host>] [-rp <port>] [flags]'
-
-  static override examples = [
-    { description: 'Show the level and any outdated servers', command: 'jwp level' },
-    { description: 'Finish an upgrade', command: 'jwp level 2' },
-  ]
-
-  static override args = { level: argument({ description: 'The feature level to raise the cluster to' }) }
-
-  static override flags = operatorFlags(levelOptions)
-
-  async run(): Promise<void> {
-    const { args, flags } = await this.parse(LevelCommand)
-    const { runLevel } = await import('../level/run-level.js')
-    await runLevel({ ...(await operatorSettings(levelOptions, flags)), level: args.level })
-  }
+function wordsOf({ level, speaks, behind, newest }: LevelAnswer): string {
+  const lines = [`The cluster is at feature level ${level}.`]
+  if (speaks < newest)
+    lines.push(`Servers without support for level ${newest}: ${behind.join(', ')}. Upgrade JWP on them.`)
+  if (speaks > level)
+    lines.push(
+      `All servers support level ${speaks}. Run "jwp level ${speaks}" to enable it; older versions can then no longer join.`,
+    )
+  return lines.join('\n')
 }

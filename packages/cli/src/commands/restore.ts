@@ -1,40 +1,34 @@
-import { Command } from '@oclif/core/command'
-import { defineOptions } from '@jwp/protocol/options'
 import { dataOptions } from '@jwp/server/options'
 import { argument } from '../flags/argument.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
-import { prose } from '../flags/prose.js'
+import { defineCommand } from '../flags/define-command.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { print } from '../terminal/print.js'
 
-const restoreOptions = defineOptions({
-  data: {
-    flag: dataOptions.path.flag,
-    kind: dataOptions.path.kind,
-    required: true,
-    help: 'Data directory to create; must be empty or missing',
+export default defineCommand({
+  summary: 'Restore a backup into a new data directory.',
+  description:
+    'Start one server on the restored directory, then join the others with empty directories. This creates a new cluster: servers\nand sessions with state newer than the backup are rejected.\n\nExit codes: 0 restored; 1 invalid backup or unusable directory (nothing was changed); 2 usage.',
+  usage: 'restore <file> --data <folder>',
+  examples: {
+    Restore: 'jwp restore monday.jwp --data /var/lib/jwp/3781',
+    'Then start it': 'jwp server -lp 3781 --data /var/lib/jwp/3781',
+  },
+  args: { file: argument({ required: true, description: 'A file written by jwp backup' }) },
+  options: {
+    data: {
+      flag: dataOptions.path.flag,
+      kind: dataOptions.path.kind,
+      required: true,
+      help: 'Data directory to create; must be empty or missing',
+    },
+  },
+  async run({ file, data }) {
+    const { CannotStart, NoBackup, restoreBackup } = await import('@jwp/server')
+    const { made, server } = await restoreBackup(file, data).catch((error: unknown) => {
+      if (!(error instanceof NoBackup) && !(error instanceof CannotStart)) throw error
+      throw CliFailure.failed(error.message, 'jwp restore --help', error)
+    })
+    print(`restored the backup of ${server}, taken at ${made}, to ${data}`)
+    print(`start a server with it: jwp server -lp <port> --data ${data}`)
   },
 })
-
-export default class RestoreCommand extends Command {
-  static override summary = 'Restore a backup into a new data directory.'
-
-  static override description = prose(
-    'Start one server on the restored directory, then join the others with empty directories. This creates a new cluster: servers\nand sessions with state newer than the backup are rejected.\n\nExit codes: 0 restored; 1 invalid backup or unusable directory (nothing was changed); 2 usage.',
-  )
-
-  static override usage = 'restore <file> --data <folder>'
-
-  static override examples = [
-    { description: 'Restore', command: 'jwp restore monday.jwp --data /var/lib/jwp/3781' },
-    { description: 'Then start it', command: 'jwp server -lp 3781 --data /var/lib/jwp/3781' },
-  ]
-
-  static override args = { file: argument({ required: true, description: 'A file written by jwp backup' }) }
-
-  static override flags = flagsFrom(restoreOptions)
-
-  async run(): Promise<void> {
-    const { args, flags } = await this.parse(RestoreCommand)
-    const { runRestore } = await import('../backup/run-restore.js')
-    await runRestore(args.file, settingsOf(restoreOptions, flags).data)
-  }
-}

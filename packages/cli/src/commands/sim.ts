@@ -1,34 +1,64 @@
-import { Command } from '@oclif/core/command'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
-import { prose } from '../flags/prose.js'
-import { simOptions } from '../options/sim-options.js'
+import { choice, count, toggle } from '@jwp/protocol/options'
+import { defineCommand } from '../flags/define-command.js'
 
-export default class SimCommand extends Command {
-  static override summary = 'Check the guarantees in a deterministic simulation.'
-
-  static override description = prose(
+export default defineCommand({
+  summary: 'Check the guarantees in a deterministic simulation.',
+  description:
     'Each seed defines one run: real server cores on simulated time and a simulated network, with crashes, partitions and pauses.\nIndependent checkers verify every guarantee. A seed always produces the same run.\n\nExit codes: 0 all guarantees held; 1 violation; 2 usage.',
-  )
-
-  static override usage = 'sim [--seeds <n>] [--first <seed>] | --seed <seed> [--trace | --open] [--shrink]'
-
-  static override examples = [
-    { description: 'Run 1,000 seeds', command: 'jwp sim --seeds 1000' },
-    { description: 'Run a different range of seeds', command: 'jwp sim --seeds 1000 --first 500000' },
-    { description: 'Trace one run', command: 'jwp sim --seed 4711 --trace' },
-    { description: 'Replay it in a browser', command: 'jwp sim --seed 4711 --open' },
-  ]
-
-  static override flags = flagsFrom(simOptions)
-
-  async run(): Promise<void> {
-    const { flags } = await this.parse(SimCommand)
-    const { first, seed, seeds, open, ...settings } = settingsOf(simOptions, flags)
+  usage: 'sim [--seeds <n>] [--first <seed>] | --seed <seed> [--trace | --open] [--shrink]',
+  examples: {
+    'Run 1,000 seeds': 'jwp sim --seeds 1000',
+    'Run a different range of seeds': 'jwp sim --seeds 1000 --first 500000',
+    'Trace one run': 'jwp sim --seed 4711 --trace',
+    'Replay it in a browser': 'jwp sim --seed 4711 --open',
+  },
+  options: {
+    seeds: {
+      flag: 'seeds',
+      kind: count('seeds'),
+      default: 100,
+      help: 'Number of seeds to run',
+    },
+    first: {
+      flag: 'first',
+      kind: count('seeds', '<seed>'),
+      default: 1,
+      help: 'First seed',
+    },
+    seed: {
+      flag: 'seed',
+      kind: count('seeds', '<seed>'),
+      otherwise: 'the range given by --first and --seeds',
+      excludes: ['seeds', 'first'],
+      help: 'Run only this seed',
+    },
+    faults: {
+      flag: 'faults',
+      kind: choice('none', 'processes', 'people', 'tokens', 'last-words', 'disk', 'far', 'all'),
+      default: 'processes',
+      help: 'Fault mix: none; processes (server and clock crashes); people (also partitions and user churn); tokens (crashes, pauses and partitions while tokens expire); last-words (a client and its server crash right after an acknowledgement); disk (whole-cluster crashes with disks intact); far (crashes and partitions with up to 1 s of latency); all (also slow networks, pauses and clock faults)',
+    },
+    trace: { flag: 'trace', kind: toggle, needs: ['seed'], help: 'Print every event' },
+    open: {
+      flag: 'open',
+      kind: toggle,
+      needs: ['seed'],
+      excludes: ['trace'],
+      help: 'Replay the run step by step in a browser, until Ctrl-C',
+    },
+    shrink: {
+      flag: 'shrink',
+      kind: toggle,
+      help: 'Minimise a failing run, report it and write its trace to jwp-sim-<seed>.txt',
+    },
+    json: { flag: 'json', kind: toggle, help: 'Print the final result as JSON' },
+  },
+  async run({ first, seed, seeds, open, ...settings }) {
     if (open && seed !== undefined) {
       const { showSeed } = await import('../sim/show-seed.js')
       return showSeed(seed, settings.faults)
     }
     const { runSim } = await import('../sim/run-sim.js')
     await runSim({ ...settings, firstSeed: seed ?? first, seeds: seed === undefined ? seeds : 1 })
-  }
-}
+  },
+})

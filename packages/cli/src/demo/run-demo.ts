@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { freePorts } from '@jwp/transport'
+import { freePorts, waitUntil } from '@jwp/transport'
 import { openNetworkPage } from '../dashboard/network-page.js'
 import { LocalNetwork } from '../network/local-network.js'
 import { NetworkWatch } from '../network/network-watch.js'
@@ -22,7 +22,6 @@ import { auditDeliveries, type AuditResult } from './delivery-audit.js'
 import { isSuccess, type DemoReport, type KillReport } from './demo-report.js'
 import { openDemoStage, type DemoStage } from './demo-stage.js'
 import { killAndWatch } from './kill-and-watch.js'
-import { waitUntil } from '@jwp/transport'
 
 export interface DemoSettings {
   /** Messages a second, of all clients together. */
@@ -184,8 +183,8 @@ async function until(
   question: () => boolean | Promise<boolean>,
 ): Promise<void> {
   if ((await waitUntil(question, { everyMs: 20, limitMs })) !== undefined) return
-  throw new CliFailure(`${failure} within ${limitMs / 1_000} seconds`, {
-    advice: 'retry when the machine is less busy; if it persists, please report it',
-    exitCode: exitCodes.failed,
-  })
+  throw CliFailure.failed(
+    `${failure} within ${limitMs / 1_000} seconds`,
+    'retry when the machine is less busy; if it persists, please report it',
+  )
 }

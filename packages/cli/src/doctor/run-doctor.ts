@@ -1,5 +1,5 @@
 /** `jwp doctor`: one screen that says what is wrong, and what to do. */
-import { visibleJson, visibleText } from '@jwp/protocol'
+import { visibleText } from '@jwp/protocol'
 import { asServer, type TlsIdentity } from '@jwp/lines'
 import { StatusLines, walkNetwork } from '@jwp/server'
 import { exitCodes } from '../failure/exit-codes.js'
@@ -8,6 +8,7 @@ import { counted } from '../terminal/readable-numbers.js'
 import { failureOf } from '../tree/failure-of.js'
 import { startingPoints } from '../tree/starting-points.js'
 import { findingsIn } from './findings.js'
+import { printJson } from '../terminal/print.js'
 
 export interface DoctorSettings {
   readonly address: string | undefined
@@ -24,10 +25,7 @@ export async function runDoctor(settings: DoctorSettings): Promise<void> {
   if (view.servers.length === 0) throw failureOf(view.failures[0])
   const findings = findingsIn(view)
   if (findings.some(({ kind }) => kind === 'wrong')) process.exitCode = exitCodes.failed
-  if (settings.json) {
-    process.stdout.write(`${visibleJson(JSON.stringify({ servers: view.servers.length, findings }))}\n`)
-    return
-  }
+  if (settings.json) return printJson({ servers: view.servers.length, findings })
   const palette = paletteFor(process.stdout, process.env)
   for (const { kind, what, next } of findings) {
     const sign = kind === 'wrong' ? palette('red', '✗') : palette('yellow', '!')

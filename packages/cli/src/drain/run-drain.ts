@@ -1,15 +1,15 @@
 /** `jwp drain`: asks a server to empty itself, and watches until it has. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { visibleJson, visibleText } from '@jwp/protocol'
+import { visibleText } from '@jwp/protocol'
 import type { DrainAnswer } from '@jwp/server'
 import { askAsOperator, type OperatorPlace } from '../access/ask-as-operator.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 import { Silence } from '../access/unanswered.js'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { counted } from '../terminal/readable-numbers.js'
 import { findServer, type NamedServer } from '../access/find-server.js'
+import { print, printJson } from '../terminal/print.js'
 
 export interface DrainSettings extends NamedServer {
   readonly exit: boolean
@@ -25,20 +25,20 @@ const endsWithinMs = 15_000
 /** @throws CliFailure when it is not drained in time, or cannot be */
 export async function runDrain(settings: DrainSettings): Promise<void> {
   if (settings.exit && settings.undo)
-    throw new CliFailure('--exit and --undo cannot be used together', {
-      advice: 'jwp drain --help',
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage('--exit and --undo cannot be used together', 'jwp drain --help')
   const place = await findServer(settings)
   const wish = settings.undo ? 'undo' : 'drain'
   const begun = await ask(place, { wish })
-  if (settings.undo) return say(settings, begun, `${begun.server} accepts clients and children again`)
+  if (settings.undo)
+    return settings.json
+      ? printJson(begun)
+      : print(`${visibleText(begun.server)} accepts clients and children again`)
   const { server } = await untilDrained(place, begun, settings)
   if (!settings.exit) return
   await ask(place, { wish: 'leave' })
   await untilGone(place, server)
-  if (settings.json) process.stdout.write(`${visibleJson(JSON.stringify({ server, isStopped: true }))}\n`)
-  else process.stdout.write(`${visibleText(server)} has stopped\n`)
+  if (settings.json) printJson({ server, isStopped: true })
+  else print(`${visibleText(server)} has stopped`)
 }
 
 async function untilDrained(
@@ -53,7 +53,7 @@ async function untilDrained(
   for (;;) {
     if (settings.json) {
       const line = JSON.stringify(now)
-      if (line !== told) process.stdout.write(`${visibleJson(line)}\n`)
+      if (line !== told) printJson(now)
       told = line
     } else region.show([visibleText(`${now.server}: ${inWords(now)}`)])
     if (now.isDone || performance.now() >= untilMs) break
@@ -62,14 +62,11 @@ async function untilDrained(
   }
   region.end('clear')
   if (!now.isDone)
-    throw new CliFailure(`${now.server} is not drained yet: ${inWords(now)}`, {
-      advice: `draining continues; check with jwp drain ${settings.server}, or cancel with --undo`,
-      exitCode: exitCodes.failed,
-    })
-  if (!settings.json)
-    process.stdout.write(
-      visibleText(`${now.server} is drained${settings.exit ? '' : ': safe to stop'}`) + '\n',
+    throw CliFailure.failed(
+      `${now.server} is not drained yet: ${inWords(now)}`,
+      `draining continues; check with jwp drain ${settings.server}, or cancel with --undo`,
     )
+  if (!settings.json) print(visibleText(`${now.server} is drained${settings.exit ? '' : ': safe to stop'}`))
   return now
 }
 
@@ -82,10 +79,6 @@ function inWords({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
   const what =
     left.length > 0 ? `${left.join(' and ')} left` : isRoot ? 'still the root' : 'no clients or children left'
   return waitsFor === undefined ? what : `${what} (${waitsFor})`
-}
-
-function say({ json }: DrainSettings, now: DrainAnswer, words: string): void {
-  process.stdout.write(`${json ? visibleJson(JSON.stringify(now)) : visibleText(words)}\n`)
 }
 
 async function ask(place: OperatorPlace, value: object | undefined): Promise<DrainAnswer> {
@@ -102,10 +95,10 @@ async function untilGone(place: OperatorPlace, server: string): Promise<void> {
     )
     if (!isThere) return
     if (performance.now() >= untilMs)
-      throw new CliFailure(`${server} was asked to stop but is still running`, {
-        advice: 'check its log for what delays the shutdown',
-        exitCode: exitCodes.failed,
-      })
+      throw CliFailure.failed(
+        `${server} was asked to stop but is still running`,
+        'check its log for what delays the shutdown',
+      )
     await sleep(lookEveryMs)
   }
 }

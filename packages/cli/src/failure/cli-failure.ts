@@ -1,12 +1,26 @@
 /** A failure that a user can read: what happened, what to do next, and a number for scripts. */
-import type { ExitCode } from './exit-codes.js'
+import { exitCodes, type ExitCode } from './exit-codes.js'
+
+const withExitCode =
+  (exitCode: ExitCode) =>
+  (message: string, advice?: string, cause?: unknown): CliFailure =>
+    new CliFailure(message, { advice, exitCode, cause })
 
 export class CliFailure extends Error {
+  static readonly failed = withExitCode(exitCodes.failed)
+  static readonly usage = withExitCode(exitCodes.usage)
+  static readonly cannotListen = withExitCode(exitCodes.cannotListen)
+  static readonly refused = withExitCode(exitCodes.refused)
+  static readonly unreachable = withExitCode(exitCodes.unreachable)
+
   /** One line that tells the user what to try; undefined when we know of nothing. */
   readonly advice: string | undefined
   readonly exitCode: ExitCode
 
-  constructor(message: string, options: { advice?: string; exitCode: ExitCode; cause?: unknown }) {
+  constructor(
+    message: string,
+    options: { advice?: string | undefined; exitCode: ExitCode; cause?: unknown },
+  ) {
     super(message, { cause: options.cause })
     this.name = 'CliFailure'
     this.advice = options.advice

@@ -10,23 +10,19 @@ export function explainFailure(
   known: KnownWords = { commands: [], flags: [], singleDash: [] },
 ): CliFailure | undefined {
   if (thrown instanceof CliFailure) return thrown
-  if (!(thrown instanceof Error)) return new CliFailure(String(thrown), { exitCode: exitCodes.failed })
+  if (!(thrown instanceof Error)) return CliFailure.failed(String(thrown))
   const { code } = thrown as NodeJS.ErrnoException
   if (code === 'EEXIT') return undefined
   // An error of a flag's own parser reaches us as it was thrown, with oclif's words around its message.
   if ('oclif' in thrown || thrown.message.startsWith('Parsing -')) return usageFailure(thrown, command, known)
   // A session that the network has ended. By its name, so that no other command has to load the client library.
-  if (thrown.name === 'LoginFailed') return new CliFailure(thrown.message, { exitCode: exitCodes.refused })
+  if (thrown.name === 'LoginFailed') return CliFailure.refused(thrown.message)
   return systemFailure(thrown) ?? unexpectedFailure(thrown)
 }
 
 /** This failure was not foreseen, so it is probably a defect of JWP. */
 const unexpectedFailure = (thrown: Error) =>
-  new CliFailure(thrown.message, {
-    advice: 'rerun with JWP_DEBUG=1 for a stack trace, and please report it',
-    exitCode: exitCodes.failed,
-    cause: thrown,
-  })
+  CliFailure.failed(thrown.message, 'rerun with JWP_DEBUG=1 for a stack trace, and please report it', thrown)
 
 /** oclif speaks of several lines, with a headline and a hint of its own. */
 function usageFailure(thrown: Error, command: string | undefined, known: KnownWords): CliFailure {
@@ -41,7 +37,7 @@ function usageFailure(thrown: Error, command: string | undefined, known: KnownWo
   const meant =
     unknownCommand === undefined ? meantFlag(message, known) : didYouMean(unknownCommand, known.commands)
   const advice = meant === undefined ? help : `did you mean ${meant}? See ${help}`
-  return new CliFailure(asTyped(message, known), { advice, exitCode: exitCodes.usage })
+  return CliFailure.usage(asTyped(message, known), advice)
 }
 
 /** What the user can say instead: flags as they are shown, with their dash or two. */

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { describeTrouble, readPrivateJson, writePrivateJson } from '@jwp/server'
 import { makeFolder } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 /**
  * One secret per port, from the folder if it knows one. Random and forgotten if there is no folder.
@@ -23,7 +22,7 @@ export function keptSecrets(folder: string | undefined, ports: readonly number[]
       makeFolder(folder, 0o700)
       writePrivateJson(path, { ...known, ...Object.fromEntries(secrets) })
     } catch (error) {
-      throw new CliFailure(`cannot use ${folder}: ${describeTrouble(error)}`, { exitCode: exitCodes.failed })
+      throw CliFailure.failed(`cannot use ${folder}: ${describeTrouble(error)}`)
     }
   }
   return secrets

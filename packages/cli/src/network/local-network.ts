@@ -4,7 +4,6 @@ import { clockOptions } from '@jwp/clock-server/options'
 import { argvOf } from '@jwp/protocol/options'
 import { dataOptions, ownServerOptions, remoteOptions } from '@jwp/server/options'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { clockCommandOptions } from '../options/clock-command-options.js'
 import { placeOptions } from '../options/server-command-options.js'
 import { JwpProcess } from './jwp-process.js'
@@ -98,8 +97,7 @@ export class LocalNetwork {
   /** One that was killed, as it was started first. Resolves when it listens. */
   async startAgain(name: string): Promise<void> {
     const gone = this.#serverCalled(name)
-    if (!this.#killed.has(gone) && !gone.isGone)
-      throw new CliFailure(`server ${name} is already running`, { exitCode: exitCodes.failed })
+    if (!this.#killed.has(gone) && !gone.isGone) throw CliFailure.failed(`server ${name} is already running`)
     await gone.ended
     const at = this.#servers.indexOf(gone)
     if (at === -1 || this.#isEnding) return
@@ -118,7 +116,7 @@ export class LocalNetwork {
 
   #serverCalled(name: string): JwpProcess {
     const server = this.#servers[this.plan.servers.findIndex((server) => server.name === name)]
-    if (!server) throw new CliFailure(`no server is named ${name}`, { exitCode: exitCodes.failed })
+    if (!server) throw CliFailure.failed(`no server is named ${name}`)
     return server
   }
 

@@ -1,7 +1,6 @@
 /** Every command names a server by `-rh` and `-rp`. Some also take it as an argument. */
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 /** As `host:port`, or the argument as it was typed. Undefined: none is named. @throws CliFailure when both are given */
 export function namedServer(
@@ -10,8 +9,6 @@ export function namedServer(
 ): string | undefined {
   if (port === undefined && host === defaultHost) return argument
   if (argument !== undefined)
-    throw new CliFailure('name the server either by the argument or by -rh and -rp, not both', {
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage('name the server either by the argument or by -rh and -rp, not both')
   return `${/^[^[].*:/.test(host) ? `[${host}]` : host}:${port ?? defaultServerPort}`
 }

@@ -1,15 +1,8 @@
 /** What the commands that query or change a running cluster share: the server, the credentials and TLS. */
 import type { TlsIdentity } from '@jwp/lines'
-import {
-  defineOptions,
-  secretText,
-  text,
-  type Option,
-  type Options,
-  type Settings,
-} from '@jwp/protocol/options'
+import { defineOptions, secretText, text, type Option, type Options } from '@jwp/protocol/options'
 import { remoteOptions } from '@jwp/server/options'
-import { flagsFrom, settingsOf, type FlagsFrom, type FlagValues } from '../flags/flags-from.js'
+import { settingsOf, type FlagValues } from '../flags/flags-from.js'
 import type { SecretOption } from '../secrets/given-secret.js'
 import { tlsOptions } from './tls-options.js'
 
@@ -39,25 +32,21 @@ export const operatorOptions = defineOptions({
   },
 })
 
-export function operatorFlags<const Defined extends Options>(
-  options: Defined,
-): FlagsFrom<Defined> & FlagsFrom<typeof tlsOptions> {
-  return { ...flagsFrom(options), ...flagsFrom(tlsOptions) }
+export interface Credentials {
+  readonly token: string | undefined
+  readonly tls: TlsIdentity | undefined
 }
 
-/** The settings, with secrets and TLS files read. @throws CliFailure when a file cannot be used */
-export async function operatorSettings<const Defined extends Options>(
-  options: Defined,
-  flags: FlagValues<Defined> & FlagValues<typeof tlsOptions>,
-): Promise<
-  Settings<Defined> & { readonly token: string | undefined; readonly tls: TlsIdentity | undefined }
-> {
+/** Reads the TLS files, and the secrets among the options by their names. @throws CliFailure when a file cannot be used */
+export async function readCredentials(
+  options: Options,
+  flags: FlagValues<typeof tlsOptions>,
+): Promise<Credentials> {
   const { givenSecret } = await import('../secrets/given-secret.js')
   const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
-  const settings = settingsOf(options, flags)
   const secrets: Record<string, string | undefined> = {}
   for (const [name, option] of Object.entries<Option>(options))
     if (option.file !== undefined) secrets[name] = givenSecret(option as SecretOption, flags)
   const tls = tlsIdentityFrom(settingsOf(tlsOptions, flags))
-  return { ...settings, ...secrets, token: secrets['operatorToken'], tls }
+  return { ...secrets, token: secrets['operatorToken'], tls }
 }

@@ -2,7 +2,6 @@
 import { whyUntrusted, type TlsIdentity } from '@jwp/lines'
 import { LogFile } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { tlsIdentityFrom, type TlsFiles } from '../secrets/tls-files.js'
 import { isPipe, renewalOf, type FromFiles } from './renewals.js'
 
@@ -11,10 +10,10 @@ export function openLogFile(path: string | undefined): LogFile | undefined {
   try {
     return path === undefined ? undefined : new LogFile(path)
   } catch (error) {
-    throw new CliFailure(`cannot open the log file: ${(error as Error).message}`, {
-      advice: 'pass a writable file in an existing directory as --log-file',
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      `cannot open the log file: ${(error as Error).message}`,
+      'pass a writable file in an existing directory as --log-file',
+    )
   }
 }
 

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { flagName, readOption, type GivenOptions, type Option } from '@jwp/protocol/options'
 import { liveOptions, serverOptions } from '@jwp/server/options'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 export type Limits = GivenOptions<typeof liveOptions>
 
@@ -38,15 +37,12 @@ function textIn(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw new CliFailure(`cannot read the limits file ${path}: ${(error as Error).message}`, {
-      advice: 'write one limit per line, such as max-rate=100',
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      `cannot read the limits file ${path}: ${(error as Error).message}`,
+      'write one limit per line, such as max-rate=100',
+    )
   }
 }
 
 const flawed = (path: string, at: number, info: string): CliFailure =>
-  new CliFailure(`${path}, line ${at + 1}: ${info}`, {
-    advice: 'write one limit per line, such as max-rate=100',
-    exitCode: exitCodes.usage,
-  })
+  CliFailure.usage(`${path}, line ${at + 1}: ${info}`, 'write one limit per line, such as max-rate=100')

@@ -3,7 +3,6 @@
  * with an error message, whether or not other code handles the command's end.
  */
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { printFailure } from '../failure/print-failure.js'
 
 let hasFailed = false
@@ -19,9 +18,7 @@ export function guardOutput(): void {
 function onError(error: NodeJS.ErrnoException): void {
   if (error.code === 'EPIPE' || hasFailed) return
   hasFailed = true
-  const failure = new CliFailure(`cannot write to standard output: ${wordsFor(error)}`, {
-    exitCode: exitCodes.failed,
-  })
+  const failure = CliFailure.failed(`cannot write to standard output: ${wordsFor(error)}`)
   printFailure(failure)
   // However the command ends, and with whatever code of its own.
   process.once('exit', () => (process.exitCode = failure.exitCode))

@@ -2,7 +2,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { maxTokenBytes } from '@jwp/protocol'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 /** A secret is a line; a disk image that is named by mistake is not read to its end. */
 const mostBytes = maxTokenBytes + 1
@@ -55,13 +54,10 @@ function readUpTo(file: number, limit: number): Buffer {
 }
 
 const readableByOthers = (path: string, mode: number) =>
-  new CliFailure(
+  CliFailure.usage(
     `the secret file ${path} is accessible to other users (mode ${(mode & 0o777).toString(8)})`,
-    { advice: `chmod 600 ${path}`, exitCode: exitCodes.usage },
+    `chmod 600 ${path}`,
   )
 
 const flawed = (message: string) =>
-  new CliFailure(message, {
-    advice: 'put the secret on the first line of a file that only you can read',
-    exitCode: exitCodes.usage,
-  })
+  CliFailure.usage(message, 'put the secret on the first line of a file that only you can read')

@@ -2,7 +2,6 @@
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs'
 import { contextOf, type TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 
 export interface TlsFiles {
   readonly cert: string | undefined
@@ -25,10 +24,10 @@ export function tlsIdentityFrom({ cert, key, ca }: TlsFiles): TlsIdentity | unde
   try {
     contextOf(identity)
   } catch (error) {
-    throw new CliFailure(`invalid TLS files ${cert}, ${key} and ${ca}: ${(error as Error).message}`, {
-      advice: tlsAdvice,
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      `invalid TLS files ${cert}, ${key} and ${ca}: ${(error as Error).message}`,
+      tlsAdvice,
+    )
   }
   return identity
 }
@@ -40,18 +39,18 @@ export function readPem(path: string, { isKey = false } = {}): Buffer {
     file = openSync(path, 'r')
     const { mode } = fstatSync(file)
     if (isKey && (mode & everybodyMayReadOrWrite) !== 0 && process.platform !== 'win32') {
-      throw new CliFailure(
+      throw CliFailure.usage(
         `the key file ${path} is accessible to all users (mode ${(mode & 0o777).toString(8)})`,
-        { advice: `chmod 600 ${path}`, exitCode: exitCodes.usage },
+        `chmod 600 ${path}`,
       )
     }
     return readFileSync(file)
   } catch (error) {
     if (error instanceof CliFailure) throw error
-    throw new CliFailure(`cannot read ${path}: ${(error as Error).message}`, {
-      advice: 'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md',
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      `cannot read ${path}: ${(error as Error).message}`,
+      'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md',
+    )
   } finally {
     if (file !== undefined) closeSync(file)
   }

@@ -43,7 +43,7 @@ function endpointIn(address: string): { hostname: string; port: number } {
   try {
     return parseEndpoint(address)
   } catch (error) {
-    throw new CliFailure((error as Error).message, { advice: 'jwp tree --help', exitCode: exitCodes.usage })
+    throw CliFailure.usage((error as Error).message, 'jwp tree --help')
   }
 }
 
@@ -55,19 +55,19 @@ function everyLocalServer(): StatusTarget[] {
     secret,
   }))
   if (servers.length > 0) return servers
-  throw new CliFailure('no local server found for this user', {
-    advice: 'jwp up, or jwp tree <host:port> -s <secret> for a remote cluster',
-    exitCode: exitCodes.unreachable,
-  })
+  throw CliFailure.unreachable(
+    'no local server found for this user',
+    'jwp up, or jwp tree <host:port> -s <secret> for a remote cluster',
+  )
 }
 
 function localServers(): LocalServer[] {
   try {
     return listLocalServers()
   } catch (error) {
-    throw new CliFailure(`the local keyring cannot be read: ${describeTrouble(error)}`, {
-      advice: 'jwp tree <host:port> -s <secret>, or set JWP_RUNTIME_DIR to a directory you own',
-      exitCode: exitCodes.unreachable,
-    })
+    throw CliFailure.unreachable(
+      `the local keyring cannot be read: ${describeTrouble(error)}`,
+      'jwp tree <host:port> -s <secret>, or set JWP_RUNTIME_DIR to a directory you own',
+    )
   }
 }

@@ -46,10 +46,10 @@ const redrawEveryMs = 250
 export async function runUp(settings: UpSettings): Promise<void> {
   const lastPort = settings.firstPort + settings.count - 1
   if (lastPort > 65_535 || (settings.clockPort >= settings.firstPort && settings.clockPort <= lastPort)) {
-    throw new CliFailure('the clock and each server need distinct ports, at most 65535', {
-      advice: `--port-base ${defaultServerPort} --clock-port ${defaultClockPort}`,
-      exitCode: exitCodes.usage,
-    })
+    throw CliFailure.usage(
+      'the clock and each server need distinct ports, at most 65535',
+      `--port-base ${defaultServerPort} --clock-port ${defaultClockPort}`,
+    )
   }
   const parentWatch = settings.autoscale ? await ParentWatch.open() : undefined
   const { serverFlags, clockFlags } = settings
@@ -115,9 +115,7 @@ export async function runUp(settings: UpSettings): Promise<void> {
     requests.ignore()
   }
   if (died > 0) {
-    throw new CliFailure(`${counted(died, 'process', 'processes')} exited unexpectedly`, {
-      exitCode: exitCodes.failed,
-    })
+    throw CliFailure.failed(`${counted(died, 'process', 'processes')} exited unexpectedly`)
   }
 }
 

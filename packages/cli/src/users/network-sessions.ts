@@ -45,7 +45,7 @@ export async function networkSessions(asked: AskedPlace): Promise<NetworkSession
 }
 
 /** The command that names a server of another machine. */
-export const elsewhere = 'jwp users list -rh <host> -rp <port>'
+const elsewhere = 'jwp users list -rh <host> -rp <port>'
 
 interface SessionsAnswer {
   readonly status: ServerStatus

@@ -1,15 +1,16 @@
 /** `jwp users`: who is online and what is known of whom, and changes of accounts. */
 import { randomBytes } from 'node:crypto'
-import { visibleJson, visibleLines, visibleText } from '@jwp/protocol'
-import { askAsOperator, operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
-import { operatorAnswer } from '../access/operator-answer.js'
+import { visibleLines, visibleText } from '@jwp/protocol'
+import { type AskedPlace } from '../access/ask-as-operator.js'
+import type { OperatorClient } from '../access/operator-answer.js'
 import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
 import { knownUserLines, sessionLines, type KnownUser } from './draw-users.js'
-import { elsewhere, networkSessions } from './network-sessions.js'
+import { networkSessions } from './network-sessions.js'
+import { print, printJson } from '../terminal/print.js'
 
 export interface UsersRequest extends AskedPlace {
+  readonly server: OperatorClient
   readonly action: string
   readonly name: string | undefined
   readonly reason: string | undefined
@@ -36,51 +37,38 @@ export async function runUsers(asked: UsersRequest): Promise<void> {
   else await make(change, name, asked)
 }
 
-const wrong = (info: string): CliFailure =>
-  new CliFailure(info, { advice: "jwp users ban aaron --reason 'spam'", exitCode: exitCodes.usage })
+const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp users ban aaron --reason 'spam'")
 
 async function listOnline(asked: UsersRequest): Promise<void> {
   const { sessions, silent } = await networkSessions(asked)
-  if (asked.json) print(visibleJson(JSON.stringify({ sessions, silent })))
+  if (asked.json) printJson({ sessions, silent })
   else print(sessions.length === 0 ? 'no users online' : sessionLines(sessions).join('\n'))
   for (const { endpoint, reason } of silent)
     process.stderr.write(visibleLines(`unreachable: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
 }
 
 async function listAll(asked: UsersRequest): Promise<void> {
-  const { users, more } = (await ask(asked, '/users?all')) as unknown as {
-    readonly users: readonly KnownUser[]
-    readonly more: number
-  }
-  if (asked.json) return print(visibleJson(JSON.stringify({ users, more })))
+  const { users, more } = await asked.server.ask<{ users: readonly KnownUser[]; more: number }>('/users?all')
+  if (asked.json) return printJson({ users, more })
   for (const user of users) print(knownUserLines(user).join('\n'))
   if (users.length === 0) print('no registered users')
   if (more > 0) process.stderr.write(`and ${more} more; use "jwp users show NAME" to look one up\n`)
 }
 
 async function show(name: string, asked: UsersRequest): Promise<void> {
-  const { user } = (await ask(asked, `/users?name=${encodeURIComponent(name)}`)) as unknown as {
-    readonly user: KnownUser
-  }
+  const { user } = await asked.server.ask<{ user: KnownUser }>(`/users?name=${encodeURIComponent(name)}`)
   const { sessions } = await networkSessions(asked)
   const own = sessions.filter(({ username }) => username === name)
-  if (asked.json) return print(visibleJson(JSON.stringify({ user, sessions: own })))
+  if (asked.json) return printJson({ user, sessions: own })
   print([...knownUserLines(user), ...sessionLines(own)].join('\n'))
 }
 
 async function make(does: Change, username: string, asked: UsersRequest): Promise<void> {
   const secret = does === 'passwd' ? (asked.newSecret ?? randomBytes(12).toString('base64url')) : undefined
   const change = { username, does, secret, why: asked.reason, by: operatorName(asked.as) }
-  const { index } = await ask(asked, '/users', change)
-  print(`done: applies after log index ${String(index)}`)
+  const { index } = await asked.server.ask('/users', change)
+  print(`done: applies after log index ${index}`)
   // On stderr, so that it never ends in a file of answers.
   if (secret !== undefined && asked.newSecret === undefined)
     process.stderr.write(`new password for ${visibleText(username)}: ${secret}\n`)
 }
-
-async function ask(asked: UsersRequest, path: string, change?: object): Promise<Record<string, unknown>> {
-  const said = await askAsOperator(operatorPlace(asked, elsewhere), path, change)
-  return operatorAnswer(said, 'jwp users', 'jwp users list --all')
-}
-
-const print = (text: string): void => void process.stdout.write(`${text}\n`)

@@ -1,0 +1,57 @@
+/** Builds an oclif command from its help text, its options and a function of their values. */
+import type { Options, Settings } from '@jwp/protocol/options'
+import { Command } from '@oclif/core/command'
+import type { InferredArgs, InferredFlags } from '@oclif/core/interfaces'
+import { flagsFrom, settingsOf, type FlagValues } from './flags-from.js'
+
+export interface CommandSyntax<Defined, Args> {
+  readonly summary: string
+  /** Single line breaks are ignored: oclif wraps the text to the terminal's width. */
+  readonly description: string
+  readonly usage: string
+  /** Command lines by their descriptions. */
+  readonly examples: Readonly<Record<string, string>>
+  readonly args?: Args
+  /** False: accepts more arguments than `args` names. */
+  readonly strict?: boolean
+  readonly options?: Defined
+}
+
+interface Definition<Defined extends Options, Args, Flags> extends CommandSyntax<Defined, Args> {
+  /** Flags beside those of `options`, which `run` reads itself. */
+  readonly flags?: Flags
+  run(
+    settings: Settings<Defined> & InferredArgs<Args>,
+    parsed: { flags: InferredFlags<Flags> & FlagValues<Defined>; argv: string[]; command: Command },
+  ): Promise<void>
+}
+
+export function defineCommand<
+  const Defined extends Options = Record<never, never>,
+  Args = unknown,
+  Flags = unknown,
+>(definition: Definition<Defined, Args, Flags>): Command.Class {
+  const options: Options = definition.options ?? {}
+  return class extends Command {
+    static override summary = definition.summary
+    static override description = definition.description.replace(/([^\n])\n(?!\n)/g, '$1 ')
+    static override usage = definition.usage
+    static override examples = Object.entries(definition.examples).map(([description, command]) => ({
+      description,
+      command,
+    }))
+    static override args = definition.args ?? {}
+    static override strict = definition.strict ?? true
+    static override flags = { ...flagsFrom(options), ...(definition.flags as object) }
+
+    async run(): Promise<void> {
+      const { args, flags, argv } = await this.parse()
+      const settings = { ...settingsOf(options, flags), ...args }
+      await definition.run(settings as never, {
+        flags: flags as never,
+        argv: argv as string[],
+        command: this,
+      })
+    }
+  }
+}
