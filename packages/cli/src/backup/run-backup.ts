@@ -5,12 +5,12 @@
 import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
-import { visibleLines } from '@jwp/protocol'
 import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
 import { operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
 import { operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { counted } from '../terminal/readable-numbers.js'
+import { print } from '../terminal/print.js'
 
 /** @throws CliFailure */
 export async function runBackup(file: string, asked: AskedPlace): Promise<void> {
@@ -27,7 +27,7 @@ export async function runBackup(file: string, asked: AskedPlace): Promise<void> 
       counted(about.retainedTopics, 'retained topic'),
       counted(entries, 'log entry', 'log entries'),
     ]
-    process.stdout.write(visibleLines(`${file}: ${what.join(', ')}, taken at ${about.made}\n`))
+    print(`${file}: ${what.join(', ')}, taken at ${about.made}`)
   } catch (error) {
     await rm(draft, { force: true })
     throw CliFailure.failed(

@@ -25,15 +25,14 @@ export async function runPub({ topic, retain, text, json, ...login }: PubSetting
       `jwp pub ${topic} '{"text":"hello"}'`,
     )
   const connection = await logIn({ ...login, presence: false, broadcasts: false })
-  const stop = new AbortController()
-  const requests = endRequests(() => stop.abort())
-  connection.once('closed', () => stop.abort())
+  const requests = endRequests()
+  connection.once('closed', () => requests.end())
   const show = ({ epoch, index, timestamp }: Receipt): void => {
     if (json) process.stdout.write(`${JSON.stringify({ epoch, index, timestamp })}\n`)
   }
   if (activity === undefined) {
-    const { underWay } = await publishInput(connection, { topic, retain }, stop.signal, show)
-    if (!stop.signal.aborted) await Promise.all(underWay)
+    const { underWay } = await publishInput(connection, { topic, retain }, requests.signal, show)
+    if (!requests.signal.aborted) await Promise.all(underWay)
   } else
     await connection.send(activity, { topic, retain }).then(show, (error: Error) => {
       complain(error.message)

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { count, toggle } from '@jwp/protocol/options'
 import { operatorCommand } from '../flags/operator-command.js'
 import { operatorOptions } from '../options/operator-options.js'
@@ -61,19 +60,18 @@ export default operatorCommand({
       return
     }
     const { endRequests } = await import('../run/end-request.js')
-    const ending = new AbortController()
-    const requests = endRequests(() => ending.abort())
+    const requests = endRequests()
     if (from === undefined) {
       const { applied } = await server.ask<Stretch>(`/log?from=${Number.MAX_SAFE_INTEGER}`)
       from = Math.max(0, applied - usualCount + 1)
     }
-    while (!ending.signal.aborted) {
+    while (!requests.signal.aborted) {
       const stretch: Stretch = await server.ask(`/log?from=${from}`)
       stretch.entries.forEach(show)
       from = stretch.next
       if (from <= stretch.applied) continue
       if (!follow) break
-      await sleep(followEveryMs, undefined, { signal: ending.signal }).catch(() => undefined)
+      await requests.pause(followEveryMs)
     }
     requests.ignore()
   },

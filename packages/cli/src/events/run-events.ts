@@ -1,6 +1,5 @@
 /** `jwp events`: what has happened to the servers, and what happens. */
 import { setMaxListeners } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleJson, visibleText } from '@jwp/protocol'
 import { allPlaces } from '../access/all-places.js'
 import { operatorPlace, type AskedPlace, type OperatorPlace } from '../access/ask-as-operator.js'
@@ -83,11 +82,10 @@ async function follow(
   places: readonly OperatorPlace[],
   onEvent: (event: EventLine) => void,
 ): Promise<void> {
-  const ending = new AbortController()
-  const { signal } = ending
+  const requests = endRequests()
+  const { signal } = requests
   // One for each server.
   setMaxListeners(0, signal)
-  const requests = endRequests(() => ending.abort())
   const followed = new Set<string>()
   const refusing = new Set<string>()
   let known = places
@@ -101,14 +99,14 @@ async function follow(
     await hear(place, 'follow=true', heard, signal).catch((failure: unknown) => {
       if (!isRefusal(failure) || refusing.has(key)) return
       refusing.add(key)
-      if (known.every((each) => refusing.has(keyOf(each)))) ending.abort(failure)
+      if (known.every((each) => refusing.has(keyOf(each)))) requests.end(failure)
       else tellMissing(key, failure)
     })
     followed.delete(key)
   }
   while (!signal.aborted) {
     for (const place of known) if (!followed.has(keyOf(place))) void followOne(place)
-    await sleep(lookEveryMs, undefined, { signal }).catch(() => undefined)
+    await requests.pause(lookEveryMs)
     known = known.map((place) => withTokenOfNow(place, settings))
     if (settings.server === undefined && !signal.aborted) known = await nowKnown(settings, known, signal)
   }

@@ -5,6 +5,7 @@
  *
  * The first request asks for an orderly end. A second Ctrl-C means "now": the process ends at once.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { exitCodes } from '../failure/exit-codes.js'
 import { endEarlyWatch } from './early-signals.js'
 import { watchParent } from './parent-watch.js'
@@ -18,6 +19,12 @@ export interface EndRequests {
   readonly first: Promise<EndRequest>
   /** The first request, if there has been one. */
   readonly received: EndRequest | undefined
+  /** Aborted by the first request, or by `end`. */
+  readonly signal: AbortSignal
+  /** Waits, but no longer than until `signal` is aborted. */
+  pause(ms: number): Promise<void>
+  /** Aborts `signal` for a reason of the command's own. */
+  end(reason?: unknown): void
   /**
    * Stops listening, so that the event loop may drain. Ctrl-C has its usual meaning again; asking once more does not
    * change the exit code of a command that was asked to end.
@@ -31,6 +38,7 @@ export interface EndRequests {
  * @param onSighup is told of SIGHUP, which is no request to end then: what it was started in is gone, and it stays
  */
 export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: () => void): EndRequests {
+  const ending = new AbortController()
   let isEnding = false
   let received: EndRequest | undefined
   let resolveFirst!: (request: EndRequest) => void
@@ -42,6 +50,7 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
     if (isEnding) return
     isEnding = true
     received = request
+    ending.abort()
     onFirst?.(request)
     resolveFirst(request)
   }
@@ -60,6 +69,9 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
 
   return {
     first,
+    signal: ending.signal,
+    pause: (ms) => sleep(ms, undefined, { signal: ending.signal }).catch(() => undefined),
+    end: (reason) => ending.abort(reason),
     get received() {
       return received
     },

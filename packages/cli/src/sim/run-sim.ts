@@ -18,8 +18,7 @@ export interface SimSettings {
 
 /** A first Ctrl-C ends the run with an account of what was run until then. */
 export async function runSim(settings: SimSettings): Promise<void> {
-  const ending = new AbortController()
-  const requests = endRequests(() => ending.abort())
+  const requests = endRequests()
   // Progress goes to stderr, so that a trace or a report can be piped on.
   const progress = await openLiveRegion(process.stderr)
   const palette = paletteFor(process.stderr, process.env)
@@ -27,7 +26,7 @@ export async function runSim(settings: SimSettings): Promise<void> {
   let shownMs = 0
   const outcome = await runSimulation({
     ...settings,
-    signal: ending.signal,
+    signal: requests.signal,
     ...(settings.shrink && !settings.json && { keepTranscript }),
     ...(isShown && { write: (line: string) => progress.say(line, process.stdout) }),
     onProgress({ done, of, failed }) {

@@ -5,3 +5,7 @@ export const print = (text: string): void => void process.stdout.write(visibleLi
 
 export const printJson = (value: unknown): void =>
   void process.stdout.write(`${visibleJson(JSON.stringify(value))}\n`)
+
+/** For lines that may be coloured: whoever drew them has made control characters in user text visible. */
+export const printDrawn = (lines: readonly string[]): void =>
+  void process.stdout.write(`${lines.join('\n')}\n`)

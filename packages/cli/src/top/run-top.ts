@@ -1,6 +1,4 @@
 /** `jwp top`: looks at all servers, and draws what has happened since the last look, again and again. */
-import { setTimeout as sleep } from 'node:timers/promises'
-import { visibleJson } from '@jwp/protocol'
 import type { AskedPlace } from '../access/ask-as-operator.js'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
@@ -9,6 +7,7 @@ import { onTypedKeys } from '../terminal/typed-keys.js'
 import { drawLoad, sortKeyOf, type Screen, type SortKey } from './draw-load.js'
 import { LoadWalk } from './load-walk.js'
 import { networkLoad, type NetworkLoad } from './network-load.js'
+import { printDrawn, printJson } from '../terminal/print.js'
 
 export interface TopSettings extends AskedPlace {
   readonly everyMs: number
@@ -21,8 +20,7 @@ export interface TopSettings extends AskedPlace {
 export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopSettings): Promise<void> {
   const walk = new LoadWalk(asked, 'jwp top -rh <host> -rp <port>')
   let before = await walk.first()
-  const ending = new AbortController()
-  const requests = endRequests(() => ending.abort())
+  const requests = endRequests()
   const region = await openLiveRegion(process.stdout)
   const isRedrawn = region.isLive && !json
   let load: NetworkLoad | undefined
@@ -31,19 +29,20 @@ export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopS
     if (load !== undefined) region.show([...drawLoad(load, sortedBy, screenOf(process.stdout)), keysInWords])
   }
   const giveBack = onTypedKeys(process.stdin, (typed) => {
-    if (typed === 'q') return ending.abort()
+    if (typed === 'q') return requests.end()
     sortedBy = sortKeyOf(typed) ?? sortedBy
     if (isRedrawn) show()
   })
   try {
     for (let shown = 0; shown < count; shown++) {
-      await sleep(everyMs, undefined, { signal: ending.signal }).catch(() => undefined)
-      if (ending.signal.aborted) break
+      await requests.pause(everyMs)
+      if (requests.signal.aborted) break
       const now = await walk.look()
       load = networkLoad(before, now)
       before = now
       if (isRedrawn) show()
-      else process.stdout.write(json ? jsonOf(load) : `${drawLoad(load, sortedBy, endless).join('\n')}\n\n`)
+      else if (json) printJson({ at: new Date().toISOString(), ...load })
+      else printDrawn([...drawLoad(load, sortedBy, endless), ''])
     }
   } finally {
     giveBack()
@@ -62,6 +61,3 @@ function screenOf(stream: NodeJS.WriteStream): Screen {
 
 /** A pipe cuts nothing. */
 const endless: Screen = { columns: Infinity, rows: Infinity, palette: (_style, text) => text }
-
-const jsonOf = (load: NetworkLoad): string =>
-  `${visibleJson(JSON.stringify({ at: new Date().toISOString(), ...load }))}\n`

@@ -1,7 +1,6 @@
 /** `jwp tree`: once, or again and again. */
 import { visibleJson } from '@jwp/protocol'
 import { asServer, type TlsIdentity } from '@jwp/lines'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { paletteFor } from '../terminal/palette.js'
@@ -9,6 +8,7 @@ import { drawNetwork } from './draw-network.js'
 import { failureOf } from './failure-of.js'
 import { type NetworkView, StatusLines, walkNetwork, type AskStatus, type WalkResult } from '@jwp/server'
 import { startingPoints } from './starting-points.js'
+import { printDrawn } from '../terminal/print.js'
 
 export interface TreeSettings {
   /** `host:port` or a port of this machine; undefined: look into the keyring. */
@@ -29,44 +29,37 @@ export async function runTree(settings: TreeSettings): Promise<void> {
     const first = await walkNetwork(startingPoints(settings), lines.ask)
     if (first.servers.length === 0) throw failureOf(first.failures[0])
     if (settings.watch) await watch(first, settings, lines.ask)
-    else print(first, settings)
+    else printDrawn(linesOf(first, settings))
   } finally {
     lines.close()
   }
 }
 
 async function watch(first: WalkResult, settings: TreeSettings, ask: AskStatus): Promise<void> {
-  const ending = new AbortController()
-  const requests = endRequests(() => ending.abort())
+  const requests = endRequests()
   const region = await openLiveRegion(process.stdout)
   const isRedrawn = region.isLive && !settings.json
   let shown = ''
   let start = first.answered
-  for (let view = first; !ending.signal.aborted; view = await walkNetwork(start, ask)) {
+  for (let view = first; !requests.signal.aborted; view = await walkNetwork(start, ask)) {
     // All servers that were seen are asked next time: the first one may be the one that dies.
     if (view.answered.length > 0) start = view.answered
     const lines = linesOf(view, settings)
     const text = lines.join('\n')
     if (isRedrawn) region.show(lines)
-    else if (text !== shown) process.stdout.write(`${text}\n`)
+    else if (text !== shown) printDrawn(lines)
     shown = text
-    await sleep(watchEveryMs, undefined, { signal: ending.signal }).catch(() => undefined)
+    await requests.pause(watchEveryMs)
   }
   region.end()
   requests.ignore()
 }
 
-function print(view: NetworkView, settings: TreeSettings): void {
-  process.stdout.write(`${linesOf(view, settings).join('\n')}\n`)
-}
-
 function linesOf(view: NetworkView, settings: TreeSettings): string[] {
   if (settings.json)
-    return [visibleJson(JSON.stringify(withoutSecrets({ servers: view.servers, silent: view.silent })))]
+    return [visibleJson(JSON.stringify({ servers: view.servers, silent: view.silent }, withoutSecrets))]
   return drawNetwork(view, paletteFor(process.stdout, process.env))
 }
 
 /** What is printed ends in logs and chats. */
-function withoutSecrets(view: NetworkView): unknown {
-  return JSON.parse(JSON.stringify(view, (key, value: unknown) => (key === 'secret' ? undefined : value)))
-}
+const withoutSecrets = (key: string, value: unknown): unknown => (key === 'secret' ? undefined : value)

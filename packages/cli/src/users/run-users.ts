@@ -7,7 +7,7 @@ import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { knownUserLines, sessionLines, type KnownUser } from './draw-users.js'
 import { networkSessions } from './network-sessions.js'
-import { print, printJson } from '../terminal/print.js'
+import { print, printJson, printDrawn } from '../terminal/print.js'
 
 export interface UsersRequest extends AskedPlace {
   readonly server: OperatorClient
@@ -42,7 +42,7 @@ const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp users ba
 async function listOnline(asked: UsersRequest): Promise<void> {
   const { sessions, silent } = await networkSessions(asked)
   if (asked.json) printJson({ sessions, silent })
-  else print(sessions.length === 0 ? 'no users online' : sessionLines(sessions).join('\n'))
+  else printDrawn(sessions.length === 0 ? ['no users online'] : sessionLines(sessions))
   for (const { endpoint, reason } of silent)
     process.stderr.write(visibleLines(`unreachable: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
 }
@@ -50,7 +50,7 @@ async function listOnline(asked: UsersRequest): Promise<void> {
 async function listAll(asked: UsersRequest): Promise<void> {
   const { users, more } = await asked.server.ask<{ users: readonly KnownUser[]; more: number }>('/users?all')
   if (asked.json) return printJson({ users, more })
-  for (const user of users) print(knownUserLines(user).join('\n'))
+  for (const user of users) printDrawn(knownUserLines(user))
   if (users.length === 0) print('no registered users')
   if (more > 0) process.stderr.write(`and ${more} more; use "jwp users show NAME" to look one up\n`)
 }
@@ -60,7 +60,7 @@ async function show(name: string, asked: UsersRequest): Promise<void> {
   const { sessions } = await networkSessions(asked)
   const own = sessions.filter(({ username }) => username === name)
   if (asked.json) return printJson({ user, sessions: own })
-  print([...knownUserLines(user), ...sessionLines(own)].join('\n'))
+  printDrawn([...knownUserLines(user), ...sessionLines(own)])
 }
 
 async function make(does: Change, username: string, asked: UsersRequest): Promise<void> {

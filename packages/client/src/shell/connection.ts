@@ -39,18 +39,13 @@ import {
   type ConnectOptions,
 } from './connect-options.js'
 import { HandledMark } from './handled-mark.js'
+import { emitGuarded, watchNewListeners } from './listeners.js'
 import { BadOption, LoginFailed, NotAllowed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
-import {
-  afterThisCode,
-  afterThisTurn,
-  EventEmitter,
-  laterIfStillThere,
-  randomSeed,
-  randomText,
-} from './platform.js'
+import { afterThisCode, afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
 import { OpenSends, type Receipt } from './open-sends.js'
 import { ReadingBrake } from './reading-brake.js'
 import { Requests } from './requests.js'
+import { ResumedFilters } from './resumed-filters.js'
 import { replayStartFrom, type SubscribeOptions } from './subscribe-options.js'
 import type { Subscription } from './subscription.js'
 import { Subscriptions } from './subscriptions.js'
@@ -58,9 +53,6 @@ import { Unread } from './unread.js'
 
 /** How long what comes may pile up for the first reader, here and at the server, before the program counts as one that only publishes. */
 const firstReaderLimitMs = 30_000
-
-/** How long the filters of a resumed session wait for the program to subscribe to them. */
-const resumedLimitMs = 30_000
 
 interface LogPlace {
   readonly epoch: string
@@ -107,9 +99,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   )
   readonly #subscriptions: Subscriptions
   #hasSubscribed = false
-  /** Filters of the session that goes on here, until the program subscribes to them itself. */
-  readonly #resumedFilters: Set<string>
-  #stopResumedTimer: (() => void) | undefined
+  readonly #resumed: ResumedFilters
   readonly #forgetSignal: () => void
   readonly #handled = new HandledMark<LogPlace>((last) => {
     for (const [subscription, { epoch, index }] of this.#subscriptions.takeHandled())
@@ -189,7 +179,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       },
     })
     const resumes = savedSessionFrom(options, username)
-    this.#resumedFilters = new Set(resumes?.filters)
+    this.#resumed = new ResumedFilters(resumes?.filters, (filters) =>
+      this.#driver.handle({ type: 'unsubscribe', filters }),
+    )
     this.#driver = new ClientDriver(
       {
         seeds: endpointsFrom(options),
@@ -219,14 +211,13 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     options.signal?.addEventListener('abort', abort)
     // A program may use one signal for all connections that it ever has.
     this.#forgetSignal = () => options.signal?.removeEventListener('abort', abort)
-    EventEmitter.prototype.on.call(this, 'newListener', this.#onNewListener)
+    watchNewListeners(this, this.#onNewListener)
   }
 
   /** Removes the program's listeners. */
   override removeAllListeners(...event: [event?: unknown]): this {
     EventEmitter.prototype.removeAllListeners.apply(this, event as [])
-    EventEmitter.prototype.off.call(this, 'newListener', this.#onNewListener)
-    EventEmitter.prototype.on.call(this, 'newListener', this.#onNewListener)
+    watchNewListeners(this, this.#onNewListener)
     return this
   }
 
@@ -263,25 +254,17 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   /** @internal */
   start(): void {
-    if (this.#resumedFilters.size > 0)
-      this.#driver.handle({ type: 'subscribe', filters: [...this.#resumedFilters] })
+    if (this.#resumed.filters.size > 0)
+      this.#driver.handle({ type: 'subscribe', filters: [...this.#resumed.filters] })
     this.#driver.handle({ type: 'start' })
   }
 
   /** @internal Code that awaits the connection gets a turn to listen before the first broadcast is handed out. */
   pauseForOneTurn(): void {
     this.#unread.begin(firstReaderLimitMs, () => this.#letGoIfFull())
-    if (this.#resumedFilters.size > 0) {
+    if (this.#resumed.filters.size > 0) {
       this.#hasSubscribed = true
-      this.#stopResumedTimer = laterIfStillThere(resumedLimitMs, () => {
-        const filters = [...this.#resumedFilters]
-        this.#endResumed(filters)
-        if (filters.length > 0)
-          this.#emit(
-            'warning',
-            visibleText(`unsubscribed from ${filters.join(', ')}: not opened within 30 s`),
-          )
-      })
+      this.#resumed.startTimer((warning) => this.#emit('warning', warning))
     }
     this.#pauseOneTurn()
   }
@@ -363,10 +346,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #open(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
     const { subscription, number } = this.#subscriptions.add(filters, durable)
     this.#hasSubscribed = true
-    const ongoing = filters.filter((filter) => this.#resumedFilters.has(filter))
+    const ongoing = filters.filter((filter) => this.#resumed.filters.has(filter))
     if (this.#ended) this.#subscriptions.end(this.#error)
     else this.#driver.handle({ type: 'subscribe', filters, durable, subscription: number, from, ongoing })
-    this.#endResumed(filters)
+    this.#resumed.release(filters)
     return subscription
   }
 
@@ -413,7 +396,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     if (this.#unread.isAwaited) this.#letGo()
     this.#handled.flush()
     // Another program has questions of its own.
-    const filters = [...new Set([...this.#subscriptions.filters.keys(), ...this.#resumedFilters])].filter(
+    const filters = [...new Set([...this.#subscriptions.filters.keys(), ...this.#resumed.filters])].filter(
       (filter) => inboxKindOf(filter) !== 'session',
     )
     return textOfSession({ ...this.#driver.session, filters })
@@ -483,16 +466,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#handled.flush()
   }
 
-  /** A listener's exception is rethrown as an uncaught one, outside of the library's own work. */
   #emit<Event extends keyof ConnectionEvents>(event: Event, ...args: ConnectionEvents[Event]): boolean {
-    try {
-      return (this.emit as (event: string, ...args: unknown[]) => boolean)(event, ...args)
-    } catch (error) {
-      afterThisCode(() => {
-        throw error
-      })
-      return true
-    }
+    return emitGuarded(this, event, args)
   }
 
   #observe(effect: ClientEffect): void {
@@ -524,15 +499,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         return this.#report(effect.event)
       case 'stop': {
         const { error } = effect
-        const failure =
-          error === undefined
-            ? undefined
-            : error.kind === 'login-failed'
-              ? new LoginFailed(error.info, { code: error.code })
-              : error.kind === 'taken-over'
-                ? new SessionTakenOver(error.info)
-                : new Refused(error.info, { code: error.code })
-        return this.#end(failure)
+        if (error === undefined) return this.#end(undefined)
+        if (error.kind === 'taken-over') return this.#end(new SessionTakenOver(error.info))
+        const Failure = error.kind === 'login-failed' ? LoginFailed : Refused
+        return this.#end(new Failure(error.info, { code: error.code }))
       }
       default:
         return
@@ -583,12 +553,6 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       this.#emit('broadcast', broadcast)
       this.#handled.done(broadcast)
     }
-  }
-
-  /** The program has filters of its own now, or does not want them. */
-  #endResumed(filters: readonly string[]): void {
-    const ended = filters.filter((filter) => this.#resumedFilters.delete(filter))
-    if (ended.length > 0) this.#driver.handle({ type: 'unsubscribe', filters: ended })
   }
 
   #letGoIfFull(): void {
@@ -642,7 +606,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#stopReading()
     this.#requests.end(error)
     this.#unread.end()
-    this.#stopResumedTimer?.()
+    this.#resumed.end()
     this.#queue.end(error)
     this.#subscriptions.end(error)
     this.#forgetSignal()

@@ -8,7 +8,6 @@ import type { Address } from '@jwp/protocol'
 import type { ServerCore, ServerEvent, ServerInput } from '@jwp/server/core'
 import { whyForeign, type MetricsRegistry, type SharedPort, type WebAccessOptions } from '@jwp/transport'
 import type { ClientShell } from './client-shell.js'
-import { aboutBackupOf } from './backup/backup-file.js'
 import { HttpClients } from './protocols/http/http-clients.js'
 import { httpRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
@@ -132,33 +131,12 @@ export class HttpServer {
         return maxRate()
       },
     })
+    const routes = [accessRoute, backupRoute, drainRoute, levelRoute, loadRoute, logRoute, usersRoute]
     const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [
-      accessRoute(() => server.core().inspect().access(), this.requests),
-      backupRoute(
-        () => aboutBackupOf(server.core().status(), server.core().figures(), Date.now()),
-        () => server.core().backup(),
-      ),
-      drainRoute({
-        name: () => server.self().name,
-        progress: () => server.core().drainProgress,
-        requests: this.requests,
-        leave: () => server.handle({ type: 'leave' }),
-      }),
+      ...routes.map((route) => route({ ...server, requests: this.requests })),
       eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
       serversRoute(this.#watch),
-      loadRoute({
-        status: () => server.core().status(),
-        figures: () => server.core().figures(),
-        report: (after) => server.core().loadReport(after),
-      }),
       this.traces,
-      levelRoute(() => server.core().status().levels, this.requests),
-      usersRoute({
-        core: server.core,
-        remoteHostOf: (client) => server.clients.remoteHostOf(client),
-        requests: this.requests,
-      }),
-      logRoute(server.core),
     ])
     this.whyForeign = whyNot
     this.answer = (request, response) => {

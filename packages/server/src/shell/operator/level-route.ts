@@ -1,8 +1,7 @@
 /** `jwp level`: GET tells the network's level, and what its servers speak; POST raises it. */
-import { newestLevel, type TreeLevels } from '@jwp/protocol'
-import type { OperatorRoute } from './operator-door.js'
-import { operatorNameIn } from './operator-name.js'
-import type { OperatorRequests } from './operator-requests.js'
+import { newestLevel } from '@jwp/protocol'
+import type { OperatorRoute, OperatorServer } from './operator-door.js'
+import { operatorNameIn } from './body-fields.js'
 
 /** What is told of levels. */
 export interface LevelAnswer {
@@ -16,23 +15,16 @@ export interface LevelAnswer {
   readonly newest: number
 }
 
-export function levelRoute(
-  levels: () => TreeLevels | undefined,
-  requests: Pick<OperatorRequests, 'ask'>,
-): OperatorRoute {
-  return {
-    path: '/level',
-    read: () => {
-      const { log, speaks, by = [] } = levels()!
-      const answer: LevelAnswer = { level: log, speaks, behind: by, newest: newestLevel }
-      return [200, answer]
-    },
-    change: (value) => {
-      const { level, by } = (value ?? {}) as Record<string, unknown>
-      if (!Number.isSafeInteger(level) || (level as number) < 1)
-        throw new Error('level must be an integer, 1 or more')
-      const change = { level: level as number, by: operatorNameIn(by) }
-      return requests.ask((request) => ({ type: 'raise-level', request, ...change }))
-    },
-  }
-}
+export const levelRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
+  path: '/level',
+  read: () => {
+    const { log, speaks, by = [] } = core().status().levels!
+    const answer: LevelAnswer = { level: log, speaks, behind: by, newest: newestLevel }
+    return [200, answer]
+  },
+  change: ({ level, by }) => {
+    if (!Number.isSafeInteger(level) || (level as number) < 1)
+      throw new Error('level must be an integer, 1 or more')
+    return requests.ask({ type: 'raise-level', level: level as number, by: operatorNameIn(by) })
+  },
+})

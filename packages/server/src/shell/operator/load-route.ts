@@ -3,13 +3,7 @@ import type { ServerStatus } from '@jwp/protocol'
 import { steadyUnixMs } from '@jwp/lines'
 import type { LoadReport, ServerFigures } from '@jwp/server/core'
 import { withoutSecrets } from '../http-routes.js'
-import type { OperatorRoute } from './operator-door.js'
-
-export interface LoadRouteNeeds {
-  readonly status: () => ServerStatus
-  readonly figures: () => ServerFigures
-  readonly report: (after: number) => LoadReport
-}
+import type { OperatorRoute, OperatorServer } from './operator-door.js'
 
 export interface LoadAnswer {
   /** The server's watch, which never goes back, in Unix milliseconds. */
@@ -24,7 +18,7 @@ export interface LoadAnswer {
 }
 
 /** GET `/load?after=INDEX`: topics are those of the messages after this place of the log. */
-export const loadRoute = ({ status, figures, report }: LoadRouteNeeds): OperatorRoute => ({
+export const loadRoute = ({ core }: OperatorServer): OperatorRoute => ({
   path: '/load',
   read: (query) => {
     const after = Number(query.get('after') ?? Infinity)
@@ -32,9 +26,9 @@ export const loadRoute = ({ status, figures, report }: LoadRouteNeeds): Operator
     const { user, system } = process.cpuUsage()
     const answer = {
       nowMs: steadyUnixMs(),
-      status: withoutSecrets(status()) as ServerStatus,
-      figures: figures(),
-      report: report(after),
+      status: withoutSecrets(core().status()) as ServerStatus,
+      figures: core().figures(),
+      report: core().loadReport(after),
       cpuMs: (user + system) / 1_000,
       memoryBytes: process.memoryUsage.rss(),
     } satisfies LoadAnswer

@@ -2,14 +2,13 @@
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import { entryWords, type ServerCore } from '@jwp/server/core'
 import { nodePlatform } from '../platform.js'
-import type { OperatorAnswer, OperatorRoute } from './operator-door.js'
+import type { OperatorRoute, OperatorServer } from './operator-door.js'
+import type { OperatorAnswer } from './operator-requests.js'
 
 /** Entries in one answer. Raise: fewer questions. Lower: other work waits less. */
 const mostEntries = 500
 
-export function logRoute(
-  core: () => Pick<ServerCore, 'auditTrail' | 'inspect'> & { status: ServerCore['status'] },
-): OperatorRoute {
+export function logRoute({ core }: OperatorServer): OperatorRoute {
   const entriesFrom = (asked: LogIndex): OperatorAnswer => {
     const { entryAt } = core().inspect()
     const { first, applied } = core().status().log

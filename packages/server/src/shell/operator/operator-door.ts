@@ -6,19 +6,30 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import { isFromThisMachine } from '@jwp/lines'
 import { answerWithoutEnd, bearerOf, failRequest, isSameText, jsonAnswer } from '@jwp/transport'
+import type { Address } from '@jwp/protocol'
+import type { ServerCore, ServerInput } from '@jwp/server/core'
+import type { ClientShell } from '../client-shell.js'
 import type { OpenFeeds } from '../open-feeds.js'
+import type { OperatorAnswer, OperatorRequests } from './operator-requests.js'
 
 /** Of what comes with a POST: its texts have bounds of their own. */
 const maxBodyBytes = 16_384
 
-export type OperatorAnswer = readonly [code: number, answer: object]
+/** What a route may use of its server, once that has started. */
+export interface OperatorServer {
+  readonly core: () => ServerCore
+  readonly handle: (input: ServerInput) => void
+  readonly self: () => Address
+  readonly clients: Pick<ClientShell, 'remoteHostOf'>
+  readonly requests: Pick<OperatorRequests, 'ask'>
+}
 
 export interface OperatorRoute {
   readonly path: string
   /** GET. */
   readonly read?: (query: URLSearchParams) => OperatorAnswer | Promise<OperatorAnswer>
   /** POST with JSON. An error that it throws is what is wrong with the value, in words. */
-  readonly change?: (value: unknown) => Promise<OperatorAnswer>
+  readonly change?: (body: Record<string, unknown>) => Promise<OperatorAnswer>
   /** GET, where the answer is long or never ends: it writes the response itself. */
   readonly stream?: (query: URLSearchParams, response: ServerResponse) => void
 }
@@ -65,7 +76,7 @@ async function answerOf(
 ): Promise<OperatorAnswer> {
   try {
     if (request.method === 'POST' && change !== undefined)
-      return await change(JSON.parse(await bodyOf(request)))
+      return await change((JSON.parse(await bodyOf(request)) ?? {}) as Record<string, unknown>)
     request.resume()
     if (request.method === 'GET' && read !== undefined) return await read(query)
   } catch (error) {

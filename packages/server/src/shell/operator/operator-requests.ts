@@ -1,6 +1,9 @@
 /** What operators have asked of the core, until it answers: a change holds when the log has it. */
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
-import type { OperatorAnswer } from './operator-door.js'
+
+export type OperatorAnswer = readonly [code: number, answer: object]
+
+type WithoutRequest<Input> = Input extends { request: number } ? Omit<Input, 'request'> : never
 
 /** How long to wait for the log, in milliseconds: while servers search for one another it takes nothing. */
 const withinMs = 10_000
@@ -14,8 +17,8 @@ export class OperatorRequests {
     this.#handle = handle
   }
 
-  /** @param inputFor makes what the core gets; its answer names the request */
-  ask(inputFor: (request: number) => ServerInput): Promise<OperatorAnswer> {
+  /** Gives the core the input with a request number, which its answer names. */
+  ask(input: WithoutRequest<ServerInput>): Promise<OperatorAnswer> {
     const request = ++this.#count
     return new Promise((resolve) => {
       const answer = (said: OperatorAnswer): void => {
@@ -28,7 +31,7 @@ export class OperatorRequests {
         withinMs,
       ).unref()
       this.#waiting.set(request, answer)
-      this.#handle(inputFor(request))
+      this.#handle({ ...input, request })
     })
   }
 

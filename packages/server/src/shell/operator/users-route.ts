@@ -1,29 +1,22 @@
 /** `jwp users`: GET tells who is logged in here, or all that the log knows of one or all users. POST changes an account. */
-import { maxSecretBytes, utf8Length, type ClientId, type ServerStatus } from '@jwp/protocol'
-import type { ServerCore, ServerInput } from '@jwp/server/core'
+import { maxSecretBytes, utf8Length } from '@jwp/protocol'
+import type { ServerInput } from '@jwp/server/core'
 import { withoutSecrets } from '../http-routes.js'
-import type { OperatorAnswer, OperatorRoute } from './operator-door.js'
-import { operatorNameIn, wordsIn } from './operator-name.js'
-import type { OperatorRequests } from './operator-requests.js'
+import type { OperatorRoute, OperatorServer } from './operator-door.js'
+import type { OperatorAnswer } from './operator-requests.js'
+import { operatorNameIn, wordsIn } from './body-fields.js'
 
 type Change = Extract<ServerInput, { type: 'change-account' }>['change']
 
 /** Of all users in one answer: of more, the first ones in the order of registration come. */
 const mostUsers = 10_000
 
-export interface UsersRouteNeeds {
-  readonly core: () => Pick<ServerCore, 'users'> & { status(): ServerStatus }
-  /** Undefined: the client is gone. */
-  readonly remoteHostOf: (client: ClientId) => string | undefined
-  readonly requests: Pick<OperatorRequests, 'ask'>
-}
-
-export function usersRoute({ core, remoteHostOf, requests }: UsersRouteNeeds): OperatorRoute {
+export function usersRoute({ core, clients, requests }: OperatorServer): OperatorRoute {
   const sessions = (): OperatorAnswer => {
     const { users } = core()
     const here = Array.from(users.here(), ({ client, ...session }) => ({
       ...session,
-      address: remoteHostOf(client),
+      address: clients.remoteHostOf(client),
     }))
     // Where the others are that have to be asked as well.
     return [200, { status: withoutSecrets(core().status()), sessions: here }]
@@ -42,16 +35,12 @@ export function usersRoute({ core, remoteHostOf, requests }: UsersRouteNeeds): O
       const user = core().users.find(name)
       return user === undefined ? [404, { error: `${name} is not registered` }] : [200, { user }]
     },
-    change: (value) => {
-      const change = changeFrom(value)
-      return requests.ask((request) => ({ type: 'change-account', request, change }))
-    },
+    change: (body) => requests.ask({ type: 'change-account', change: changeFrom(body) }),
   }
 }
 
 /** @throws Error in words */
-function changeFrom(value: unknown): Change {
-  const { username, does, secret, ...said } = (value ?? {}) as Record<string, unknown>
+function changeFrom({ username, does, secret, ...said }: Record<string, unknown>): Change {
   if (typeof username !== 'string' || username === '') throw new Error('a user name is required')
   const by = operatorNameIn(said['by'])
   switch (does) {

@@ -1,12 +1,11 @@
-/** Who makes a change, as `jwp log --admin` shows it: a name of the operator's own choice. The token alone proves anything. */
+/** Checks for the fields of a POST body. Each throws an error that tells the operator what is wrong. */
 import { maxOperatorWordsLength } from '@jwp/protocol'
 
-/** @throws Error in words */
+/** Who makes a change, as `jwp log --admin` shows it: a name of the operator's own choice. The token alone proves anything. */
 export function operatorNameIn(by: unknown): string {
   return wordsIn(by, 'the operator name') ?? ''
 }
 
-/** @throws Error in words */
 export function wordsIn(value: unknown, what: string): string | undefined {
   if (value === undefined || value === null || value === '') return undefined
   if (typeof value !== 'string' || value.length > maxOperatorWordsLength || /[\p{Cc}\p{Cs}]/u.test(value))
@@ -14,4 +13,9 @@ export function wordsIn(value: unknown, what: string): string | undefined {
       `${what} must be one line of at most ${maxOperatorWordsLength} characters, without control characters`,
     )
   return value
+}
+
+export function oneOf<Choice>(choices: readonly Choice[], value: unknown, what: string): Choice {
+  if (!choices.includes(value as Choice)) throw new Error(`${what} must be one of ${choices.join(', ')}`)
+  return value as Choice
 }
