@@ -33,10 +33,8 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
   const username = settings.username === anonymous ? undefined : settings.username
   await reachServer(server, tls)
   const address = { host: server.hostname, port: server.port }
-  const limit = AbortSignal.timeout(onlineLimitMs)
   const stop = new AbortController()
-  const giveUp = (): void => stop.abort()
-  limit.addEventListener('abort', giveUp)
+  const limit = setTimeout(() => stop.abort(), onlineLimitMs).unref()
   const isNew = username !== undefined && settings.secret === undefined && settings.token === undefined
   const newSecret = isNew ? randomBytes(12).toString('base64url') : undefined
   try {
@@ -53,9 +51,9 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
       signal: stop.signal,
     })
   } catch (error) {
-    throw limit.aborted ? notOnline(server) : explainLogin(error, { username, newSecret })
+    throw stop.signal.aborted ? notOnline(server) : explainLogin(error, { username, newSecret })
   } finally {
-    limit.removeEventListener('abort', giveUp)
+    clearTimeout(limit)
   }
 }
 

@@ -1,7 +1,7 @@
 /** `jwp clock`: one clock for as long as this process lives. */
 import { CannotStartClock, startClock, type ClockProcessOptions, type RunningClock } from '@jwp/clock-server'
 import { CliFailure } from '../failure/cli-failure.js'
-import { type ExitCode } from '../failure/exit-codes.js'
+import type { ExitCode } from '../failure/exit-codes.js'
 import type { FromFiles } from '../reload/renewals.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { tlsAdvice } from '../secrets/tls-files.js'

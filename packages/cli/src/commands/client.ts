@@ -44,9 +44,18 @@ export default defineCommand({
     },
   },
   async run(settings, { flags }) {
-    const { presence, listen, count, topic } = settings
     const { loginFromFlags } = await import('../client/login-from-flags.js')
-    const { runClient } = await import('../client/run-client.js')
-    await runClient({ ...loginFromFlags(settings, flags), presence, listen, count, topic })
+    const { logIn } = await import('../client/log-in.js')
+    const { converse } = await import('../client/converse.js')
+    const { pipe } = await import('../client/pipe.js')
+    const { presence, topic, device } = settings
+    const isTerminal = process.stdin.isTTY && process.stdout.isTTY
+    const connection = await logIn({
+      ...loginFromFlags(settings, flags),
+      presence: presence || isTerminal,
+      broadcasts: isTerminal || topic === undefined,
+    })
+    if (isTerminal) await converse(connection, { tellsPresence: presence, topic, device })
+    else await pipe(connection, settings)
   },
 })

@@ -4,7 +4,7 @@ import { openLocalPage, sampleOf, type LocalPage } from '@jwp/server'
 import type { LocalNetwork } from '../network/local-network.js'
 import type { ServerPlan } from '../network/network-plan.js'
 import type { NetworkWatch } from '../network/network-watch.js'
-import { builtSite } from './built-site.js'
+import { builtSite } from '../server/built-files.js'
 import { openBrowser } from './open-browser.js'
 
 const deeds: Readonly<Record<string, (network: LocalNetwork, name: string) => void | Promise<void>>> = {

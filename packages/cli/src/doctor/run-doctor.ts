@@ -1,6 +1,6 @@
 /** `jwp doctor`: one screen that says what is wrong, and what to do. */
 import { visibleText } from '@jwp/protocol'
-import { asServer, type TlsIdentity } from '@jwp/lines'
+import { asServer } from '@jwp/lines'
 import { StatusLines, walkNetwork } from '@jwp/server'
 import { exitCodes } from '../failure/exit-codes.js'
 import { paletteFor } from '../terminal/palette.js'
@@ -9,17 +9,10 @@ import { failureOf } from '../tree/failure-of.js'
 import { startingPoints } from '../tree/starting-points.js'
 import { findingsIn } from './findings.js'
 import { printJson } from '../terminal/print.js'
-
-export interface DoctorSettings {
-  readonly address: string | undefined
-  readonly secret: string | undefined
-  readonly json: boolean
-  /** Undefined: plain. */
-  readonly tls: TlsIdentity | undefined
-}
+import type { doctorOptions, WalkSettings } from '../options/tree-options.js'
 
 /** @throws CliFailure when no server can be asked */
-export async function runDoctor(settings: DoctorSettings): Promise<void> {
+export async function runDoctor(settings: WalkSettings<typeof doctorOptions>): Promise<void> {
   const lines = new StatusLines(settings.tls && asServer(settings.tls))
   const view = await walkNetwork(startingPoints(settings), lines.ask).finally(() => lines.close())
   if (view.servers.length === 0) throw failureOf(view.failures[0])

@@ -61,7 +61,7 @@ export class JwpProcess extends Subprocess {
   #startFailure(): CliFailure {
     const said = this.#failure?.message ?? this.#lastLine ?? 'no output'
     return new CliFailure(`${this.label} did not start: ${said}`, {
-      ...(this.#failure?.advice === undefined ? {} : { advice: this.#failure.advice }),
+      advice: this.#failure?.advice,
       exitCode: this.#failure?.exitCode ?? exitCodes.failed,
     })
   }

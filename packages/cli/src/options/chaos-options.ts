@@ -1,4 +1,4 @@
-import { count, defineOptions, toggle, type OptionKind } from '@jwp/protocol/options'
+import { count, defineOptions, toggle, type OptionKind, type Settings } from '@jwp/protocol/options'
 import { extras, type Extra } from '../chaos/extra.js'
 import { faultFamilies, type FaultFamily } from '../chaos/fault.js'
 
@@ -78,6 +78,8 @@ export const chaosOptions = defineOptions({
   },
   json: { flag: 'json', kind: toggle, help: 'Print only the final result, as JSON' },
 })
+
+export type ChaosSettings = Settings<typeof chaosOptions> & { readonly seed: number }
 
 /** Some of these words, with commas between them. */
 function readWords<Word extends string>(text: string, known: readonly Word[]): Word[] {

@@ -1,5 +1,6 @@
-import { defineOptions, toggle } from '@jwp/protocol/options'
+import { defineOptions, toggle, type Options, type Settings } from '@jwp/protocol/options'
 import { remoteOptions } from '@jwp/server/options'
+import type { Credentials } from './operator-options.js'
 
 export const treeOptions = defineOptions({
   port: {
@@ -33,3 +34,7 @@ export const doctorOptions = defineOptions({
   secret: treeOptions.secret,
   json: { ...treeOptions.json, help: 'Print the findings as one JSON object' },
 })
+
+/** `address` is `host:port` or a local port; undefined: the servers in the keyring. */
+export type WalkSettings<Defined extends Options> = Settings<Defined> &
+  Credentials & { readonly address: string | undefined }

@@ -6,6 +6,8 @@ import { CliFailure } from '../failure/cli-failure.js'
 
 export type Limits = GivenOptions<typeof liveOptions>
 
+const advice = 'write one limit per line, such as max-rate=100'
+
 /** @throws CliFailure that says which line is wrong, and why */
 export function readLimits(path: string): Limits {
   const limits: Record<string, unknown> = {}
@@ -37,12 +39,9 @@ function textIn(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw CliFailure.usage(
-      `cannot read the limits file ${path}: ${(error as Error).message}`,
-      'write one limit per line, such as max-rate=100',
-    )
+    throw CliFailure.usage(`cannot read the limits file ${path}: ${(error as Error).message}`, advice)
   }
 }
 
 const flawed = (path: string, at: number, info: string): CliFailure =>
-  CliFailure.usage(`${path}, line ${at + 1}: ${info}`, 'write one limit per line, such as max-rate=100')
+  CliFailure.usage(`${path}, line ${at + 1}: ${info}`, advice)

@@ -10,7 +10,11 @@ const othersMayReadOrWrite = 0o027
 
 /** The first line of the file. @throws CliFailure when it cannot be read, is empty, or others may read or change it. */
 export function readSecretFile(path: string): string {
-  const bytes = readHead(path)
+  const bytes = readPrivateFile(path, (file) => readUpTo(file, mostBytes), {
+    forbidden: othersMayReadOrWrite,
+    exposed: `the secret file ${path} is accessible to other users`,
+    unreadable: (why) => flawed(`cannot read the secret file ${path}: ${why}`),
+  })
   const text = textOf(bytes)
   const end = text.search(/[\r\n]/)
   const secret = end === -1 ? text : text.slice(0, end)
@@ -20,18 +24,25 @@ export function readSecretFile(path: string): string {
   return secret
 }
 
-function readHead(path: string): Buffer {
+/** @throws CliFailure `exposed` when the file's mode has a forbidden bit, `unreadable` for any other error */
+export function readPrivateFile(
+  path: string,
+  read: (file: number) => Buffer,
+  {
+    forbidden,
+    exposed,
+    unreadable,
+  }: { forbidden: number; exposed: string; unreadable: (why: string) => CliFailure },
+): Buffer {
   let file: number | undefined
   try {
     file = openSync(path, 'r')
     // What is open is judged, not what may have taken its name since.
     const { mode } = fstatSync(file)
-    if ((mode & othersMayReadOrWrite) !== 0 && process.platform !== 'win32')
-      throw readableByOthers(path, mode)
-    return readUpTo(file, mostBytes)
+    if ((mode & forbidden) === 0 || process.platform === 'win32') return read(file)
+    throw CliFailure.usage(`${exposed} (mode ${(mode & 0o777).toString(8)})`, `chmod 600 ${path}`)
   } catch (error) {
-    if (error instanceof CliFailure) throw error
-    throw flawed(`cannot read the secret file ${path}: ${(error as Error).message}`)
+    throw error instanceof CliFailure ? error : unreadable((error as Error).message)
   } finally {
     if (file !== undefined) closeSync(file)
   }
@@ -52,12 +63,6 @@ function readUpTo(file: number, limit: number): Buffer {
   }
   return buffer.subarray(0, filled)
 }
-
-const readableByOthers = (path: string, mode: number) =>
-  CliFailure.usage(
-    `the secret file ${path} is accessible to other users (mode ${(mode & 0o777).toString(8)})`,
-    `chmod 600 ${path}`,
-  )
 
 const flawed = (message: string) =>
   CliFailure.usage(message, 'put the secret on the first line of a file that only you can read')

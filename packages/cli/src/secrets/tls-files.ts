@@ -1,7 +1,8 @@
 /** Reads the files of the TLS flags. */
-import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { contextOf, type TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
+import { readPrivateFile } from './secret-file.js'
 
 export interface TlsFiles {
   readonly cert: string | undefined
@@ -34,24 +35,10 @@ export function tlsIdentityFrom({ cert, key, ca }: TlsFiles): TlsIdentity | unde
 
 /** @throws CliFailure */
 export function readPem(path: string, { isKey = false } = {}): Buffer {
-  let file: number | undefined
-  try {
-    file = openSync(path, 'r')
-    const { mode } = fstatSync(file)
-    if (isKey && (mode & everybodyMayReadOrWrite) !== 0 && process.platform !== 'win32') {
-      throw CliFailure.usage(
-        `the key file ${path} is accessible to all users (mode ${(mode & 0o777).toString(8)})`,
-        `chmod 600 ${path}`,
-      )
-    }
-    return readFileSync(file)
-  } catch (error) {
-    if (error instanceof CliFailure) throw error
-    throw CliFailure.usage(
-      `cannot read ${path}: ${(error as Error).message}`,
-      'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md',
-    )
-  } finally {
-    if (file !== undefined) closeSync(file)
-  }
+  const advice = 'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md'
+  return readPrivateFile(path, (file) => readFileSync(file), {
+    forbidden: isKey ? everybodyMayReadOrWrite : 0,
+    exposed: `the key file ${path} is accessible to all users`,
+    unreadable: (why) => CliFailure.usage(`cannot read ${path}: ${why}`, advice),
+  })
 }

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { CliFailure } from '../failure/cli-failure.js'
 
 export const clientLibrary = (): string | undefined =>
   fileOf(() => import.meta.resolve('@jwp/client/client.js'))
@@ -10,6 +11,13 @@ export const clientLibrary = (): string | undefined =>
 export function site(): string | undefined {
   const page = fileOf(() => import.meta.resolve('@jwp/pages/site/index.html'))
   return page === undefined ? undefined : dirname(page)
+}
+
+/** For commands that cannot do without the pages. @throws CliFailure */
+export function builtSite(): string {
+  const folder = site()
+  if (folder !== undefined) return folder
+  throw CliFailure.failed('the pages were not built', 'npm run build')
 }
 
 function fileOf(resolve: () => string): string | undefined {

@@ -2,7 +2,7 @@
 import { openPlayground } from '@jwp/server'
 import type { FaultMix } from '@jwp/simulator'
 import { openBrowser } from '../dashboard/open-browser.js'
-import { builtSite } from '../dashboard/built-site.js'
+import { builtSite } from '../server/built-files.js'
 import { endRequests } from '../run/end-request.js'
 
 export async function showSeed(seed: number, faults: FaultMix): Promise<void> {

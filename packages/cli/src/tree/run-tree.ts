@@ -1,6 +1,6 @@
 /** `jwp tree`: once, or again and again. */
 import { visibleJson } from '@jwp/protocol'
-import { asServer, type TlsIdentity } from '@jwp/lines'
+import { asServer } from '@jwp/lines'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { paletteFor } from '../terminal/palette.js'
@@ -9,16 +9,9 @@ import { failureOf } from './failure-of.js'
 import { type NetworkView, StatusLines, walkNetwork, type AskStatus, type WalkResult } from '@jwp/server'
 import { startingPoints } from './starting-points.js'
 import { printDrawn } from '../terminal/print.js'
+import type { treeOptions, WalkSettings } from '../options/tree-options.js'
 
-export interface TreeSettings {
-  /** `host:port` or a port of this machine; undefined: look into the keyring. */
-  readonly address: string | undefined
-  readonly secret: string | undefined
-  readonly watch: boolean
-  readonly json: boolean
-  /** Undefined: plain. */
-  readonly tls?: TlsIdentity | undefined
-}
+type TreeSettings = WalkSettings<typeof treeOptions>
 
 const watchEveryMs = 250
 

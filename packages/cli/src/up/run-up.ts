@@ -1,7 +1,7 @@
 /** `jwp up`: a local network for as long as this process lives. */
 import { stripVTControlCharacters } from 'node:util'
 import { visibleJson, visibleText } from '@jwp/protocol'
-import { defaultClockPort, defaultServerPort } from '@jwp/protocol/options'
+import { defaultClockPort, defaultServerPort, type Settings } from '@jwp/protocol/options'
 import { asServer, type TlsIdentity } from '@jwp/lines'
 import type { LocalPage } from '@jwp/server'
 import { openNetworkPage } from '../dashboard/network-page.js'
@@ -17,15 +17,9 @@ import { paletteFor, type Palette, type Style } from '../terminal/palette.js'
 import { counted } from '../terminal/readable-numbers.js'
 import { drawNetwork } from '../tree/draw-network.js'
 import { NetworkWatch } from '../network/network-watch.js'
+import type { upOptions } from '../options/up-options.js'
 
-export interface UpSettings {
-  readonly count: number
-  readonly clockPort: number
-  readonly firstPort: number
-  /** Servers that join each server. */
-  readonly fanOut: number
-  /** Folder that keeps what clock and servers know, each in one of its own; undefined: nothing is kept. */
-  readonly data: string | undefined
+export interface UpSettings extends Settings<typeof upOptions> {
   /** Further words of the command lines of all servers and of the clock. */
   readonly serverFlags: readonly string[]
   readonly clockFlags: readonly string[]
@@ -35,9 +29,6 @@ export interface UpSettings {
   readonly tls: TlsIdentity | undefined
   /** Where clients find the CA to trust; undefined: the servers do not use TLS. */
   readonly tlsCaFile: string | undefined
-  /** Show the live page. */
-  readonly open: boolean
-  readonly json: boolean
 }
 
 const redrawEveryMs = 250

@@ -1,7 +1,7 @@
 /** `jwp users`: who is online and what is known of whom, and changes of accounts. */
 import { randomBytes } from 'node:crypto'
 import { visibleLines, visibleText } from '@jwp/protocol'
-import { type AskedPlace } from '../access/ask-as-operator.js'
+import type { AskedPlace } from '../access/ask-as-operator.js'
 import type { OperatorClient } from '../access/operator-answer.js'
 import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'

@@ -105,6 +105,7 @@ class ServerShell implements RunningServer {
   readonly #http: HttpServer
   /** All who dial have this object. Undefined: plain. */
   readonly #dialTls: DialTls | undefined
+  readonly #handle: CoreDriver['handle'] = (input) => this.#driver.handle(input)
   #log!: ServerLog
   #port!: SharedPort
   #listenPort = 0
@@ -124,9 +125,7 @@ class ServerShell implements RunningServer {
 
   constructor(options: ServerProcessOptions) {
     this.#options = options
-    const handle: CoreDriver['handle'] = (input) => {
-      this.#driver.handle(input)
-    }
+    const handle = this.#handle
     this.#clients = new ClientShell(
       handle,
       options.maxRate,
@@ -253,9 +252,7 @@ class ServerShell implements RunningServer {
         this.#missRuntimeFolder(error)
       })
     const time = Math.floor(steadyUnixMs()).toString(36)
-    const starts = this.#disk?.begin(this.#self, (input) => {
-      this.#driver.handle(input)
-    })
+    const starts = this.#disk?.begin(this.#self, this.#handle)
     const coreOptions = coreOptionsOf(this.#options, {
       self: this.#self,
       // The number of starts is new even when the wall clock was set back.
@@ -378,9 +375,7 @@ class ServerShell implements RunningServer {
       bindHost,
       clock,
       maxClients,
-      handle: (input) => {
-        this.#driver.handle(input)
-      },
+      handle: this.#handle,
       warn: (info) => {
         this.#log.warn(info)
       },
