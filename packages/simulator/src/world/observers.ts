@@ -96,78 +96,57 @@ export class Observers {
     this.#wanted.clear()
   }
 
-  serverStarted = (server: ServerProcess): void =>
-    this.#each('serverStarted', (o) => o.serverStarted!(server))
-  serverTurnBegins = (server: ServerProcess): void =>
-    this.#each('serverTurnBegins', (o) => o.serverTurnBegins!(server))
+  serverStarted = this.#hook('serverStarted')
+  serverTurnBegins = this.#hook('serverTurnBegins')
   serverTurnEnded = (server: ServerProcess): void => {
     let inspection: Inspection | undefined
-    this.#each('serverTurnEnded', (o) => o.serverTurnEnded!(server, (inspection ??= server.core.inspect())))
+    for (const observer of this.#handling('serverTurnEnded'))
+      observer.serverTurnEnded!(server, (inspection ??= server.core.inspect()))
   }
-  serverGranted = (server: ServerProcess, start: Timestamp, count: number): void =>
-    this.#each('serverGranted', (o) => o.serverGranted!(server, start, count))
-  serverSends = (server: ServerProcess, link: LinkId, message: ServerMessage): void =>
-    this.#each('serverSends', (o) => o.serverSends!(server, link, message))
-  serverTells = (server: ServerProcess, client: ClientId, command: ServerCommand): void =>
-    this.#each('serverTells', (o) => o.serverTells!(server, client, command))
-  serverAnswersOperator = (server: ServerProcess, answer: OperatorAnswer): void =>
-    this.#each('serverAnswersOperator', (o) => o.serverAnswersOperator!(server, answer))
-  serverDelivers = (server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void =>
-    this.#each('serverDelivers', (o) => o.serverDelivers!(server, client, lines))
-  serverReports = (server: ServerProcess, event: ServerEvent): void =>
-    this.#each('serverReports', (o) => o.serverReports!(server, event))
-  serverTraces = (server: ServerProcess, word: TraceWord): void =>
-    this.#each('serverTraces', (o) => o.serverTraces!(server, word))
-  serverEnded = (server: ServerProcess): void => this.#each('serverEnded', (o) => o.serverEnded!(server))
-  serverThrew = (server: ServerProcess, error: unknown): void =>
-    this.#each('serverThrew', (o) => o.serverThrew!(server, error))
-  clockStarted = (): void => this.#each('clockStarted', (o) => o.clockStarted!())
-  clockCrashed = (): void => this.#each('clockCrashed', (o) => o.clockCrashed!())
-  clockGranted = (start: Timestamp, count: number): void =>
-    this.#each('clockGranted', (o) => o.clockGranted!(start, count))
-  clientSays = (client: ClientProcess, command: ClientCommand): void =>
-    this.#each('clientSays', (o) => o.clientSays!(client, command))
-  clientHears = (client: ClientProcess, command: ServerCommand): void =>
-    this.#each('clientHears', (o) => o.clientHears!(client, command))
-  clientStarted = (client: ClientProcess): void =>
-    this.#each('clientStarted', (o) => o.clientStarted!(client))
-  clientEnded = (client: ClientProcess): void => this.#each('clientEnded', (o) => o.clientEnded!(client))
-  clientLoggedIn = (client: ClientProcess): void =>
-    this.#each('clientLoggedIn', (o) => o.clientLoggedIn!(client))
-  clientPublished = (client: ClientProcess, n: number): void =>
-    this.#each('clientPublished', (o) => o.clientPublished!(client, n))
-  clientDelivered = (client: ClientProcess, delivery: Delivery): void =>
-    this.#each('clientDelivered', (o) => o.clientDelivered!(client, delivery))
-  clientAcknowledged = (client: ClientProcess, n: number, place?: LogPlace): void =>
-    this.#each('clientAcknowledged', (o) => o.clientAcknowledged!(client, n, place))
-  clientMissed = (client: ClientProcess, from: LogIndex, to: LogIndex): void =>
-    this.#each('clientMissed', (o) => o.clientMissed!(client, from, to))
-  clientCannotTake = (client: ClientProcess, place: LinePosition): void =>
-    this.#each('clientCannotTake', (o) => o.clientCannotTake!(client, place))
-  clientPassedOver = (client: ClientProcess, index: LogIndex, missed: number): void =>
-    this.#each('clientPassedOver', (o) => o.clientPassedOver!(client, index, missed))
-  plainDelivered = (client: PlainClient, text: string): void =>
-    this.#each('plainDelivered', (o) => o.plainDelivered!(client, text))
-  accountOwned = (client: AccountHolder): void => this.#each('accountOwned', (o) => o.accountOwned!(client))
-  accountLost = (client: AccountHolder, info: string): void =>
-    this.#each('accountLost', (o) => o.accountLost!(client, info))
-  visitBegins = (visit: Visit): void => this.#each('visitBegins', (o) => o.visitBegins!(visit))
-  visitAnswered = (visit: Visit, answer: ServerCommand): void =>
-    this.#each('visitAnswered', (o) => o.visitAnswered!(visit, answer))
-  clientGotAgain = (client: ClientProcess, key: string): void =>
-    this.#each('clientGotAgain', (o) => o.clientGotAgain!(client, key))
-  clientComplains = (client: ClientProcess, info: string): void =>
-    this.#each('clientComplains', (o) => o.clientComplains!(client, info))
-  foreignAsked = (foreign: ForeignServer, host: string, message: ServerMessage): void =>
-    this.#each('foreignAsked', (o) => o.foreignAsked!(foreign, host, message))
-  foreignAnswered = (foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void =>
-    this.#each('foreignAnswered', (o) => o.foreignAnswered!(foreign, door, answers))
-  faultStruck = (text: string): void => this.#each('faultStruck', (o) => o.faultStruck!(text))
+  serverGranted = this.#hook('serverGranted')
+  serverSends = this.#hook('serverSends')
+  serverTells = this.#hook('serverTells')
+  serverAnswersOperator = this.#hook('serverAnswersOperator')
+  serverDelivers = this.#hook('serverDelivers')
+  serverReports = this.#hook('serverReports')
+  serverTraces = this.#hook('serverTraces')
+  serverEnded = this.#hook('serverEnded')
+  serverThrew = this.#hook('serverThrew')
+  clockStarted = this.#hook('clockStarted')
+  clockCrashed = this.#hook('clockCrashed')
+  clockGranted = this.#hook('clockGranted')
+  clientSays = this.#hook('clientSays')
+  clientHears = this.#hook('clientHears')
+  clientStarted = this.#hook('clientStarted')
+  clientEnded = this.#hook('clientEnded')
+  clientLoggedIn = this.#hook('clientLoggedIn')
+  clientPublished = this.#hook('clientPublished')
+  clientDelivered = this.#hook('clientDelivered')
+  clientAcknowledged = this.#hook('clientAcknowledged')
+  clientMissed = this.#hook('clientMissed')
+  clientCannotTake = this.#hook('clientCannotTake')
+  clientPassedOver = this.#hook('clientPassedOver')
+  plainDelivered = this.#hook('plainDelivered')
+  accountOwned = this.#hook('accountOwned')
+  accountLost = this.#hook('accountLost')
+  visitBegins = this.#hook('visitBegins')
+  visitAnswered = this.#hook('visitAnswered')
+  clientGotAgain = this.#hook('clientGotAgain')
+  clientComplains = this.#hook('clientComplains')
+  foreignAsked = this.#hook('foreignAsked')
+  foreignAnswered = this.#hook('foreignAnswered')
+  faultStruck = this.#hook('faultStruck')
 
-  #each(hook: HookName, call: (observer: Observer) => void): void {
+  #hook<Name extends HookName>(name: Name): (...args: Parameters<Required<Observer>[Name]>) => void {
+    return (...args) => {
+      for (const observer of this.#handling(name)) Reflect.apply(observer[name]!, observer, args)
+    }
+  }
+
+  #handling(hook: HookName): readonly Observer[] {
     let wanted = this.#wanted.get(hook)
     if (wanted === undefined)
       this.#wanted.set(hook, (wanted = this.#all.filter((o) => o[hook] !== undefined)))
-    for (const observer of wanted) call(observer)
+    return wanted
   }
 }

@@ -197,14 +197,10 @@ export class World implements FaultScene {
 
   #startMembers({ members, changes }: MembersPlan = { members: [], changes: [] }): void {
     for (const { name, servers, startAtMs } of members) {
-      const locate = (): string[] => this.#endpointsOf(servers)
-      const options = {
+      const options = this.#withServers(servers, {
         name,
-        get servers() {
-          return locate()
-        },
         isBanned: () => this.alive().some(({ core }) => core.inspect().user(name)?.ban !== undefined),
-      }
+      })
       this.queue.after(startAtMs, () => this.members.push(new MemberClient(this.#parts, options)))
     }
     for (const [k, change] of changes.entries())
@@ -299,34 +295,11 @@ export class World implements FaultScene {
     return this.addServer({ ...plan, disk: true })
   }
 
-  startClient({
-    name,
-    servers,
-    ackLevel,
-    publishEveryMs,
-    program,
-    username,
-    mostLineBytes,
-    topics,
-    window,
-  }: ClientPlan): ClientProcess {
-    const locate = (): string[] => this.#endpointsOf(servers)
-    const Program = programs[program ?? 'independent']
+  startClient({ servers, program = 'independent', ...plan }: ClientPlan): ClientProcess {
+    const { topics } = plan
     const parts = topics === undefined ? this.#parts : { ...this.#parts, observers: this.#topicObservers }
-    const client = new Program(parts, {
-      name,
-      // Looked up anew by those who care to: servers may have moved.
-      get servers() {
-        return locate()
-      },
-      ackLevel,
-      publishEveryMs,
-      username,
-      hasTokens: this.plan.hasTokens,
-      mostLineBytes,
-      topics,
-      window,
-    })
+    const options = this.#withServers(servers, { ...plan, hasTokens: this.plan.hasTokens })
+    const client = new programs[program](parts, options)
     if (topics === undefined) this.clients.push(client)
     else this.topicClients.push(client)
     for (const { atMs, does, filter } of topics?.changes ?? [])
@@ -338,17 +311,13 @@ export class World implements FaultScene {
   }
 
   #startVisit({ account, plan, durable }: User, { servers, program }: VisitPlan, name: string): UserVisit {
-    const locate = (): string[] => this.#endpointsOf(servers)
-    const options = {
+    const options = this.#withServers(servers, {
       name,
-      get servers() {
-        return locate()
-      },
       ackLevel: 'logged',
       publishEveryMs: undefined,
       device: plan.device?.name,
       durable,
-    } as const
+    } as const)
     const client =
       program === 'library'
         ? new LibraryClient(this.#parts, { ...options, username: account.username }, account)
@@ -356,6 +325,20 @@ export class World implements FaultScene {
     this.clients.push(client)
     client.start()
     return client
+  }
+
+  /** `servers` is resolved on each read, because servers may move. */
+  #withServers<Options>(
+    names: readonly string[],
+    options: Options,
+  ): Options & { readonly servers: string[] } {
+    const locate = (): string[] => this.#endpointsOf(names)
+    return {
+      ...options,
+      get servers() {
+        return locate()
+      },
+    }
   }
 
   #endpointsOf(servers: readonly string[]): string[] {
@@ -468,15 +451,11 @@ export class World implements FaultScene {
     const original = this.clients.find((client) => client.options.name === of && client.isAlive)
     if (original?.session === undefined || this.clients.some(({ options }) => options.name === name)) return
     original.isShared = true
-    const locate = (): string[] => this.#endpointsOf(servers)
-    const options = {
+    const options = this.#withServers(servers, {
       name,
-      get servers() {
-        return locate()
-      },
       ackLevel: original.options.ackLevel,
       publishEveryMs: original.options.publishEveryMs,
-    }
+    })
     const twin = new IndependentClient(this.#parts, options, original)
     this.clients.push(twin)
     twin.start()

@@ -6,6 +6,7 @@ import test from 'ava'
 import { ChangedAccounts } from '#dist/world/checks/changed-accounts.js'
 import { DurabilityWitnesses } from '#dist/world/checks/durability-witnesses.js'
 import { LogShadow } from '#dist/world/checks/log-shadow.js'
+import { OrderPrecondition } from '#dist/world/checks/order-precondition.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
 
 const ann = { username: 'ann', account: 'a', salt: 's' }
@@ -36,7 +37,13 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
   const accuse = (promise: string): void => void broken.push(promise)
   const world = (): World => ({ members: [ann], queue: { nowMs: 0 } }) as unknown as World
   const shadow = new LogShadow(accuse)
-  const accounts = new ChangedAccounts(world, shadow, new DurabilityWitnesses(world), accuse)
+  const accounts = new ChangedAccounts({
+    world,
+    accuse,
+    shadow,
+    witnesses: new DurabilityWitnesses(world),
+    precondition: new OrderPrecondition(world),
+  })
   return (server, secrets, isInWith) => {
     const log = logOf(secrets)
     const inspection = {

@@ -7,10 +7,9 @@
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import { livesOn, type DurabilityWitnesses } from './durability-witnesses.js'
-import type { LogShadow, ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
+import { livesOn } from './durability-witnesses.js'
+import type { ShadowLog } from './log-shadow.js'
 
 interface Registered {
   readonly username: string
@@ -33,29 +32,18 @@ const decidedWithinMs = 10_000
 const registered = /^register success for (.*)$/
 const denied = /^(.*) is not registered$/
 
-export class AccountsSurvive implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #witnesses: DurabilityWitnesses
-  readonly #accuse: Accuse
+export class AccountsSurvive extends Checker implements Observer {
   readonly #all: Registered[] = []
   readonly #known = new Map<ServerProcess, { upTo: number; names: Known[] }>()
 
-  constructor(world: () => World, shadow: LogShadow, witnesses: DurabilityWitnesses, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#witnesses = witnesses
-    this.#accuse = accuse
-  }
-
   serverTurnEnded(server: ServerProcess): void {
-    const { entries, applied } = this.#shadow.of(server)
+    const { entries, applied } = this.run.shadow.of(server)
     const known = this.#known.get(server) ?? { upTo: 0, names: [] }
     this.#known.set(server, known)
     if (applied < known.upTo) known.names = known.names.filter(({ index }) => index <= applied)
     for (let index = known.upTo + 1; index <= applied; index++) {
       const username = entries[index - 1]!.registers?.username
-      if (username !== undefined) known.names.push({ username, index, sinceMs: this.#world().elapsedMs })
+      if (username !== undefined) known.names.push({ username, index, sinceMs: this.world.elapsedMs })
     }
     known.upTo = applied
   }
@@ -64,9 +52,9 @@ export class AccountsSurvive implements Observer {
     if (command.command === 'REGISTER_SUCCESS') {
       const username = registered.exec(command.info)![1]!
       if (this.#mayBeDeleted(username)) return
-      const atMs = this.#world().elapsedMs
-      const witnesses = this.#witnesses.inSync(by)
-      this.#all.push({ username, by, atMs, witnesses, writers: this.#witnesses.writers(by, 'logged') })
+      const atMs = this.world.elapsedMs
+      const witnesses = this.run.witnesses.inSync(by)
+      this.#all.push({ username, by, atMs, witnesses, writers: this.run.witnesses.writers(by, 'logged') })
     } else if (command.command === 'LOGIN_FAILED') {
       const username = denied.exec(command.info)?.[1]
       if (username !== undefined && !this.#mayBeDeleted(username)) this.#denied(by, username)
@@ -75,7 +63,7 @@ export class AccountsSurvive implements Observer {
 
   /** That is judged in `changed-accounts.ts`. */
   #mayBeDeleted(username: string): boolean {
-    return this.#world().members.some((member) => member.username === username)
+    return this.world.members.some((member) => member.username === username)
   }
 
   /** To be called when the world is whole. @param log the final log, whole */
@@ -84,7 +72,7 @@ export class AccountsSurvive implements Observer {
     for (const { username, by, atMs, witnesses, writers } of this.#all) {
       const isPromised = writers.some(livesOn) || witnesses.some((server) => server.isAlive)
       if (isPromised && !names.has(username))
-        this.#accuse(
+        this.accuse(
           'accounts survive',
           `${username}, registered by ${by.id} at ${Math.round(atMs)} ms, is lost`,
         )
@@ -93,11 +81,11 @@ export class AccountsSurvive implements Observer {
 
   /** What came to its branch while it was being asked may have come too late. */
   #denied(by: ServerProcess, username: string): void {
-    const beforeMs = this.#world().elapsedMs - decidedWithinMs
-    for (const server of this.#witnesses.attached(by)) {
+    const beforeMs = this.world.elapsedMs - decidedWithinMs
+    for (const server of this.run.witnesses.attached(by)) {
       const names = this.#known.get(server)?.names ?? []
       if (names.some((known) => known.username === username && known.sinceMs < beforeMs))
-        this.#accuse('registered users are admitted', `${by.id} denies ${username}, whom ${server.id} knows`)
+        this.accuse('registered users are admitted', `${by.id} denies ${username}, whom ${server.id} knows`)
     }
   }
 }

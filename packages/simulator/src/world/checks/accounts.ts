@@ -5,17 +5,12 @@
 import type { RegisterBody } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { AccountHolder } from '../processes/account-holder.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
-export class Accounts implements Observer {
-  readonly #accuse: Accuse
+export class Accounts extends Checker implements Observer {
   readonly #owners = new Map<string, Set<AccountHolder>>()
   /** Users that lost a name after they were told that it is registered. */
   readonly lost: string[] = []
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   accountOwned(client: AccountHolder): void {
     const username = client.options.username!
@@ -28,7 +23,7 @@ export class Accounts implements Observer {
     this.#owners.get(username)?.delete(client)
     this.lost.push(`${client.options.name} lost ${username}: ${info}`)
     if (!info.includes(username))
-      this.#accuse('F3 the loser of a name gets an error', `${client.options.name}: "${info}"`)
+      this.accuse('F3 the loser of a name gets an error', `${client.options.name}: "${info}"`)
   }
 
   /** Names that more than one client believes to own. */
@@ -57,7 +52,7 @@ export class Accounts implements Observer {
         const isFirst =
           winner !== undefined && sha256Hex(`${winner.salt} ${client.secret}`) === winner.verifier
         if (!isFirst)
-          this.#accuse(
+          this.accuse(
             'F3 the first in the log has the name',
             `${client.options.name} believes to own ${username}, but ${winner === undefined ? 'no user' : 'another user'} is registered`,
           )

@@ -8,10 +8,9 @@
 import { commonPrefix, type AckLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import { livesOn, type DurabilityWitnesses } from './durability-witnesses.js'
-import { entryKey, type LogShadow } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
+import { livesOn } from './durability-witnesses.js'
+import { entryKey } from './log-shadow.js'
 
 interface Acknowledged {
   readonly key: string
@@ -27,11 +26,7 @@ interface Acknowledged {
 /** Time that a tree needs to heal from one crash, generously. */
 const healingMs = 3_000
 
-export class AcknowledgedSurvive implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #witnesses: DurabilityWitnesses
-  readonly #accuse: Accuse
+export class AcknowledgedSurvive extends Checker implements Observer {
   readonly #publishers = new Map<ServerProcess, Map<ClientId, string>>()
   readonly #told = new Map<string, number>()
   readonly #all: Acknowledged[] = []
@@ -39,15 +34,8 @@ export class AcknowledgedSurvive implements Observer {
   checked = 0
   notPromised = 0
 
-  constructor(world: () => World, shadow: LogShadow, witnesses: DurabilityWitnesses, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#witnesses = witnesses
-    this.#accuse = accuse
-  }
-
   serverEnded(): void {
-    this.#endsMs.push(this.#world().elapsedMs)
+    this.#endsMs.push(this.world.elapsedMs)
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
@@ -69,13 +57,13 @@ export class AcknowledgedSurvive implements Observer {
         (level === 'held'
           ? this.#heldIsPromised(atMs, witnesses)
           : witnesses.some((server) => server.isAlive))
-      if (!isPromised || this.#shadow.goneWithoutTrace.has(key)) {
+      if (!isPromised || this.run.shadow.goneWithoutTrace.has(key)) {
         this.notPromised++
         continue
       }
       this.checked++
       if (!finalIndex.has(key)) {
-        this.#accuse(
+        this.accuse(
           `${level} messages survive`,
           `${key}, acknowledged by ${by.id} at ${Math.round(atMs)} ms, is lost`,
         )
@@ -85,14 +73,14 @@ export class AcknowledgedSurvive implements Observer {
 
   #acknowledge(by: ServerProcess, publisher: string, id: number, level: AckLevel): void {
     const told = this.#told.get(publisher) ?? 0
-    const atMs = this.#world().elapsedMs
+    const atMs = this.world.elapsedMs
     const witnesses =
       level === 'everywhere'
-        ? this.#witnesses.attached(by)
+        ? this.run.witnesses.attached(by)
         : level === 'logged'
-          ? this.#witnesses.inSync(by)
-          : this.#witnesses.holders(by)
-    const writers = this.#witnesses.writers(by, level)
+          ? this.run.witnesses.inSync(by)
+          : this.run.witnesses.holders(by)
+    const writers = this.run.witnesses.writers(by, level)
     for (let n = told + 1; n <= id; n++) {
       this.#all.push({ key: entryKey(publisher, n), level, atMs, by, witnesses, writers })
     }
@@ -102,12 +90,12 @@ export class AcknowledgedSurvive implements Observer {
 
   /** While no server has died, a logged message must really be with its witnesses. */
   #checkCopies(by: ServerProcess, key: string): void {
-    if (this.#world().plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)) return
+    if (this.world.plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)) return
     if (!this.#isOnItsRootsBranch(by)) return
-    for (const witness of this.#witnesses.inSync(by)) {
+    for (const witness of this.run.witnesses.inSync(by)) {
       // The turn under way is not shadowed yet: only then is the core itself asked.
-      if (this.#shadow.has(witness, key) || hasNow(witness, key)) continue
-      this.#accuse(
+      if (this.run.shadow.has(witness, key) || hasNow(witness, key)) continue
+      this.accuse(
         'logged means replicated',
         `${key} was acknowledged by ${by.id} before ${witness.id} had it`,
       )
@@ -116,7 +104,7 @@ export class AcknowledgedSurvive implements Observer {
 
   /** Two trees are just merging: what it has was logged in the one that is no more, and goes up again. */
   #isOnItsRootsBranch(by: ServerProcess): boolean {
-    const root = this.#witnesses.rootOf(by)
+    const root = this.run.witnesses.rootOf(by)
     const { lineage, applied } = by.core.inspect()
     return root === undefined || commonPrefix(lineage, root.core.inspect().lineage) >= applied
   }
@@ -124,7 +112,7 @@ export class AcknowledgedSurvive implements Observer {
   #heldIsPromised(atMs: number, holders: readonly ServerProcess[]): boolean {
     // A root without children has no server to give a copy to.
     if (holders.length < 2) return false
-    if (this.#world().plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)) return false
+    if (this.world.plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)) return false
     const near = this.#endsMs.filter((endMs) => endMs > atMs - healingMs && endMs < atMs + healingMs)
     // Later on it is logged, and loses its copies only with the whole core: that is what `logged` is judged by.
     return near.length <= 1 && this.#endsMs.filter((endMs) => endMs >= atMs).length <= 1

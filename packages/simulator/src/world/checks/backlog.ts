@@ -13,13 +13,12 @@ import { LibraryClient } from '../processes/library-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Confirmation } from '../processes/library-client.js'
 import type { User } from '../processes/user.js'
-import type { World } from '../world.js'
 import { VisitClient } from '../processes/visit-client.js'
+import { Checker, isOneHistory } from './checker.js'
 import { isVisit } from './is-visit.js'
-import { positionsByKey, type LogShadow, type ShadowLog } from './log-shadow.js'
+import { positionsByKey, type ShadowLog } from './log-shadow.js'
 import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
 import { takes } from './takes.js'
-import type { Accuse } from './violation.js'
 import { asciiOf, jsonOf } from './read-bytes.js'
 
 /** One login of one visit. */
@@ -39,12 +38,7 @@ interface Sitting {
   readonly onTopics: Set<string>
 }
 
-export class Backlog implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #isFoundedApart: () => boolean
-  readonly #isOneHistory: () => boolean
-  readonly #accuse: Accuse
+export class Backlog extends Checker implements Observer {
   readonly #open = new Map<ServerProcess, Map<ClientId, Sitting>>()
   readonly #sittings: Sitting[] = []
   /** Visits that were told of a loss in the turn that is not over: the book-keeping of logs is brought up to date after it. */
@@ -67,18 +61,6 @@ export class Backlog implements Observer {
    * docs/reference/client-protocol.md says
    * @param isOneHistory nothing that was applied anywhere was ever cut, or lost
    */
-  constructor(
-    world: () => World,
-    shadow: LogShadow,
-    history: { readonly isFoundedApart: () => boolean; readonly isOneHistory: () => boolean },
-    accuse: Accuse,
-  ) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#isFoundedApart = history.isFoundedApart
-    this.#isOneHistory = history.isOneHistory
-    this.#accuse = accuse
-  }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const visit = server.peerOfClient(client)
@@ -113,7 +95,7 @@ export class Backlog implements Observer {
 
   /** To be called when the world is whole. */
   judge(log: ShadowLog): void {
-    const { users, plan } = this.#world()
+    const { users, plan } = this.world
     if (users.length === 0) return
     const policy = plan.limits?.offline ?? 'missed'
     const model = new PresenceModel(log, log.entries.length)
@@ -127,8 +109,9 @@ export class Backlog implements Observer {
       if (row === undefined || !user.visits.some((visit) => visit.isAlive)) continue
       // What was truncated comes again in another order: a message of before the login may then lie after it, and was
       // outside the backlog.
-      if (this.#isOneHistory()) {
-        if (policy !== 'none' && !this.#isFoundedApart()) this.#judgeBacklog(user, row, log, byText, policy)
+      if (isOneHistory(this.run)) {
+        if (policy !== 'none' && !this.run.precondition.isFoundedApart)
+          this.#judgeBacklog(user, row, log, byText, policy)
         if (policy !== 'all') this.#judgeOutsideBacklog(user, model, places, byText, policy)
         if (this.#isConnected()) this.#judgeOnce(user, model, log)
       }
@@ -138,7 +121,7 @@ export class Backlog implements Observer {
   /** What is said is heard at once, more or less: else a confirmation may come after the next login, elsewhere. */
   #isConnected(): boolean {
     const harmless = /^(crash|restart|leave|drain|clock-.*|client-crash|jump|calendar)$/
-    return this.#world().plan.faults.every(({ kind }) => harmless.test(kind))
+    return this.world.plan.faults.every(({ kind }) => harmless.test(kind))
   }
 
   #began(server: ServerProcess, client: ClientId, visit: string): void {
@@ -148,7 +131,7 @@ export class Backlog implements Observer {
       server,
       visit,
       number: numberOf(client),
-      beganAtMs: this.#world().queue.nowMs,
+      beganAtMs: this.world.queue.nowMs,
       isResumed,
       appliedUpTo: applied,
       written: [],
@@ -165,7 +148,7 @@ export class Backlog implements Observer {
     const excused = this.#excused.get(name) ?? new Set<string>()
     this.#excused.set(name, excused)
     const { first } = server.core.status().log
-    for (const { key } of this.#shadow.of(server).entries.slice(0, first - 1)) excused.add(key)
+    for (const { key } of this.run.shadow.of(server).entries.slice(0, first - 1)) excused.add(key)
   }
 
   #judgeBacklog(
@@ -200,7 +183,7 @@ export class Backlog implements Observer {
         if (log.indexByKey.get(key) !== index) continue
         this.judged++
         if (has.has(key)) continue
-        this.#accuse(
+        this.accuse(
           'who was connected gets it',
           `${name}, there from ${after} to ${upTo}, lacks ${key} at ${index}`,
         )
@@ -229,7 +212,7 @@ export class Backlog implements Observer {
         if (at.length === 0 || at.at(-1)! > cameAt || onTopics.has(said)) continue
         this.outsideBacklog++
         if (at.some((index) => counting.some(({ after, upTo }) => index > after && index <= upTo))) continue
-        this.#accuse(
+        this.accuse(
           'who was away does not get it',
           `${visit} got ${said} at ${at.join(', ')}, there ${JSON.stringify(windows)}`,
         )
@@ -281,7 +264,7 @@ export class Backlog implements Observer {
         other.written.filter((key) => had.has(key)).map((key) => `${key} to ${other.visit}`),
       )
       if (again === undefined) continue
-      this.#accuse(
+      this.accuse(
         'nothing confirmed comes again',
         `${visit.host} had confirmed ${confirmed}; came again: ${again}`,
       )
@@ -291,7 +274,7 @@ export class Backlog implements Observer {
 
   /** A client that was given one shows it at each login. */
   #hasSession(host: string): boolean {
-    const client = this.#world().clients.find((other) => other.host === host)
+    const client = this.world.clients.find((other) => other.host === host)
     return client instanceof LibraryClient && client.publisher !== undefined
   }
 

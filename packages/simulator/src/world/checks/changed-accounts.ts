@@ -7,11 +7,10 @@ import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import { accountRequest } from '../processes/member-client.js'
 import type { OperatorAnswer, ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
+import { Checker } from './checker.js'
 import { AccountModel, type ModelAccount } from './account-model.js'
-import { livesOn, type DurabilityWitnesses } from './durability-witnesses.js'
-import type { LogShadow, ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { livesOn } from './durability-witnesses.js'
+import type { ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
 
 interface Since {
@@ -39,28 +38,17 @@ interface Promised {
 
 const wrongSecret = /^wrong secret for (.*)$/
 
-export class ChangedAccounts implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #witnesses: DurabilityWitnesses
-  readonly #accuse: Accuse
+export class ChangedAccounts extends Checker implements Observer {
   readonly #known = new Map<ServerProcess, Known>()
   readonly #promised: Promised[] = []
   /** How often somebody was looked at who was in, and changes that were promised. */
   readonly judged = { sessions: 0, changes: 0 }
 
-  constructor(world: () => World, shadow: LogShadow, witnesses: DurabilityWitnesses, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#witnesses = witnesses
-    this.#accuse = accuse
-  }
-
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
-    if (this.#world().members.length === 0 || !server.isAlive) return
+    if (this.world.members.length === 0 || !server.isAlive) return
     const { model } = this.#modelOf(server)
     const { members, user } = inspection
-    for (const { username } of this.#world().members) {
+    for (const { username } of this.world.members) {
       const found = user(username)
       const is = found && {
         ...{ account: found.account, salt: found.salt, verifier: found.verifier },
@@ -73,12 +61,12 @@ export class ChangedAccounts implements Observer {
       this.judged.sessions++
       const owner = model.find(username)
       const isIn = `${username} is in at ${server.id}`
-      if (model.isDeleted(username, account)) this.#accuse('deleted users are logged out', isIn)
+      if (model.isDeleted(username, account)) this.accuse('deleted users are logged out', isIn)
       if (owner === undefined) continue
-      if (owner.account !== account) this.#accuse('a name has one owner', isIn)
-      else if (owner.isBanned) this.#accuse('banned users are logged out', isIn)
+      if (owner.account !== account) this.accuse('a name has one owner', isIn)
+      else if (owner.isBanned) this.accuse('banned users are logged out', isIn)
       else if (owner.verifier !== verifier && !this.#isAheadOfLog(server, verifier))
-        this.#accuse('an old password is rejected', isIn)
+        this.accuse('an old password is rejected', isIn)
     }
   }
 
@@ -91,16 +79,16 @@ export class ChangedAccounts implements Observer {
   serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
     if (command.command !== 'LOGIN_FAILED') return
     const username = wrongSecret.exec(command.info)?.[1]
-    const member = this.#world().members.find((each) => each.username === username)
+    const member = this.world.members.find((each) => each.username === username)
     if (member?.trying === undefined) return
     const { secret, sinceMs } = member.trying
-    const { platform } = this.#world()
-    for (const other of this.#witnesses.attached(server)) {
+    const { platform } = this.world
+    for (const other of this.run.witnesses.attached(server)) {
       const known = this.#known.get(other)
       const owner = known?.model.find(username!)
       if (owner === undefined || platform.sha256Hex(`${owner.salt} ${secret}`) !== owner.verifier) continue
       if (known!.sinceMs.get(username!)!.atMs < sinceMs)
-        this.#accuse(
+        this.accuse(
           'the right secret is let in',
           `${server.id} denies ${username}, whose secret ${other.id} knew`,
         )
@@ -112,7 +100,7 @@ export class ChangedAccounts implements Observer {
     const entry = by.core.inspect().entryAt(index)
     // What a snapshot has brought has no entry here.
     if (entry?.kind !== 'account') return
-    const [witnesses, writers] = [this.#witnesses.inSync(by), this.#witnesses.writers(by, 'logged')]
+    const [witnesses, writers] = [this.run.witnesses.inSync(by), this.run.witnesses.writers(by, 'logged')]
     const mark = [entry.publisher, entry.n] as const
     this.#promised.push({ mark, said: bodyOf(entry.body), by, witnesses, writers })
   }
@@ -141,12 +129,12 @@ export class ChangedAccounts implements Observer {
         )
       // Who was sent away by it is away; that need not be said again.
       if (!isThere && does !== 'kick')
-        this.#accuse('operator changes persist', `${does} of ${username}, by ${by.id}, is lost`)
+        this.accuse('operator changes persist', `${does} of ${username}, by ${by.id}, is lost`)
     }
   }
 
   #modelOf(server: ServerProcess): Known {
-    const { entries, applied } = this.#shadow.of(server)
+    const { entries, applied } = this.run.shadow.of(server)
     let known = this.#known.get(server)
     const isCut =
       known !== undefined && (known.upTo > applied || entries[known.upTo - 1]?.epoch !== known.epoch)
@@ -165,8 +153,8 @@ export class ChangedAccounts implements Observer {
     known.upTo = applied
     known.epoch = entries[applied - 1]?.epoch
     // By the same watch as the logins that it is compared with.
-    const atMs = this.#world().queue.nowMs
-    for (const { username } of this.#world().members) {
+    const atMs = this.world.queue.nowMs
+    for (const { username } of this.world.members) {
       const account = JSON.stringify(known.model.find(username) ?? null)
       if (known.sinceMs.get(username)?.account !== account) known.sinceMs.set(username, { account, atMs })
     }
@@ -181,7 +169,7 @@ export class ChangedAccounts implements Observer {
   ): void {
     const [told, expected] = [JSON.stringify(is), JSON.stringify(should)]
     if (told !== expected)
-      this.#accuse('accounts match the log', `${server.id}: ${username} is ${told}, not ${expected}`)
+      this.accuse('accounts match the log', `${server.id}: ${username} is ${told}, not ${expected}`)
   }
 }
 

@@ -1,17 +1,12 @@
 /** J8: the clock never grants a number twice and never goes back, whatever happens to it. */
 import type { Observer } from '../observers.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
-export class ClockHonesty implements Observer {
-  readonly #accuse: Accuse
+export class ClockHonesty extends Checker implements Observer {
   #highest = 0
 
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
-
   clockGranted(start: number, count: number): void {
-    if (start <= this.#highest) this.#accuse('clock rises', `granted ${start} after ${this.#highest}`)
+    if (start <= this.#highest) this.accuse('clock rises', `granted ${start} after ${this.#highest}`)
     this.#highest = Math.max(this.#highest, start + count - 1)
   }
 }

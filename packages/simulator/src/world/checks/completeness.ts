@@ -4,31 +4,27 @@
  */
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
-import type { World } from '../world.js'
+import { Checker, type CheckedRun } from './checker.js'
 import { entryKey } from './log-shadow.js'
 import type { Missed } from './missed.js'
-import type { Accuse } from './violation.js'
 
-export class Completeness implements Observer {
-  readonly #world: () => World
+export class Completeness extends Checker implements Observer {
   readonly #missed: Missed
-  readonly #accuse: Accuse
   readonly #publishedMs = new Map<string, number>()
   readonly #firstLoginMs = new Map<ClientProcess, number>()
 
-  constructor(world: () => World, missed: Missed, accuse: Accuse) {
-    this.#world = world
+  constructor(run: CheckedRun, missed: Missed) {
+    super(run)
     this.#missed = missed
-    this.#accuse = accuse
   }
 
   clientLoggedIn(client: ClientProcess): void {
-    if (!this.#firstLoginMs.has(client)) this.#firstLoginMs.set(client, this.#world().elapsedMs)
+    if (!this.#firstLoginMs.has(client)) this.#firstLoginMs.set(client, this.world.elapsedMs)
   }
 
   clientPublished(client: ClientProcess, n: number): void {
     if (client.publisher !== undefined)
-      this.#publishedMs.set(entryKey(client.publisher, n), this.#world().elapsedMs)
+      this.#publishedMs.set(entryKey(client.publisher, n), this.world.elapsedMs)
   }
 
   /**
@@ -37,13 +33,13 @@ export class Completeness implements Observer {
    * @param accounted and of those that it passes over, since they were dropped on the other side of a long partition
    */
   judge(finalIndex: ReadonlyMap<string, number>, accounted: ReadonlyMap<string, number>): void {
-    const { clients } = this.#world()
+    const { clients } = this.world
     for (const client of clients) {
       if (!client.isAlive || client.publisher === undefined) continue
       for (let n = 1; n <= client.published; n++) {
         const key = entryKey(client.publisher, n)
         if (!accounted.has(key))
-          this.#accuse('I5 nothing is lost', `${key} of ${client.options.name} is not in the log`)
+          this.accuse('I5 nothing is lost', `${key} of ${client.options.name} is not in the log`)
       }
     }
     for (const key of finalIndex.keys()) {
@@ -62,7 +58,7 @@ export class Completeness implements Observer {
         )
           continue
         if (client.highestSeen(publisher as never) < n && !this.#missed.has(client, key)) {
-          this.#accuse('I5 every client gets everything', `${client.options.name} has not got ${key}`)
+          this.accuse('I5 every client gets everything', `${client.options.name} has not got ${key}`)
         }
       }
     }

@@ -8,8 +8,7 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { longestTokenMs, tokenGraceMs } from '../processes/token-issuer.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
 /** The library waits at least 400 ms between renewals. */
 const shortestRenewedMs = 500
@@ -20,18 +19,11 @@ interface Grant {
   expiresMs: number
 }
 
-export class Credentials implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class Credentials extends Checker implements Observer {
   readonly #grants = new Map<ServerProcess, Map<ClientId, Grant>>()
   /** The last answer with an expiry, until the client renews or logs in again. */
   readonly #unrenewed = new Map<ClientProcess, ServerCommand>()
   readonly judged = { tickets: 0, renewals: 0, expiredTokens: 0 }
-
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
 
   clientSays(client: ClientProcess, command: ClientCommand): void {
     if (command.command === 'RENEW' || command.command === 'LOGIN') this.#unrenewed.delete(client)
@@ -39,7 +31,7 @@ export class Credentials implements Observer {
     if (command.resume === undefined || command.secret === undefined) return
     this.judged.tickets++
     if (command.ticket === undefined)
-      this.#accuse('a session resumes without a password hash', `${client.host} has no ticket`)
+      this.accuse('a session resumes without a password hash', `${client.host} has no ticket`)
   }
 
   clientHears(client: ClientProcess, command: ServerCommand): void {
@@ -47,14 +39,14 @@ export class Credentials implements Observer {
     const { expiresInMs = 0 } = command
     this.#unrenewed.set(client, command)
     if (expiresInMs < shortestRenewedMs) return
-    this.#world().queue.after(expiresInMs, () => {
+    this.world.queue.after(expiresInMs, () => {
       if (client.isLoggedIn && this.#unrenewed.get(client) === command)
-        this.#accuse('a token is renewed before it expires', `${client.host} has not tried`)
+        this.accuse('a token is renewed before it expires', `${client.host} has not tried`)
     })
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
-    if (this.#world().plan.hasTokens !== true) return
+    if (this.world.plan.hasTokens !== true) return
     const grants = this.#grants.get(server) ?? new Map<ClientId, Grant>()
     this.#grants.set(server, grants)
     const grant = grants.get(client)
@@ -67,7 +59,7 @@ export class Credentials implements Observer {
     if (command.command !== 'LOGIN_FAILED') return
     if (command.code === 'bad-token') this.judged.expiredTokens++
     if (command.code === 'login-expired' && grant !== undefined && server.nowMs < grant.expiresMs)
-      this.#accuse('a renewed login stays open', `${server.id} ends that of ${grant.username} early`)
+      this.accuse('a renewed login stays open', `${server.id} ends that of ${grant.username} early`)
   }
 
   serverTurnEnded(server: ServerProcess, { members }: Inspection): void {
@@ -78,13 +70,13 @@ export class Credentials implements Observer {
       const lasts = (grant: Grant): boolean =>
         grant.username === username && server.nowMs <= grant.expiresMs + tokenGraceMs + 1
       if (![...grants.values()].some(lasts))
-        this.#accuse('a login ends with its token', `${username} is still in at ${server.id}`)
+        this.accuse('a login ends with its token', `${username} is still in at ${server.id}`)
     }
   }
 
   #expiry(server: ServerProcess, { expiresInMs = Infinity }: { readonly expiresInMs?: number }): number {
     if (expiresInMs > longestTokenMs)
-      this.#accuse('a login ends with its token', `${server.id} grants ${expiresInMs} ms`)
+      this.accuse('a login ends with its token', `${server.id} grants ${expiresInMs} ms`)
     return server.nowMs + expiresInMs
   }
 }

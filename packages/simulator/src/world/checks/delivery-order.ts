@@ -2,12 +2,12 @@
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
+import { Checker, type CheckedRun } from './checker.js'
 import { isVisit } from './is-visit.js'
 import { entryKey } from './log-shadow.js'
 import type { Missed } from './missed.js'
-import type { Accuse } from './violation.js'
 
-export class DeliveryOrder implements Observer {
+export class DeliveryOrder extends Checker implements Observer {
   readonly #last = new Map<ClientProcess, Map<string, number>>()
   readonly #texts = new Map<string, string>()
   /** The last number of each publisher. */
@@ -15,12 +15,11 @@ export class DeliveryOrder implements Observer {
   /** Of users who come and go: what had been published when they were let in first. */
   readonly #before = new Map<ClientProcess, ReadonlyMap<string, number>>()
   readonly #missed: Missed
-  readonly #accuse: Accuse
   deliveries = 0
 
-  constructor(missed: Missed, accuse: Accuse) {
+  constructor(run: CheckedRun, missed: Missed) {
+    super(run)
     this.#missed = missed
-    this.#accuse = accuse
   }
 
   clientPublished(client: ClientProcess, n: number): void {
@@ -46,7 +45,7 @@ export class DeliveryOrder implements Observer {
         : n === (before ?? n - 1) + 1 || this.#isAllMissed(client, publisher, before!, n)
     if (before !== undefined && !isNext) {
       const how = n <= before ? 'came twice' : 'came after a gap'
-      this.#accuse(
+      this.accuse(
         'I1/I2 each message once, in order',
         `${client.options.name}: ${publisher}:${n} ${how}, last was ${before}`,
       )
@@ -56,7 +55,7 @@ export class DeliveryOrder implements Observer {
     const known = this.#texts.get(key)
     if (known === undefined) this.#texts.set(key, text)
     else if (known !== text)
-      this.#accuse('messages unchanged', `${key} is "${text}" here and "${known}" elsewhere`)
+      this.accuse('messages unchanged', `${key} is "${text}" here and "${known}" elsewhere`)
   }
 
   /**

@@ -10,11 +10,10 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import { LibraryClient } from '../processes/library-client.js'
 import { VisitClient } from '../processes/visit-client.js'
-import type { World } from '../world.js'
+import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { recipientOf } from './presence-model.js'
 import { takes } from './takes.js'
-import type { Accuse } from './violation.js'
 
 interface Place {
   readonly epoch: string | undefined
@@ -45,10 +44,7 @@ interface Device {
   missedUpTo: LogIndex
 }
 
-export class DurableDelivery implements Observer {
-  readonly #world: () => World
-  readonly #isFoundedApart: () => boolean
-  readonly #accuse: Accuse
+export class DurableDelivery extends Checker implements Observer {
   readonly #devices = new Map<string, Device>()
   /**
    * What its device had been promised when a program began to log in. Nothing for one that goes on with what it had: its
@@ -59,11 +55,6 @@ export class DurableDelivery implements Observer {
   judged = 0
 
   /** @param isFoundedApart some tree began from nothing: what only others knew may be lost */
-  constructor(world: () => World, isFoundedApart: () => boolean, accuse: Accuse) {
-    this.#world = world
-    this.#isFoundedApart = isFoundedApart
-    this.#accuse = accuse
-  }
 
   clientSays(client: ClientProcess, command: ClientCommand): void {
     const device = this.#deviceOf(client)
@@ -116,7 +107,7 @@ export class DurableDelivery implements Observer {
       const loops = [...programs].flatMap((program) => loopsOf(program) ?? [])
       const [repeated] = loops.flatMap((each) => each.repeated)
       if (isOneHistory && repeated !== undefined)
-        this.#accuse('a durable subscription gets a message once per run', `${shown} got ${repeated} twice`)
+        this.accuse('a durable subscription gets a message once per run', `${shown} got ${repeated} twice`)
       if (![...programs].some((program) => program.isAlive)) continue
       for (const { filter, told, over, isForgotten } of spans) {
         if (
@@ -134,7 +125,7 @@ export class DurableDelivery implements Observer {
           if (indexByKey.get(key) !== index) continue
           this.judged++
           if (gotByAll.has(key) || loops.some(({ handled }) => handled.has(`${filter} ${key}`))) continue
-          this.#accuse(
+          this.accuse(
             'a device gets what it has subscribed to for good',
             `${shown} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${told.index}`,
           )
@@ -147,7 +138,7 @@ export class DurableDelivery implements Observer {
   #judgeStrangers(name: string, spans: readonly Span[], got: Device['got']): void {
     for (const [key, { index, topic }] of got)
       if (!spans.some(({ filter, asked }) => index > asked.index && takes(filter, topic)))
-        this.#accuse(
+        this.accuse(
           'a device gets nothing from before it asked',
           `${name} got ${key} of ${topic} at ${index}; it has asked for ${spans.map(({ filter, asked }) => `${filter} at ${asked.index}`).join(', ')}`,
         )
@@ -159,7 +150,7 @@ export class DurableDelivery implements Observer {
       if (!isOpen(span) || durable.includes(span.filter)) continue
       if (this.#mayBeForgotten()) span.isForgotten = true
       else
-        this.#accuse(
+        this.accuse(
           'a device keeps its subscriptions',
           `${client.host} was told of ${durable.join(' ')}, not of ${span.filter}`,
         )
@@ -168,9 +159,9 @@ export class DurableDelivery implements Observer {
 
   /** Where little is kept, devices that stay away are forgotten; in another history they may never have subscribed. */
   #mayBeForgotten(): boolean {
-    const { limits, faults } = this.#world().plan
+    const { limits, faults } = this.world.plan
     return (
-      this.#isFoundedApart() ||
+      this.run.precondition.isFoundedApart ||
       (limits?.backlogMs ?? 0) < 10_000 ||
       faults.some(
         ({ kind }) => !/^(crash|restart|leave|drain|clock-.*|client-crash|jump|calendar)$/.test(kind),

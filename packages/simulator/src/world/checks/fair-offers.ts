@@ -7,16 +7,11 @@ import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { Connection } from '../network/connection.js'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
-export class FairOffers implements Observer {
-  readonly #accuse: Accuse
+export class FairOffers extends Checker implements Observer {
   /** Clients of the last asker; the answer comes over the same connection, before the next question. */
   readonly #asked = new WeakMap<Connection, number>()
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {
     const connection = server.connectionOf(link)
@@ -28,7 +23,7 @@ export class FairOffers implements Observer {
     const had = clients - count
     const theirs = this.#asked.get(connection) ?? 0
     if (2 * count > theirs - had)
-      this.#accuse(
+      this.accuse(
         'balance does no harm',
         `${server.id} with ${had} clients takes ${count} of the ${theirs} of ${server.peerOf(link)}`,
       )

@@ -8,8 +8,7 @@ import type { Fault, FaultKind } from '../faults/fault.js'
 import type { Observer } from '../observers.js'
 import type { ForeignServer } from '../processes/foreign-server.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
 /** An answer that is late or lost teaches nothing, and a watch that jumps shortens every pause. */
 const late: readonly FaultKind[] = ['partition', 'flap', 'pause', 'slow', 'stall', 'jump', 'calendar']
@@ -25,27 +24,20 @@ interface Questions {
   joins: number
 }
 
-export class ForeignVersions implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class ForeignVersions extends Checker implements Observer {
   readonly #questions = new Map<string, Questions>()
   /** Knocks that were refused, and questions that were asked of foreigners. */
   refused = 0
   asked = 0
 
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
-
   foreignAnswered(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void {
     // A server that has died, or was cut off from it, said nothing; and what has come in its place meanwhile may be
     // as foreign.
-    if (answers.length === 0 || this.#world().foreignAt(`${door.host}:${door.port}`) !== undefined) return
+    if (answers.length === 0 || this.world.foreignAt(`${door.host}:${door.port}`) !== undefined) return
     this.refused++
     const [answer] = answers
     if (answers.length === 1 && answer?.type === 'AUTHENTICATION_FAIL' && words.test(answer.info)) return
-    this.#accuse(
+    this.accuse(
       'other versions are refused in words',
       `${door.name} to ${foreign.host}: ${JSON.stringify(answers)}`,
     )
@@ -53,8 +45,8 @@ export class ForeignVersions implements Observer {
 
   foreignAsked(foreign: ForeignServer, host: string, message: ServerMessage): void {
     this.asked++
-    const nowMs = this.#world().elapsedMs
-    const asker = this.#world().server(host)
+    const nowMs = this.world.elapsedMs
+    const asker = this.world.server(host)
     const key = `${asker?.id ?? host} ${foreign.endpoint}`
     let questions = this.#questions.get(key)
     if (questions === undefined)
@@ -63,16 +55,16 @@ export class ForeignVersions implements Observer {
     // What it has answered with was never "I would take you".
     if (message.type === 'AUTHENTICATE' && !message.dry) questions.joins++
     const pauses = Math.floor(Math.log2((nowMs - questions.sinceMs) / firstPauseMs + 1))
-    if (questions.probes > 1 + pauses + underWay && !this.#world().plan.faults.some(isLate))
-      this.#accuse('retries back off', `${key}: ${questions.probes} probes`)
+    if (questions.probes > 1 + pauses + underWay && !this.world.plan.faults.some(isLate))
+      this.accuse('retries back off', `${key}: ${questions.probes} probes`)
     if (questions.joins > 1 + underWay)
-      this.#accuse('retries back off', `${key}: ${questions.joins} times asked to take it`)
+      this.accuse('retries back off', `${key}: ${questions.joins} times asked to take it`)
   }
 
   serverEnded({ id, endInfo, options: { remote } }: ServerProcess): void {
     if (!isRefusedForItsVersion(endInfo)) return
-    const foreign = remote && this.#world().foreignAt(`${remote.host}:${remote.port}`)
-    if (foreign === undefined) this.#accuse('no server gives up', `${id} ${endInfo}`)
+    const foreign = remote && this.world.foreignAt(`${remote.host}:${remote.port}`)
+    if (foreign === undefined) this.accuse('no server gives up', `${id} ${endInfo}`)
   }
 }
 

@@ -2,19 +2,11 @@
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
-export class GrowthBounds implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class GrowthBounds extends Checker implements Observer {
   /** Servers that are being started, by the server that starts them. */
   readonly #starting = new Set<ServerProcess>()
-
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
 
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     const limit = server.options.growth?.maxClients ?? Infinity
@@ -27,7 +19,7 @@ export class GrowthBounds implements Observer {
     if (event !== 'starting-server') return
     this.#starting.add(server)
     const most = server.options.growth?.maxServers ?? Infinity
-    const servers = this.#world().alive().length + this.#starting.size
+    const servers = this.world.alive().length + this.#starting.size
     if (servers > most) this.#complain(`${server.id} starts server number ${servers} of ${most}`)
   }
 
@@ -36,6 +28,6 @@ export class GrowthBounds implements Observer {
   }
 
   #complain(what: string): void {
-    this.#accuse('growth within its bounds', what)
+    this.accuse('growth within its bounds', what)
   }
 }

@@ -7,20 +7,12 @@ import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
+import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
 import { jsonOf } from './read-bytes.js'
 
-export class Holders implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class Holders extends Checker implements Observer {
   readonly #acknowledged = new Map<ClientProcess, number>()
-
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
 
   clientAcknowledged(client: ClientProcess, n: number): void {
     this.#acknowledged.set(client, Math.max(n, this.#acknowledged.get(client) ?? 0))
@@ -29,14 +21,14 @@ export class Holders implements Observer {
   /** All clients of these worlds name a holder. */
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'messages-replaced')
-      this.#accuse('no message is replaced', `${server.id} lost ${event.count}`)
+      this.accuse('no message is replaced', `${server.id} lost ${event.count}`)
   }
 
   /** To be called when the world is whole. */
   judge(log: ShadowLog): void {
     this.#judgeHolders()
     // Reading every body of every world would cost more than all else; elsewhere no two messages have one number.
-    if (!this.#world().plan.faults.some(({ kind }) => kind === 'twin')) return
+    if (!this.world.plan.faults.some(({ kind }) => kind === 'twin')) return
     const keyByText = this.#judgeTexts(log)
     for (const [client, upTo] of this.#acknowledged)
       for (let n = 1; n <= upTo; n++) this.#judgeMessage(client, n, log, keyByText)
@@ -44,11 +36,11 @@ export class Holders implements Observer {
 
   #judgeHolders(): void {
     const holders = new Map<string, string>()
-    for (const { session, isLoggedIn, isAlive, options } of this.#world().clients) {
+    for (const { session, isLoggedIn, isAlive, options } of this.world.clients) {
       if (session === undefined || !isLoggedIn || !isAlive) continue
       const other = holders.get(session)
       if (other !== undefined)
-        this.#accuse('one session, one holder', `${other} and ${options.name} both have it`)
+        this.accuse('one session, one holder', `${other} and ${options.name} both have it`)
       holders.set(session, options.name)
     }
   }
@@ -62,7 +54,7 @@ export class Holders implements Observer {
       if (text === '') continue
       const other = keyByText.get(text)
       if (other !== undefined && other !== key)
-        this.#accuse('nothing is logged twice', `"${text}" is ${other} and ${key}`)
+        this.accuse('nothing is logged twice', `"${text}" is ${other} and ${key}`)
       keyByText.set(text, key)
     }
     return keyByText
@@ -79,7 +71,7 @@ export class Holders implements Observer {
     const key = entryKey(client.publisher, n)
     const text = `${client.options.name} says ${n}`
     if (indexByKey.has(key) && keyByText.get(text) !== key)
-      this.#accuse('acknowledged messages are logged unchanged', `"${text}" is not what ${key} says`)
+      this.accuse('acknowledged messages are logged unchanged', `"${text}" is not what ${key} says`)
   }
 }
 

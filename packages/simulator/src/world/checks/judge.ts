@@ -8,6 +8,7 @@ import { Accounts } from './accounts.js'
 import { ChangedAccounts } from './changed-accounts.js'
 import { AcknowledgedSurvive } from './acknowledged.js'
 import { Backlog } from './backlog.js'
+import { isOneHistory, type CheckedRun } from './checker.js'
 import { ClockHonesty } from './clock-honesty.js'
 import { Completeness } from './completeness.js'
 import { Credentials } from './credentials.js'
@@ -110,126 +111,92 @@ export interface Verdict {
 
 export class Judge {
   readonly violations: Violation[] = []
-  readonly observers: readonly Observer[]
   #world: World | undefined
-  readonly #shadow: LogShadow
-  readonly #missed: Missed
-  readonly #totalOrder = new TotalOrder()
-  readonly #topics: TopicDelivery
-  readonly #durable: DurableDelivery
-  readonly #precondition: OrderPrecondition
-  readonly #completeness: Completeness
-  readonly #acknowledged: AcknowledgedSurvive
-  readonly #accountsSurvive: AccountsSurvive
-  readonly #changedAccounts: ChangedAccounts
-  readonly #credentials: Credentials
-  readonly #deliveryOrder: DeliveryOrder
-  readonly #settled: Settled
-  readonly #redirects: Redirects
-  readonly #quietMoves: QuietMoves
-  readonly #memory: MemoryBounds
-  readonly #presence: PresenceTables
-  readonly #backlog: Backlog
-  readonly #untakeable: Untakeable
-  readonly #foreign: ForeignVersions
-  readonly #holders: Holders
-  readonly #runCuts: RunCuts
-  readonly #readingRights: ReadingRightsChecker
-  readonly #letters: Letters
-  readonly #levels: Levels
-  readonly #refusals: Refusals
-  readonly #past: PastDelivery
-  readonly #timestamps: TimestampAges
-  readonly #toldEverywhere: ToldEverywhere
-  readonly #toldPlaces: ToldPlaces
-  readonly #traced: TracedPassages
-  readonly #accounts = new Accounts((promise, what) => this.accuse(promise, what))
-  #orderBrokenElsewhere = false
-
-  constructor() {
-    const accuse = (promise: string, what: string): void => this.accuse(promise, what)
-    const world = (): World => this.#world!
-    this.#shadow = new LogShadow(accuse)
-    this.#precondition = new OrderPrecondition(world)
-    this.#missed = new Missed(this.#shadow, accuse)
-    this.#completeness = new Completeness(world, this.#missed, accuse)
-    const witnesses = new DurabilityWitnesses(world)
-    this.#acknowledged = new AcknowledgedSurvive(world, this.#shadow, witnesses, accuse)
-    this.#accountsSurvive = new AccountsSurvive(world, this.#shadow, witnesses, accuse)
-    this.#changedAccounts = new ChangedAccounts(world, this.#shadow, witnesses, accuse)
-    this.#credentials = new Credentials(world, accuse)
-    this.#settled = new Settled(world, this.#shadow, () => this.#precondition.hasCoreDied, accuse)
-    this.#redirects = new Redirects(world, accuse)
-    this.#quietMoves = new QuietMoves(world, accuse)
-    this.#presence = new PresenceTables(world, this.#shadow, accuse)
-    const history = {
-      isFoundedApart: () => this.#precondition.isFoundedApart,
-      isOneHistory: () => this.#isOneHistory(),
-    }
-    this.#backlog = new Backlog(world, this.#shadow, history, accuse)
-    this.#holders = new Holders(world, accuse)
-    this.#runCuts = new RunCuts(this.#shadow)
-    this.#readingRights = new ReadingRightsChecker(accuse)
-    this.#letters = new Letters(accuse)
-    this.#levels = new Levels(world, accuse)
-    this.#refusals = new Refusals(accuse)
-    this.#past = new PastDelivery(() => {
-      const { retentionMs, retentionBytes } = world().plan.limits ?? {}
-      return retentionMs !== undefined || retentionBytes !== undefined
-    }, accuse)
-    this.#timestamps = new TimestampAges(world, this.#shadow, accuse)
-    this.#toldEverywhere = new ToldEverywhere(world, this.#shadow, accuse)
-    this.#toldPlaces = new ToldPlaces(accuse)
-    this.#traced = new TracedPassages(accuse)
-    this.#memory = new MemoryBounds(world, this.#shadow, accuse)
-    this.#deliveryOrder = new DeliveryOrder(this.#missed, accuse)
-    this.#untakeable = new Untakeable(this.#missed, accuse)
-    this.#foreign = new ForeignVersions(world, accuse)
-    this.#topics = new TopicDelivery(this.#shadow, accuse)
-    this.#durable = new DurableDelivery(world, () => this.#precondition.isFoundedApart, accuse)
-    this.observers = [
-      this.#topics,
-      this.#durable,
-      this.#shadow,
-      this.#missed,
-      this.#deliveryOrder,
-      this.#totalOrder,
-      this.#precondition,
-      this.#settled,
-      this.#completeness,
-      witnesses,
-      this.#acknowledged,
-      this.#accountsSurvive,
-      this.#changedAccounts,
-      this.#credentials,
-      this.#redirects,
-      this.#quietMoves,
-      this.#backlog,
-      this.#holders,
-      this.#runCuts,
-      this.#timestamps,
-      this.#toldEverywhere,
-      this.#toldPlaces,
-      this.#traced,
-      this.#memory,
-      this.#untakeable,
-      this.#foreign,
-      this.#levels,
-      new FairOffers(accuse),
-      new GrowthBounds(world, accuse),
-      new HeardPeers(world, accuse),
-      new KeptDeadlines(accuse),
-      new TreeShape(world, accuse),
-      this.#accounts,
-      new PlainDelivery(
-        () => world().plan.limits?.sessionLifetimeMs !== undefined && this.#precondition.isFoundedApart,
-        accuse,
-      ),
-      new ClockHonesty(accuse),
-      new Visits(world, accuse),
-      new NoCrash(this.#shadow, accuse),
-    ]
+  readonly #shadow = new LogShadow((promise, what) => this.accuse(promise, what))
+  readonly #precondition = new OrderPrecondition(() => this.#world!)
+  readonly #run: CheckedRun = {
+    world: () => this.#world!,
+    accuse: (promise, what) => this.accuse(promise, what),
+    shadow: this.#shadow,
+    witnesses: new DurabilityWitnesses(() => this.#world!),
+    precondition: this.#precondition,
   }
+  readonly #totalOrder = new TotalOrder()
+  readonly #accounts = new Accounts(this.#run)
+  readonly #missed = new Missed(this.#run)
+  readonly #completeness = new Completeness(this.#run, this.#missed)
+  readonly #acknowledged = new AcknowledgedSurvive(this.#run)
+  readonly #accountsSurvive = new AccountsSurvive(this.#run)
+  readonly #changedAccounts = new ChangedAccounts(this.#run)
+  readonly #credentials = new Credentials(this.#run)
+  readonly #settled = new Settled(this.#run)
+  readonly #redirects = new Redirects(this.#run)
+  readonly #quietMoves = new QuietMoves(this.#run)
+  readonly #presence = new PresenceTables(this.#run)
+  readonly #backlog = new Backlog(this.#run)
+  readonly #holders = new Holders(this.#run)
+  readonly #runCuts = new RunCuts(this.#run)
+  readonly #readingRights = new ReadingRightsChecker(this.#run)
+  readonly #letters = new Letters(this.#run)
+  readonly #levels = new Levels(this.#run)
+  readonly #refusals = new Refusals(this.#run)
+  readonly #past = new PastDelivery(() => {
+    const { retentionMs, retentionBytes } = this.#world!.plan.limits ?? {}
+    return retentionMs !== undefined || retentionBytes !== undefined
+  }, this.#run.accuse)
+  readonly #timestamps = new TimestampAges(this.#run)
+  readonly #toldEverywhere = new ToldEverywhere(this.#run)
+  readonly #toldPlaces = new ToldPlaces(this.#run)
+  readonly #traced = new TracedPassages(this.#run)
+  readonly #memory = new MemoryBounds(this.#run)
+  readonly #deliveryOrder = new DeliveryOrder(this.#run, this.#missed)
+  readonly #untakeable = new Untakeable(this.#run, this.#missed)
+  readonly #foreign = new ForeignVersions(this.#run)
+  readonly #topics = new TopicDelivery(this.#run)
+  readonly #durable = new DurableDelivery(this.#run)
+  #orderBrokenElsewhere = false
+  readonly observers: readonly Observer[] = [
+    this.#topics,
+    this.#durable,
+    this.#shadow,
+    this.#missed,
+    this.#deliveryOrder,
+    this.#totalOrder,
+    this.#precondition,
+    this.#settled,
+    this.#completeness,
+    this.#run.witnesses,
+    this.#acknowledged,
+    this.#accountsSurvive,
+    this.#changedAccounts,
+    this.#credentials,
+    this.#redirects,
+    this.#quietMoves,
+    this.#backlog,
+    this.#holders,
+    this.#runCuts,
+    this.#timestamps,
+    this.#toldEverywhere,
+    this.#toldPlaces,
+    this.#traced,
+    this.#memory,
+    this.#untakeable,
+    this.#foreign,
+    this.#levels,
+    new FairOffers(this.#run),
+    new GrowthBounds(this.#run),
+    new HeardPeers(this.#run),
+    new KeptDeadlines(this.#run),
+    new TreeShape(this.#run),
+    this.#accounts,
+    new PlainDelivery(
+      () => this.#world!.plan.limits?.sessionLifetimeMs !== undefined && this.#precondition.isFoundedApart,
+      this.#run.accuse,
+    ),
+    new ClockHonesty(this.#run),
+    new Visits(this.#run),
+    new NoCrash(this.#run),
+  ]
 
   watch(world: World): void {
     this.#world = world
@@ -264,6 +231,7 @@ export class Judge {
     }
     const root = world.alive().find((server) => server.core.inspect().role === 'root')!
     const log = this.#shadow.of(root)
+    const hasOneHistory = isOneHistory(this.#run)
     const finalIndex = log.indexByKey
     // What a partition longer than the retention has left only one side with is accounted for, and kept no more.
     const accounted = new Map(finalIndex)
@@ -273,24 +241,23 @@ export class Judge {
     this.#acknowledged.judge(accounted)
     this.#accountsSurvive.judge(log)
     this.#changedAccounts.judge(log)
-    this.#memory.judge(this.#isOneHistory())
+    this.#memory.judge(hasOneHistory)
     this.#levels.judge()
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)
-    this.#durable.judge(log, this.#isOneHistory())
+    this.#durable.judge(log, hasOneHistory)
     this.#untakeable.judge()
     this.#toldPlaces.judge(log)
     this.#traced.judge(log)
     this.#holders.judge(log)
     const rules = new RoomRules(log)
-    this.#readingRights.judge(log, world.roomClients, rules, this.#isOneHistory())
-    this.#past.judge(log, world.roomClients, rules, this.#isOneHistory())
-    if (this.#isOneHistory())
-      judgeEventStreams(log, world.eventSources, rules, (promise, what) => this.accuse(promise, what))
-    this.#letters.judge(log, world.roomClients, this.#isOneHistory())
+    this.#readingRights.judge(log, world.roomClients, rules, hasOneHistory)
+    this.#past.judge(log, world.roomClients, rules, hasOneHistory)
+    if (hasOneHistory) judgeEventStreams(log, world.eventSources, rules, this.#run.accuse)
+    this.#letters.judge(log, world.roomClients, hasOneHistory)
     this.#refusals.judge(log, world.roomClients)
-    if (this.#isOneHistory()) this.#quietMoves.judge(log)
+    if (hasOneHistory) this.#quietMoves.judge(log)
     // Trees that were founded apart have nothing in common, and the longer log wins.
     if (!this.#precondition.isFoundedApart && !cameBackApart(world.plan.faults)) this.#settled.judge(log)
     this.#accounts.judge(log.entries, (text) => world.platform.sha256Hex(text))
@@ -300,11 +267,6 @@ export class Judge {
     if (this.#precondition.promise() === 'holds')
       for (const what of disagreements) this.accuse('I3 one order', what)
     else this.#orderBrokenElsewhere = true
-  }
-
-  /** Nothing that was applied anywhere was cut, or lost with a server. */
-  #isOneHistory(): boolean {
-    return this.#shadow.cutApplied === 0 && this.#precondition.promise() === 'holds'
   }
 
   verdict(): Verdict {

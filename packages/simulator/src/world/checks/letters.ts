@@ -3,17 +3,12 @@
  * nothing that servers say.
  */
 import { isInbox, type RoomClient } from '../processes/room-client.js'
+import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
 
-export class Letters {
-  readonly #accuse: Accuse
+export class Letters extends Checker {
   /** Those that some client had to get. */
   judged = 0
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   /** @param isOneHistory nothing was cut: then who has passed a place is done with it */
   judge({ entries }: ShadowLog, readers: readonly RoomClient[], isOneHistory: boolean): void {
@@ -24,16 +19,16 @@ export class Letters {
       for (const { key } of got) {
         const owner = owners.get(key)
         if (owner === undefined) continue
-        if (owner !== session) this.#accuse('inboxes are private', `${options.name} has got ${key}`)
+        if (owner !== session) this.accuse('inboxes are private', `${options.name} has got ${key}`)
         if (had.has(key))
-          this.#accuse('inbox messages are delivered once', `${options.name} has got ${key} again`)
+          this.accuse('inbox messages are delivered once', `${options.name} has got ${key} again`)
         had.add(key)
       }
       if (!isOneHistory || hasGap || inboxSince === undefined) continue
       for (const { key } of entries.slice(inboxSince.index)) {
         if (owners.get(key) !== session) continue
         this.judged++
-        if (!had.has(key)) this.#accuse('inbox messages are delivered', `${options.name} has not got ${key}`)
+        if (!had.has(key)) this.accuse('inbox messages are delivered', `${options.name} has not got ${key}`)
       }
     }
   }

@@ -6,8 +6,7 @@ import { EntryRun, levelNeededBy, newestLevel, type ClientId, type ServerCommand
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { OperatorAnswer, ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
 interface Seen {
   readonly applied: number
@@ -19,9 +18,7 @@ interface Seen {
 /** An answer that was under way when the level rose is no longer on its way by then. */
 const underWayMs = 1_000
 
-export class Levels implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class Levels extends Checker implements Observer {
   readonly #seen = new Map<ServerProcess, Seen>()
   /** Publisher ids of servers that had an old neighbour before any account change was requested. */
   readonly #warned = new Set<string>()
@@ -30,48 +27,43 @@ export class Levels implements Observer {
   /** Old ones that were refused. */
   refused = 0
 
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
-
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     // Where all have one software from the beginning to the end there is nothing to look for.
-    if (!this.#world().plan.faults.some(({ kind }) => kind === 'install' || kind === 'raise-level')) return
+    if (!this.world.plan.faults.some(({ kind }) => kind === 'install' || kind === 'raise-level')) return
     const { applied, levels, entryAt } = inspection
     const { now } = levels()
     const before = this.#seen.get(server)
     const speaks = server.options.newestLevel ?? newestLevel
     if (now < (before?.level ?? 1))
-      this.#accuse('a level never falls', `${server.id}: ${before?.level} to ${now}`)
+      this.accuse('a level never falls', `${server.id}: ${before?.level} to ${now}`)
     for (let index = (before?.applied ?? 0) + 1; speaks < newestLevel && index <= applied; index++) {
       const entry = entryAt(index)
-      if (entry !== undefined && levelNeededBy([EntryRun.of(entry)], this.#world().platform) > speaks)
-        this.#accuse('no server gets what it cannot read', `${server.id} applied a ${entry.kind} at ${index}`)
+      if (entry !== undefined && levelNeededBy([EntryRun.of(entry)], this.world.platform) > speaks)
+        this.accuse('no server gets what it cannot read', `${server.id} applied a ${entry.kind} at ${index}`)
     }
     this.#checkRaises(before?.applied ?? 0, inspection)
-    const sinceMs = before?.level === now ? before.sinceMs : this.#world().elapsedMs
+    const sinceMs = before?.level === now ? before.sinceMs : this.world.elapsedMs
     this.#seen.set(server, { applied, level: now, sinceMs })
   }
 
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event !== 'became-child') return
-    const above = this.#world().servers.find(({ id }) => id === event.parent)
+    const above = this.world.servers.find(({ id }) => id === event.parent)
     if (above !== undefined) this.#met(server, above)
     const { level = 1, sinceMs = 0 } = (above && this.#seen.get(above)) ?? {}
-    if (level > (server.options.newestLevel ?? newestLevel) && sinceMs + underWayMs < this.#world().elapsedMs)
-      this.#accuse('outdated servers are rejected', `${above!.id} at level ${level} has taken ${server.id}`)
+    if (level > (server.options.newestLevel ?? newestLevel) && sinceMs + underWayMs < this.world.elapsedMs)
+      this.accuse('outdated servers are rejected', `${above!.id} at level ${level} has taken ${server.id}`)
   }
 
   #met(child: ServerProcess, parent: ServerProcess): void {
-    const { plan, elapsedMs } = this.#world()
+    const { plan, elapsedMs } = this.world
     if (plan.members?.changes.every(({ atMs }) => atMs > elapsedMs) !== true) return
     if ([child, parent].some(({ options }) => (options.newestLevel ?? newestLevel) < newestLevel))
       this.#warned.add(child.id).add(parent.id)
   }
 
   #checkRaises(appliedBefore: number, { applied, entryAt }: Inspection): void {
-    const { plan, elapsedMs } = this.#world()
+    const { plan, elapsedMs } = this.world
     if (this.#warned.size === 0 || (plan.limits?.level ?? 'needed') !== 'needed') return
     if (plan.faults.some(({ kind, atMs }) => kind === 'raise-level' && atMs <= elapsedMs)) return
     for (let index = appliedBefore + 1; index <= applied; index++) {
@@ -81,7 +73,7 @@ export class Levels implements Observer {
         this.#warned.has(entry.publisher) &&
         !this.#wasRaisedBelow(index, entryAt)
       )
-        this.#accuse('an upgraded cluster keeps its level', `${entry.publisher} raised it at ${index}`)
+        this.accuse('an upgraded cluster keeps its level', `${entry.publisher} raised it at ${index}`)
     }
   }
 
@@ -104,11 +96,11 @@ export class Levels implements Observer {
 
   #checkRefusal(server: ServerProcess, info: string | undefined): void {
     if (info?.includes('this needs level') !== true) return
-    const { servers, faults, limits } = this.#world().plan
+    const { servers, faults, limits } = this.world.plan
     const hasOld =
       servers.some(({ speaks }) => speaks !== undefined) || faults.some(({ kind }) => kind === 'install')
     if (!hasOld && limits?.level !== 'keep')
-      this.#accuse('a new cluster raises its level on first need', `${server.id}: ${info}`)
+      this.accuse('a new cluster raises its level on first need', `${server.id}: ${info}`)
   }
 
   serverEnded({ endInfo }: ServerProcess): void {
@@ -116,14 +108,12 @@ export class Levels implements Observer {
   }
 
   judge(): void {
-    const levels = this.#world()
-      .alive()
-      .map((server) => ({ server, ...server.core.inspect().levels() }))
+    const levels = this.world.alive().map((server) => ({ server, ...server.core.inspect().levels() }))
     const [first] = levels
     for (const { server, now, inLog } of levels) {
       if (now > 1) this.raised++
       if (now !== first?.now || inLog !== now)
-        this.#accuse(
+        this.accuse(
           'all servers agree on the level',
           `${server.id} has heard of ${now} and has ${inLog} in its log, ${first?.server.id} of ${first?.now}`,
         )

@@ -7,9 +7,7 @@ import { maxContacts, type LogIndex } from '@jwp/protocol'
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { LogShadow } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
 /** What a server takes in before it stops reading its publishers, and as much again that was under way to it. */
 const mostPending = 2 * 16_384
@@ -24,19 +22,10 @@ interface Sighting {
   readonly atMs: number
 }
 
-export class MemoryBounds implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
+export class MemoryBounds extends Checker implements Observer {
   readonly #seen = new Map<ServerProcess, Sighting[]>()
   readonly #bases = new Map<ServerProcess, LogIndex>()
   #terms = 0
-
-  constructor(world: () => World, shadow: LogShadow, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
 
   /** Of what was cut, others have the places now. */
   serverReports(server: ServerProcess, event: ServerEvent): void {
@@ -53,15 +42,15 @@ export class MemoryBounds implements Observer {
   }
 
   watch(): void {
-    this.#world().queue.after(lookEveryMs, () => {
-      for (const server of this.#world().alive()) this.#look(server)
+    this.world.queue.after(lookEveryMs, () => {
+      for (const server of this.world.alive()) this.#look(server)
       this.watch()
     })
   }
 
   /** To be called when the world has been whole for a while; where little is kept, for longer than `dropLagMs`. */
   judge(isOneHistory: boolean): void {
-    const world = this.#world()
+    const world = this.world
     const { servers, roomClients } = world
     const programs = [...world.clients, ...world.topicClients]
     const runs = world.members.reduce((sum, member) => sum + member.runs, 0)
@@ -99,13 +88,13 @@ export class MemoryBounds implements Observer {
       if (isRetentionDrawn) this.#judgeLog(server)
     }
     if (clients > living)
-      this.#accuse('memory is bounded', `servers hold ${clients} clients, ${living} are alive`)
+      this.accuse('memory is bounded', `servers hold ${clients} clients, ${living} are alive`)
   }
 
   /** Publishers that the log names and has not forgotten, and no others. Each is a server, a session or a `skip`. */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()
-    const { numbers, entries } = this.#shadow.of(server)
+    const { numbers, entries } = this.run.shadow.of(server)
     const named = [...numbers].filter(([, n]) => n > 0).map(([publisher]) => publisher)
     if (publishers !== named.length)
       this.#complain(server, `numbers ${publishers} publishers, its log names ${named.length}`)
@@ -119,21 +108,20 @@ export class MemoryBounds implements Observer {
     const { pending, contacts, children } = server.core.status()
     if (pending > mostPending) this.#complain(server, `has ${pending} entries waiting`)
     if (contacts > maxContacts) this.#complain(server, `knows ${contacts} contacts`)
-    if (children.length > this.#world().servers.length)
-      this.#complain(server, `has ${children.length} children`)
+    if (children.length > this.world.servers.length) this.#complain(server, `has ${children.length} children`)
     this.#see(server)
     this.#judgeEarly(server)
   }
 
   /** Whatever calendars show: nothing that may still be in a backlog is dropped before its time. */
   #judgeEarly(server: ServerProcess): void {
-    const { limits } = this.#world().plan
+    const { limits } = this.world.plan
     const { retentionMs } = server.options.limits
     // Where little is kept on purpose, watches that jump count for something.
     if (limits?.retentionMs !== undefined || limits?.retentionBytes !== undefined) return
     const { first } = server.core.status().log
-    if (first > 1 && this.#world().elapsedMs < retentionMs)
-      this.#accuse(
+    if (first > 1 && this.world.elapsedMs < retentionMs)
+      this.accuse(
         'nothing is dropped before its time',
         `${server.id} keeps nothing before ${first}, for ${retentionMs} ms`,
       )
@@ -141,7 +129,7 @@ export class MemoryBounds implements Observer {
 
   #see(server: ServerProcess): void {
     const seen = this.#seen.get(server) ?? []
-    seen.push({ index: server.core.inspect().lastIndex, atMs: this.#world().elapsedMs })
+    seen.push({ index: server.core.inspect().lastIndex, atMs: this.world.elapsedMs })
     this.#seen.set(server, seen)
   }
 
@@ -156,12 +144,12 @@ export class MemoryBounds implements Observer {
     const entry = entryAt(oldest)
     if (entry === undefined || entry.kind === 'marker') return
     const since = this.#seen.get(server)?.find(({ index }) => index >= oldest)
-    const ageMs = since === undefined ? 0 : this.#world().elapsedMs - since.atMs
+    const ageMs = since === undefined ? 0 : this.world.elapsedMs - since.atMs
     if (ageMs > retentionMs + dropLagMs)
       this.#complain(server, `keeps entry ${oldest}, ${Math.round(ageMs)} ms old, for ${retentionMs} ms`)
   }
 
   #complain(server: ServerProcess, what: string): void {
-    this.#accuse('memory is bounded', `${server.id} ${what}`)
+    this.accuse('memory is bounded', `${server.id} ${what}`)
   }
 }

@@ -6,8 +6,8 @@ import type { ClientId, LinePosition, LogIndex, ServerCommand } from '@jwp/proto
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import { entryKey, skippedKeys, type LogShadow } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
+import { entryKey, skippedKeys } from './log-shadow.js'
 
 interface ToldGap {
   readonly server: ServerProcess
@@ -19,9 +19,7 @@ interface ToldGap {
   keys: readonly string[]
 }
 
-export class Missed implements Observer {
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
+export class Missed extends Checker implements Observer {
   /** Told, and not heard yet. */
   #underWay: ToldGap[] = []
   /** Told in the turn that is not over: the book-keeping of logs is brought up to date after it. */
@@ -38,10 +36,6 @@ export class Missed implements Observer {
   count = 0
 
   /** To be called after the shadow in the list of observers. */
-  constructor(shadow: LogShadow, accuse: Accuse) {
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
 
   /** Whether this client knows that it will not get this one. */
   has(client: ClientProcess, key: string): boolean {
@@ -68,7 +62,7 @@ export class Missed implements Observer {
     const kept = server.core.status().log.first
     const isSkip = from === to && server.core.inspect().entryAt(to)?.kind === 'skip'
     if (from > to || (to >= kept && !isSkip))
-      this.#accuse(
+      this.accuse(
         'a gap covers only expired entries',
         `${server.id} tells of ${from} to ${to}, but keeps ${kept}`,
       )
@@ -78,14 +72,14 @@ export class Missed implements Observer {
   serverTurnEnded(server: ServerProcess): void {
     if (this.#fresh.length === 0) return
     for (const gap of this.#fresh) {
-      const log = this.#shadow.of(server)
+      const log = this.run.shadow.of(server)
       const entries = log.entries.slice(gap.from - 1, gap.to)
       const count = entries.filter((entry) => entry.isActivity).length
       // What a server passes over for others is counted by the server that dropped it. What went by while a user was
       // away is not missed.
       const isWrong = this.#mayHaveBeenAway(gap.host) ? gap.missed > count : gap.missed !== count
       if (entries.every((entry) => entry.skips.length === 0) && isWrong)
-        this.#accuse(
+        this.accuse(
           'a gap tells how much it held',
           `${server.id} tells of ${gap.missed} in ${gap.from} to ${gap.to}, there were ${count}`,
         )
@@ -101,7 +95,7 @@ export class Missed implements Observer {
       (gap) => gap.host === client.host && gap.from === from && gap.to === to,
     )
     if (at < 0) {
-      this.#accuse(
+      this.accuse(
         'a gap covers only expired entries',
         `${client.host} heard of ${from} to ${to}, which no server said`,
       )

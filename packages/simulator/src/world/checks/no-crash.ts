@@ -3,26 +3,17 @@ import { oldLevel } from '../faults/upgrade-fault.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import { Checker } from './checker.js'
 import { isRefusedForItsVersion } from './foreign-versions.js'
 import { isRefusedForItsLevel } from './levels.js'
-import type { LogShadow } from './log-shadow.js'
-import type { Accuse } from './violation.js'
 
-export class NoCrash implements Observer {
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
-
-  constructor(shadow: LogShadow, accuse: Accuse) {
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
-
+export class NoCrash extends Checker implements Observer {
   serverThrew(server: ServerProcess, error: unknown): void {
     const text =
       error instanceof Error
         ? (error.stack ?? error.message).split('\n').slice(0, 5).join(' | ')
         : String(error)
-    this.#accuse('cores never throw', `${server.id}: ${text}`)
+    this.accuse('cores never throw', `${server.id}: ${text}`)
   }
 
   serverEnded(server: ServerProcess): void {
@@ -31,16 +22,16 @@ export class NoCrash implements Observer {
       isRefusedForItsVersion(server.endInfo) ||
       (server.options.newestLevel === oldLevel && isRefusedForItsLevel(server.endInfo))
     if (server.endInfo.startsWith('stopped') && !server.endInfo.startsWith('stopped (0)') && !isOwed) {
-      this.#accuse('no server gives up', `${server.id} ${server.endInfo}`)
+      this.accuse('no server gives up', `${server.id} ${server.endInfo}`)
     }
   }
 
   clientGotAgain(client: ClientProcess, key: string): void {
-    if (!this.#shadow.loggedAgain.has(key))
+    if (!this.run.shadow.loggedAgain.has(key))
       this.clientComplains(client, `${key} twice in one connection, or out of order`)
   }
 
   clientComplains(client: ClientProcess, info: string): void {
-    this.#accuse('servers follow the client protocol', `${client.options.name}: ${info}`)
+    this.accuse('servers follow the client protocol', `${client.options.name}: ${info}`)
   }
 }

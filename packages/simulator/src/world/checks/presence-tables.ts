@@ -4,11 +4,9 @@
  */
 import type { HomeRow, PresenceTable, PublisherId } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { LogShadow } from './log-shadow.js'
+import { Checker } from './checker.js'
 import { PresenceModel, userOf } from './presence-model.js'
 import { hasUsers } from '../plan/has-users.js'
-import type { Accuse } from './violation.js'
 
 const lookEveryMs = 450
 
@@ -24,48 +22,39 @@ interface Row {
   readonly held: readonly string[]
 }
 
-export class PresenceTables {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
+export class PresenceTables extends Checker {
   /** Tables that were compared. */
   compared = 0
 
-  constructor(world: () => World, shadow: LogShadow, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
-
   watch(): void {
-    if (!hasUsers(this.#world().plan)) return
-    this.#world().queue.after(lookEveryMs, () => {
+    if (!hasUsers(this.world.plan)) return
+    this.world.queue.after(lookEveryMs, () => {
       this.judge()
       this.watch()
     })
   }
 
   judge(): void {
-    if (!hasUsers(this.#world().plan)) return
-    for (const server of this.#world().alive()) if (server.state === 'running') this.#judge(server)
+    if (!hasUsers(this.world.plan)) return
+    for (const server of this.world.alive()) if (server.state === 'running') this.#judge(server)
   }
 
   #judge(server: ServerProcess): void {
     const { applied, presence, presenceSteps, lastIndex } = server.core.inspect()
-    const log = this.#shadow.of(server)
+    const log = this.run.shadow.of(server)
     // Not in the middle of its turn: the book-keeping lags behind then.
     if (log.entries.length !== lastIndex || log.applied !== applied) return
     this.compared++
     const { first } = server.core.status().log
     if (presenceSteps > applied - first + 1)
-      this.#accuse('memory is bounded', `${server.id} keeps ${presenceSteps} steps of presence`)
+      this.accuse('memory is bounded', `${server.id} keeps ${presenceSteps} steps of presence`)
     const model = new PresenceModel(log, applied)
     const told = rowsOf(presence())
     const expected = expectedRows(model)
     for (const name of new Set([...told.keys(), ...expected.keys()])) {
       const [is, should] = [JSON.stringify(told.get(name)), JSON.stringify(expected.get(name))]
       if (is !== should)
-        this.#accuse(
+        this.accuse(
           'presence is what the log tells',
           `${server.id} at ${applied}: ${name} is ${is}, not ${should}`,
         )

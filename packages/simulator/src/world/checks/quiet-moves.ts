@@ -11,10 +11,9 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { simulatedTiming } from '../simulated-timing.js'
-import type { World } from '../world.js'
+import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import { PresenceModel, userOf } from './presence-model.js'
-import type { Accuse } from './violation.js'
 import { asciiOf } from './read-bytes.js'
 
 /** What happened to a server, or to another connection of this user, within this may still be on its way into the log. */
@@ -36,9 +35,7 @@ interface Arrival extends Move {
   readonly cameMs: number
 }
 
-export class QuietMoves implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class QuietMoves extends Checker implements Observer {
   /** By user: the hosts that are logged in under this name, and where. */
   readonly #connected = new Map<string, Map<string, ServerProcess>>()
   /** By user: when a connection ended in any other way. */
@@ -48,11 +45,6 @@ export class QuietMoves implements Observer {
   readonly #offline: { readonly username: string; readonly index: LogIndex; readonly to: string }[] = []
   /** Moves that were judged. */
   judged = 0
-
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const host = server.peerOfClient(client)
@@ -75,12 +67,12 @@ export class QuietMoves implements Observer {
 
   clientEnded({ host }: ClientProcess): void {
     for (const [username, hosts] of this.#connected)
-      if (hosts.delete(host)) this.#leftMs.set(username, this.#world().queue.nowMs)
+      if (hosts.delete(host)) this.#leftMs.set(username, this.world.queue.nowMs)
   }
 
   /** To be called when the world is whole, if nothing that was applied anywhere was ever cut, or lost. */
   judge(log: ShadowLog): void {
-    if (this.#arrivals.length === 0 || !this.#world().plan.faults.every(({ kind }) => harmless.test(kind)))
+    if (this.#arrivals.length === 0 || !this.world.plan.faults.every(({ kind }) => harmless.test(kind)))
       return
     const { logins, freed } = new PresenceModel(log, log.entries.length)
     for (const { username, from, to, sentMs, cameMs, after } of this.#arrivals) {
@@ -95,7 +87,7 @@ export class QuietMoves implements Observer {
       )
       // Deleting an account takes its user offline, also during a move.
       if (told === undefined || freed.get(told.index) === username) continue
-      this.#accuse(
+      this.accuse(
         'who moves has not gone',
         `${told.to} was told at ${told.index} that ${username} is offline, sent from ${from.id} to ${to.id} and there at ${login.index}`,
       )
@@ -106,7 +98,7 @@ export class QuietMoves implements Observer {
   #cameIn(server: ServerProcess, host: string, username: string): void {
     const hosts = this.#connected.get(username) ?? new Map<string, ServerProcess>()
     this.#connected.set(username, hosts)
-    const nowMs = this.#world().queue.nowMs
+    const nowMs = this.world.queue.nowMs
     // No server has sent it here: its last connection has broken.
     if (hosts.has(host)) this.#leftMs.set(username, nowMs)
     hosts.set(host, server)
@@ -120,7 +112,7 @@ export class QuietMoves implements Observer {
     for (const [username, hosts] of this.#connected) {
       if (hosts.get(host) !== from) continue
       hosts.delete(host)
-      const sentMs = this.#world().queue.nowMs
+      const sentMs = this.world.queue.nowMs
       const isAlone = hosts.size === 0 && sentMs - (this.#leftMs.get(username) ?? -Infinity) > settledAfterMs
       if (!isAlone || username === 'anonymous') continue
       this.#underWay.set(username, { username, from, sentMs, after: from.core.inspect().applied })
@@ -129,7 +121,7 @@ export class QuietMoves implements Observer {
 
   /** A client that leaves in order was logged out in the log before. */
   #hasAnyDied(fromMs: number, toMs: number): boolean {
-    const { servers } = this.#world()
+    const { servers } = this.world
     return servers.some(
       ({ isAskedToLeave, endedAtMs = Infinity }) =>
         !isAskedToLeave && endedAtMs >= fromMs && endedAtMs <= toMs,

@@ -3,19 +3,14 @@
  * their stream came to it.
  */
 import { isRoom, type RoomClient } from '../processes/room-client.js'
+import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
-import type { Accuse } from './violation.js'
 
-export class ReadingRightsChecker {
-  readonly #accuse: Accuse
+export class ReadingRightsChecker extends Checker {
   /** Messages that a reader had to get, and those that it must not get. */
   allowed = 0
   forbidden = 0
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   /** @param isOneHistory nothing was cut: then a message has one place, and who has passed it is done with it */
   judge(log: ShadowLog, readers: readonly RoomClient[], rules: RoomRules, isOneHistory: boolean): void {
@@ -23,10 +18,10 @@ export class ReadingRightsChecker {
     for (const reader of readers) {
       const { name } = reader.options
       for (const complaint of reader.complaints)
-        this.#accuse('subscribers get no unexpected errors', `${name}: ${complaint}`)
+        this.accuse('subscribers get no unexpected errors', `${name}: ${complaint}`)
       for (const { key, epoch, index } of reader.got)
         if (forbiddenAt.has(index) && log.entries[index - 1]!.epoch === epoch)
-          this.#accuse('ACLs are enforced on delivery', `${name} has got ${key} at ${index}`)
+          this.accuse('ACLs are enforced on delivery', `${name} has got ${key} at ${index}`)
       if (isOneHistory && !reader.hasGap) this.#judgeAllowed(log, reader, rules)
     }
   }
@@ -44,7 +39,7 @@ export class ReadingRightsChecker {
       if (expected === 0) this.forbidden++
       else this.allowed++
       if ((had.get(key) ?? 0) !== expected)
-        this.#accuse(
+        this.accuse(
           'subscribers get permitted messages once',
           `${options.name} has got ${key} of ${topic} at ${index} ${had.get(key) ?? 0} times, not ${expected}`,
         )

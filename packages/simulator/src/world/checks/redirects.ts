@@ -9,8 +9,7 @@ import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { simulatedTiming } from '../simulated-timing.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
 /** A death is noticed within this, and the answer of a server that died just then was under way. */
 const noticedWithinMs = simulatedTiming.silenceLimitMs
@@ -22,9 +21,7 @@ const mostInARow = 3
 const mostInAStorm = 5
 const rowMs = 1_000
 
-export class Redirects implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class Redirects extends Checker implements Observer {
   /** When the last server at this endpoint ended. */
   readonly #endedMs = new Map<string, number>()
   /** Since when the server at this endpoint leaves. */
@@ -35,18 +32,13 @@ export class Redirects implements Observer {
   readonly #came = new Set<string>()
   readonly #sent = new Set<string>()
 
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
-
   /** Clients are spread evenly, and nothing happens any more. */
   expectCalm(): void {
     this.#isCalm = true
   }
 
   serverEnded({ options: { address } }: ServerProcess): void {
-    this.#endedMs.set(`${address.host}:${address.port}`, this.#world().elapsedMs)
+    this.#endedMs.set(`${address.host}:${address.port}`, this.world.elapsedMs)
   }
 
   serverStarted({ options: { address } }: ServerProcess): void {
@@ -54,7 +46,7 @@ export class Redirects implements Observer {
   }
 
   serverReports({ options: { address } }: ServerProcess, { event }: ServerEvent): void {
-    if (event === 'leaving') this.#leavingMs.set(`${address.host}:${address.port}`, this.#world().elapsedMs)
+    if (event === 'leaving') this.#leavingMs.set(`${address.host}:${address.port}`, this.world.elapsedMs)
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
@@ -64,14 +56,14 @@ export class Redirects implements Observer {
     if (command.command !== 'REDIRECT') return
     if (server.isAskedToLeave) return this.#judgeLeaver(server, name, command)
     const target = `${command.hostname}:${command.port}`
-    const nowMs = this.#world().elapsedMs
+    const nowMs = this.world.elapsedMs
     if (this.#isCalm) {
       if (!this.#came.delete(name))
         this.#complain(`${server.id} sends ${name} to ${target}, though all was even`)
       this.#sent.add(name)
     }
     const deadForMs = nowMs - (this.#endedMs.get(target) ?? Infinity)
-    if (this.#world().serverAt(target) === undefined && !(deadForMs <= noticedWithinMs))
+    if (this.world.serverAt(target) === undefined && !(deadForMs <= noticedWithinMs))
       this.#complain(`${server.id} sends ${name} to ${target}, dead for ${Math.round(deadForMs)} ms`)
     if (!this.#goesOn(name)) return
     const told = [...(this.#toldMs.get(name) ?? []), nowMs].filter((ms) => nowMs - ms < rowMs)
@@ -86,9 +78,9 @@ export class Redirects implements Observer {
     { hostname, port }: Extract<ServerCommand, { command: 'REDIRECT' }>,
   ): void {
     const target = `${hostname}:${port}`
-    const { elapsedMs } = this.#world()
+    const { elapsedMs } = this.world
     const sinceMs = this.#leavingMs.get(target) ?? this.#endedMs.get(target) ?? Infinity
-    const isThere = this.#world().serverAt(target) !== undefined && !this.#leavingMs.has(target)
+    const isThere = this.world.serverAt(target) !== undefined && !this.#leavingMs.has(target)
     if (!isThere && !(elapsedMs - sinceMs <= answersWithinMs))
       this.#complain(
         `${server.id} leaves and sends ${name} to ${target}, gone or going for ${elapsedMs - sinceMs} ms`,
@@ -101,7 +93,7 @@ export class Redirects implements Observer {
    * redirect.
    */
   #goesOn(name: string): boolean {
-    const program = this.#world().plan.clients.find((client) => client.name === name)?.program
+    const program = this.world.plan.clients.find((client) => client.name === name)?.program
     return program === 'library' || program === 'independent'
   }
 
@@ -110,6 +102,6 @@ export class Redirects implements Observer {
   }
 
   #complain(what: string): void {
-    this.#accuse('balance does no harm', what)
+    this.accuse('balance does no harm', what)
   }
 }

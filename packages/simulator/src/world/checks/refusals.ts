@@ -3,18 +3,13 @@
  * the client goes on is seen by its later messages: each must end, too.
  */
 import type { RoomClient } from '../processes/room-client.js'
+import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
 import { asciiOf } from './read-bytes.js'
 
-export class Refusals {
-  readonly #accuse: Accuse
+export class Refusals extends Checker {
   /** Messages that nobody may have got. */
   judged = 0
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   judge({ entries }: ShadowLog, clients: readonly RoomClient[]): void {
     const refused = new Set(clients.flatMap((client) => [...client.refused]))
@@ -23,11 +18,11 @@ export class Refusals {
     for (const { options, heard } of clients)
       for (const text of heard)
         if (refused.has(text))
-          this.#accuse('rejected messages are not delivered', `${options.name} has heard "${text}"`)
+          this.accuse('rejected messages are not delivered', `${options.name} has heard "${text}"`)
     for (const { key, topic, body } of entries) {
       if (topic === undefined) continue
       const [, text = ''] = /"text":"([^"]*)"/.exec(asciiOf(body)) ?? []
-      if (refused.has(text)) this.#accuse('rejected messages are in no log', `${key} says "${text}"`)
+      if (refused.has(text)) this.accuse('rejected messages are in no log', `${key} says "${text}"`)
     }
   }
 }

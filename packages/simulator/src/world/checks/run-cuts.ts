@@ -3,7 +3,7 @@ import { placesContinue, type LinkId, type LogRun, type ServerMessage } from '@j
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { LogShadow } from './log-shadow.js'
+import { Checker } from './checker.js'
 
 export interface CutsInRuns {
   /** By the most that goes into one message. */
@@ -14,15 +14,11 @@ export interface CutsInRuns {
   retention: number
 }
 
-export class RunCuts implements Observer {
+export class RunCuts extends Checker implements Observer {
   readonly counts: CutsInRuns = { batches: 0, truncation: 0, retention: 0 }
-  readonly #shadow: LogShadow
   readonly #lastSent = new Map<string, LogRun>()
 
   /** @param shadow observes before this does, but for reports of a turn, which come before its end */
-  constructor(shadow: LogShadow) {
-    this.#shadow = shadow
-  }
 
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {
     if (message.type !== 'LOG') return
@@ -40,12 +36,12 @@ export class RunCuts implements Observer {
   }
 
   serverTurnEnded(server: ServerProcess): void {
-    const { dropped, hasJustDropped } = this.#shadow.of(server)
+    const { dropped, hasJustDropped } = this.run.shadow.of(server)
     if (hasJustDropped && this.#isInsideRun(server, dropped + 1)) this.counts.retention++
   }
 
   #isInsideRun(server: ServerProcess, index: number): boolean {
-    const { entries } = this.#shadow.of(server)
+    const { entries } = this.run.shadow.of(server)
     const before = entries[index - 2]
     const entry = entries[index - 1]
     return (

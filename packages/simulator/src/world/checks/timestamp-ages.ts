@@ -6,9 +6,7 @@ import type { Timestamp } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { LogShadow } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
 interface Grant {
   readonly start: Timestamp
@@ -24,10 +22,7 @@ const roundingMs = 1
 /** Older ones are too old for any entry. */
 const remembered = 16
 
-export class TimestampAges implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
+export class TimestampAges extends Checker implements Observer {
   readonly #grants = new Map<ServerProcess, Grant[]>()
   readonly #lookedUpTo = new Map<ServerProcess, number>()
   /** The place of the entry that has it. */
@@ -38,16 +33,11 @@ export class TimestampAges implements Observer {
   fromReserve = 0
 
   /** @param shadow observes before this does */
-  constructor(world: () => World, shadow: LogShadow, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
 
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void {
     const grants = this.#grants.get(server) ?? []
     this.#grants.set(server, grants)
-    grants.push({ start, end: start + count, atMs: this.#world().elapsedMs })
+    grants.push({ start, end: start + count, atMs: this.world.elapsedMs })
     if (grants.length > remembered) grants.shift()
   }
 
@@ -56,7 +46,7 @@ export class TimestampAges implements Observer {
     const from = Math.min(this.#lookedUpTo.get(server) ?? 0, lastIndex)
     this.#lookedUpTo.set(server, lastIndex)
     if (role !== 'root' || clockMode !== 'clock' || from === lastIndex) return
-    const { entries } = this.#shadow.of(server)
+    const { entries } = this.run.shadow.of(server)
     for (let index = from + 1; index <= lastIndex; index++) {
       const entry = entries[index - 1]
       // A marker only continues the log.
@@ -71,17 +61,17 @@ export class TimestampAges implements Observer {
       .get(server)
       ?.findLast(({ start, end }) => start <= timestamp && timestamp < end)
     if (grant === undefined) {
-      this.#accuse('timestamps are granted', `${server.id} gives ${timestamp} to ${place}: no grant has it`)
+      this.accuse('timestamps are granted', `${server.id} gives ${timestamp} to ${place}: no grant has it`)
       return
     }
-    const ageMs = this.#world().elapsedMs - grant.atMs
+    const ageMs = this.world.elapsedMs - grant.atMs
     if (ageMs > 0) this.fromReserve++
     if (ageMs > reserveMs + roundingMs)
-      this.#accuse('timestamps are fresh', `${server.id} got that of ${place} ${ageMs.toFixed(1)} ms before`)
+      this.accuse('timestamps are fresh', `${server.id} got that of ${place} ${ageMs.toFixed(1)} ms before`)
     const before = this.#given.get(timestamp)
     this.#given.set(timestamp, place)
     // A clock that lies may give one timestamp to two roots that do not know of each other.
-    if (before === undefined || this.#world().plan.faults.some(({ kind }) => kind === 'clock-lie')) return
-    this.#accuse('a timestamp is given once', `${timestamp} is that of ${before}, and of ${place}`)
+    if (before === undefined || this.world.plan.faults.some(({ kind }) => kind === 'clock-lie')) return
+    this.accuse('a timestamp is given once', `${timestamp} is that of ${before}, and of ${place}`)
   }
 }

@@ -7,9 +7,8 @@ import { simulatedTiming } from '../simulated-timing.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import { entryKey, type LogShadow } from './log-shadow.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
+import { entryKey } from './log-shadow.js'
 
 interface Step {
   readonly atMs: number
@@ -20,10 +19,7 @@ interface Step {
 /** What a client and its server need for the last word, and what the processes need in between. */
 const slackMs = 300
 
-export class ToldEverywhere implements Observer {
-  readonly #world: () => World
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
+export class ToldEverywhere extends Checker implements Observer {
   readonly #applied = new Map<ServerProcess, number>()
   readonly #told = new Map<ClientProcess, number>()
   /** Rising in both. */
@@ -37,15 +33,9 @@ export class ToldEverywhere implements Observer {
   /** The longest that one took, as a share of what it may. */
   most = 0
 
-  constructor(world: () => World, shadow: LogShadow, accuse: Accuse) {
-    this.#world = world
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
-
   watch(): void {
     // What lasts, such as a partition, is over when the harm is.
-    this.#mayLast = this.#world().plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)
+    this.#mayLast = this.world.plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)
   }
 
   harmIsOver(): void {
@@ -90,14 +80,14 @@ export class ToldEverywhere implements Observer {
     this.#told.set(client, Math.max(told, n))
     if (ackLevel !== 'everywhere' || n <= told || client.publisher === undefined) return
     if (this.#mayLast && !this.#isOver) return
-    const server = client.endpoint === undefined ? undefined : this.#world().serverAt(client.endpoint)
+    const server = client.endpoint === undefined ? undefined : this.world.serverAt(client.endpoint)
     if (server === undefined) return
     // Of a few that are told at once the first has waited longest.
-    const index = this.#shadow.of(server).indexByKey.get(entryKey(client.publisher, told + 1))
+    const index = this.run.shadow.of(server).indexByKey.get(entryKey(client.publisher, told + 1))
     const step = this.#steps.find((other) => index !== undefined && other.index >= index)
     if (step === undefined) return
     this.judged++
-    const { elapsedMs, queue } = this.#world()
+    const { elapsedMs, queue } = this.world
     // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
     const waitedMs = Math.min(
       elapsedMs - Math.max(step.atMs, this.#troubleMs),
@@ -106,7 +96,7 @@ export class ToldEverywhere implements Observer {
     const limitMs = this.#limitMs()
     this.most = Math.max(this.most, waitedMs / limitMs)
     if (waitedMs > limitMs)
-      this.#accuse(
+      this.accuse(
         'everywhere is acknowledged in time',
         `${client.options.name} heard of its ${told + 1} ${Math.round(waitedMs)} ms after all had applied it, not in ${Math.round(limitMs)}`,
       )
@@ -114,7 +104,7 @@ export class ToldEverywhere implements Observer {
 
   /** Only the links of the tree and the client's own connection carry what the acknowledgement waits for. */
   #slowedUntilMs(client: ClientProcess, server: ServerProcess): number {
-    const world = this.#world()
+    const world = this.world
     const ofTree = world.alive().map(({ host, core }) => {
       const { parent } = core.status()
       return parent === undefined ? 0 : world.network.slowedUntilMs(host, parent.name)
@@ -123,19 +113,19 @@ export class ToldEverywhere implements Observer {
   }
 
   #disturbed(): void {
-    this.#troubleMs = this.#world().elapsedMs
+    this.#troubleMs = this.world.elapsedMs
     this.#steps = []
     this.#step()
   }
 
   #step(): void {
     const index = Math.min(...this.#applied.values())
-    if (index > (this.#steps.at(-1)?.index ?? 0)) this.#steps.push({ atMs: this.#world().elapsedMs, index })
+    if (index > (this.#steps.at(-1)?.index ?? 0)) this.#steps.push({ atMs: this.world.elapsedMs, index })
   }
 
   #limitMs(): number {
-    const { plan } = this.#world()
-    const alive = this.#world().alive()
+    const { plan } = this.world
+    const alive = this.world.alive()
     const levels = 1 + Math.max(0, ...alive.map((server) => server.core.inspect().depth))
     const { heartbeatEveryMs, reportEveryMs } = simulatedTiming
     const frameMs = plan.network.latencyMs[1] * (1 + plan.network.jitter)

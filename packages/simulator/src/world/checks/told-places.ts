@@ -5,8 +5,8 @@
 import type { LogPlace } from '@jwp/client/core'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
+import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
 
 interface Told {
   readonly by: string
@@ -14,16 +14,11 @@ interface Told {
   readonly place: LogPlace
 }
 
-export class ToldPlaces implements Observer {
+export class ToldPlaces extends Checker implements Observer {
   readonly watchesTopics = true
-  readonly #accuse: Accuse
   readonly #told: Told[] = []
   /** Places that were in the log in the end. */
   judged = 0
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   clientAcknowledged({ publisher, options }: ClientProcess, n: number, place?: LogPlace): void {
     if (place !== undefined && publisher !== undefined)
@@ -37,7 +32,7 @@ export class ToldPlaces implements Observer {
       if (entry?.epoch !== place.epoch) continue
       this.judged++
       if (entry.key !== key || entry.timestamp !== place.timestamp)
-        this.#accuse(
+        this.accuse(
           'publishers are told where their messages are',
           `${by} was told that ${key} is at ${place.index} with ${place.timestamp}, where ${entry.key} is with ${entry.timestamp}`,
         )

@@ -8,9 +8,9 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
 import { isRoom } from '../processes/room-client.js'
-import { entryKey, type LogShadow, type ShadowLog } from './log-shadow.js'
+import { Checker } from './checker.js'
+import { entryKey, type ShadowLog } from './log-shadow.js'
 import { takes } from './takes.js'
-import type { Accuse } from './violation.js'
 
 interface Place {
   readonly epoch: string | undefined
@@ -43,18 +43,11 @@ interface Record {
   readonly missed: Set<string | undefined>
 }
 
-export class TopicDelivery implements Observer {
+export class TopicDelivery extends Checker implements Observer {
   readonly watchesTopics = true
-  readonly #shadow: LogShadow
-  readonly #accuse: Accuse
   readonly #records = new Map<ClientProcess, Record>()
   /** Messages that some client had to get, and got. */
   judged = 0
-
-  constructor(shadow: LogShadow, accuse: Accuse) {
-    this.#shadow = shadow
-    this.#accuse = accuse
-  }
 
   clientSays(client: ClientProcess, command: ClientCommand): void {
     if (client.options.topics !== undefined && command.command === 'LOGIN')
@@ -78,11 +71,11 @@ export class TopicDelivery implements Observer {
     else if (command.command === 'GAP') {
       record.missedUpTo = Math.max(record.missedUpTo, command.to)
       for (let index = command.from; command.missed > 0 && index <= command.to; index++)
-        record.missed.add(this.#shadow.keyAt(command.lineage, index))
+        record.missed.add(this.run.shadow.keyAt(command.lineage, index))
     } else if (command.command === 'ACTIVITY_BROADCAST') {
       const { topic, publisher, n } = command
       if (![...record.open.keys()].some((filter) => takes(filter, topic)))
-        this.#accuse(
+        this.accuse(
           'readers get what they asked for',
           `${client.options.name} got ${publisher}:${n} of ${topic ?? 'no topic'}, and takes ${[...record.open.keys()].join(' ')}`,
         )
@@ -94,7 +87,7 @@ export class TopicDelivery implements Observer {
     const record = this.#of(client)
     const before = record.last.get(publisher) ?? 0
     if (n <= before)
-      this.#accuse(
+      this.accuse(
         'readers of topics get each message once, in order',
         `${client.options.name} got ${publisher}:${n} after ${before}`,
       )
@@ -109,7 +102,7 @@ export class TopicDelivery implements Observer {
       if (!client.isAlive) continue
       const [wanted, held] = [[...client.chosen], [...open.keys()].filter((filter) => filter !== undefined)]
       if (wanted.sort().join(' ') !== held.sort().join(' '))
-        this.#accuse(
+        this.accuse(
           'servers know what clients choose',
           `${client.options.name} wants ${wanted.join(' ')}, and has ${held.join(' ')}`,
         )
@@ -123,7 +116,7 @@ export class TopicDelivery implements Observer {
             continue
           this.judged++
           if (!got.has(key) && !missed.has(key))
-            this.#accuse(
+            this.accuse(
               'readers of topics get everything that they chose',
               `${client.options.name} has not got ${key} of ${topic ?? 'no topic'} at ${index}; it takes ${filter ?? 'what has none'} after ${from.index}`,
             )

@@ -5,18 +5,13 @@
 import type { Passage, TraceWord } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
-import type { Accuse } from './violation.js'
 
-export class TracedPassages implements Observer {
-  readonly #accuse: Accuse
+export class TracedPassages extends Checker implements Observer {
   readonly #told: { readonly by: string; readonly passage: Passage }[] = []
   /** Passages of messages that were in the log in the end. */
   judged = 0
-
-  constructor(accuse: Accuse) {
-    this.#accuse = accuse
-  }
 
   serverTraces(server: ServerProcess, word: TraceWord): void {
     if (word.says === 'begins') return
@@ -24,10 +19,10 @@ export class TracedPassages implements Observer {
     const { arrived, loggedMs, committedMs, deliveredMs, index } = word
     const steps = [arrived?.atMs, loggedMs, committedMs, deliveredMs].filter((atMs) => atMs !== undefined)
     if (steps.some((atMs, k) => atMs < (steps[k - 1] ?? 0)))
-      this.#accuse('trace steps are reported in order', `${server.id} tells of ${index}: ${steps.join(' ')}`)
+      this.accuse('trace steps are reported in order', `${server.id} tells of ${index}: ${steps.join(' ')}`)
     const { applied } = server.core.inspect()
     if (deliveredMs !== undefined && index > applied)
-      this.#accuse('messages traced as delivered are applied', `${server.id} tells of ${index} at ${applied}`)
+      this.accuse('messages traced as delivered are applied', `${server.id} tells of ${index} at ${applied}`)
   }
 
   /** To be called when the world is whole. */
@@ -38,7 +33,7 @@ export class TracedPassages implements Observer {
       if (entry?.epoch !== epoch) continue
       this.judged++
       if (entry.key !== entryKey(publisher, n) || entry.timestamp !== timestamp)
-        this.#accuse(
+        this.accuse(
           'what is traced is in the log',
           `${by} tells of ${publisher} ${n} at ${index}: ${entry.key} is there`,
         )

@@ -2,21 +2,12 @@
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
-export class TreeShape implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
-
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
-
+export class TreeShape extends Checker implements Observer {
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event !== 'became-child') return
-    const alive = this.#world().alive()
+    const alive = this.world.alive()
     const ring = [server.host]
     let above = event.parent
     for (let steps = 0; steps < alive.length; steps++) {
@@ -24,7 +15,7 @@ export class TreeShape implements Observer {
       if (parent === undefined) return
       ring.push(parent.host)
       if (parent === server) {
-        this.#accuse('no ring', ring.join(' below '))
+        this.accuse('no ring', ring.join(' below '))
         return
       }
       const next = parent.core.inspect().parent

@@ -6,9 +6,9 @@
 import type { LinePosition, LogIndex } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
+import { Checker, type CheckedRun } from './checker.js'
 import { entryKey } from './log-shadow.js'
 import type { Missed } from './missed.js'
-import type { Accuse } from './violation.js'
 
 /** It may get the same place again after a reconnection in the middle of it, or when it had no room: now and then. */
 const oftenAtOnePosition = 5
@@ -20,16 +20,15 @@ interface Told {
   last: string
 }
 
-export class Untakeable implements Observer {
+export class Untakeable extends Checker implements Observer {
   readonly #told = new Map<ClientProcess, Told>()
   readonly #missed: Missed
-  readonly #accuse: Accuse
   /** Lines that were passed. */
   count = 0
 
-  constructor(missed: Missed, accuse: Accuse) {
+  constructor(run: CheckedRun, missed: Missed) {
+    super(run)
     this.#missed = missed
-    this.#accuse = accuse
   }
 
   clientCannotTake(client: ClientProcess, { publisher, n, epoch, index }: LinePosition): void {
@@ -41,7 +40,7 @@ export class Untakeable implements Observer {
     const times = (told.places.get(place) ?? 0) + 1
     told.places.set(place, times)
     if (times === oftenAtOnePosition + 1)
-      this.#accuse(
+      this.accuse(
         'a line that cannot be taken is passed once',
         `${client.host} came to ${place} ${times} times`,
       )
@@ -53,7 +52,7 @@ export class Untakeable implements Observer {
     const times = (told.missed.get(told.last) ?? 0) + 1
     told.missed.set(told.last, times)
     if (missed !== 1 || times > 1)
-      this.#accuse(
+      this.accuse(
         'a line that cannot be taken is passed once',
         `${client.host} missed ${missed} at ${index}, ${told.last}, for the ${times}. time`,
       )
@@ -67,7 +66,7 @@ export class Untakeable implements Observer {
     for (const [client, { missed }] of this.#told)
       for (const [key, times] of missed)
         if (client.isAlive && times === 0 && !this.#missed.wasTold(client, key))
-          this.#accuse('gaps are reported', `${client.host} was not told that it missed ${key}`)
+          this.accuse('gaps are reported', `${client.host} was not told that it missed ${key}`)
   }
 
   #of(client: ClientProcess): Told {

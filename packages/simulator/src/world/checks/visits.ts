@@ -7,21 +7,13 @@ import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Visit, VisitorClient } from '../processes/visitor-client.js'
-import type { World } from '../world.js'
-import type { Accuse } from './violation.js'
+import { Checker } from './checker.js'
 
-export class Visits implements Observer {
-  readonly #world: () => World
-  readonly #accuse: Accuse
+export class Visits extends Checker implements Observer {
   /** The root that knew this visitor when it asked below it, by visitor. */
   readonly #knewAtFirst = new Map<VisitorClient, ServerProcess>()
   /** Answers that were judged. */
   count = 0
-
-  constructor(world: () => World, accuse: Accuse) {
-    this.#world = world
-    this.#accuse = accuse
-  }
 
   visitBegins(visit: Visit): void {
     const root = this.#rootThatKnows(visit)
@@ -34,23 +26,23 @@ export class Visits implements Observer {
     const said = `${client.options.name} at ${endpoint} (${kind}): ${JSON.stringify(answer)}`
     this.count++
     if (answer.command === 'LOGIN_SUCCESS' || answer.command === 'REDIRECT') {
-      if (kind !== 'right') this.#accuse('J7 only registered users log in', said)
+      if (kind !== 'right') this.accuse('J7 only registered users log in', said)
       return
     }
-    if (answer.command !== 'LOGIN_FAILED') return this.#accuse('J7 a login is answered', said)
+    if (answer.command !== 'LOGIN_FAILED') return this.accuse('J7 a login is answered', said)
     if (isTemporary(answer.code)) return
     const root = this.#rootThatKnows(visit)
     const isKnownAbove = root !== undefined && root === this.#knewAtFirst.get(client)
     if (kind === 'right' && (isKnownAbove || answer.code === 'bad-credentials'))
-      this.#accuse('J7 registered users can log in', said)
+      this.accuse('J7 registered users can log in', said)
     if (kind === 'wrong' && isKnownAbove && answer.code !== 'bad-credentials')
-      this.#accuse('J7 a wrong secret is called wrong', said)
+      this.accuse('J7 a wrong secret is called wrong', said)
   }
 
   /** The root above the server that is visited, if all servers on the way are attached and it knows the visitor. */
   #rootThatKnows({ client, endpoint }: Visit): ServerProcess | undefined {
-    const servers = this.#world().alive()
-    let server = this.#world().serverAt(endpoint)
+    const servers = this.world.alive()
+    let server = this.world.serverAt(endpoint)
     for (let hops = 0; server !== undefined && hops <= servers.length; hops++) {
       const { id } = server
       const { role, parent } = server.core.inspect()

@@ -4,6 +4,7 @@
  */
 import type { Random } from '@jwp/protocol'
 import { clientsWithLastWords, type FaultGround, type FaultScene } from './fault-scene.js'
+import { afterLastWords } from './last-words-fault.js'
 
 export interface BlackoutFault {
   readonly kind: 'blackout'
@@ -32,29 +33,13 @@ export function drawBlackouts(random: Random, ground: FaultGround): BlackoutFaul
 }
 
 export function strikeBlackout(scene: FaultScene, fault: BlackoutFault): void {
-  const { lastWordsOf } = fault
-  if (lastWordsOf === undefined) return goDark(scene, fault)
-  let isArmed = true
-  scene.atHeal(() => {
-    isArmed = false
-  })
-  scene.observe({
-    serverTells: (server, client, command) => {
-      if (!isArmed || command.command !== 'ACTIVITY_ACK' || server.peerOfClient(client) !== lastWordsOf)
-        return
-      isArmed = false
-      // Not in the middle of the turn: its batches leave first, as far as the crash lets them.
-      scene.queue.after(0, () => {
-        scene.crashClient(lastWordsOf)
-        goDark(scene, fault)
-      })
-    },
-  })
+  if (fault.lastWordsOf === undefined) goDark(scene, fault)
+  else afterLastWords(scene, fault.lastWordsOf, () => goDark(scene, fault))
 }
 
 function goDark(scene: FaultScene, fault: BlackoutFault): void {
   const servers = [...scene.alive()].sort((a, b) => (a.host < b.host ? -1 : 1))
-  for (const server of servers) scene.crash(server)
+  for (const server of servers) server.crash()
   scene.clock.crash()
   servers.forEach(({ host }, k) => {
     let isBack = false

@@ -47,5 +47,5 @@ function rootAndAllHeirs(atMs: number): CrashFault[] {
 export function strikeCrash(scene: FaultScene, fault: CrashFault): void {
   const server = scene.find(fault.target)
   // The last one lives: when all copies are gone there is nothing left to check.
-  if (server !== undefined && isAnyLeft(scene, server)) scene.crash(server)
+  if (server !== undefined && isAnyLeft(scene, server)) server.crash()
 }

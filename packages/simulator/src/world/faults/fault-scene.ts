@@ -16,7 +16,6 @@ export interface FaultScene {
   /** Servers that are not dead (paused ones included). */
   alive(): readonly ServerProcess[]
   find(target: Target): ServerProcess | undefined
-  crash(server: ServerProcess): void
   /**
    * Starts a dead server as a new incarnation; `order` picks among the dead. `losesDisk`: whatever it had kept is gone.
    * `moves`: under another host and port.
@@ -39,7 +38,6 @@ export interface FaultScene {
   startNewcomer(remote: string, speaks?: number): ServerProcess
   /** From its next start on, the server of that name has software that speaks levels up to this one. */
   install(host: string, speaks: number): void
-  leave(server: ServerProcess): void
   /** It is drained until the returned function is called. */
   drain(server: ServerProcess): () => void
   crashClient(name: string): void

@@ -12,18 +12,14 @@ export interface FlapFault {
 }
 
 export function drawFlaps(random: Random, ground: FaultGround): FlapFault[] {
-  const flaps: FlapFault[] = []
-  for (let k = random.below(3); k > 0; k--) {
-    flaps.push({
-      kind: 'flap',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-      host: random.pick(ground.servers).name,
-      times: 1 + random.below(4),
-      downMs: random.pick([30, 200, 500]),
-      upMs: random.pick([50, 300, 1_000]),
-    })
-  }
-  return flaps
+  return Array.from({ length: random.below(3) }, () => ({
+    kind: 'flap',
+    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    host: random.pick(ground.servers).name,
+    times: 1 + random.below(4),
+    downMs: random.pick([30, 200, 500]),
+    upMs: random.pick([50, 300, 1_000]),
+  }))
 }
 
 export function strikeFlap(scene: FaultScene, fault: FlapFault): void {

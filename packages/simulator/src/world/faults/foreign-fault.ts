@@ -44,7 +44,7 @@ export function drawForeignServers(random: Random, ground: FaultGround): Foreign
 export function strikeForeign(scene: FaultScene, fault: ForeignFault): void {
   const server = scene.find(fault.target)
   if (server === undefined || !isAnyLeft(scene, server)) return
-  scene.crash(server)
+  server.crash()
   const { host } = server
   const { era, knockEveryMs, joinedAfterMs, forMs } = fault
   const end = scene.startForeign(host, { era, knockEveryMs })

@@ -12,16 +12,12 @@ export interface JumpFault {
 
 export function drawJumps(random: Random, ground: FaultGround): JumpFault[] {
   const names = ground.servers.map((server) => server.name)
-  const jumps: JumpFault[] = []
-  for (let k = random.below(4); k > 0; k--) {
-    jumps.push({
-      kind: 'jump',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-      byMs: random.pick([90, 350, 900, 3_000, 3_600_000]),
-      target: drawTarget(random, names),
-    })
-  }
-  return jumps
+  return Array.from({ length: random.below(4) }, () => ({
+    kind: 'jump',
+    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    byMs: random.pick([90, 350, 900, 3_000, 3_600_000]),
+    target: drawTarget(random, names),
+  }))
 }
 
 export function strikeJump(scene: FaultScene, fault: JumpFault): void {

@@ -3,6 +3,7 @@
  * left that could send it again: what was acknowledged must be somewhere else already.
  */
 import type { Random } from '@jwp/protocol'
+import type { ServerProcess } from '../processes/server-process.js'
 import { clientsWithLastWords, type FaultGround, type FaultScene } from './fault-scene.js'
 
 export interface LastWordsFault {
@@ -21,19 +22,25 @@ export function drawLastWords(random: Random, ground: FaultGround): LastWordsFau
 }
 
 export function strikeLastWords(scene: FaultScene, fault: LastWordsFault): void {
+  afterLastWords(scene, fault.client, (server) => {
+    if (scene.alive().length > 1) server.crash()
+  })
+}
+
+/** Kills the client right after its next acknowledgement, and calls `then` with the server that sent it. */
+export function afterLastWords(scene: FaultScene, name: string, then: (server: ServerProcess) => void): void {
   let isArmed = true
   scene.atHeal(() => {
     isArmed = false
   })
   scene.observe({
     serverTells: (server, client, command) => {
-      if (!isArmed || command.command !== 'ACTIVITY_ACK' || server.peerOfClient(client) !== fault.client)
-        return
+      if (!isArmed || command.command !== 'ACTIVITY_ACK' || server.peerOfClient(client) !== name) return
       isArmed = false
       // Not in the middle of the turn: its batches leave first, as far as the crash lets them.
       scene.queue.after(0, () => {
-        scene.crashClient(fault.client)
-        if (scene.alive().length > 1) scene.crash(server)
+        scene.crashClient(name)
+        then(server)
       })
     },
   })

@@ -23,5 +23,5 @@ export function drawLeaves(random: Random, ground: FaultGround): LeaveFault[] {
 export function strikeLeave(scene: FaultScene, fault: LeaveFault): void {
   const server = scene.find(fault.target)
   // The last one lives: when all copies are gone there is nothing left to check.
-  if (server !== undefined && isAnyLeft(scene, server)) scene.leave(server)
+  if (server !== undefined && isAnyLeft(scene, server)) server.askToLeave()
 }

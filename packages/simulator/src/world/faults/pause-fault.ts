@@ -19,16 +19,12 @@ const durationsMs = {
 export function drawPauses(random: Random, ground: FaultGround): PauseFault[] {
   const names = ground.servers.map((server) => server.name)
   if (random.chance(0.25)) return drawRollingPauses(random, ground, names)
-  const pauses: PauseFault[] = []
-  for (let k = random.below(4); k > 0; k--) {
-    pauses.push({
-      kind: 'pause',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-      forMs: random.pick(durationsMs[ground.partitions]),
-      target: drawTarget(random, names),
-    })
-  }
-  return pauses
+  return Array.from({ length: random.below(4) }, () => ({
+    kind: 'pause',
+    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    forMs: random.pick(durationsMs[ground.partitions]),
+    target: drawTarget(random, names),
+  }))
 }
 
 /** One server after the other, as when each machine of a cluster is updated in its turn. */

@@ -14,17 +14,13 @@ export interface RestartFault {
 }
 
 export function drawRestarts(random: Random, ground: FaultGround): RestartFault[] {
-  const restarts: RestartFault[] = []
-  for (let k = random.below(4); k > 0; k--) {
-    restarts.push({
-      kind: 'restart',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-      order: random.below(16),
-      losesDisk: random.chance(0.15),
-      moves: random.chance(0.15),
-    })
-  }
-  return restarts
+  return Array.from({ length: random.below(4) }, () => ({
+    kind: 'restart',
+    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    order: random.below(16),
+    losesDisk: random.chance(0.15),
+    moves: random.chance(0.15),
+  }))
 }
 
 export function strikeRestart(scene: FaultScene, fault: RestartFault): void {

@@ -11,17 +11,13 @@ export interface SlowFault {
 }
 
 export function drawSlowLinks(random: Random, ground: FaultGround): SlowFault[] {
-  const slow: SlowFault[] = []
-  for (let k = random.below(3); k > 0; k--) {
-    slow.push({
-      kind: 'slow',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-      forMs: random.pick([200, 1_000, 4_000]),
-      host: random.pick(ground.servers).name,
-      factor: random.pick([3, 8, 20]),
-    })
-  }
-  return slow
+  return Array.from({ length: random.below(3) }, () => ({
+    kind: 'slow',
+    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    forMs: random.pick([200, 1_000, 4_000]),
+    host: random.pick(ground.servers).name,
+    factor: random.pick([3, 8, 20]),
+  }))
 }
 
 export function strikeSlow(scene: FaultScene, fault: SlowFault): void {

@@ -6,7 +6,7 @@ import { describeClockFault, strikeClockFault } from './clock-fault.js'
 import { strikeCrash } from './crash-fault.js'
 import { strikeDiskFull } from './disk-full-fault.js'
 import { describeDrain, strikeDrain } from './drain-fault.js'
-import type { Fault } from './fault.js'
+import type { Fault, FaultKind } from './fault.js'
 import type { FaultScene } from './fault-scene.js'
 import { strikeFlap } from './flap-fault.js'
 import { describeForeign, strikeForeign } from './foreign-fault.js'
@@ -26,120 +26,62 @@ import { wordsOf } from './target.js'
 import { strikeTwin } from './twin-fault.js'
 import { describeUpgrade, strikeUpgrade } from './upgrade-fault.js'
 
+type Handlers<F> = readonly [strike: (scene: FaultScene, fault: F) => void, describe: (fault: F) => string]
+
+const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: Kind }> } = {
+  crash: [strikeCrash, (f) => `${f.kind} ${wordsOf(f.target)}`],
+  restart: [
+    strikeRestart,
+    (f) =>
+      `restart dead server ${f.order}${f.losesDisk ? ' without its disk' : ''}${f.moves ? ' elsewhere' : ''}`,
+  ],
+  leave: [strikeLeave, (f) => `${f.kind} ${wordsOf(f.target)}`],
+  drain: [strikeDrain, describeDrain],
+  'clock-crash': [strikeClockFault, describeClockFault],
+  'clock-start': [strikeClockFault, describeClockFault],
+  'clock-pause': [strikeClockFault, describeClockFault],
+  'clock-lie': [strikeClockFault, describeClockFault],
+  'clock-hang': [strikeClockFault, describeClockFault],
+  'client-crash': [strikeClientCrash, (f) => `crash client ${f.client}`],
+  partition: [
+    strikePartition,
+    (f) =>
+      `partition ${f.side.join(' ')}${f.against === undefined ? '' : ` from ${f.against.join(' ')}`} ` +
+      `(${f.direction}) for ${f.forMs}ms`,
+  ],
+  flap: [strikeFlap, (f) => `flap ${f.host} ${f.times} times, ${f.downMs}ms down, ${f.upMs}ms up`],
+  pause: [strikePause, (f) => `pause ${wordsOf(f.target)} for ${f.forMs}ms`],
+  slow: [strikeSlow, (f) => `slow ${f.host} times ${f.factor} for ${f.forMs}ms`],
+  thin: [strikeThin, (f) => `${f.host} has a line of ${f.bytesPerMs} bytes/ms for ${f.forMs}ms`],
+  stall: [strikeStall, (f) => `${f.host} does not read for ${f.forMs}ms`],
+  jump: [strikeJump, describeJump],
+  calendar: [strikeCalendar, describeCalendar],
+  'disk-full': [strikeDiskFull, (f) => `the disk of ${wordsOf(f.target)} is full`],
+  blackout: [
+    strikeBlackout,
+    (f) => `all servers and the clock crash, and come back within ${Math.max(...f.backAfterMs)}ms`,
+  ],
+  'last-words': [strikeLastWords, (f) => `${f.client} and its server crash after the next acknowledgement`],
+  foreign: [strikeForeign, describeForeign],
+  'long-line': [strikeLongLine, (f) => `${f.client} publishes a line of ${f.bytes} bytes and more`],
+  twin: [strikeTwin, (f) => `another program shows the session of ${f.client} at ${f.servers[0]}`],
+  rush: [strikeRush, describeRush],
+  'link-reset': [strikeLinkReset, (f) => `the link from ${wordsOf(f.target)} to its parent breaks`],
+  install: [strikeUpgrade, describeUpgrade],
+  'raise-level': [strikeUpgrade, describeUpgrade],
+  'old-newcomer': [strikeUpgrade, describeUpgrade],
+}
+
+const handlersOf = (fault: Fault): Handlers<Fault> => kinds[fault.kind] as Handlers<Fault>
+
 export function strikeFault(scene: FaultScene, fault: Fault): void {
-  scene.say(describeFault(fault))
-  switch (fault.kind) {
-    case 'crash':
-      return strikeCrash(scene, fault)
-    case 'restart':
-      return strikeRestart(scene, fault)
-    case 'leave':
-      return strikeLeave(scene, fault)
-    case 'drain':
-      return strikeDrain(scene, fault)
-    case 'clock-crash':
-    case 'clock-start':
-    case 'clock-pause':
-    case 'clock-lie':
-    case 'clock-hang':
-      return strikeClockFault(scene, fault)
-    case 'client-crash':
-      return strikeClientCrash(scene, fault)
-    case 'partition':
-      return strikePartition(scene, fault)
-    case 'flap':
-      return strikeFlap(scene, fault)
-    case 'pause':
-      return strikePause(scene, fault)
-    case 'slow':
-      return strikeSlow(scene, fault)
-    case 'thin':
-      return strikeThin(scene, fault)
-    case 'stall':
-      return strikeStall(scene, fault)
-    case 'jump':
-      return strikeJump(scene, fault)
-    case 'calendar':
-      return strikeCalendar(scene, fault)
-    case 'disk-full':
-      return strikeDiskFull(scene, fault)
-    case 'blackout':
-      return strikeBlackout(scene, fault)
-    case 'last-words':
-      return strikeLastWords(scene, fault)
-    case 'foreign':
-      return strikeForeign(scene, fault)
-    case 'long-line':
-      return strikeLongLine(scene, fault)
-    case 'twin':
-      return strikeTwin(scene, fault)
-    case 'rush':
-      return strikeRush(scene, fault)
-    case 'link-reset':
-      return strikeLinkReset(scene, fault)
-    case 'install':
-    case 'raise-level':
-    case 'old-newcomer':
-      return strikeUpgrade(scene, fault)
-  }
+  const [strike, describe] = handlersOf(fault)
+  scene.say(describe(fault))
+  strike(scene, fault)
 }
 
 /** One fault in words, for transcripts and for the schedule of a failing seed. */
 export function describeFault(fault: Fault): string {
-  switch (fault.kind) {
-    case 'crash':
-    case 'leave':
-      return `${fault.kind} ${wordsOf(fault.target)}`
-    case 'drain':
-      return describeDrain(fault)
-    case 'restart':
-      return `restart dead server ${fault.order}${fault.losesDisk ? ' without its disk' : ''}${fault.moves ? ' elsewhere' : ''}`
-    case 'clock-crash':
-    case 'clock-start':
-    case 'clock-pause':
-    case 'clock-lie':
-    case 'clock-hang':
-      return describeClockFault(fault)
-    case 'client-crash':
-      return `crash client ${fault.client}`
-    case 'partition':
-      return (
-        `partition ${fault.side.join(' ')}${fault.against === undefined ? '' : ` from ${fault.against.join(' ')}`} ` +
-        `(${fault.direction}) for ${fault.forMs}ms`
-      )
-    case 'flap':
-      return `flap ${fault.host} ${fault.times} times, ${fault.downMs}ms down, ${fault.upMs}ms up`
-    case 'pause':
-      return `pause ${wordsOf(fault.target)} for ${fault.forMs}ms`
-    case 'slow':
-      return `slow ${fault.host} times ${fault.factor} for ${fault.forMs}ms`
-    case 'thin':
-      return `${fault.host} has a line of ${fault.bytesPerMs} bytes/ms for ${fault.forMs}ms`
-    case 'stall':
-      return `${fault.host} does not read for ${fault.forMs}ms`
-    case 'jump':
-      return describeJump(fault)
-    case 'calendar':
-      return describeCalendar(fault)
-    case 'disk-full':
-      return `the disk of ${wordsOf(fault.target)} is full`
-    case 'blackout':
-      return `all servers and the clock crash, and come back within ${Math.max(...fault.backAfterMs)}ms`
-    case 'last-words':
-      return `${fault.client} and its server crash after the next acknowledgement`
-    case 'foreign':
-      return describeForeign(fault)
-    case 'long-line':
-      return `${fault.client} publishes a line of ${fault.bytes} bytes and more`
-    case 'twin':
-      return `another program shows the session of ${fault.client} at ${fault.servers[0]}`
-    case 'rush':
-      return describeRush(fault)
-    case 'link-reset':
-      return `the link from ${wordsOf(fault.target)} to its parent breaks`
-    case 'install':
-    case 'raise-level':
-    case 'old-newcomer':
-      return describeUpgrade(fault)
-  }
+  const [, describe] = handlersOf(fault)
+  return describe(fault)
 }

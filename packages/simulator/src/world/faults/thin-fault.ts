@@ -11,17 +11,13 @@ export interface ThinFault {
 }
 
 export function drawThinLines(random: Random, ground: FaultGround): ThinFault[] {
-  const thin: ThinFault[] = []
-  for (let k = random.below(3); k > 0; k--) {
-    thin.push({
-      kind: 'thin',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-      forMs: random.pick([500, 2_000, 5_000]),
-      host: random.pick(ground.servers).name,
-      bytesPerMs: random.pick([5, 20, 100]),
-    })
-  }
-  return thin
+  return Array.from({ length: random.below(3) }, () => ({
+    kind: 'thin',
+    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    forMs: random.pick([500, 2_000, 5_000]),
+    host: random.pick(ground.servers).name,
+    bytesPerMs: random.pick([5, 20, 100]),
+  }))
 }
 
 export function strikeThin(scene: FaultScene, fault: ThinFault): void {

@@ -55,7 +55,7 @@ export function strikeUpgrade(scene: FaultScene, fault: UpgradeFault): void {
   else if (alive.every(({ core }) => core.inspect().levels().now > oldLevel)) {
     const newcomer = scene.startNewcomer(server.host, oldLevel)
     // Where it finds nobody at all, it founds a network of its own, which nobody knows.
-    scene.atHeal(() => scene.crash(newcomer))
+    scene.atHeal(() => newcomer.crash())
   }
 }
 
@@ -74,7 +74,7 @@ function restart(scene: FaultScene, running: ServerProcess): void {
       if (ended === running) scene.queue.after(installMs, () => scene.startAgain(running.host))
     },
   })
-  scene.leave(running)
+  running.askToLeave()
 }
 
 export function describeUpgrade(fault: UpgradeFault): string {

@@ -53,6 +53,7 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
   endpoint: string | undefined
   /** The last index of the log that it has been told of. */
   position: LogIndex = 0
+  endedAtMs: number | undefined
   /** Messages are numbered 1, 2, 3… in the order in which they were published. */
   published = 0
   readonly #seen = new Map<PublisherId, number>()
@@ -74,7 +75,9 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
     return this.endpoint !== undefined
   }
 
-  abstract get unacknowledged(): number
+  get unacknowledged(): number {
+    return 0
+  }
 
   /** Not logged in for the first time yet: a message would have no session to belong to. */
   protected get mayPublish(): boolean {
@@ -112,6 +115,7 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
   }
 
   crash(): void {
+    this.endedAtMs ??= this.parts.queue.nowMs
     if (!this.isAlive) return
     this.isAlive = false
     this.end()

@@ -14,19 +14,17 @@ import {
   type SessionToken,
 } from '@jwp/protocol'
 import { cutLineage, extendLineage, type Lineage } from '@jwp/protocol'
-import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
 import type { WorldParts } from '../world-parts.js'
 import type { ClientProcess, ClientProcessOptions } from './client-process.js'
 import { DiallingClient } from './dialling-client.js'
-import { LineSocket } from './line-socket.js'
+import type { LineSocket } from './line-socket.js'
 
 /** Own messages that stay at hand after they were acknowledged: a server may have lost the last of them. */
 const keptAfterAck = 1_000
 const ackWaitMs = 5_000
 const pingEveryMs = 1_000
 const silenceLimitMs = 2_500
-const retryMs = 150
 
 interface Session {
   readonly token: SessionToken
@@ -40,11 +38,7 @@ export class IndependentClient extends DiallingClient<Observers> {
   #acknowledged = 0
   #session: Session | undefined
   #lineage: Lineage = []
-  #heardMs = 0
   #known: readonly string[] = []
-  #attempt = 0
-  /** Rises with every connection, so that late timers of an old one do nothing. */
-  #life = 0
 
   /** @param copied the session of another client, which it shows as its own */
   constructor(parts: WorldParts, options: ClientProcessOptions, copied?: ClientProcess) {
@@ -74,38 +68,13 @@ export class IndependentClient extends DiallingClient<Observers> {
     this.socket?.flush()
   }
 
-  protected override connect(): void {
-    const endpoint = this.#nextEndpoint()
-    const life = ++this.#life
-    this.cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
-      opened: (connection) => this.#opened(connection, endpoint, life),
-      failed: () => this.#connectLater(life),
-    })
-  }
-
   /** The nearest known server first, then all others in turn. */
-  #nextEndpoint(): string {
+  protected override nextEndpoint(): string {
     const all = [...new Set([...this.#known, ...this.options.servers])]
-    return all[this.#attempt++ % all.length]!
+    return all[this.attempt++ % all.length]!
   }
 
-  #connectLater(life: number): void {
-    if (life !== this.#life) return
-    this.#life++
-    this.reconnectAfter(retryMs)
-  }
-
-  #opened(connection: Connection, endpoint: string, life: number): ConnectionEnd {
-    const socket = new LineSocket(connection, 'dialler', this.parts.platform, {
-      line: (text) => {
-        if (life === this.#life) this.#heard(JSON.parse(text) as ServerCommand, endpoint)
-      },
-      closed: () => {
-        if (life === this.#life) this.#lost()
-      },
-    })
-    this.socket = socket
-    this.#heardMs = this.parts.queue.nowMs
+  protected override opened(socket: LineSocket): void {
     const resume = this.#session && {
       session: this.#session.token,
       publisher: this.#session.publisher,
@@ -127,39 +96,34 @@ export class IndependentClient extends DiallingClient<Observers> {
       holder: this.options.name,
       ...(resume === undefined ? {} : { resume }),
     })
-    this.socket.flush()
-    this.#watch(life)
-    return socket
+    socket.flush()
+    this.#watch(socket)
   }
 
   /** Leaves a server that is silent or does not get the messages of this client into the log. */
-  #watch(life: number): void {
+  #watch(socket: LineSocket): void {
     this.parts.queue.after(pingEveryMs, () => {
-      if (life !== this.#life || !this.isAlive) return
+      if (this.socket !== socket) return
       const { nowMs } = this.parts.queue
       let oldest = nowMs
       for (const sinceMs of this.#unacknowledgedSinceMs.values()) oldest = Math.min(oldest, sinceMs)
-      if (nowMs - this.#heardMs > silenceLimitMs || (this.isLoggedIn && nowMs - oldest > ackWaitMs)) {
-        this.socket?.close()
-        this.#lost()
-        return
+      if (nowMs - this.heardMs > silenceLimitMs || (this.isLoggedIn && nowMs - oldest > ackWaitMs)) {
+        this.dialler.close()
+        return this.closed()
       }
       if (this.isLoggedIn) this.#say({ command: 'PING' })
       this.socket?.flush()
-      this.#watch(life)
+      this.#watch(socket)
     })
   }
 
-  #lost(): void {
-    this.socket = undefined
-    this.endpoint = undefined
+  protected override closed(): void {
     for (const n of this.#unacknowledgedSinceMs.keys())
       this.#unacknowledgedSinceMs.set(n, this.parts.queue.nowMs)
-    this.#connectLater(this.#life)
+    this.reconnect()
   }
 
-  #heard(message: ServerCommand, endpoint: string): void {
-    this.#heardMs = this.parts.queue.nowMs
+  protected override heard(message: ServerCommand, endpoint: string): void {
     this.parts.observers.clientHears(this, message)
     switch (message.command) {
       case 'PING':
@@ -186,7 +150,7 @@ export class IndependentClient extends DiallingClient<Observers> {
         return
       case 'REDIRECT':
         this.#known = [`${message.hostname}:${message.port}`, ...this.#known]
-        this.#attempt = 0
+        this.attempt = 0
         return
       case 'PONG':
       case 'REPLAYED':
@@ -225,11 +189,7 @@ export class IndependentClient extends DiallingClient<Observers> {
       at === undefined ||
       lineage === undefined
     ) {
-      this.parts.observers.clientComplains(
-        this,
-        `LOGIN_SUCCESS lacks what was asked for: ${JSON.stringify(message)}`,
-      )
-      return
+      return this.complain(`LOGIN_SUCCESS lacks what was asked for: ${JSON.stringify(message)}`)
     }
     if (this.publisher !== undefined && this.publisher !== publisher)
       this.complain('the session was not resumed')
@@ -239,7 +199,7 @@ export class IndependentClient extends DiallingClient<Observers> {
     this.#lineage = lineage
     this.position = at
     this.endpoint = endpoint
-    this.#attempt = 0
+    this.attempt = 0
     if (servers !== undefined) this.#known = servers.map(({ hostname, port }) => `${hostname}:${port}`)
     this.#acknowledge(expect - 1)
     this.parts.observers.clientLoggedIn(this)

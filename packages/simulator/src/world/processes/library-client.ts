@@ -40,7 +40,6 @@ export class LibraryClient extends ClientProcess<Observers> {
   readonly had: { readonly key: string; readonly index: LogIndex }[] = []
   /** What it has confirmed, and when, over all its connections. */
   readonly confirmed: Confirmation[] = []
-  endedAtMs: number | undefined
   /** When it was last without a server that had let it in. */
   lostAtMs: number | undefined
   /** Undefined: it takes all durable filters at once, with one cursor. */
@@ -114,11 +113,6 @@ export class LibraryClient extends ClientProcess<Observers> {
   override stopPublishing(): void {
     super.stopPublishing()
     this.#issuer?.heal()
-  }
-
-  override crash(): void {
-    this.endedAtMs ??= this.parts.queue.nowMs
-    super.crash()
   }
 
   protected override begin(): void {

@@ -7,9 +7,9 @@ import {
   type ClientOptions,
 } from '@jwp/client/core'
 import { MachineDriver, type ClientCommand, type Endpoint } from '@jwp/protocol'
-import type { ConnectionEnd } from '../network/connection.js'
 import type { Surroundings } from '../surroundings.js'
-import { LineSocket } from './line-socket.js'
+import { Dialler } from './dialler.js'
+import type { LineSocket } from './line-socket.js'
 
 /** The program that uses the library. */
 export interface LibraryProgram {
@@ -25,19 +25,21 @@ export interface LibraryProgram {
 
 export class LibraryShell {
   core: ClientCore | undefined
-  socket: LineSocket | undefined
   /** `host:port` of the last connection attempt. */
   dialled = ''
   readonly #parts: Surroundings
-  readonly #host: string
+  readonly #dialler: Dialler
   readonly #program: LibraryProgram
   #driver: MachineDriver<ClientInput, ClientEffect> | undefined
-  #cancelDialling: (() => void) | undefined
 
   constructor(parts: Surroundings, host: string, program: LibraryProgram) {
     this.#parts = parts
-    this.#host = host
+    this.#dialler = new Dialler(parts, host)
     this.#program = program
+  }
+
+  get socket(): LineSocket | undefined {
+    return this.#dialler.socket
   }
 
   /** Creates a core, which waits for the input `start`. */
@@ -74,9 +76,7 @@ export class LibraryShell {
 
   crash(): void {
     this.stop()
-    this.#cancelDialling?.()
-    this.socket?.connection.crashFrom('dialler')
-    this.socket = undefined
+    this.#dialler.crash()
   }
 
   #execute(effect: ClientEffect): void {
@@ -86,38 +86,25 @@ export class LibraryShell {
     else if (effect.type === 'pause') this.socket?.pause()
     else if (effect.type === 'resume') this.socket?.resume()
     else if (effect.type === 'disconnect') {
-      this.#cancelDialling?.()
-      this.socket?.close()
-      this.#lose()
+      this.#dialler.close()
+      this.#program.disconnected?.()
     }
     this.#program.execute(effect)
   }
 
-  #lose(): void {
-    this.socket = undefined
-    this.#program.disconnected?.()
-  }
-
   #dial(endpoint: string): void {
     this.dialled = endpoint
-    this.#cancelDialling = this.#parts.network.dial(this.#host, endpoint, 'client', {
-      opened: (connection): ConnectionEnd => {
-        const socket: LineSocket = new LineSocket(connection, 'dialler', this.#parts.platform, {
-          line: (text) => {
-            if (this.socket === socket) this.#program.read(text, endpoint)
-          },
-          closed: () => {
-            if (this.socket !== socket) return
-            this.#lose()
-            this.handle({ type: 'disconnected' })
-          },
-        })
-        this.socket = socket
+    this.#dialler.dial(endpoint, {
+      opened: () => {
         this.#program.connected?.()
         this.handle({ type: 'connected' })
-        return socket
       },
-      failed: (_why, info) => this.handle({ type: 'connect-failed', info }),
+      line: (text) => this.#program.read(text, endpoint),
+      closed: () => {
+        this.#program.disconnected?.()
+        this.handle({ type: 'disconnected' })
+      },
+      failed: (info) => this.handle({ type: 'connect-failed', info }),
     })
   }
 }

@@ -3,13 +3,9 @@
  * of its own; several may try the same one.
  */
 import { isTemporary, type ServerCommand } from '@jwp/protocol'
-import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { AccountHolder } from './account-holder.js'
 import type { ClientProcess, ClientWatch } from './client-process.js'
 import { DiallingClient } from './dialling-client.js'
-import { LineSocket } from './line-socket.js'
-
-const retryMs = 200
 
 /** What can be seen of a plain client besides. */
 export interface PlainClientWatch extends ClientWatch {
@@ -23,14 +19,9 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
   /** Counts its connections: what a plain client is promised holds within one. */
   life = 0
   account: 'none' | 'wanted' | 'assumed' | 'owned' | 'lost' = 'none'
-  #attempt = 0
+  protected override readonly retryMs = 200
   /** A connection ended before REGISTER was answered. */
   #triedToRegister = false
-  #redirect: string | undefined
-
-  override get unacknowledged(): number {
-    return 0
-  }
 
   override whyWaiting(): string | undefined {
     return this.isLoggedIn || this.account === 'lost' ? undefined : 'is not logged in'
@@ -51,62 +42,39 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
 
   protected override begin(): void {
     if (this.options.username !== undefined) this.account = 'wanted'
-    this.connect()
+    super.begin()
   }
 
   protected override say(n: number): void {
-    this.#say({ command: 'ACTIVITY_MESSAGE', activity: { text: `${this.voice} says ${n}` } })
+    this.dialler.send({ command: 'ACTIVITY_MESSAGE', activity: { text: `${this.voice} says ${n}` } })
   }
 
-  protected override connect(): void {
-    const { servers } = this.options
-    const endpoint = this.#redirect ?? servers[this.#attempt++ % servers.length]!
-    this.#redirect = undefined
-    this.cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
-      opened: (connection) => this.#opened(connection, endpoint),
-      failed: () => this.#connectLater(),
-    })
-  }
-
-  #connectLater(): void {
-    this.socket = undefined
+  protected override reconnect(): void {
     this.endpoint = undefined
-    if (this.account === 'lost') return
-    this.reconnectAfter(retryMs)
+    if (this.account !== 'lost') super.reconnect()
   }
 
-  #opened(connection: Connection, endpoint: string): ConnectionEnd {
+  protected override opened(): void {
     this.life++
-    const socket: LineSocket = new LineSocket(connection, 'dialler', this.parts.platform, {
-      line: (text) => {
-        if (this.socket === socket) this.#heard(JSON.parse(text) as ServerCommand, endpoint)
-      },
-      closed: () => {
-        if (this.socket !== socket) return
-        if (this.account === 'wanted') this.#triedToRegister = true
-        this.#connectLater()
-      },
-    })
-    this.socket = socket
-    if (this.account === 'wanted') this.#register()
+    if (this.account === 'wanted') this.dialler.send({ command: 'REGISTER', ...this.#credentials() })
     else this.#logIn()
-    return socket
   }
 
-  #register(): void {
-    this.#say({ command: 'REGISTER', ...this.#credentials() })
+  protected override closed(): void {
+    if (this.account === 'wanted') this.#triedToRegister = true
+    this.reconnect()
   }
 
   #logIn(): void {
-    if (this.account === 'none') this.#say({ command: 'LOGIN', username: 'anonymous' })
-    else this.#say({ command: 'LOGIN', ...this.#credentials() })
+    if (this.account === 'none') this.dialler.send({ command: 'LOGIN', username: 'anonymous' })
+    else this.dialler.send({ command: 'LOGIN', ...this.#credentials() })
   }
 
   #credentials(): { username: string; secret: string } {
     return { username: this.options.username!, secret: this.secret }
   }
 
-  #heard(message: ServerCommand, endpoint: string): void {
+  protected override heard(message: ServerCommand, endpoint: string): void {
     switch (message.command) {
       case 'ACTIVITY_BROADCAST': {
         const { text } = message.activity
@@ -123,9 +91,7 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
         this.parts.observers.accountOwned(this)
         return this.#logIn()
       case 'REDIRECT':
-        this.#redirect = `${message.hostname}:${message.port}`
-        this.socket?.close()
-        return this.#connectLater()
+        return this.follow(message)
       case 'REGISTER_FAILED':
       case 'LOGIN_FAILED':
         return this.#denied(message)
@@ -150,10 +116,5 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
     // If an earlier attempt got no answer, this client itself may have taken the name: a login will tell.
     const isPerhapsOurs = this.account === 'wanted' && this.#triedToRegister
     this.account = isPerhapsOurs ? 'assumed' : 'lost'
-  }
-
-  #say(command: unknown): void {
-    this.socket?.writeLine(JSON.stringify(command))
-    this.socket?.flush()
   }
 }

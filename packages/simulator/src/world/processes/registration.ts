@@ -5,20 +5,18 @@
 import type { ServerCommand } from '@jwp/protocol'
 import type { WorldParts } from '../world-parts.js'
 import type { Account } from './account.js'
-import { LineSocket } from './line-socket.js'
+import { Dialler } from './dialler.js'
 
 const retryMs = 150
 
 export class Registration {
   readonly #parts: WorldParts
-  readonly #host: string
+  readonly #dialler: Dialler
   readonly #account: Account
   readonly #servers: () => readonly string[]
   readonly #done: () => void
   #attempt = 0
   #isOver = false
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
 
   /** @param done called once, when the name belongs to the user */
   constructor(
@@ -29,7 +27,7 @@ export class Registration {
     done: () => void,
   ) {
     this.#parts = parts
-    this.#host = host
+    this.#dialler = new Dialler(parts, host)
     this.#account = account
     this.#servers = servers
     this.#done = done
@@ -39,39 +37,25 @@ export class Registration {
   /** Its process is killed. */
   crash(): void {
     this.#isOver = true
-    this.#cancelDialling?.()
-    this.#socket?.connection.crashFrom('dialler')
-    this.#socket = undefined
+    this.#dialler.crash()
   }
 
   #ask(): void {
     const servers = this.#servers()
-    const endpoint = servers[this.#attempt++ % servers.length]!
-    this.#cancelDialling = this.#parts.network.dial(this.#host, endpoint, 'client', {
-      opened: (connection) => {
-        const socket: LineSocket = new LineSocket(connection, 'dialler', this.#parts.platform, {
-          line: (text) => {
-            if (this.#socket === socket) this.#answered(JSON.parse(text) as ServerCommand)
-          },
-          closed: () => {
-            if (this.#socket !== socket) return
-            // Perhaps the request arrived, and only the answer was lost.
-            this.#account.state = 'asked'
-            this.#askLater()
-          },
-        })
-        this.#socket = socket
-        const { username, secret } = this.#account
-        socket.writeLine(JSON.stringify({ command: 'REGISTER', username, secret }))
-        socket.flush()
-        return socket
+    const { username, secret } = this.#account
+    this.#dialler.dial(servers[this.#attempt++ % servers.length]!, {
+      opened: () => this.#dialler.send({ command: 'REGISTER', username, secret }),
+      line: (text) => this.#answered(JSON.parse(text) as ServerCommand),
+      closed: () => {
+        // Perhaps the request arrived, and only the answer was lost.
+        this.#account.state = 'asked'
+        this.#askLater()
       },
       failed: () => this.#askLater(),
     })
   }
 
   #askLater(): void {
-    this.#socket = undefined
     const { queue, random } = this.#parts
     queue.after(random.between(0.5, 1.5) * retryMs, () => {
       if (!this.#isOver) this.#ask()
@@ -79,19 +63,17 @@ export class Registration {
   }
 
   #answered(answer: ServerCommand): void {
-    const socket = this.#socket
     const isAnswered =
       answer.command === 'REGISTER_SUCCESS' ||
       (answer.command === 'REGISTER_FAILED' && answer.code !== 'outcome-unknown')
     if (!isAnswered) {
       this.#askLater()
-      return socket?.close()
+      return this.#dialler.close()
     }
     // No other client wants this name: if it is taken, an earlier attempt of this one has succeeded.
     this.#account.state = 'owned'
     this.#isOver = true
-    this.#socket = undefined
-    socket?.close()
+    this.#dialler.close()
     this.#done()
   }
 }

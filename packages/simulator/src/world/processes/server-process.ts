@@ -143,41 +143,12 @@ export class ServerProcess implements Listener {
     this.contacts = options.contacts
     const incarnation = String(options.run)
     this.id = serverId(options.address.name, incarnation)
-    const {
-      address: self,
-      remote,
-      contacts,
-      clock,
-      seed,
-      timing,
-      limits,
-      growth,
-      balance,
-      newestLevel,
-    } = options
     const restored = options.disk?.open({
       stored: (number) => this.receive({ type: 'stored', number }),
       failed: (info) => this.receive({ type: 'store-failed', info }),
     })
     const disk = options.disk && (restored === undefined ? {} : { restored })
-    this.core = new ServerCore(
-      {
-        self,
-        incarnation,
-        remote,
-        contacts,
-        clock,
-        seed,
-        timing,
-        limits,
-        growth,
-        balance,
-        disk,
-        newestLevel,
-        outsideAccounts: options.outsideAccounts,
-      },
-      this.#platform,
-    )
+    this.core = new ServerCore({ ...options, self: options.address, incarnation, disk }, this.#platform)
     this.#driver = new MachineDriver<ServerInput, ServerEffect>(this.core, {
       clock: {
         nowMs: () => this.nowMs,
@@ -327,9 +298,14 @@ export class ServerProcess implements Listener {
 
   receive(input: ServerInput): void {
     if (this.#gathered !== undefined) this.#gathered.push(input)
-    else if (this.#isInTurn) this.#afterTurn.push(input)
-    else if (this.state === 'running') this.#burst([input])
-    else if (this.state === 'paused') this.#inbox.push(input)
+    else this.#receiveAll([input])
+  }
+
+  #receiveAll(inputs: readonly ServerInput[]): void {
+    if (inputs.length === 0) return
+    if (this.#isInTurn) this.#afterTurn.push(...inputs)
+    else if (this.state === 'running') this.#burst(inputs)
+    else if (this.state === 'paused') this.#inbox.push(...inputs)
   }
 
   /** What a client that is read again had sent comes after the turn, as from a real socket, and not in the middle of it. */
@@ -339,9 +315,7 @@ export class ServerProcess implements Listener {
     this.#isInTurn = false
     const next = this.#afterTurn
     this.#afterTurn = []
-    if (next.length === 0) return
-    if (this.state === 'running') this.#burst(next)
-    else if (this.state === 'paused') this.#inbox.push(...next)
+    this.#receiveAll(next)
   }
 
   #turn(inputs: readonly ServerInput[]): void {
@@ -506,9 +480,7 @@ export class ServerProcess implements Listener {
 
   #frameArrived(link: LinkId, messages: readonly ServerMessage[]): void {
     if (!this.#links.has(link)) return
-    const inputs = messages.map((message): ServerInput => ({ type: 'link-message', link, message }))
-    if (this.state === 'running') this.#burst(inputs)
-    else this.#inbox.push(...inputs)
+    this.#receiveAll(messages.map((message) => ({ type: 'link-message', link, message })))
   }
 
   #closeLink(link: LinkId): void {
@@ -565,10 +537,7 @@ export class ServerProcess implements Listener {
     this.#gathered = inputs
     read()
     this.#gathered = undefined
-    if (inputs.length === 0) return
-    if (this.#isInTurn) this.#afterTurn.push(...inputs)
-    else if (this.state === 'running') this.#burst(inputs)
-    else if (this.state === 'paused') this.#inbox.push(...inputs)
+    this.#receiveAll(inputs)
   }
 
   #clientClosed(client: ClientId, info: string): void {

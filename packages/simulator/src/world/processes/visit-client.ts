@@ -11,15 +11,13 @@ import {
   type PublisherId,
   type ServerCommand,
 } from '@jwp/protocol'
-import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Observers } from '../observers.js'
 import type { WorldParts } from '../world-parts.js'
 import type { Account } from './account.js'
 import type { ClientProcessOptions } from './client-process.js'
 import { DiallingClient } from './dialling-client.js'
-import { LineSocket } from './line-socket.js'
+import type { LineSocket } from './line-socket.js'
 
-const retryMs = 150
 /** Broadcasts between two confirmations. */
 const confirmEvery = 4
 const pingEveryMs = 1_000
@@ -45,13 +43,8 @@ export class VisitClient extends DiallingClient<Observers> {
   online: Set<string> | undefined
   /** It ended in order, without waiting for what was on its way to it. */
   hasLoggedOut = false
-  endedAtMs: number | undefined
   /** When it was last without a server that had let it in. */
   lostAtMs: number | undefined
-  #attempt = 0
-  #life = 0
-  #heardMs = 0
-  #redirect: string | undefined
   /** Of the entry at `position`: a place says nothing without it. */
   #epoch: Epoch | undefined
   #unconfirmed = 0
@@ -64,10 +57,6 @@ export class VisitClient extends DiallingClient<Observers> {
     super(parts, options)
     this.account = account
     this.isCareful = isCareful
-  }
-
-  override get unacknowledged(): number {
-    return 0
   }
 
   override whyWaiting(visible: LogIndex): string | undefined {
@@ -86,74 +75,40 @@ export class VisitClient extends DiallingClient<Observers> {
     if (this.isCareful && this.#unconfirmed > 0) this.#confirm()
     this.hasLoggedOut = true
     this.#say({ command: 'LOGOUT' })
-    this.socket?.close()
-    this.socket = undefined
+    this.dialler.close()
     this.crash()
-  }
-
-  override crash(): void {
-    this.endedAtMs ??= this.parts.queue.nowMs
-    super.crash()
-  }
-
-  protected override end(): void {
-    this.#life++
-    super.end()
   }
 
   protected override say(): void {
     // Users only listen: other clients publish enough.
   }
 
-  protected override connect(): void {
-    const { servers } = this.options
-    const endpoint = this.#redirect ?? servers[this.#attempt++ % servers.length]!
-    this.#redirect = undefined
-    const life = ++this.#life
-    this.cancelDialling = this.parts.network.dial(this.host, endpoint, 'client', {
-      opened: (connection) => this.#opened(connection, endpoint, life),
-      failed: () => this.#connectLater(life),
-    })
-  }
-
-  #connectLater(life: number): void {
-    if (life !== this.#life) return
-    this.#life++
-    this.socket = undefined
+  protected override reconnect(): void {
     if (this.isLoggedIn) this.lostAtMs = this.parts.queue.nowMs
-    this.endpoint = undefined
-    this.reconnectAfter(retryMs)
+    super.reconnect()
   }
 
-  #opened(connection: Connection, endpoint: string, life: number): ConnectionEnd {
-    const socket = new LineSocket(connection, 'dialler', this.parts.platform, {
-      line: (text) => {
-        if (life === this.#life) this.#heard(JSON.parse(text) as ServerCommand, endpoint)
-      },
-      closed: () => {
-        if (life !== this.#life) return
-        if (this.account.state === 'wanted') this.account.state = 'asked'
-        this.#connectLater(life)
-      },
-    })
-    this.socket = socket
-    this.#heardMs = this.parts.queue.nowMs
+  protected override closed(): void {
+    if (this.account.state === 'wanted') this.account.state = 'asked'
+    this.reconnect()
+  }
+
+  protected override opened(socket: LineSocket): void {
     if (this.account.state === 'owned') this.#logIn()
     else this.#say({ command: 'REGISTER', ...this.#credentials() })
-    if (this.isCareful) this.#watch(life)
-    return socket
+    if (this.isCareful) this.#watch(socket)
   }
 
   /** Leaves a server that has fallen silent. A plain program cannot send PING. */
-  #watch(life: number): void {
+  #watch(socket: LineSocket): void {
     this.parts.queue.after(pingEveryMs, () => {
-      if (life !== this.#life || !this.isAlive) return
-      if (this.isLoggedIn && this.parts.queue.nowMs - this.#heardMs > silenceLimitMs) {
-        this.socket?.close()
-        return this.#connectLater(life)
+      if (this.socket !== socket) return
+      if (this.isLoggedIn && this.parts.queue.nowMs - this.heardMs > silenceLimitMs) {
+        this.dialler.close()
+        return this.reconnect()
       }
       if (this.isLoggedIn) this.#say({ command: 'PING' })
-      this.#watch(life)
+      this.#watch(socket)
     })
   }
 
@@ -169,8 +124,7 @@ export class VisitClient extends DiallingClient<Observers> {
     return { username, secret }
   }
 
-  #heard(message: ServerCommand, endpoint: string): void {
-    this.#heardMs = this.parts.queue.nowMs
+  protected override heard(message: ServerCommand, endpoint: string): void {
     this.parts.observers.clientHears(this, message)
     switch (message.command) {
       case 'PING':
@@ -218,9 +172,7 @@ export class VisitClient extends DiallingClient<Observers> {
       case 'PONG':
         return
       case 'REDIRECT':
-        this.#redirect = `${message.hostname}:${message.port}`
-        this.socket?.close()
-        return this.#connectLater(this.#life)
+        return this.follow(message)
       case 'REGISTER_FAILED':
       case 'LOGIN_FAILED':
         return this.#denied(message)
@@ -296,7 +248,6 @@ export class VisitClient extends DiallingClient<Observers> {
 
   #say(command: object): void {
     this.parts.observers.clientSays(this, command as ClientCommand)
-    this.socket?.writeLine(JSON.stringify(command))
-    this.socket?.flush()
+    this.dialler.send(command)
   }
 }

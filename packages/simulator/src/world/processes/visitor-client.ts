@@ -5,9 +5,9 @@
  * once: only the answers to its logins are judged.
  */
 import type { ServerCommand } from '@jwp/protocol'
-import type { Connection, ConnectionEnd } from '../network/connection.js'
 import { ClientProcess, type ClientWatch } from './client-process.js'
-import { LineSocket } from './line-socket.js'
+import { Dialler } from './dialler.js'
+import type { LineSocket } from './line-socket.js'
 
 /** Longer than a server takes for the answer that it cannot tell. */
 const limitMs = 12_000
@@ -31,20 +31,15 @@ export interface VisitorWatch extends ClientWatch {
 }
 
 export class VisitorClient extends ClientProcess<VisitorWatch> {
-  #socket: LineSocket | undefined
-  #cancelDialling: (() => void) | undefined
+  readonly #dialler = new Dialler(this.parts, this.host)
   /** Rises with every connection, so that late timers of an old one do nothing. */
   #life = 0
   #isRegistered = false
   #names = 1
   #isAtEnd = false
 
-  override get unacknowledged(): number {
-    return 0
-  }
-
   override whyWaiting(): string | undefined {
-    return this.#socket === undefined ? undefined : 'is visiting'
+    return this.#dialler.socket === undefined ? undefined : 'is visiting'
   }
 
   override stopPublishing(): void {
@@ -53,7 +48,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   }
 
   protected override get socket(): LineSocket | undefined {
-    return this.#socket
+    return this.#dialler.socket
   }
 
   protected override begin(): void {
@@ -73,46 +68,40 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   }
 
   #visit(): void {
-    const { random, network, queue } = this.parts
+    const { random, observers, queue } = this.parts
     const endpoint = random.pick(this.options.servers)
     const life = ++this.#life
-    this.#cancelDialling = network.dial(this.host, endpoint, 'client', {
-      opened: (connection) => this.#opened(connection, endpoint, life),
+    let visit: Visit | undefined
+    this.#dialler.dial(endpoint, {
+      opened: () => (visit = this.#ask(endpoint)),
+      line: (text) => {
+        const answer = JSON.parse(text) as ServerCommand
+        if (visit === undefined) this.#registered(answer)
+        else observers.visitAnswered(visit, answer)
+        this.#over(life, visit === undefined)
+      },
+      closed: () => this.#over(life),
       failed: () => this.#over(life),
     })
     queue.after(limitMs, () => this.#over(life))
   }
 
-  #opened(connection: Connection, endpoint: string, life: number): ConnectionEnd {
-    const { random, platform, observers } = this.parts
-    const kind = random.pick(['right', 'right', 'wrong', 'unknown'] as const)
-    const visit: Visit = { client: this, kind, endpoint }
-    const registers = !this.#isRegistered
-    let hasAnswer = false
-    const socket = new LineSocket(connection, 'dialler', platform, {
-      line: (text) => {
-        if (this.#life !== life || hasAnswer) return
-        hasAnswer = true
-        const answer = JSON.parse(text) as ServerCommand
-        if (!registers) observers.visitAnswered(visit, answer)
-        else this.#registered(answer)
-        this.#over(life, registers)
-      },
-      closed: () => this.#over(life),
-    })
-    this.#socket = socket
+  /** @returns undefined if it registers instead of logging in */
+  #ask(endpoint: string): Visit | undefined {
+    const kind = this.parts.random.pick(['right', 'right', 'wrong', 'unknown'] as const)
     const secret = `secret of ${this.options.name}`
-    if (registers) {
-      this.#send(socket, { command: 'REGISTER', username: this.username, secret })
-    } else {
-      observers.visitBegins(visit)
-      this.#send(socket, {
-        command: 'LOGIN',
-        username: kind === 'unknown' ? `not ${this.username}` : this.username,
-        secret: kind === 'wrong' ? 'guess' : secret,
-      })
+    if (!this.#isRegistered) {
+      this.#dialler.send({ command: 'REGISTER', username: this.username, secret })
+      return undefined
     }
-    return socket
+    const visit: Visit = { client: this, kind, endpoint }
+    this.parts.observers.visitBegins(visit)
+    this.#dialler.send({
+      command: 'LOGIN',
+      username: kind === 'unknown' ? `not ${this.username}` : this.username,
+      secret: kind === 'wrong' ? 'guess' : secret,
+    })
+    return visit
   }
 
   #registered(answer: ServerCommand): void {
@@ -124,11 +113,6 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   #wantAnotherName(): void {
     this.#names++
     this.#isRegistered = false
-  }
-
-  #send(socket: LineSocket, command: object): void {
-    socket.writeLine(JSON.stringify(command))
-    socket.flush()
   }
 
   #over(life: number, hurries = false): void {
@@ -144,8 +128,6 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
 
   #leave(): void {
     this.#life++
-    this.#cancelDialling?.()
-    this.#socket?.close()
-    this.#socket = undefined
+    this.#dialler.close()
   }
 }

@@ -1,0 +1,35 @@
+/** The base of the checkers: access to the run, and to what other observers have recorded of it. */
+import type { World } from '../world.js'
+import type { DurabilityWitnesses } from './durability-witnesses.js'
+import type { LogShadow } from './log-shadow.js'
+import type { OrderPrecondition } from './order-precondition.js'
+import type { Accuse } from './violation.js'
+
+export interface CheckedRun {
+  /** A function, because the world is created after its observers. */
+  readonly world: () => World
+  readonly accuse: Accuse
+  readonly shadow: LogShadow
+  readonly witnesses: DurabilityWitnesses
+  readonly precondition: OrderPrecondition
+}
+
+export abstract class Checker {
+  protected readonly run: CheckedRun
+
+  constructor(run: CheckedRun) {
+    this.run = run
+  }
+
+  protected get world(): World {
+    return this.run.world()
+  }
+
+  protected accuse(promise: string, what: string): void {
+    this.run.accuse(promise, what)
+  }
+}
+
+/** Nothing that was applied anywhere was cut, or lost with a server. */
+export const isOneHistory = ({ shadow, precondition }: CheckedRun): boolean =>
+  shadow.cutApplied === 0 && precondition.promise() === 'holds'
