@@ -96,7 +96,7 @@ test('an acknowledged message that servers lack and refuse is never withdrawn: o
   const effects = refuseAtNext()
   t.deepEqual(linesIn(effects), [])
   const info = "the cluster has lost this session's messages: a new session begins"
-  t.deepEqual(eventsIn(effects)[0], { event: 'warning', info })
+  t.deepEqual(eventsIn(effects)[0], { event: 'warning', info, code: 'new-session' })
   for (let k = 0; k < 100 && dialledIn(bench.take()).length === 0; k++) bench.advance(50)
   bench.give({ type: 'connected' })
   t.is(linesIn(bench.take())[0]!['resume'], undefined)

@@ -1,6 +1,6 @@
 /** What a failed dial says about the other end: is the process dead, or is it only out of reach? */
 import type { DialFailure } from './dial-attempt.js'
-import { tlsFailureInfo, type DialTls } from './tls.js'
+import { tlsFailureInfo, tlsFailureOf, type DialTls, type TlsFailure } from './tls.js'
 
 export interface DialTarget {
   /** A name, or an address with or without brackets. */
@@ -25,6 +25,9 @@ export function failureOf(error: Error | undefined): DialFailure {
   return telling.length > 0 && telling.every((code) => code === 'ECONNREFUSED') ? 'refused' : 'unreachable'
 }
 
+export const tlsFailureIn = (error: Error | undefined): TlsFailure | undefined =>
+  tlsFailureOf(codesOf(error)[0] ?? '')
+
 export function failureInfo({ host, port }: DialTarget, error: Error | undefined): string {
   const codes = codesOf(error)
   const place = `${host}:${port}`
@@ -32,7 +35,7 @@ export function failureInfo({ host, port }: DialTarget, error: Error | undefined
   if (codes.includes('ENOTFOUND') || codes.includes('EAI_AGAIN')) return `there is no host called ${host}`
   if (codes.includes('EHOSTUNREACH') || codes.includes('ENETUNREACH')) return `no route to ${place}`
   const tlsInfo = error === undefined ? undefined : tlsFailureInfo(codes[0] ?? '', error.message)
-  if (tlsInfo?.startsWith('the TLS handshake')) return `${tlsInfo} with ${place}`
+  if (tlsFailureIn(error) === 'handshake') return `${tlsInfo} with ${place}`
   if (tlsInfo !== undefined) return `${place} cannot be trusted: ${tlsInfo}`
   if (codes.includes('ETIMEDOUT') || error === undefined || error.message === '')
     return `${place} does not answer`

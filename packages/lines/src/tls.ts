@@ -93,6 +93,24 @@ export function tlsOptionsOf({ context, checksHost }: DialTls): ConnectionOption
   }
 }
 
+const unknownCaCodes = [
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'CERT_SIGNATURE_FAILURE',
+]
+
+/** `handshake`: the peer may not speak TLS at all. */
+export type TlsFailure = 'handshake' | 'unknown-ca'
+
+/** @param code of a Node error */
+export function tlsFailureOf(code: string): TlsFailure | undefined {
+  if (unknownCaCodes.includes(code)) return 'unknown-ca'
+  return code.startsWith('ERR_SSL_') || code === 'EPROTO' ? 'handshake' : undefined
+}
+
 /** Why a handshake failed, for people; undefined: it was something else. */
 export function tlsFailureInfo(code: string, message: string): string | undefined {
   switch (code) {
@@ -102,18 +120,11 @@ export function tlsFailureInfo(code: string, message: string): string | undefine
       return 'its certificate is not valid yet'
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
       return `its certificate is for another host${namesIn(message)}`
-    case 'DEPTH_ZERO_SELF_SIGNED_CERT':
-    case 'SELF_SIGNED_CERT_IN_CHAIN':
-    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
-    case 'UNABLE_TO_GET_ISSUER_CERT':
-    case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
-    case 'CERT_SIGNATURE_FAILURE':
-      return 'its certificate is signed by no CA that this side trusts'
     default:
       break
   }
-  if (code.startsWith('ERR_SSL_') || code === 'EPROTO')
-    return `the TLS handshake failed (${reasonIn(message)})`
+  if (tlsFailureOf(code) === 'unknown-ca') return 'its certificate is signed by no CA that this side trusts'
+  if (tlsFailureOf(code) === 'handshake') return `the TLS handshake failed (${reasonIn(message)})`
   if (code.startsWith('CERT_') || code.startsWith('UNABLE_TO_') || code === 'INVALID_PURPOSE')
     return `its certificate is invalid (${reasonIn(message)})`
   return undefined

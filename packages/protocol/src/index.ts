@@ -42,6 +42,12 @@ export * from './tree-sample.js'
 export * from './utf8-length.js'
 export * from './versions.js'
 export * from './clock-wire.js'
-export { type WireMessage, versionSpoken, whatAClockSays, addressFromWire } from './server-wire.js'
+export {
+  type WireMessage,
+  versionSpoken,
+  whatAClockSays,
+  MessageFromClock,
+  addressFromWire,
+} from './server-wire.js'
 export * from './shape.js'
 export * from './visible-text.js'

@@ -100,11 +100,12 @@ function versionsIn(raw: unknown): VersionRange | 'not here' | undefined {
 /** The port of a clock was given instead of a server's. */
 const saidByClocks: ReadonlySet<string> = new Set(['GRANT', 'TIME_REFUSED', 'NOT_LEADER'])
 export const whatAClockSays = 'what listens there is a clock; servers listen at other ports'
+export class MessageFromClock extends MalformedMessage {}
 
 function knownFromWire(raw: unknown): ServerMessage {
   const type = typeof raw === 'object' && raw !== null ? (raw as { type?: unknown }).type : undefined
   if (typeof type !== 'string' || !Object.hasOwn(readers, type)) {
-    if (typeof type === 'string' && saidByClocks.has(type)) throw new MalformedMessage(whatAClockSays)
+    if (typeof type === 'string' && saidByClocks.has(type)) throw new MessageFromClock(whatAClockSays)
     throw new MalformedMessage('not a message between servers')
   }
   try {

@@ -143,6 +143,7 @@ test('a wrong parent secret, or a name that is taken, ends the server with a wor
   t.like(await refused.stopped, {
     exitCode: 4,
     info: `localhost:${root.port} refused this server: wrong secret`,
+    code: 'secret',
   })
   const twin = await serve(t, { remote, name: 'bob' })
   t.like(await twin.stopped, { exitCode: 4, info: 'the name bob is in use in that cluster' })

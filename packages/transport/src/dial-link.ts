@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import {
   failLater,
   failureInfo,
+  tlsFailureIn,
   failureOf,
   fateOf,
   flawOf,
@@ -105,7 +106,7 @@ class LinkAttempt {
     this.#letGo()
     if (this.#socket !== undefined)
       this.#outcome.onFailure('unreachable', this.#noHandshakeInfo(this.#socket, error))
-    else this.#outcome.onFailure(failureOf(error), failureInfo(this.#target, error))
+    else this.#outcome.onFailure(failureOf(error), failureInfo(this.#target, error), tlsFailureIn(error))
   }
 
   #letGo(): void {

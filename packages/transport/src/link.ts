@@ -1,4 +1,4 @@
-import type { DialFailure } from '@jwp/lines'
+import type { DialFailure, TlsFailure } from '@jwp/lines'
 
 /**
  * A pipe for messages between two processes of the network. net-ipc is behind the real one and a queue in memory
@@ -58,5 +58,5 @@ export interface DialOutcome {
   onConnected?(): void
   /** `roundTripMs`: how long the other end took to answer the handshake. */
   onOpen(link: Link, roundTripMs: number): void
-  onFailure(why: DialFailure, info: string): void
+  onFailure(why: DialFailure, info: string, tls?: TlsFailure): void
 }

@@ -1,6 +1,6 @@
 /** Why a server did not start, or had to stop, with what to do about it. */
 import { isLoopbackHost } from '@jwp/protocol'
-import { CannotStart, type ServerProcessOptions } from '@jwp/server'
+import { CannotStart, type ServerProcessOptions, type StopReason } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes, type ExitCode } from '../failure/exit-codes.js'
 import { tlsAdvice } from '../secrets/tls-files.js'
@@ -48,21 +48,18 @@ export function explainStart(error: unknown, { listenPort: port, bindHost, remot
 }
 
 /** A server that ended by itself, e.g. since the network refused it. */
-export function explainStop(exitCode: number, info: string, { remote }: JoinSettings): CliFailure {
+export function explainStop({ exitCode, info, code }: StopReason, { remote }: JoinSettings): CliFailure {
   const place = remote ? `${remote.host}:${remote.port}` : 'the cluster'
-  // The first match counts: a refusal for a version or level quotes host names, which may contain any of the later words.
-  const hints: readonly (readonly [RegExp, string])[] = [
-    [
-      /no protocol version in common|a log at level \d+ cannot go to/,
-      `run the same JWP version here and at ${place}`,
-    ],
-    [
-      /TLS|certificate/,
-      `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${place} trusts`,
-    ],
-    [/secret/, `-s <secret>, using the -ms of ${place}`],
-    [/name/, 'use another --name (or -lp), or wait until the old server has timed out'],
-  ]
-  const advice = hints.find(([pattern]) => pattern.test(info))?.[1]
+  const sameVersion = `run the same JWP version here and at ${place}`
+  const hints = {
+    version: sameVersion,
+    level: sameVersion,
+    outdated: sameVersion,
+    restored: undefined,
+    tls: `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${place} trusts`,
+    secret: `-s <secret>, using the -ms of ${place}`,
+    'name-taken': 'use another --name (or -lp), or wait until the old server has timed out',
+  }
+  const advice = code && hints[code]
   return new CliFailure(info, { ...(advice && { advice }), exitCode: exitCode as ExitCode })
 }

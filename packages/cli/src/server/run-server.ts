@@ -12,12 +12,12 @@ export async function runServer(
   options: ServerProcessOptions,
   filesOf: (server: RunningServer) => readonly FromFiles[],
 ): Promise<void> {
-  const { exitCode, info } = await runUntilEnded(
+  const reason = await runUntilEnded(
     () => start(options),
     (server) => server.leave(),
     filesOf,
   )
-  if (exitCode !== 0) throw explainStop(exitCode, info, options)
+  if (reason.exitCode !== 0) throw explainStop(reason, options)
 }
 
 async function start(options: ServerProcessOptions): Promise<RunningServer> {

@@ -126,7 +126,7 @@ export type ClientEvent =
       readonly online: boolean
       readonly timestamp: Timestamp | undefined
     }
-  | { readonly event: 'warning'; readonly info: string }
+  | { readonly event: 'warning'; readonly info: string; readonly code?: 'replay-incomplete' | 'new-session' }
 
 export interface ClientStopError {
   readonly kind: 'login-failed' | 'refused' | 'taken-over'

@@ -170,6 +170,7 @@ export class Login {
     outbox.report({
       event: 'warning',
       info: "the cluster has lost this session's messages: a new session begins",
+      code: 'new-session',
     })
     search.comeBack('a new session is needed')
   }

@@ -159,7 +159,8 @@ export class Subscribing {
     if (isCount(id) && wish?.refreshes === undefined && filters.length + waiting.length > 0)
       this.#needs.outbox.push({ type: 'ready', subscription: id })
     this.#began(begun)
-    if (typeof info === 'string') this.#needs.outbox.report({ event: 'warning', info })
+    if (typeof info === 'string')
+      this.#needs.outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
     this.#tellMissed(fields, wish)
   }
 
@@ -201,7 +202,7 @@ export class Subscribing {
       return this.#needs.outbox.report({ event: 'gap', from, to: this.#needs.progress.end, missed })
     }
     const info = `up to ${missed} messages from before the subscription are past retention`
-    this.#needs.outbox.report({ event: 'warning', info })
+    this.#needs.outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
   }
 
   unsubscribed(fields: Fields): void {

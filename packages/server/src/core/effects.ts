@@ -15,6 +15,7 @@ import type { AccountQuestion } from './broker/accounts/account-answer.js'
 import type { StreamEvent } from './broker/delivery/stream-event.js'
 import type { StoreChange } from './replication/storage/store-change.js'
 import type { TraceWord } from './broker/monitoring/passage.js'
+import type { StopCode } from './replication/tree/stop-code.js'
 
 export type ServerEffect =
   // Links
@@ -130,7 +131,7 @@ export type ServerEffect =
   /** Something that an operator may want to know. */
   | { readonly type: 'report'; readonly event: ServerEvent }
   /** The server is done: it has left in order, or it cannot go on. Exit with this code. */
-  | { readonly type: 'stop'; readonly exitCode: number; readonly info: string }
+  | { readonly type: 'stop'; readonly exitCode: number; readonly info: string; readonly code?: StopCode }
 
 export type ServerEffectType = ServerEffect['type']
 export type ServerEffectOf<Type extends ServerEffectType> = Extract<ServerEffect, { type: Type }>

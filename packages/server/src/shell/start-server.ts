@@ -32,6 +32,7 @@ import type { Renewal } from './renewal.js'
 import { SecretHashing } from './secret-hashing.js'
 import { ServerLog } from './server-log.js'
 import type { ServerProcessOptions } from './server-process-options.js'
+import type { StopCode } from '../core/replication/tree/stop-code.js'
 
 export interface RunningServer {
   /** Where others reach it. */
@@ -59,6 +60,8 @@ export interface StopReason {
   /** 0: left in order. Else the process should exit with this code. */
   readonly exitCode: number
   readonly info: string
+  /** Set if it could not join its configured parent. */
+  readonly code?: StopCode
 }
 
 /**
@@ -330,7 +333,7 @@ class ServerShell implements RunningServer {
       report: ({ event }) => {
         this.#report(event)
       },
-      end: ({ exitCode, info }) => void this.#end({ exitCode, info }),
+      end: ({ exitCode, info, code }) => void this.#end({ exitCode, info, ...(code && { code }) }),
     }
     try {
       return new CoreDriver(options, {

@@ -4,19 +4,22 @@
  */
 import {
   fromWire,
+  MessageFromClock,
   noVersionInCommon,
   serverProtocolVersions,
   toWire,
-  whatAClockSays,
   type ServerStatus,
 } from '@jwp/protocol'
 import type { DialAttempt, DialTls } from '@jwp/lines'
 import { dialLink, type Link } from '@jwp/transport'
+import { denialCode } from '../../core/replication/tree/stop-code.js'
 import { NoStatus } from './no-status.js'
 import type { StatusTarget } from './walk-network.js'
 
 /** From the question to the answer. A server that is busy answers late; one that hangs, never. */
 const answerLimitMs = 2_000
+
+const tlsFailures = { handshake: 'no-tls', 'unknown-ca': 'untrusted' } as const
 
 interface Question {
   readonly resolve: (status: ServerStatus) => void
@@ -40,7 +43,8 @@ export class StatusLine {
       { host: target.host, port: target.port, tls },
       {
         onOpen: (link) => this.#opened(link),
-        onFailure: (_why, info) => this.#end(unreachable(info)),
+        onFailure: (_why, info, failure) =>
+          this.#end(new NoStatus(failure ? tlsFailures[failure] : 'unreachable', info)),
       },
     )
   }
@@ -70,7 +74,7 @@ export class StatusLine {
       try {
         for (const message of messages) this.#read(message)
       } catch (error) {
-        const isClock = error instanceof Error && error.message.includes(whatAClockSays)
+        const isClock = error instanceof MessageFromClock
         this.#end(unreachable(`${this.#place} is ${isClock ? 'a clock, ' : ''}not a JWP server`))
       }
     }
@@ -110,13 +114,8 @@ export class StatusLine {
 }
 
 const refused = (place: string, info: string): NoStatus =>
-  new NoStatus(/TLS|certificate/.test(info) ? 'tls' : 'secret', `${place} refused: ${info}`)
+  new NoStatus(denialCode(info) === 'tls' ? 'tls' : 'secret', `${place} refused: ${info}`)
 
 const foreign = (place: string, info: string): NoStatus => new NoStatus('version', `${place}: ${info}`)
 
-const unreachable = (message: string): NoStatus => new NoStatus(whyUnreachable(message), message)
-
-function whyUnreachable(message: string): NoStatus['why'] {
-  if (message.includes('the TLS handshake failed')) return 'no-tls'
-  return message.includes('no CA that this side trusts') ? 'untrusted' : 'unreachable'
-}
+const unreachable = (message: string): NoStatus => new NoStatus('unreachable', message)

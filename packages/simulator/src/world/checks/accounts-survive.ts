@@ -29,9 +29,6 @@ interface Known {
 /** A server that answers a login has asked all others within this. */
 const decidedWithinMs = 10_000
 
-const registered = /^register success for (.*)$/
-const denied = /^(.*) is not registered$/
-
 export class AccountsSurvive extends Checker implements Observer {
   readonly #all: Registered[] = []
   readonly #known = new Map<ServerProcess, { upTo: number; names: Known[] }>()
@@ -50,14 +47,14 @@ export class AccountsSurvive extends Checker implements Observer {
 
   serverTells(by: ServerProcess, client: ClientId, command: ServerCommand): void {
     if (command.command === 'REGISTER_SUCCESS') {
-      const username = registered.exec(command.info)![1]!
+      const username = by.usernameOf(client)
       if (this.#mayBeDeleted(username)) return
       const atMs = this.world.elapsedMs
       const witnesses = this.run.witnesses.inSync(by)
       this.#all.push({ username, by, atMs, witnesses, writers: this.run.witnesses.writers(by, 'logged') })
-    } else if (command.command === 'LOGIN_FAILED') {
-      const username = denied.exec(command.info)?.[1]
-      if (username !== undefined && !this.#mayBeDeleted(username)) this.#denied(by, username)
+    } else if (command.command === 'LOGIN_FAILED' && command.code === 'not-registered') {
+      const username = by.usernameOf(client)
+      if (!this.#mayBeDeleted(username)) this.#denied(by, username)
     }
   }
 

@@ -67,7 +67,7 @@ export class Backlog extends Checker implements Observer {
     if (!isVisit(visit)) return
     if (command.command === 'LOGIN_SUCCESS') this.#began(server, client, visit)
     const isLoss =
-      (command.command === 'LOGIN_SUCCESS' && command.info.includes(', missed ')) ||
+      (command.command === 'LOGIN_SUCCESS' && command.missed !== undefined) ||
       (command.command === 'GAP' && command.missed > 0) ||
       (command.command === 'INVALID_MESSAGE' && command.code === 'messages-missed')
     if (isLoss) this.#told.push(visit)

@@ -36,8 +36,6 @@ interface Promised {
   readonly writers: readonly ServerProcess[]
 }
 
-const wrongSecret = /^wrong secret for (.*)$/
-
 export class ChangedAccounts extends Checker implements Observer {
   readonly #known = new Map<ServerProcess, Known>()
   readonly #promised: Promised[] = []
@@ -76,9 +74,9 @@ export class ChangedAccounts extends Checker implements Observer {
     return verifier !== undefined && verifiersBeforeCuts.has(verifier) && !model.verifiers.has(verifier)
   }
 
-  serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
-    if (command.command !== 'LOGIN_FAILED') return
-    const username = wrongSecret.exec(command.info)?.[1]
+  serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
+    if (command.command !== 'LOGIN_FAILED' || command.code !== 'bad-credentials') return
+    const username = server.usernameOf(client)
     const member = this.world.members.find((each) => each.username === username)
     if (member?.trying === undefined) return
     const { secret, sinceMs } = member.trying

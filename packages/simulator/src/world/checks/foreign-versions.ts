@@ -16,8 +16,6 @@ const firstPauseMs = 2_000
 /** A question that was under way when the first answer came. */
 const underWay = 1
 
-const words = /^no protocol version in common: this server speaks versions? [\d to]+, you /
-
 interface Questions {
   readonly sinceMs: number
   probes: number
@@ -36,7 +34,8 @@ export class ForeignVersions extends Checker implements Observer {
     if (answers.length === 0 || this.world.foreignAt(`${door.host}:${door.port}`) !== undefined) return
     this.refused++
     const [answer] = answers
-    if (answers.length === 1 && answer?.type === 'AUTHENTICATION_FAIL' && words.test(answer.info)) return
+    if (answers.length === 1 && answer?.type === 'AUTHENTICATION_FAIL' && answer.versions !== undefined)
+      return
     this.accuse(
       'other versions are refused in words',
       `${door.name} to ${foreign.host}: ${JSON.stringify(answers)}`,
@@ -61,16 +60,11 @@ export class ForeignVersions extends Checker implements Observer {
       this.accuse('retries back off', `${key}: ${questions.joins} times asked to take it`)
   }
 
-  serverEnded({ id, endInfo, options: { remote } }: ServerProcess): void {
-    if (!isRefusedForItsVersion(endInfo)) return
+  serverEnded({ id, stop, endInfo, options: { remote } }: ServerProcess): void {
+    if (stop?.code !== 'version') return
     const foreign = remote && this.world.foreignAt(`${remote.host}:${remote.port}`)
     if (foreign === undefined) this.accuse('no server gives up', `${id} ${endInfo}`)
   }
 }
 
 const isLate = (fault: Fault): boolean => late.includes(fault.kind)
-
-/** A server configured to join it need not try again. */
-export function isRefusedForItsVersion(endInfo: string): boolean {
-  return /^stopped \(4\): cannot join \S+: no protocol version in common: /.test(endInfo)
-}

@@ -103,8 +103,8 @@ export class Levels extends Checker implements Observer {
       this.accuse('a new cluster raises its level on first need', `${server.id}: ${info}`)
   }
 
-  serverEnded({ endInfo }: ServerProcess): void {
-    if (isRefusedForItsLevel(endInfo)) this.refused++
+  serverEnded({ stop }: ServerProcess): void {
+    if (stop?.code === 'outdated') this.refused++
   }
 
   judge(): void {
@@ -119,9 +119,4 @@ export class Levels extends Checker implements Observer {
         )
     }
   }
-}
-
-/** It was told to join a network that has come to a level which it does not speak. */
-export function isRefusedForItsLevel(endInfo: string): boolean {
-  return /^stopped \(4\): \S+ refused this server: a log at level \d+ cannot go to /.test(endInfo)
 }

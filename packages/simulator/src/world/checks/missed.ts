@@ -48,7 +48,10 @@ export class Missed extends Checker implements Observer {
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
-    if (command.command === 'LOGIN_SUCCESS' && command.info !== 'logged in as user anonymous')
+    if (
+      command.command === 'LOGIN_SUCCESS' &&
+      (command.username ?? server.usernameOf(client)) !== 'anonymous'
+    )
       this.#named.add(server.peerOfClient(client))
     if (command.command !== 'GAP') return
     const { from, to, missed } = command

@@ -4,8 +4,6 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
-import { isRefusedForItsVersion } from './foreign-versions.js'
-import { isRefusedForItsLevel } from './levels.js'
 
 export class NoCrash extends Checker implements Observer {
   serverThrew(server: ServerProcess, error: unknown): void {
@@ -17,13 +15,14 @@ export class NoCrash extends Checker implements Observer {
   }
 
   serverEnded(server: ServerProcess): void {
+    const { id, stop, endInfo, options } = server
+    if (stop === undefined || stop.exitCode === 0) return
     const isOwed =
-      (server.options.disk?.isFull === true && server.endInfo.startsWith('stopped (1): left the network')) ||
-      isRefusedForItsVersion(server.endInfo) ||
-      (server.options.newestLevel === oldLevel && isRefusedForItsLevel(server.endInfo))
-    if (server.endInfo.startsWith('stopped') && !server.endInfo.startsWith('stopped (0)') && !isOwed) {
-      this.accuse('no server gives up', `${server.id} ${server.endInfo}`)
-    }
+      (options.disk?.isFull === true && stop.exitCode === 1) ||
+      // Judged in `foreign-versions.ts`.
+      stop.code === 'version' ||
+      (options.newestLevel === oldLevel && stop.code === 'outdated')
+    if (!isOwed) this.accuse('no server gives up', `${id} ${endInfo}`)
   }
 
   clientGotAgain(client: ClientProcess, key: string): void {

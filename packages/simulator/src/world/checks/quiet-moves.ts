@@ -20,7 +20,6 @@ import { asciiOf } from './read-bytes.js'
 const settledAfterMs = 3_000
 /** Servers hear each other, and are awake. */
 const harmless = /^(crash|restart|leave|drain|clock-.*|client-crash|jump|calendar)$/
-const greeting = 'logged in as user '
 
 interface Move {
   readonly username: string
@@ -48,8 +47,8 @@ export class QuietMoves extends Checker implements Observer {
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const host = server.peerOfClient(client)
-    if (command.command === 'LOGIN_SUCCESS' && command.info.startsWith(greeting))
-      this.#cameIn(server, host, command.info.slice(greeting.length).split(',')[0]!)
+    if (command.command === 'LOGIN_SUCCESS')
+      this.#cameIn(server, host, command.username ?? server.usernameOf(client))
     else if (command.command === 'REDIRECT') this.#sentOn(server, host)
   }
 

@@ -107,5 +107,5 @@ export class DrawnWorld implements WatchedWorld {
 function lampFor(promise: string): keyof Lamps {
   if (/twice|once|double/.test(promise)) return 'twice'
   if (/order|rise/.test(promise)) return 'order'
-  return /whole in time|ring/.test(promise) ? 'root' : 'lost'
+  return /recovers in time|ring/.test(promise) ? 'root' : 'lost'
 }

@@ -51,6 +51,10 @@ export class LibraryClient extends ClientProcess<Observers> {
   #isBeingWelcomed = false
   #isPassingOver = false
   #isReplaying = false
+  /** It is reading the refusal of a renewal whose token had expired, or that overlapped another. */
+  #isRenewalExcused = false
+  /** Unanswered, on this connection. */
+  #renewals = 0
   #settled = 0
   /** Broadcasts on this connection that were not returned. */
   #unreturned = 0
@@ -62,7 +66,7 @@ export class LibraryClient extends ClientProcess<Observers> {
       else this.#heard(JSON.parse(text) as ServerCommand, endpoint)
     },
     complete: (command) => this.#withToken(command),
-    connected: () => (this.#unreturned = 0),
+    connected: () => (this.#unreturned = this.#renewals = 0),
     disconnected: () => {
       if (this.isLoggedIn) this.lostAtMs = this.parts.queue.nowMs
       this.endpoint = undefined
@@ -200,6 +204,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     switch (effect.type) {
       case 'send':
         this.parts.observers.clientSays(this, effect.command)
+        if (effect.command.command === 'RENEW') this.#renewals++
         if (effect.command.command === 'RECEIVED') this.#unreturned -= effect.command.count
         if (effect.command.command === 'DELIVERED')
           this.confirmed.push({ ...effect.command, atMs: this.parts.queue.nowMs })
@@ -243,7 +248,7 @@ export class LibraryClient extends ClientProcess<Observers> {
         if (this.#isReplaying) return
         if (this.#isPassingOver) return this.#passedOver(effect.event)
         if (effect.event.event === 'gap') this.missed(effect.event.from, effect.event.to)
-        else if (effect.event.event === 'warning' && !this.#isFailedRenewal(effect.event.info))
+        else if (effect.event.event === 'warning' && !this.#isRenewalExcused)
           this.complain(JSON.stringify(effect.event))
         return
       case 'stop':
@@ -257,10 +262,6 @@ export class LibraryClient extends ClientProcess<Observers> {
     if (this.#issuer === undefined || (command.command !== 'LOGIN' && command.command !== 'RENEW'))
       return command
     return { ...command, token: this.#issuer.issue(this.parts.queue.nowMs, command.command === 'RENEW') }
-  }
-
-  #isFailedRenewal(info: string): boolean {
-    return /^the login was not renewed: .*(?:it has expired|a renewal is in progress)$/.test(info)
   }
 
   #handled(core: ClientCore, { publisher, n, epoch, index }: Delivery): void {
@@ -332,7 +333,12 @@ export class LibraryClient extends ClientProcess<Observers> {
       this.position = command.index ?? this.position
     this.#isBeingWelcomed = command.command === 'LOGIN_SUCCESS'
     this.#isReplaying = this.loops !== undefined && ['SUBSCRIBED', 'REPLAYED'].includes(command.command)
+    this.#isRenewalExcused =
+      command.command === 'RENEW_FAILED' &&
+      (command.code === 'bad-token' || (command.code === 'unavailable' && this.#renewals > 1))
+    if (command.command === 'RENEW_FAILED' || command.command === 'RENEW_SUCCESS') this.#renewals--
     this.#shell.handle({ type: 'command', value: command })
+    this.#isRenewalExcused = false
     this.#isReplaying = false
     this.#isBeingWelcomed = false
   }

@@ -174,7 +174,7 @@ export class RoomClient {
         return
       case 'failed':
         if (effect.reason !== undefined) this.refused.add(this.#says.get(effect.ticket)!)
-        else if (/^the activity was not published|^every server lags/.test(effect.info)) this.#doubtful++
+        else if (effect.mayHaveHappened) this.#doubtful++
         else this.complaints.push(`failed: ${effect.info}`)
         return
       case 'report':
@@ -202,9 +202,8 @@ export class RoomClient {
       this.late.noteGap()
     }
     if (event.event !== 'warning') return
-    if (/(?:kept no longer|past retention)$|this place is not in the log/.test(event.info))
-      this.isPastCut = true
-    else if (event.info.endsWith('a new session begins')) {
+    if (event.code === 'replay-incomplete') this.isPastCut = true
+    else if (event.code === 'new-session') {
       this.hasGap = true
       this.sessions++
     } else this.complaints.push(event.info)

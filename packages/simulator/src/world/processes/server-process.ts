@@ -14,6 +14,7 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import {
+  anonymous,
   asClientId,
   asLinkId,
   asSessionToken,
@@ -113,6 +114,8 @@ export class ServerProcess implements Listener {
   contacts: readonly Address[]
   /** Newest first: what the process told with its last breath. */
   endInfo = ''
+  /** Undefined: it lives, or crashed. */
+  stop: Extract<ServerEffect, { type: 'stop' }> | undefined
   endedAtMs: number | undefined
   isAskedToLeave = false
   /** The run after this one, if it found the data of this one on its disk. */
@@ -120,6 +123,7 @@ export class ServerProcess implements Listener {
   readonly #links = new Map<LinkId, OpenLink>()
   readonly #dialling = new Map<LinkId, () => void>()
   readonly #clients = new Map<ClientId, LineSocket>()
+  readonly #usernames = new Map<ClientId, string>()
   readonly #clock: ClockLink
   #nextAcceptedLink = 2
   #nextClient = 1
@@ -200,6 +204,11 @@ export class ServerProcess implements Listener {
 
   peerOfClient(client: ClientId): string {
     return this.#clients.get(client)?.connection.diallerHost ?? '?'
+  }
+
+  /** The name in that client's last LOGIN or REGISTER. */
+  usernameOf(client: ClientId): string {
+    return this.#usernames.get(client) ?? anonymous
   }
 
   start(): void {
@@ -413,6 +422,7 @@ export class ServerProcess implements Listener {
       case 'report':
         return observers.serverReports(this, effect.event)
       case 'stop':
+        this.stop = effect
         return this.#end(`stopped (${effect.exitCode}): ${effect.info}`, (connection, side) =>
           connection.closeFrom(side),
         )
@@ -508,6 +518,8 @@ export class ServerProcess implements Listener {
       },
       line: (text) => {
         const read = readClientLine(this.#platform.encodeUtf8(text), this.#platform)
+        const { username } = (read.ok ? read.line.value : {}) as { username?: string }
+        if (username !== undefined) this.#usernames.set(client, username)
         this.receive(
           read.ok
             ? { type: 'client-line', client, ...read.line }
@@ -566,7 +578,7 @@ export class ServerProcess implements Listener {
 
   #end(how: string, endConnection: (connection: Connection, side: Side) => void): void {
     if (this.state === 'ended') return
-    if (!how.startsWith('crashed')) this.#flush()
+    if (this.stop !== undefined) this.#flush()
     this.state = 'ended'
     this.#driver.stop()
     this.endInfo = how
@@ -575,7 +587,7 @@ export class ServerProcess implements Listener {
     for (const { connection, side } of this.#links.values()) endConnection(connection, side)
     for (const client of this.#clients.values()) endConnection(client.connection, 'acceptor')
     this.#clock.close()
-    this.options.disk?.close({ inOrder: !how.startsWith('crashed') })
+    this.options.disk?.close({ inOrder: this.stop !== undefined })
     this.#links.clear()
     this.#dialling.clear()
     this.#clients.clear()

@@ -10,6 +10,7 @@ import type { Deadpool } from './deadpool.js'
 import { endpointKey } from './endpoint-key.js'
 import type { Candidate, Poll, PollAnswer } from './parent-poll.js'
 import { ConfiguredParent, type ConfiguredParentNeeds } from './configured-parent.js'
+import type { StopCode } from './stop-code.js'
 
 export interface NamedParentNeeds extends ConfiguredParentNeeds {
   readonly options: Pick<ServerOptions, 'remote' | 'timing'>
@@ -117,9 +118,9 @@ export class NamedParent {
   }
 
   /** Stops the server on a permanent rejection by the configured parent. @returns whether it stops */
-  stopIf(address: Address, info: string): boolean {
+  stopIf(address: Address, info: string, code: StopCode | undefined): boolean {
     if (!this.is(address)) return false
-    this.#needs.outbox.push({ type: 'stop', exitCode: 4, info })
+    this.#needs.outbox.push({ type: 'stop', exitCode: 4, info, ...(code && { code }) })
     return true
   }
 

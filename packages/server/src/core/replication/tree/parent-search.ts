@@ -29,6 +29,7 @@ import type { RetryBudget } from './retry-budget.js'
 import type { RoleKeeper } from './role.js'
 import type { SupportedLevels } from './supported-levels.js'
 import type { Timers } from './timers.js'
+import { denialCode, type StopCode } from './stop-code.js'
 
 interface Attempt {
   readonly link: LinkId
@@ -205,14 +206,14 @@ export class ParentSearch implements LinkOwner {
 
   /** No common protocol version: a permanent failure. */
   foreign({ link }: PeerLink, _message: ForeignMessage, info: string): void {
-    this.#cannotJoin(link, info)
+    this.#cannotJoin(link, info, 'version')
   }
 
-  #cannotJoin(link: LinkId, info: string): void {
+  #cannotJoin(link: LinkId, info: string, code: StopCode): void {
     const address = this.#addressAt(link)
     if (this.#search === undefined || address === undefined) return
     const key = endpointKey(address)
-    if (this.#needs.named.stopIf(address, `cannot join ${key}: ${info}`)) return
+    if (this.#needs.named.stopIf(address, `cannot join ${key}: ${info}`, code)) return
     this.#useless(this.#search, link, info)
   }
 
@@ -262,10 +263,10 @@ export class ParentSearch implements LinkOwner {
     const { named, outbox } = this.#needs
     named.spoke(this.#addressAt(link))
     const apart = this.#whyNotBelow(link, message)
-    if (apart !== undefined) return this.#cannotJoin(link, apart)
-    if (message.why === 'restored') return this.#cannotJoin(link, twoNetworks)
+    if (apart !== undefined) return this.#cannotJoin(link, apart, 'level')
+    if (message.why === 'restored') return this.#cannotJoin(link, twoNetworks, 'restored')
     if (message.why === 'taken' && !named.hasJoined && this.#isNameConflictPermanent(search, link)) {
-      outbox.push({ type: 'stop', exitCode: 4, info: this.#nameIsInUse() })
+      outbox.push({ type: 'stop', exitCode: 4, info: this.#nameIsInUse(), code: 'name-taken' })
     } else if (search.attempt?.link === link) this.#attemptRefused(search, search.attempt, message)
     else this.#note(search, link, answerOf(message))
   }
@@ -298,7 +299,8 @@ export class ParentSearch implements LinkOwner {
     if (this.#search === undefined || address === undefined) return
     const { deadpool, named } = this.#needs
     deadpool.refused(address)
-    if (named.stopIf(address, `${endpointKey(address)} refused this server: ${info}`)) return
+    if (named.stopIf(address, `${endpointKey(address)} refused this server: ${info}`, denialCode(info)))
+      return
     this.#useless(this.#search, link, info)
   }
 

@@ -1,0 +1,25 @@
+/** Why a server cannot join its configured parent, for programs. */
+export type StopCode =
+  /** No protocol version in common. */
+  | 'version'
+  /** The parent's tree cannot read this server's log. */
+  | 'level'
+  /** This server cannot read the parent's log. */
+  | 'outdated'
+  /** One of the two clusters was restored from a backup. */
+  | 'restored'
+  | 'name-taken'
+  | 'tls'
+  | 'secret'
+
+/** The first match counts: a version or level refusal quotes host names, which may contain any of the later words. */
+const denials: readonly (readonly [RegExp, StopCode])[] = [
+  [/no protocol version in common/, 'version'],
+  [/a log at level \d+ cannot go to/, 'outdated'],
+  [/TLS|certificate/, 'tls'],
+  [/secret/, 'secret'],
+]
+
+/** Decodes a peer's AUTHENTICATION_FAIL, which in the released server protocol carries only text. */
+export const denialCode = (info: string): StopCode | undefined =>
+  denials.find(([pattern]) => pattern.test(info))?.[1]
