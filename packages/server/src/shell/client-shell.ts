@@ -74,23 +74,15 @@ export class ClientShell {
           this.counters.linesIn += lines.spans.length / 2
           this.#handle({ type: 'client-activities', client, lines })
         }
-      connection.onGarbled = (info) => {
-        this.#handle({ type: 'client-garbled', client, info })
-      }
+      connection.onGarbled = (info) => this.#handle({ type: 'client-garbled', client, info })
     }
-    connection.onEnded = () => {
-      this.#handle({ type: 'client-ended', client })
-    }
+    connection.onEnded = () => this.#handle({ type: 'client-ended', client })
     connection.onClosed = (isReset) => {
       this.#readers.delete(client)
       if (this.#connections.delete(client)) this.#handle({ type: 'client-closed', client, isReset })
     }
-    connection.onBlocked = () => {
-      this.#handle({ type: 'client-blocked', client })
-    }
-    connection.onDrained = () => {
-      this.#handle({ type: 'client-drained', client })
-    }
+    connection.onBlocked = () => this.#handle({ type: 'client-blocked', client })
+    connection.onDrained = () => this.#handle({ type: 'client-drained', client })
     const freshToken = asSessionToken(randomBytes(16).toString('hex'))
     const { dialect, remoteHost, reachedAt } = connection
     this.#handle({
@@ -136,9 +128,7 @@ export class ClientShell {
     this.#connections.delete(client)
     this.#readers.delete(client)
     if (connection === undefined) return
-    connection.onOver = (isReset) => {
-      this.#handle({ type: 'client-closed', client, isReset })
-    }
+    connection.onOver = (isReset) => this.#handle({ type: 'client-closed', client, isReset })
     connection.close()
   }
 

@@ -44,6 +44,7 @@ import { LinkTable } from '#dist/core/replication/tree/link-table.js'
 import { OwnPosition } from '#dist/core/replication/tree/position.js'
 import { RetryBudget } from '#dist/core/replication/tree/retry-budget.js'
 import { RoleKeeper } from '#dist/core/replication/tree/role.js'
+import { featuresOf } from '#dist/core/protocols/json-lines/login-shape.js'
 import { SupportedLevels } from '#dist/core/replication/tree/supported-levels.js'
 import { Terms } from '#dist/core/replication/tree/terms.js'
 import { Timers } from '#dist/core/replication/tree/timers.js'
@@ -112,7 +113,7 @@ export const clientState = (id: number, ...features: Feature[]): ClientState => 
   openedMs: 0,
   member: undefined,
   registered: undefined,
-  features: new Set(features),
+  features: featuresOf(features),
   session: undefined,
   hasEnded: false,
 })

@@ -1,5 +1,5 @@
 /** The broker's interface for protocol adapters: connections open and close, and their commands run in order. */
-import type { ActivityLines, ClientId, Feature, RefusalCode } from '@jwp/protocol'
+import type { ActivityLines, ClientId, RefusalCode } from '@jwp/protocol'
 import type { Command, CommandOf } from './commands.js'
 import { loginByMessage, logsIn, type LoginByMessageNeeds } from './publishing/login-by-message.js'
 import type { Login } from './accounts/login.js'
@@ -12,7 +12,7 @@ import type { DurableCursors } from './presence/durable-cursors.js'
 import type { PresenceTracker } from './presence/presence-tracker.js'
 import type { SessionCursors } from './sessions/session-cursors.js'
 import type { TurnTime } from '../turn-time.js'
-import type { ClientState } from './sessions/client-state.js'
+import { noFeatures, type ClientFeatures, type ClientState } from './sessions/client-state.js'
 import { InvalidCommand, valid } from './invalid-command.js'
 import type { Decisions } from './sessions/decisions.js'
 import type { Streams } from './delivery/streams.js'
@@ -48,7 +48,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
  * Called just before the input runs, since an earlier login decides the features.
  * @throws InvalidCommand
  */
-export type Decoder<Input> = (input: Input, features: ReadonlySet<Feature>) => Command
+export type Decoder<Input> = (input: Input, features: ClientFeatures) => Command
 
 export class Clients {
   readonly #needs: ClientsNeeds
@@ -70,7 +70,7 @@ export class Clients {
       isAsked: false,
       member: undefined,
       registered: undefined,
-      features: new Set(),
+      features: noFeatures,
       session: undefined,
       hasEnded: false,
     })
@@ -84,7 +84,8 @@ export class Clients {
     if (client === undefined) return
     silence.heard(client)
     if (decisions.of(client) === undefined) this.#run(client, input, decode)
-    else this.#defer(client, input, decode)
+    else if (!decisions.keepLine(client, () => this.#run(client, input, decode)))
+      this.#invalid(client, 'too many messages sent before the first was answered')
   }
 
   /** Fast path. False: the adapter must pass these messages to `receive` one by one. */
@@ -121,11 +122,6 @@ export class Clients {
     const { sessions, tracker } = this.#needs
     tracker.ended(client, isReset)
     sessions.remove(client, { isReset })
-  }
-
-  #defer<Input>(client: ClientState, input: Input, decode: Decoder<Input>): void {
-    if (!this.#needs.decisions.keepLine(client, () => this.#run(client, input, decode)))
-      this.#invalid(client, 'too many messages sent before the first was answered')
   }
 
   #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>): void {

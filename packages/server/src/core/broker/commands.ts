@@ -21,7 +21,7 @@ export type Command =
     }
   | {
       readonly type: 'publish'
-      /** The publisher's sequence number, required with the feature `ack`. */
+      /** The publisher's sequence number, required with `numbersMessages`. */
       readonly id: number | undefined
       readonly message: Decoded<Message>
       /** Credentials that the client repeats with the message. */

@@ -119,10 +119,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   // Sessions, subscriptions and delivery
   const cursors = new SessionCursors(base)
   const readFlow: ReadFlow = new ReadFlow({ outbox, onResumed: (client) => silence.heard(client) })
-  const decisions: Decisions = new Decisions({
-    time,
-    readFlow,
-  })
+  const decisions: Decisions = new Decisions({ time, readFlow })
   const topicReaders = new TopicReaders()
   const clientWindows = new ClientWindows()
   const ownRules = new OwnRules()

@@ -3,7 +3,9 @@ import type { AccessRow, AccountBody, LogIndex, LogRun, RegisterBody } from '@jw
 import type { LogProjection } from '../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../replication/storage/store-change.js'
 
-export interface TableProjection extends LogProjection {
+type RequiredHooks = Required<Pick<LogProjection, 'apply' | 'truncateTo' | 'settle' | 'restart'>>
+
+export interface TableProjection extends Omit<LogProjection, keyof RequiredHooks>, RequiredHooks {
   /** Its part of a snapshot at `index`. */
   snapshotAt(index: LogIndex): Partial<Tables>
   /** Its part of the change for the disk: what was not stored yet, and what dropping these entries adds. */

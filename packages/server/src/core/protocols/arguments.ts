@@ -35,7 +35,7 @@ export function usernameOf(fields: Fields): string {
 /** Absent, null and empty are the same: no secret. @throws InvalidCommand */
 export function secretOf(fields: Fields): string | undefined {
   const { secret } = fields
-  if (secret === undefined || secret === null || secret === '') return undefined
+  if (isAbsent(secret)) return undefined
   if (typeof secret !== 'string') throw new InvalidCommand('the secret must be a string')
   if (isLongerThan(secret, maxSecretBytes))
     throw new InvalidCommand(`a secret has at most ${maxSecretBytes} bytes`)
@@ -44,7 +44,7 @@ export function secretOf(fields: Fields): string | undefined {
 
 /** In place of a secret; undefined: there is none. @throws InvalidCommand */
 export function tokenOf({ token }: Fields): string | undefined {
-  if (token === undefined || token === null || token === '') return undefined
+  if (isAbsent(token)) return undefined
   if (typeof token !== 'string') throw new InvalidCommand('the token must be a string')
   if (isLongerThan(token, maxTokenBytes))
     throw new InvalidCommand(`a token has at most ${maxTokenBytes} bytes`)

@@ -158,7 +158,7 @@ function asJson(command: ServerInputOf<'client-command'>['command']): object {
       return {
         command: 'LOGIN',
         username,
-        features: [...features],
+        features: features.usesTopics ? ['resume', 'topics'] : ['resume'],
         broadcasts: choice?.broadcasts,
         subscribe,
         resume,

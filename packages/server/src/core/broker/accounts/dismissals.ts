@@ -64,14 +64,6 @@ export class Dismissals implements LogProjection {
     this.#recordClients()
   }
 
-  settle(): void {
-    // No undo state.
-  }
-
-  restart(): void {
-    // Sessions are checked in `endRestart`.
-  }
-
   endRestart(): void {
     this.#dismiss(() => true)
     this.#recordClients()

@@ -9,11 +9,10 @@ import {
   restoredApart,
   refusal,
   unavailable,
-  type Feature,
   type Refusal,
 } from '@jwp/protocol'
 import type { CatchingUp } from '../sessions/catching-up.js'
-import type { ClientState, Member } from '../sessions/client-state.js'
+import type { ClientFeatures, ClientState, Member } from '../sessions/client-state.js'
 import type { Decision, Decisions } from '../sessions/decisions.js'
 import { queueLimitEntries } from '../publishing/backpressure.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -92,7 +91,7 @@ export class LoginAttempt {
   readonly #client: ClientState
   #request: LoginRequest
   /** A client that is already logged in keeps its original features. */
-  readonly #features: ReadonlySet<Feature>
+  readonly #features: ClientFeatures
   #state: LoginState = 'read'
 
   constructor(needs: LoginAttemptNeeds, client: ClientState, request: LoginRequest) {
@@ -176,7 +175,7 @@ export class LoginAttempt {
       // begun here.
       sendOn: () => {
         this.#move('sent-on')
-        if (this.#features.size > 0) return
+        if (this.#features.isNegotiated) return
         const info = `logged in as user ${member.username}`
         outbox.sendToClient(this.#client.id, { command: 'LOGIN_SUCCESS', info })
       },
@@ -196,7 +195,7 @@ export class LoginAttempt {
       numbered.takeOver(client, resume, this.#request)
     }
     if (!client.capabilities.receivesMessages) return this.#enter(member, undefined)
-    const lineage = this.#features.has('resume') ? resume?.lineage : undefined
+    const lineage = this.#features.confirmsDelivery ? resume?.lineage : undefined
     const isNamed = member.username !== anonymous
     // Waiting for the login entry makes "connected when it was sent" exact. A client that resumes from a position need
     // not wait.
@@ -249,7 +248,7 @@ export class LoginAttempt {
     const { catchingUp, tracker, welcome, log } = this.#needs
     const client = this.#client
     this.#move('catching-up')
-    const lineage = this.#features.has('resume') ? this.#request.resume?.lineage : undefined
+    const lineage = this.#features.confirmsDelivery ? this.#request.resume?.lineage : undefined
     catchingUp.wait(
       client,
       lineage,

@@ -1,5 +1,6 @@
 /** A login request, as a protocol adapter has decoded it. */
-import type { AckLevel, Feature, Resume, VersionRange } from '@jwp/protocol'
+import type { AckLevel, Resume, VersionRange } from '@jwp/protocol'
+import type { ClientFeatures } from '../sessions/client-state.js'
 
 /** A client's initial subscriptions. */
 export interface TopicChoice {
@@ -22,7 +23,7 @@ export interface LoginCredentials {
 export interface LoginRequest extends LoginCredentials {
   /** From an earlier login with this password, at any server. */
   readonly ticket: string | undefined
-  readonly features: ReadonlySet<Feature>
+  readonly features: ClientFeatures
   readonly ackLevel: AckLevel
   /** Undefined: a new session, or none. */
   readonly resume: Resume | undefined
@@ -30,9 +31,9 @@ export interface LoginRequest extends LoginCredentials {
   readonly holder: string
   /** The client knows the log positions of its messages up to this id; undefined: it needs no earlier ones. */
   readonly placedUpTo: number | undefined
-  /** Undefined without the feature `topics`. */
+  /** Undefined without `usesTopics`. */
   readonly choice: TopicChoice | undefined
-  /** The device whose backlog is used; empty: the one shared by unnamed devices. Only with `topics`. */
+  /** The device whose backlog is used; empty: the one shared by unnamed devices. Needs `usesTopics`. */
   readonly device: string
   /** The client's protocol versions, and the negotiated one (undefined: none in common). */
   readonly versions: VersionRange
@@ -40,6 +41,6 @@ export interface LoginRequest extends LoginCredentials {
 }
 
 /** Whether the client has a session: it numbers its messages or confirms deliveries. */
-export function isNumbered(features: ReadonlySet<Feature>): boolean {
-  return features.has('ack') || features.has('resume')
+export function isNumbered(features: ClientFeatures): boolean {
+  return features.numbersMessages || features.confirmsDelivery
 }

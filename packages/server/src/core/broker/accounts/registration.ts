@@ -115,22 +115,6 @@ export class Registration implements LogProjection {
     else this.#needs.dismissals.taken(body.username)
   }
 
-  apply(): void {
-    // The directory reports each outcome through `applied`.
-  }
-
-  truncateTo(): void {
-    // Clients are notified when a truncated registration is decided again.
-  }
-
-  settle(): void {
-    // No undo state.
-  }
-
-  restart(): void {
-    // Accounts that lose their names are logged out once the snapshot is installed.
-  }
-
   endRestart(): void {
     const { provisional, directory } = this.#needs
     provisional.dropKnown((username) => directory.find(username) !== undefined)

@@ -113,7 +113,7 @@ export class SecretChange {
       this.#decided(client, {
         command: 'PASSWD_SUCCESS',
         info: `${username} has another secret now`,
-        ...(ticket !== undefined && client.features.has('tickets') && { ticket }),
+        ...(ticket !== undefined && client.features.wantsTickets && { ticket }),
       })
     })
   }

@@ -80,7 +80,7 @@ export class Welcome {
   startOf({ features }: ClientState, { resume, username }: LoginRequest): DeliveryStart {
     const { log, commit, directory } = this.#needs
     const after =
-      resume === undefined || !features.has('resume')
+      resume === undefined || !features.confirmsDelivery
         ? commit.applied
         : resume.lineage === undefined
           ? (this.#confirmedBy(resume) ?? 0)
@@ -120,10 +120,10 @@ export class Welcome {
       info: `logged in as user ${member.username}${this.#onDevice(member, resume !== undefined)}${lost}`,
       // An externally authenticated client may not know its user name.
       ...(member.rules === undefined ? {} : { username: member.username }),
-      ...(features.has('tickets') && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
+      ...(features.wantsTickets && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
       ...loginEnds.expiryOf(client),
-      ...(features.size > 0
-        ? { features: [...features], version: request.version ?? clientProtocolVersions[1] }
+      ...(features.isNegotiated
+        ? { features: features.names, version: request.version ?? clientProtocolVersions[1] }
         : {}),
       ...(client.session === undefined
         ? {}
@@ -133,25 +133,25 @@ export class Welcome {
             expect: client.session.receivedUpTo + 1,
             ...this.#positionsOf(client.session, request),
           }),
-      ...(features.has('resume') ? { at, lineage: log.lineageUpTo(at) } : {}),
-      ...(features.has('servers') ? { servers: serverList.current(client) } : {}),
-      ...(features.has('presence') ? onlineList(presence) : {}),
+      ...(features.confirmsDelivery ? { at, lineage: log.lineageUpTo(at) } : {}),
+      ...(features.wantsServers ? { servers: serverList.current(client) } : {}),
+      ...(features.wantsPresence ? onlineList(presence) : {}),
       ...(missed > 0 ? { missed } : {}),
       ...(durable.length > 0 ? { durable: durable.map(([filter]) => filter) } : {}),
-      ...(features.has('cursors')
+      ...(features.tracksCursors
         ? this.#cursorsOf(member, at, missed > 0 ? start?.lost?.after : undefined)
         : {}),
     })
     if (start !== undefined) {
-      if (features.has('topics')) {
+      if (features.usesTopics) {
         const wholeAfter = durable.length > 0 ? at : (start.skippedRanges.at(-1)?.[1] ?? at)
         subscribing.begin(client, request.choice?.filters ?? [], at, wholeAfter)
       }
       this.#needs.clientWindows.begin(client.id, request.choice?.window)
       streams.join(client.id, {
-        format: features.has('resume') ? 'positioned' : 'plain',
+        format: features.confirmsDelivery ? 'positioned' : 'plain',
         taken: takenBy(client, request),
-        presenceAfter: features.has('presence') ? presence.at : undefined,
+        presenceAfter: features.wantsPresence ? presence.at : undefined,
         after: at,
         ...(durable.length === 0
           ? { skippedRanges: start.skippedRanges }
@@ -159,7 +159,7 @@ export class Welcome {
       })
       // A client that resumes from a position confirms for itself what it has handled. A client may also die before it
       // reads the loss notice, so that is repeated until it confirms something.
-      if (!features.has('resume') || resume?.lineage === undefined)
+      if (!features.confirmsDelivery || resume?.lineage === undefined)
         tracker.begins(client.id, missed > 0 ? start.lost!.after : at)
       const { username, device } = member
       outbox.report({ event: 'login', username, ...(device === undefined ? {} : { device }) })
@@ -244,6 +244,6 @@ export class Welcome {
 }
 
 function takenBy({ features }: ClientState, { choice }: LoginRequest): Taken {
-  if (!features.has('topics')) return 'broadcasts'
+  if (!features.usesTopics) return 'broadcasts'
   return choice?.broadcasts === false ? 'topics' : 'both'
 }

@@ -2,8 +2,7 @@
  * Schedules replays after SUBSCRIBE. A client's stream is paused meanwhile, so live messages follow the history. All
  * replays share one budget per turn, so they cannot starve other work.
  */
-import type { ClientId, LogIndex, LogRun } from '@jwp/protocol'
-import { maxFilters } from '@jwp/protocol'
+import { maxFilters, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
@@ -63,7 +62,7 @@ export class Replays implements LogProjection, SessionListener {
   /** Pauses live delivery until this replay is complete. The replay begins with `start`. */
   begin({ id, features }: ClientState, request: ReplayRequest): BegunReplay {
     const { streams } = this.#needs
-    const format = features.has('resume') ? 'positioned' : 'plain'
+    const format = features.confirmsDelivery ? 'positioned' : 'plain'
     const replay = new Replay(this.#needs, id, format, request, streams.position(id) ?? 0)
     const waiting = this.#waiting.get(id) ?? []
     if (waiting.length === 0) streams.hold(id)
@@ -102,22 +101,6 @@ export class Replays implements LogProjection, SessionListener {
 
   truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
     for (const replays of this.#waiting.values()) for (const replay of replays) replay.truncateTo(end, cut)
-  }
-
-  apply(): void {
-    // Streams deliver new entries.
-  }
-
-  settle(): void {
-    // Each replay detects compaction itself.
-  }
-
-  restart(): void {
-    // As above.
-  }
-
-  endRestart(): void {
-    // As above.
   }
 
   /** Replays run in the order of their SUBSCRIBED replies. */

@@ -63,18 +63,6 @@ export class StreamCuts implements LogProjection {
     for (const stream of this.#needs.streams.all) stream.isListDue = stream.presenceAfter !== undefined
   }
 
-  apply(): void {
-    // Entries are read from the log at the end of the turn, at the pace of each client.
-  }
-
-  settle(): void {
-    // Streams hold only log indexes.
-  }
-
-  endRestart(): void {
-    // Delivery continues from the positions that `restart` left.
-  }
-
   #tellCut({ clients }: Stream, epoch: Epoch, index: LogIndex): void {
     for (const client of clients) this.#needs.outbox.sendToClient(client, { command: 'EPOCH', epoch, index })
   }

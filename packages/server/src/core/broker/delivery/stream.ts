@@ -3,10 +3,10 @@ import type { ClientId, LogIndex, PublisherId } from '@jwp/protocol'
 import { DeliveryTimes } from './delivery-times.js'
 import type { DurableBacklog } from './owed-section.js'
 
-/** `positioned`: each message carries its log position (feature `resume`). */
+/** `positioned`: each message carries its log position (`confirmsDelivery`). */
 export type StreamFormat = 'plain' | 'positioned'
 
-/** Clients without the feature `topics` get only broadcasts. */
+/** Clients without `usesTopics` get only broadcasts. */
 export type Taken = 'broadcasts' | 'topics' | 'both'
 
 export interface Subscription {

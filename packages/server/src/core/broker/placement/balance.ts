@@ -249,7 +249,7 @@ export class Balance implements LinkOwner {
     for (const client of sessions.all()) {
       if (!client.capabilities.followsRedirects) continue
       if (time.nowMs - client.openedMs < minStayMs || !this.#needs.movable.canMove(client)) continue
-      const rank = client.features.has('resume') ? 0 : client.member?.username === anonymous ? 2 : 1
+      const rank = client.features.confirmsDelivery ? 0 : client.member?.username === anonymous ? 2 : 1
       ranks[rank]!.push(client)
     }
     return ranks.flat()

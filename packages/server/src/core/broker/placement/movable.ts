@@ -32,7 +32,7 @@ export class Movable {
       !readFlow.isPaused(client) &&
       !decisions.hasWaitingLines(client) &&
       !streams.isBlocked(client.id) &&
-      (client.features.has('resume') || (streams.position(client.id) ?? 0) >= commit.applied)
+      (client.features.confirmsDelivery || (streams.position(client.id) ?? 0) >= commit.applied)
     )
   }
 

@@ -59,7 +59,7 @@ export class DurableCursors {
     const device = recipientOf(client.member.username, client.member.device)
     const row = this.#needs.presence.row(device)
     // A client without the feature is served every subscription from its own cursor.
-    const positions = client.features.has('cursors')
+    const positions = client.features.tracksCursors
       ? listed
       : (row?.held ?? []).map((filter) => [filter, index] as const)
     if (positions.length === 0) return index

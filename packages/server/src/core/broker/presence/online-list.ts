@@ -1,4 +1,4 @@
-/** The size-limited list of online users for the feature `presence`. */
+/** The size-limited list of online users for clients that want presence. */
 import { jsonForOneLine, utf8Length } from '@jwp/protocol'
 import type { Presence } from './presence.js'
 

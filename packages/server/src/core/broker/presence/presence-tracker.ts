@@ -173,14 +173,6 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#due = true
   }
 
-  apply(): void {
-    // Only messages make offsets due.
-  }
-
-  settle(): void {
-    // No undo state.
-  }
-
   /** Local logins that the snapshot lacks are republished in `endRestart`. */
   restart({ common }: Pick<Restart, 'common'>): void {
     this.truncateTo(common)
@@ -291,14 +283,14 @@ export class PresenceTracker implements LogProjection, SessionListener {
     if (ending !== undefined) return ending.written
     // Use the confirmed offset if the client can confirm, otherwise what was written.
     const written = streams.writtenUpTo(client.id)
-    return client.features.has('resume') ? Math.min(confirmed ?? 0, written) : written
+    return client.features.confirmsDelivery ? Math.min(confirmed ?? 0, written) : written
   }
 
   /** The offset that is safe even after a reset: a client that cannot confirm may not have read the latest writes. */
   #certainOf(local: Local): LogIndex {
     const { client, ending } = local
     if (ending !== undefined) return ending.certain
-    if (client.features.has('resume')) return this.#positionOf(local)
+    if (client.features.confirmsDelivery) return this.#positionOf(local)
     return this.#needs.streams.settledUpTo(client.id)
   }
 
@@ -309,7 +301,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     local.had = had
     const { presence, self, durableCursors } = this.#needs
     // It cannot confirm, so what was written counts for its held subscriptions too.
-    if (!local.client.features.has('resume')) durableCursors.confirmed(local.client, had)
+    if (!local.client.features.confirmsDelivery) durableCursors.confirmed(local.client, had)
     const body: LogoutBody = {
       ...{ connection, at: this.#positionAt(had) },
       ...(isMoving ? { moving: true } : {}),
@@ -345,7 +337,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
       durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient),
     )
     // A client with this feature fetches a held subscription when it opens it.
-    const held = local.client.features.has('cursors') ? undefined : row.held
+    const held = local.client.features.tracksCursors ? undefined : row.held
     return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index, held)
   }
 

@@ -1,4 +1,4 @@
-/** Sends clients with the feature `ack` one cumulative ACTIVITY_ACK per session and turn, at their ack level. */
+/** Sends clients with `numbersMessages` one cumulative ACTIVITY_ACK per session and turn, at their ack level. */
 import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import type { ClientState } from '../sessions/client-state.js'
@@ -37,7 +37,7 @@ interface Progress {
   toldLogged: number
   /** A duplicate arrived, so repeat the acknowledgement. */
   repeat: boolean
-  /** Undefined without the feature `places`, or at ack level `held`. */
+  /** Undefined without `wantsPositions`, or at ack level `held`. */
   readonly places: MessagePlaces | undefined
 }
 
@@ -68,7 +68,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
       toldLogged: logged,
       repeat: false,
       places:
-        client.features.has('places') && client.session!.ackLevel !== 'held'
+        client.features.wantsPositions && client.session!.ackLevel !== 'held'
           ? new MessagePlaces()
           : undefined,
     }
@@ -109,17 +109,9 @@ export class Acknowledgements implements LogProjection, SessionListener {
     this.logged(publisher, n, index)
   }
 
-  settle(): void {
-    // No undo state.
-  }
-
   restart(): void {
     // Logged messages are in the snapshot or will be logged again, but their positions are unknown.
     for (const { places } of this.#progress.values()) places?.clear()
-  }
-
-  endRestart(): void {
-    // Handled in `restart`.
   }
 
   logged(publisher: PublisherId, n: number, index: LogIndex): void {
@@ -191,7 +183,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
    */
   #acknowledgeLogged(progress: Progress): void {
     const { client, logged, toldLogged } = progress
-    if (logged <= toldLogged || !client.features.has('resume')) return
+    if (logged <= toldLogged || !client.features.confirmsDelivery) return
     progress.toldLogged = logged
     this.#needs.outbox.sendToClient(client.id, { command: 'ACTIVITY_ACK', id: logged, level: 'logged' })
   }

@@ -20,7 +20,7 @@ export interface EventsTopicNeeds {
   readonly platform: Pick<Platform, 'encodeUtf8'>
 }
 
-/** Only rare topology events. Logins are reported by the feature `presence`. */
+/** Only rare topology events. Logins are reported as presence. */
 const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event']>([
   'became-root',
   'became-child',

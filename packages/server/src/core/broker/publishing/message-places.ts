@@ -1,5 +1,5 @@
 /**
- * The log positions of one session's messages, kept until its client is told (feature `places`). Consecutive messages
+ * The log positions of one session's messages, kept until its client is told (`wantsPositions`). Consecutive messages
  * share a range.
  */
 import { maxIdWindow, type LogIndex, type LogRun, type MessagePlace } from '@jwp/protocol'

@@ -57,7 +57,7 @@ export class Publishing {
         ownEntries.publishActivity(message)
       }
     } catch (error) {
-      if (!(error instanceof RefusedMessage) || !client.features.has('refusals')) throw error
+      if (!(error instanceof RefusedMessage) || !client.features.acceptsRefusals) throw error
       this.#refuse(client, isNumbering(client) ? required(command.id) : undefined, error)
     }
     backpressure.apply(client)
@@ -128,7 +128,7 @@ export class Publishing {
 
 /** Whether the client gives its messages sequence numbers. */
 const isNumbering = ({ session, features }: ClientState): boolean =>
-  session !== undefined && features.has('ack')
+  session !== undefined && features.numbersMessages
 
 /** An empty message clears the topic's retained message. */
 const retainMarkOf = (members: Uint8Array): RetainMark => (members.length === 0 ? 'clear' : 'keep')
@@ -137,7 +137,7 @@ const retainMarkOf = (members: Uint8Array): RetainMark => (members.length === 0 
 function topicsOf({ features }: ClientState, lines: ActivityLines): readonly TopicStretch[] | undefined {
   const { topics, spans } = lines
   // Without the feature, `topic` is ignored like any unknown field.
-  if (!features.has('topics')) return [{ topic: undefined, end: spans.length / 2 }]
+  if (!features.usesTopics) return [{ topic: undefined, end: spans.length / 2 }]
   return topics.some(({ topic }) => topic !== undefined && whyNoTopic(topic) !== undefined)
     ? undefined
     : topics

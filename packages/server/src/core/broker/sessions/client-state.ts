@@ -29,7 +29,7 @@ export interface Member {
   readonly graceMs?: number
 }
 
-/** The numbered session of a client with `ack` or `resume`. */
+/** The numbered session of a client that numbers its messages or confirms delivery. */
 export interface NumberedSession {
   readonly token: SessionToken
   /** The public session id. */
@@ -60,6 +60,29 @@ export interface Capabilities {
   readonly readsNumericPorts: boolean
 }
 
+/** What a client has until its login. An adapter turns on the features that its client supports. */
+export const noFeatures = {
+  /** It answers PING, and expects REDIRECT instead of LOGIN_SUCCESS. LOGIN_SUCCESS repeats the adapter's `names`. */
+  isNegotiated: false,
+  names: [] as readonly Feature[],
+  /** Its messages have sequence numbers, which are acknowledged. */
+  numbersMessages: false,
+  /** Acknowledgements include log positions. */
+  wantsPositions: false,
+  /** A rejected message does not close the connection. */
+  acceptsRefusals: false,
+  /** It reads log positions, confirms them, and resumes from them. */
+  confirmsDelivery: false,
+  /** It confirms each durable subscription separately. */
+  tracksCursors: false,
+  usesTopics: false,
+  wantsPresence: false,
+  wantsServers: false,
+  wantsTickets: false,
+  renewsLogin: false,
+}
+export type ClientFeatures = Readonly<typeof noFeatures>
+
 export interface ClientState {
   readonly id: ClientId
   readonly freshToken: SessionToken
@@ -80,7 +103,7 @@ export interface ClientState {
   registered: Member | undefined
   /** The member with its requested password (PASSWD), until the change commits. */
   renewed?: Member | undefined
-  features: ReadonlySet<Feature>
+  features: ClientFeatures
   session: NumberedSession | undefined
   /** The client has half-closed the connection. */
   hasEnded: boolean

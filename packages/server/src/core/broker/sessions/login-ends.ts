@@ -34,7 +34,7 @@ export class LoginEnds implements SessionListener {
   /** The expiry field for clients that can renew. */
   expiryOf({ member, features }: ClientState): { readonly expiresInMs?: number } {
     const { untilMs, graceMs = 0 } = member ?? {}
-    if (untilMs === undefined || !features.has('renewal')) return {}
+    if (untilMs === undefined || !features.renewsLogin) return {}
     return { expiresInMs: Math.max(0, Math.floor(untilMs - graceMs - this.#needs.time.nowMs)) }
   }
 

@@ -1,4 +1,4 @@
-/** The failover list for clients with the feature `servers`, nearest first. Sent on change. */
+/** The failover list for clients with `wantsServers`, nearest first. Sent on change. */
 import type { Address, ClientId, Endpoint } from '@jwp/protocol'
 import { endpointOf, sameEndpoint } from '@jwp/protocol'
 import type { ClientState } from './client-state.js'
@@ -81,7 +81,7 @@ export class ServerList implements SessionListener {
     if (text === this.#told) return
     this.#told = text
     for (const client of sessions.all())
-      if (client.member !== undefined && client.features.has('servers')) this.#tell(client)
+      if (client.member !== undefined && client.features.wantsServers) this.#tell(client)
   }
 
   nextDeadlineMs(): number | undefined {

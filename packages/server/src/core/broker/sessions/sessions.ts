@@ -106,10 +106,6 @@ export class Sessions implements LogProjection {
     this.#appliedNumbers.restart(marks)
   }
 
-  endRestart(): void {
-    // Clients keep their sessions; their messages are checked against the new sequence numbers.
-  }
-
   /** Closes a connection from our side. */
   close(state: ClientState, departure: Departure = {}): void {
     this.remove(state.id, { isEnding: true, ...departure })

@@ -49,7 +49,7 @@ export class SilentClients {
     // Their input may be unread in the sockets.
     const wasLate = time.nowMs - dueMs > this.#everyMs / 2
     for (const client of [...this.#needs.sessions.all()]) {
-      if (client.features.size === 0) continue
+      if (!client.features.isNegotiated) continue
       if (wasLate || this.#needs.readFlow.isPaused(client)) this.heard(client)
       else this.#look(client)
     }

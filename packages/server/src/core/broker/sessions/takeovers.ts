@@ -108,14 +108,6 @@ export class Takeovers implements LogProjection, TreeListener {
       if (session.toldAt !== undefined && session.toldAt > end) session.toldAt = undefined
   }
 
-  settle(): void {
-    // Nothing is kept to undo entries.
-  }
-
-  restart(): void {
-    // The holdings of this server are published again when the new base is complete.
-  }
-
   endRestart(): void {
     this.republish()
   }

@@ -1,4 +1,4 @@
-/** SUBSCRIBE and UNSUBSCRIBE, for clients with the feature `topics`. */
+/** SUBSCRIBE and UNSUBSCRIBE, for clients with `usesTopics`. */
 import {
   anonymous,
   inboxKindOf,

@@ -78,7 +78,7 @@ export class EventSession {
     this.#output.toServer(
       loginCommand({
         credentials,
-        features: filters.length === 0 ? ['resume'] : ['resume', 'topics'],
+        features: { confirmsDelivery: true, usesTopics: filters.length > 0 },
         filters: this.#beginsWithPast ? [] : filters,
         resume: resume && {
           session: resume.session,

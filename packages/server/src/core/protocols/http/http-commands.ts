@@ -1,12 +1,13 @@
 /** The broker's commands for an HTTP request. */
-import { clientProtocolVersions, type Feature, type ReplayStart, type Resume } from '@jwp/protocol'
+import { clientProtocolVersions, type ReplayStart, type Resume } from '@jwp/protocol'
 import type { Command } from '../../broker/commands.js'
 import type { Decoded } from '../../broker/invalid-command.js'
+import { noFeatures, type ClientFeatures } from '../../broker/sessions/client-state.js'
 import { attempt, credentialsOf, filtersOf, retainOf, topicOf } from '../arguments.js'
 
 export interface HttpLogin {
   readonly credentials: { readonly username: string; readonly secret?: string; readonly token?: string }
-  readonly features: readonly Feature[]
+  readonly features: Partial<ClientFeatures>
   readonly filters?: readonly string[]
   readonly resume: Resume | undefined
   readonly placedUpTo?: number | undefined
@@ -18,10 +19,11 @@ export const loginCommand = (login: HttpLogin): Decoded<Command> =>
       type: 'login',
       request: {
         ...credentialsOf(credentials),
-        features: new Set(features),
-        choice: features.includes('topics')
-          ? { filters: filtersOf(filters, 'subscribe'), broadcasts: false, window: undefined }
-          : undefined,
+        features: { ...noFeatures, isNegotiated: true, ...features },
+        choice:
+          features.usesTopics === true
+            ? { filters: filtersOf(filters, 'subscribe'), broadcasts: false, window: undefined }
+            : undefined,
         resume,
         placedUpTo,
         ackLevel: 'logged',

@@ -1,16 +1,14 @@
 /** Validates and decodes the fields of client commands. */
-import type { AckLevel, Activity, Feature, Lineage, Resume, SessionToken } from '@jwp/protocol'
 import {
   ackLevels,
   asPublisherId,
   asSessionToken,
-  features,
   maxHolderLength,
   versionRangeFrom,
   whyNoDevice,
   type VersionRange,
 } from '@jwp/protocol'
-import type { Epoch, ReplayStart } from '@jwp/protocol'
+import type { AckLevel, Activity, Epoch, Lineage, ReplayStart, Resume, SessionToken } from '@jwp/protocol'
 import type { TopicChoice } from '../../broker/accounts/login-request.js'
 import { InvalidCommand } from '../../broker/invalid-command.js'
 import { filtersOf, secretOf, type Fields } from '../arguments.js'
@@ -26,15 +24,6 @@ export function newSecretOf({ newSecret }: Fields): string {
   const secret = secretOf({ secret: newSecret })
   if (secret === undefined) throw new InvalidCommand('the received message did not contain a newSecret')
   return secret
-}
-
-/** Unknown features are ignored. @throws InvalidCommand */
-export function featuresOf(fields: Fields): ReadonlySet<Feature> {
-  const asked = fields['features']
-  if (asked === undefined || asked === null) return new Set()
-  if (!Array.isArray(asked) || asked.length > 32)
-    throw new InvalidCommand('features must be a short array of names')
-  return new Set(features.filter((feature) => asked.includes(feature)))
 }
 
 /** The client's protocol versions; the first by default. @throws InvalidCommand */

@@ -1,15 +1,9 @@
 /** The adapter for JSON lines over TCP, WebSocket and writeUTF: decodes them into the broker's commands. */
-import {
-  isLoopbackHost,
-  linesOneByOne,
-  readClientLine,
-  type ClientLine,
-  type Feature,
-  type Platform,
-} from '@jwp/protocol'
+import { isLoopbackHost, linesOneByOne, readClientLine, type ClientLine, type Platform } from '@jwp/protocol'
 import type { Clients, Decoder } from '../../broker/clients.js'
 import type { Command, Message } from '../../broker/commands.js'
 import { InvalidCommand, type Decoded } from '../../broker/invalid-command.js'
+import type { ClientFeatures } from '../../broker/sessions/client-state.js'
 import type { ServerInputOf } from '../../inputs.js'
 import type { TurnChanges } from '../../turn-changes.js'
 import {
@@ -74,26 +68,12 @@ export class JsonLines {
   }
 }
 
-/** Commands that exist only for clients with a feature. */
-const requiredFeatures = new Map<string, Feature>([
-  ['RENEW', 'renewal'],
-  ['DELIVERED', 'resume'],
-  ['WITHDRAW', 'refusals'],
-  ['SUBSCRIBE', 'topics'],
-  ['UNSUBSCRIBE', 'topics'],
-  ['RECEIVED', 'topics'],
-])
-
 /** @throws InvalidCommand */
-function decodeLine(
-  { value, activity }: ClientLine,
-  features: ReadonlySet<Feature>,
-  platform: Platform,
-): Command {
+function decodeLine({ value, activity }: ClientLine, features: ClientFeatures, platform: Platform): Command {
   if (!hasCommand(value)) throw new InvalidCommand('the received message did not contain a command')
   const name = value.command
   if (name === 'ACTIVITY_MESSAGE') {
-    const message = messageOf(value, activity, features.has('topics'), platform)
+    const message = messageOf(value, activity, features.usesTopics, platform)
     return {
       type: 'publish',
       id: idOf(value),
@@ -102,19 +82,19 @@ function decodeLine(
       secret: attempt(secretOf, value),
     }
   }
-  const feature = requiredFeatures.get(name)
-  const command =
-    feature === undefined || features.has(feature) ? controlOf(name, value, features) : undefined
+  const command = controlOf(name, value, features)
   if (command !== undefined) return command
   throw new InvalidCommand(`unknown command ${JSON.stringify(name.slice(0, 64))}`, 'unknown-command')
 }
 
-function controlOf(name: string, fields: Fields, features: ReadonlySet<Feature>): Command | undefined {
+/** Undefined: the command is unknown, or needs a feature that the client lacks. */
+function controlOf(name: string, fields: Fields, features: ClientFeatures): Command | undefined {
   const { index, epoch, count, nonce } = fields
   switch (name) {
     case 'LOGIN':
       return { type: 'login', request: loginRequestOf(fields) }
     case 'RENEW':
+      if (!features.renewsLogin) return undefined
       return { type: 'renew', credentials: attempt(credentialsOf, fields) }
     case 'REGISTER':
       return { type: 'register', credentials: attempt(accountOf, fields) }
@@ -126,19 +106,21 @@ function controlOf(name: string, fields: Fields, features: ReadonlySet<Feature>)
     case 'INVALID_MESSAGE':
       return { type: 'logout' }
     case 'PING':
-      return features.size > 0 ? { type: 'ping', ...(typeof nonce === 'number' && { nonce }) } : undefined
+      return features.isNegotiated ? { type: 'ping', ...(typeof nonce === 'number' && { nonce }) } : undefined
     case 'PONG':
-      return features.size > 0 ? { type: 'pong' } : undefined
+      return features.isNegotiated ? { type: 'pong' } : undefined
     case 'DELIVERED':
+      if (!features.confirmsDelivery) return undefined
       return {
         type: 'confirm',
         index: isCount(index) ? index : Infinity,
         epoch: typeof epoch === 'string' ? epoch : undefined,
-        cursors: features.has('cursors') ? attempt(cursorsOf, fields) : [],
+        cursors: features.tracksCursors ? attempt(cursorsOf, fields) : [],
       }
     case 'WITHDRAW':
-      return { type: 'withdraw', id: idOf(fields) }
+      return features.acceptsRefusals ? { type: 'withdraw', id: idOf(fields) } : undefined
     case 'SUBSCRIBE':
+      if (!features.usesTopics) return undefined
       return {
         type: 'subscribe',
         filters: filtersOf(fields['filters'], 'filters'),
@@ -148,9 +130,10 @@ function controlOf(name: string, fields: Fields, features: ReadonlySet<Feature>)
         replaysBroadcasts: fields['broadcasts'] === true,
       }
     case 'UNSUBSCRIBE':
+      if (!features.usesTopics) return undefined
       return { type: 'unsubscribe', filters: filtersOf(fields['filters'], 'filters') }
     case 'RECEIVED':
-      return { type: 'credit', count: isCount(count) ? count : 0 }
+      return features.usesTopics ? { type: 'credit', count: isCount(count) ? count : 0 } : undefined
     default:
       return undefined
   }

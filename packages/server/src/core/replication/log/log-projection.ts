@@ -1,6 +1,6 @@
 /**
  * State that is a function of the applied log, and so the same on every server at the same index. The host supplies one
- * ordered list, through which all are applied, truncated, settled and restarted.
+ * ordered list, through which all are applied, truncated, settled and restarted. Each implements the hooks it needs.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import type { StoredBase } from '../storage/store-change.js'
@@ -19,15 +19,15 @@ export interface LogProjection {
   /** The next committed entries, a run of activities. @param first the index of the first of them */
   applyActivities?(run: LogRun, first: LogIndex): void
   /** The next committed entry; no activity. */
-  apply(entry: LogEntry, index: LogIndex): void
+  apply?(entry: LogEntry, index: LogIndex): void
   /** A run of entries has been applied: what concerns other pieces may be said now. */
   endApply?(): void
   /** The log was cut after `end`; of what was applied these entries are gone, oldest first. */
-  truncateTo(end: LogIndex, cut: readonly LogRun[]): void
+  truncateTo?(end: LogIndex, cut: readonly LogRun[]): void
   /** No entry up to here will be cut any more: what would have undone them can be forgotten. */
-  settle(index: LogIndex): void
+  settle?(index: LogIndex): void
   /** The log still has its old state; the projection takes over the new base as a whole. */
-  restart(restart: Restart): void
+  restart?(restart: Restart): void
   /** The log and all other projections stand on the new base. */
   endRestart?(index: LogIndex): void
 }
@@ -59,7 +59,7 @@ export class LogProjections implements LogProjection {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    for (const projection of this.#all) projection.apply(entry, index)
+    for (const projection of this.#all) projection.apply?.(entry, index)
   }
 
   endApply(): void {
@@ -68,15 +68,15 @@ export class LogProjections implements LogProjection {
   }
 
   truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
-    for (const projection of this.#all) projection.truncateTo(end, cut)
+    for (const projection of this.#all) projection.truncateTo?.(end, cut)
   }
 
   settle(index: LogIndex): void {
-    for (const projection of this.#all) projection.settle(index)
+    for (const projection of this.#all) projection.settle?.(index)
   }
 
   restart(restart: Restart): void {
-    for (const projection of this.#all) projection.restart(restart)
+    for (const projection of this.#all) projection.restart?.(restart)
   }
 
   endRestart(index: LogIndex): void {

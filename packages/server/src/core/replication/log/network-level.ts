@@ -62,8 +62,4 @@ export class NetworkLevel implements LogProjection {
     this.#steps = []
     this.saw(this.#base)
   }
-
-  endRestart(): void {
-    // `restart` has already set the level.
-  }
 }

@@ -88,18 +88,6 @@ export class OwnEntries implements LogProjection {
     this.#passed(log.lastNumber(self.publisher), index)
   }
 
-  restart(): void {
-    // Waiting callers are answered in `endRestart`.
-  }
-
-  truncateTo(): void {
-    // An entry's callback does not fire again when it is reapplied.
-  }
-
-  settle(): void {
-    // No undo state to release.
-  }
-
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind === 'skip') return this.#skipped(entry, index)
     if (entry.publisher !== this.#needs.self.publisher) return

@@ -1,7 +1,7 @@
 /** Drops entries that every server has, once they exceed the retention's age or size limit. */
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
-import type { LogProjection } from './log-projection.js'
+import type { LogProjections } from './log-projection.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Commit } from './commit.js'
@@ -37,7 +37,7 @@ export interface RetentionNeeds {
   readonly commit: Pick<Commit, 'applied'>
   readonly stable: Pick<StableIndex, 'index'>
   readonly downlink: Pick<Downlink, 'sentToAll'>
-  readonly projections: Pick<LogProjection, 'settle'>
+  readonly projections: Pick<LogProjections, 'settle'>
   readonly persistence: Pick<Persistence, 'dropped'>
 }
 

@@ -5,7 +5,7 @@
 import type { LogIndex, LogRun } from '@jwp/protocol'
 import { countOf, EntryRun, noPublisher } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
-import type { LogProjection } from './log-projection.js'
+import type { LogProjections } from './log-projection.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { Commit } from './commit.js'
 import type { LogFollower } from './log-follower.js'
@@ -17,7 +17,7 @@ export interface TruncationNeeds {
   readonly commit: Pick<Commit, 'applied'>
   readonly queue: Pick<OutboundQueue, 'add'>
   readonly followers: Pick<LogFollower, 'truncateTo'>
-  readonly projections: Pick<LogProjection, 'truncateTo'>
+  readonly projections: Pick<LogProjections, 'truncateTo'>
   readonly outbox: Pick<Outbox, 'report'>
 }
 

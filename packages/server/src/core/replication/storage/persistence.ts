@@ -16,7 +16,7 @@ import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
 import type { NetworkLevel } from '../log/network-level.js'
-import type { LogProjection } from '../log/log-projection.js'
+import type { LogProjections } from '../log/log-projection.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { SupportedLevels } from '../tree/supported-levels.js'
 import type { Terms } from '../tree/terms.js'
@@ -76,7 +76,7 @@ export interface PersistenceNeeds {
   readonly networkLevel: Pick<NetworkLevel, 'at'>
   readonly supportedLevels: Pick<SupportedLevels, 'oldest' | 'hadServerAt'>
   readonly followers: Pick<LogFollower, 'restartAt'>
-  readonly projections: Pick<LogProjection, 'restart'>
+  readonly projections: Pick<LogProjections, 'restart'>
   readonly outbox: Pick<Outbox, 'push' | 'report'>
   /** Nothing more will be stored. What we keep in memory is as good as that of a server without a disk. */
   readonly onFailed: (info: string) => void

@@ -129,7 +129,7 @@ export class Publisher {
     const told = await this.#ask(
       loginCommand({
         credentials,
-        features: ['ack', 'topics', 'places', 'refusals'],
+        features: { numbersMessages: true, usesTopics: true, wantsPositions: true, acceptsRefusals: true },
         resume: token && resumeOf(credentials, token),
         placedUpTo: token === undefined ? undefined : 0,
       }),
