@@ -28,6 +28,7 @@ import type { Loads, LoadTotals } from './broker/placement/loads.js'
 import type { PresenceTracker } from './broker/presence/presence-tracker.js'
 import type { Amendments } from './broker/accounts/amendments.js'
 import type { Directory } from './broker/accounts/directory.js'
+import type { LevelGate } from './replication/log/level-gate.js'
 import type { NetworkLevel } from './replication/log/network-level.js'
 import type { Permissions } from './broker/acl/permissions.js'
 import type { Presence } from './broker/presence/presence.js'
@@ -79,6 +80,8 @@ export interface Inspection {
   readonly access: () => readonly AccessRow[]
   /** The cluster's feature level: the highest seen, and as of the applied index. */
   readonly levels: () => { readonly now: number; readonly inLog: number }
+  /** Account changes are refused until an operator raises the level. */
+  readonly isLevelTooLow: () => boolean
   /** The components with timers. */
   readonly timed: readonly Timed[]
   /** Undo steps held by the presence table. */
@@ -112,6 +115,7 @@ export interface StatusNeeds {
   readonly links: LinkTable
   readonly lastSearch: LastSearch
   readonly supportedLevels: SupportedLevels
+  readonly levelGate: Pick<LevelGate, 'needsOperator'>
   readonly networkLevel: NetworkLevel
 }
 
@@ -147,6 +151,7 @@ export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspe
     numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),
     levels: () => ({ now: needs.networkLevel.now, inLog: needs.networkLevel.inLog }),
+    isLevelTooLow: () => needs.levelGate.needsOperator('account'),
     accounts: () => needs.amendments.rowsAt(commit.applied),
     members: () => [...needs.sessions.all()].flatMap(({ member }) => (member === undefined ? [] : [member])),
     timed,

@@ -5,6 +5,7 @@
 import { EntryRun, levelNeededBy, newestLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
+import { accountRequest } from '../processes/member-client.js'
 import type { OperatorAnswer, ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
@@ -86,16 +87,17 @@ export class Levels extends Checker implements Observer {
     return false
   }
 
-  serverAnswersOperator(server: ServerProcess, { info }: OperatorAnswer): void {
-    this.#checkRefusal(server, info)
+  serverAnswersOperator(server: ServerProcess, { request, info }: OperatorAnswer): void {
+    if (request === accountRequest) this.#checkRefusal(server, info)
   }
 
   serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
-    if (command.command === 'PASSWD_FAILED') this.#checkRefusal(server, command.info)
+    if (command.command === 'PASSWD_FAILED' && command.code === 'unavailable')
+      this.#checkRefusal(server, command.info)
   }
 
   #checkRefusal(server: ServerProcess, info: string | undefined): void {
-    if (info?.includes('this needs level') !== true) return
+    if (info === undefined || !server.core.inspect().isLevelTooLow()) return
     const { servers, faults, limits } = this.world.plan
     const hasOld =
       servers.some(({ speaks }) => speaks !== undefined) || faults.some(({ kind }) => kind === 'install')

@@ -16,7 +16,6 @@ import type {
 import {
   anonymous,
   asClientId,
-  asLinkId,
   asSessionToken,
   jsonForOneLine,
   MachineDriver,
@@ -36,11 +35,11 @@ import {
   type TraceWord,
 } from '@jwp/server/core'
 import { ClockLink } from './clock-link.js'
-import { copyMessages } from './wire-copy.js'
 import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
 import type { ConnectionKind, Listener } from '../network/network.js'
 import type { Disk } from './disk.js'
 import { LineSocket } from './line-socket.js'
+import { ServerLinks } from './server-links.js'
 import { verifyToken } from './token-issuer.js'
 import type { SeenBy } from '../surroundings.js'
 
@@ -73,14 +72,6 @@ export interface ServerProcessOptions {
   readonly newestLevel?: number | undefined
   /** It accepts the tokens of `TokenIssuer`. */
   readonly outsideAccounts?: boolean | undefined
-}
-
-interface OpenLink {
-  readonly connection: Connection
-  readonly side: Side
-  frame: ServerMessage[]
-  /** Part of a frame has come since the last tick. */
-  hasProgress: boolean
 }
 
 /** How many turns the core may take at one moment before that counts as a busy loop. */
@@ -120,12 +111,10 @@ export class ServerProcess implements Listener {
   isAskedToLeave = false
   /** The run after this one, if it found the data of this one on its disk. */
   continuedBy: ServerProcess | undefined
-  readonly #links = new Map<LinkId, OpenLink>()
-  readonly #dialling = new Map<LinkId, () => void>()
+  readonly #links: ServerLinks
   readonly #clients = new Map<ClientId, LineSocket>()
   readonly #usernames = new Map<ClientId, string>()
   readonly #clock: ClockLink
-  #nextAcceptedLink = 2
   #nextClient = 1
   #inbox: ServerInput[] = []
   #isInTurn = false
@@ -175,6 +164,12 @@ export class ServerProcess implements Listener {
         },
       },
     })
+    this.#links = new ServerLinks(parts.network, {
+      host: this.host,
+      codec: options.codec,
+      isRunning: () => this.state === 'running',
+      receive: (inputs) => this.#receiveAll(inputs),
+    })
     this.#clock = new ClockLink(parts.network, this.host, (input) => this.receive(input))
   }
 
@@ -193,13 +188,13 @@ export class ServerProcess implements Listener {
 
   /** Who is at the other end, for transcripts. */
   peerOf(link: LinkId): string {
-    const open = this.#links.get(link)
+    const open = this.#links.open.get(link)
     if (open === undefined) return '?'
     return open.side === 'dialler' ? open.connection.acceptorHost : open.connection.diallerHost
   }
 
   connectionOf(link: LinkId): Connection | undefined {
-    return this.#links.get(link)?.connection
+    return this.#links.open.get(link)?.connection
   }
 
   peerOfClient(client: ClientId): string {
@@ -219,7 +214,7 @@ export class ServerProcess implements Listener {
   }
 
   accept(connection: Connection, kind: ConnectionKind): ConnectionEnd {
-    return kind === 'client' ? this.#acceptClient(connection) : this.#acceptLink(connection)
+    return kind === 'client' ? this.#acceptClient(connection) : this.#links.accept(connection)
   }
 
   /** SIGKILL: nothing is sent any more; the kernel ends the connections. */
@@ -282,16 +277,16 @@ export class ServerProcess implements Listener {
   breakLinkToParent(): void {
     const { parent } = this.core.inspect()
     if (parent === undefined) return
-    for (const link of this.#links.keys())
-      if (parent.startsWith(`${this.peerOf(link)}#`)) this.#links.get(link)?.connection.reset()
+    for (const link of this.#links.open.keys())
+      if (parent.startsWith(`${this.peerOf(link)}#`)) this.#links.open.get(link)?.connection.reset()
   }
 
   /** The sockets of all links of this server are full until the returned function is called. */
   fillLinks(): () => void {
-    const links = [...this.#links.keys()]
+    const links = [...this.#links.open.keys()]
     for (const link of links) this.receive({ type: 'link-blocked', link })
     return () => {
-      for (const link of links) if (this.#links.has(link)) this.receive({ type: 'link-drained', link })
+      for (const link of links) if (this.#links.open.has(link)) this.receive({ type: 'link-drained', link })
     }
   }
 
@@ -350,17 +345,7 @@ export class ServerProcess implements Listener {
     if (this.#ticksAtOnce > maxTicksAtOnce)
       return this.#threw(new Error('busy loop: the core asks for ticks without end at one moment'))
     // A paused process is ticked when it wakes up.
-    if (this.state === 'running') this.#burst([...this.#takeProgress(), { type: 'tick' }])
-  }
-
-  /** As the shell looks before it looks at deadlines. */
-  #takeProgress(): ServerInput[] {
-    const inputs: ServerInput[] = []
-    for (const [link, open] of this.#links) {
-      if (open.hasProgress) inputs.push({ type: 'link-progress', link })
-      open.hasProgress = false
-    }
-    return inputs
+    if (this.state === 'running') this.#burst([...this.#links.takeProgress(), { type: 'tick' }])
   }
 
   #execute(effects: readonly ServerEffect[]): void {
@@ -375,9 +360,9 @@ export class ServerProcess implements Listener {
     switch (effect.type) {
       case 'send':
         observers.serverSends(this, effect.link, effect.message)
-        return this.#send(effect)
+        return this.#links.send(effect)
       case 'dial':
-        return this.#dial(effect.link, effect.address)
+        return this.#links.dial(effect.link, effect.address)
       case 'close':
         return this.#closeLink(effect.link)
       case 'deliver': {
@@ -430,77 +415,12 @@ export class ServerProcess implements Listener {
   }
 
   #flush(): void {
-    for (const link of this.#links.values()) this.#flushLink(link)
+    this.#links.flush()
     for (const client of this.#clients.values()) client.flush()
   }
 
-  #send({ link, message, admits }: Extract<ServerEffect, { type: 'send' }>): void {
-    const open = this.#links.get(link)
-    if (open === undefined) return
-    open.frame.push(message)
-    if (admits === true) this.#flushLink(open)
-  }
-
-  #flushLink(link: OpenLink): void {
-    if (link.frame.length === 0) return
-    link.connection.send(link.side, this.options.codec ? copyMessages(link.frame) : link.frame)
-    link.frame = []
-  }
-
-  #dial(link: LinkId, address: Address): void {
-    const cancel = this.#parts.network.dial(this.host, `${address.host}:${address.port}`, 'server', {
-      opened: (connection, roundTripMs) => {
-        this.#dialling.delete(link)
-        const end = this.#addLink(link, connection, 'dialler')
-        this.receive({ type: 'link-opened', link, roundTripMs })
-        return end
-      },
-      failed: (why, info) => {
-        this.#dialling.delete(link)
-        this.receive({ type: 'link-failed', link, why, info })
-      },
-    })
-    this.#dialling.set(link, cancel)
-  }
-
-  #acceptLink(connection: Connection): ConnectionEnd {
-    const link = asLinkId(this.#nextAcceptedLink)
-    this.#nextAcceptedLink += 2
-    const end = this.#addLink(link, connection, 'acceptor')
-    this.receive({ type: 'link-accepted', link, remoteHost: connection.diallerHost })
-    return end
-  }
-
-  #addLink(link: LinkId, connection: Connection, side: Side): ConnectionEnd {
-    this.#links.set(link, { connection, side, frame: [], hasProgress: false })
-    return {
-      progressed: () => {
-        const open = this.#links.get(link)
-        // What comes for a process that sleeps, it has not read.
-        if (open !== undefined && this.state === 'running') open.hasProgress = true
-      },
-      arrived: (frame) => this.#frameArrived(link, frame as ServerMessage[]),
-      closed: (info) => {
-        // While the process is paused, its core does not know of this yet. What it sends meanwhile is lost.
-        const isOurs = this.#links.delete(link)
-        if (isOurs) this.receive({ type: 'link-closed', link, info })
-      },
-    }
-  }
-
-  #frameArrived(link: LinkId, messages: readonly ServerMessage[]): void {
-    if (!this.#links.has(link)) return
-    this.#receiveAll(messages.map((message) => ({ type: 'link-message', link, message })))
-  }
-
   #closeLink(link: LinkId): void {
-    this.#dialling.get(link)?.()
-    this.#dialling.delete(link)
-    const open = this.#links.get(link)
-    if (open === undefined) return
-    this.#flushLink(open)
-    this.#links.delete(link)
-    open.connection.closeFrom(open.side)
+    if (!this.#links.close(link)) return
     // What a paused process had not read of it yet is not reported any more either.
     if (this.#inbox.length > 0)
       this.#inbox = this.#inbox.filter((input) => !('link' in input) || input.link !== link)
@@ -583,13 +503,10 @@ export class ServerProcess implements Listener {
     this.#driver.stop()
     this.endInfo = how
     this.endedAtMs = this.#parts.queue.nowMs
-    for (const cancel of this.#dialling.values()) cancel()
-    for (const { connection, side } of this.#links.values()) endConnection(connection, side)
+    this.#links.endAll(endConnection)
     for (const client of this.#clients.values()) endConnection(client.connection, 'acceptor')
     this.#clock.close()
     this.options.disk?.close({ inOrder: this.stop !== undefined })
-    this.#links.clear()
-    this.#dialling.clear()
     this.#clients.clear()
     this.#inbox = []
     this.#parts.observers.serverEnded(this)

@@ -44,12 +44,18 @@ export class LevelGate {
     return options.limits.level !== 'keep' && level <= supportedLevels.oldest
   }
 
+  /** Entries of this kind are refused until an operator raises the level. */
+  needsOperator(kind: EntryKind): boolean {
+    const needed = levelOfKind[kind]
+    return needed > this.#needs.networkLevel.now && !this.#risesOnNeedTo(needed)
+  }
+
   /** Why no entry of this kind may be published; undefined: it may, after `open`. */
   whyNot(kind: EntryKind): string | undefined {
     const { role, networkLevel } = this.#needs
     const needed = levelOfKind[kind]
     if (needed <= networkLevel.now) return undefined
-    if (!this.#risesOnNeedTo(needed))
+    if (this.needsOperator(kind))
       return `the cluster is at feature level ${networkLevel.now}, and this needs level ${needed}: upgrade all servers, then run "jwp level ${needed}"`
     // The cluster that it is about to join may have older servers.
     return role.isOrphan ? 'this server is not connected to its cluster: try again in a moment' : undefined
