@@ -11,6 +11,7 @@ import type { LogBlocks } from './log-blocks.js'
 import type { OtherBlocks } from './other-blocks.js'
 import type { ProjectionStore } from './projection-store.js'
 import type { QueueBlocks } from './queue-blocks.js'
+import { reasonOf } from './environment.js'
 import { encodeRecord } from './record.js'
 import { formatAt, type FactName, type Tables } from './tables.js'
 
@@ -142,17 +143,5 @@ function* inStretches<Row>(rows: Iterable<Row>, write: (row: Row) => void): Gene
   for (const row of rows) {
     write(row)
     if (++written % rowsAtOnce === 0) yield
-  }
-}
-
-/** lmdb rejects with the fact that a commit failed, and prints the cause apart from that. */
-async function reasonOf(error: unknown): Promise<unknown> {
-  const { commitError } = error as { commitError?: Promise<unknown> }
-  if (commitError === undefined) return error
-  try {
-    await commitError
-    return error
-  } catch (reason) {
-    return reason
   }
 }

@@ -23,7 +23,7 @@ const limitMsPerMebibyte = 1_000
  * Signals that end a process which follows a bad pointer. Any other signal was sent from outside, and proves no
  * damage.
  */
-const crashes = new Set<string | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE', 'SIGTRAP'])
+export const crashes = new Set<string | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE', 'SIGTRAP'])
 
 /**
  * LMDB trusts its pages: one byte that is wrong, or a page that is missing, may end the process that follows it, or
@@ -82,7 +82,7 @@ async function readApart(folder: string, bytes: number): Promise<ReaderEnd> {
 }
 
 /** Whether the file has fewer pages than it says itself. */
-function isShort(path: string): boolean {
+export function isShort(path: string): boolean {
   if (endianness() !== 'LE') return false
   const file = openSync(path, 'r')
   try {

@@ -2,7 +2,9 @@
 import { newestLevel, type BatchLimits } from '@jwp/protocol'
 import { storedTables, type StoredTable } from '@jwp/server/core'
 import type { Database, RootDatabase } from 'lmdb'
-import { quietLmdb } from './quiet-lmdb.js'
+import { openEnvironment, type TablesOptions } from './environment.js'
+
+export { openEnvironment, type TablesOptions }
 
 /** With which format a folder begins: older servers read it as long as their network is at level 1. */
 export const firstFormat = 5
@@ -53,30 +55,6 @@ export interface Tables {
   readonly projections: ReadonlyMap<StoredTable, Database<Buffer, string | number>>
   /** Publisher → how far its session has confirmed. */
   readonly cursors: Database<number, string>
-}
-
-export interface TablesOptions {
-  /**
-   * True: a change counts as written once the disk has it, so it survives a loss of power. False: once the system has
-   * it, so it survives the end of all processes; after a loss of power the folder may be unusable.
-   */
-  readonly sync: boolean
-}
-
-/** @throws Error of the system or of LMDB */
-export async function openEnvironment(folder: string, { sync }: TablesOptions): Promise<RootDatabase> {
-  // Most servers keep nothing on disk and need not load LMDB.
-  const { open } = await import('lmdb')
-  quietLmdb()
-  // One transaction at a time is under way here, so nothing is gained by letting one overlap with another's flush.
-  const durability = sync ? { overlappingSync: false } : { noSync: true }
-  // Not in lmdb's types: the files hold verifiers of secrets.
-  const privately = { permissionsMode: 0o600 }
-  // The batches here are transactions already. A turn's own batch would add a promise that no code can reach, and its
-  // failure would end the process.
-  const batching = { eventTurnBatching: false }
-  // Without `noSubdir`, lmdb takes a path with a dot in its last part for the name of a file.
-  return open({ path: folder, noSubdir: false, maxDbs: 16, ...durability, ...batching, ...privately })
 }
 
 /**

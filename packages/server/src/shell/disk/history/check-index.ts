@@ -1,0 +1,47 @@
+/**
+ * A process of its own that reads the whole history index, because a damaged LMDB page can crash its reader. It prints
+ * an empty line when the server may go on without waiting for the rest, and the reason if it finds damage.
+ */
+import { writeSync } from 'node:fs'
+import { setPriority } from 'node:os'
+import { setImmediate } from 'node:timers/promises'
+import { ABORT } from 'lmdb'
+import { DamagedData, damagedCode } from '../record.js'
+import { IndexTables, tableNames } from './index-tables.js'
+
+const [folder, foregroundRows] = process.argv.slice(2)
+// Its standard input ends with the server.
+process.stdin.on('end', () => process.exit(1)).resume()
+
+try {
+  const index = await IndexTables.open(folder!, { sync: false })
+  // A write that needs a new page walks the list of free pages.
+  index.root.transactionSync(() => {
+    for (const name of tableNames) index.tables[name].putSync(Buffer.of(0xff), Buffer.alloc(20_000))
+    return ABORT
+  })
+  let count = 0
+  for (const name of tableNames) {
+    let previous: Buffer | undefined
+    for (const [key] of index.rows(name)) {
+      if (previous !== undefined && previous.compare(key) >= 0)
+        throw new DamagedData('its rows are out of order')
+      previous = key
+      if (++count === Number(foregroundRows)) {
+        writeSync(1, '\n')
+        setPriority(10)
+      }
+      // Ends the read transaction, which would keep the server from reusing pages.
+      if (count % 4_096 === 0) await setImmediate().then(() => index.root.resetReadTxn())
+    }
+  }
+  process.exit(0)
+} catch (error) {
+  const { message } = error as Error
+  writeSync(1, message)
+  process.exit(
+    error instanceof DamagedData || error instanceof RangeError || /MDB_(?!MAP_FULL)/.test(message)
+      ? damagedCode
+      : 1,
+  )
+}

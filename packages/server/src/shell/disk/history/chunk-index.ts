@@ -1,0 +1,165 @@
+/** What the rows of the history index mean: chunks by topic, by epoch and by position in a segment. */
+import type { Epoch } from '@jwp/protocol'
+import type { Chunk, TopicRecord } from '@jwp/server/core'
+import { pack, unpack } from 'msgpackr'
+import type { IndexTables, RowChange } from './index-tables.js'
+import * as rows from './rows.js'
+import type { Location, StoredChunk } from './rows.js'
+
+export interface SegmentSize {
+  /** Committed bytes. Anything beyond them is a torn write. */
+  readonly length: number
+  readonly liveBytes: number
+  readonly liveChunks: number
+}
+
+/** Chunks that were appended together: the unit of compaction and scrubbing. */
+export interface Extent extends Location {
+  /** Those that are still stored there, in file order. */
+  readonly live: readonly StoredChunk[]
+}
+
+type FactName = 'format' | 'state' | 'written'
+
+export const factRow = (name: FactName, value: unknown): RowChange => [
+  'facts',
+  rows.nameKey(name),
+  pack(value),
+]
+
+export const topicRow = (topic: string, record: TopicRecord | undefined): RowChange => [
+  'topics',
+  rows.nameKey(topic),
+  record && pack(record),
+]
+
+export const segmentRow = (id: number, size: SegmentSize | undefined): RowChange => [
+  'segments',
+  rows.idKey(id),
+  size && pack([size.length, size.liveBytes, size.liveChunks]),
+]
+
+export class ChunkIndex {
+  readonly #tables: IndexTables
+  /** By id. */
+  readonly #epochs: Epoch[] = []
+  readonly #epochIds = new Map<Epoch, number>()
+  #savedEpochs: number
+  readonly #epochOf = (id: number): Epoch => this.#epochs[id]!
+
+  constructor(tables: IndexTables) {
+    this.#tables = tables
+    for (const [, name] of tables.rows('epochs')) this.#idOf(unpack(name) as Epoch)
+    this.#savedEpochs = this.#epochs.length
+  }
+
+  fact(name: FactName): unknown {
+    const content = this.#tables.get('facts', rows.nameKey(name))
+    return content && (unpack(content) as unknown)
+  }
+
+  *topics(): Generator<readonly [string, TopicRecord]> {
+    for (const [key, record] of this.#tables.rows('topics'))
+      yield [rows.nameIn(key), unpack(record) as TopicRecord]
+  }
+
+  *segments(): Generator<readonly [number, SegmentSize]> {
+    for (const [key, content] of this.#tables.rows('segments')) {
+      const [length, liveBytes, liveChunks] = unpack(content) as [number, number, number]
+      yield [key.readUInt32BE(0), { length, liveBytes, liveChunks }]
+    }
+  }
+
+  *ofTopic(topic: string, timestamp: number, reverse: boolean): Generator<Chunk> {
+    if (reverse && timestamp < 0) return
+    const start = rows.topicKey(topic, timestamp, reverse ? rows.maxId : 0)
+    const end = reverse ? start.subarray(0, -12) : rows.topicKey(topic, Infinity, rows.maxId)
+    for (const [, row] of this.#tables.rows('by-topic', { start, end, reverse }))
+      yield rows.decodeChunk(row, topic, this.#epochOf).chunk
+  }
+
+  *ofEpoch(epoch: Epoch, to: number, reverse: boolean): Generator<Chunk> {
+    const id = this.#epochIds.get(epoch)
+    if (id === undefined || (reverse && to < 0)) return
+    const start = rows.epochKey(id, to, reverse ? Infinity : 0)
+    const end = rows.idKey(reverse ? id : id + 1)
+    for (const [key, row] of this.#tables.rows('by-epoch', { start, end, reverse }))
+      yield rows.decodeChunk(row, rows.topicInEpochKey(key), this.#epochOf).chunk
+  }
+
+  find({ topic, lastTimestamp, batch }: Chunk): StoredChunk | undefined {
+    const id = this.#epochIds.get(batch.epoch)
+    return id === undefined ? undefined : this.#at(rows.topicKey(topic, lastTimestamp, id))
+  }
+
+  /** The first extent at or after a location. */
+  extentFrom(from: Location): Extent | undefined {
+    const [first] = this.#tables.rows('extents', { start: rows.idKey(from.segment, from.offset) })
+    if (first === undefined) return undefined
+    const [key, content] = first
+    const segment = key.readUInt32BE(0)
+    const offset = key.readUInt32BE(4)
+    const end = content.readUInt32BE(0)
+    const live = [...rows.topicKeysIn(content.subarray(4))]
+      .flatMap((topicKey) => this.#at(topicKey) ?? [])
+      .filter((stored) => stored.segment === segment && stored.offset >= offset && stored.offset < end)
+    return { segment, offset, live }
+  }
+
+  /** @param chunks adjacent in one segment; at least one */
+  additions(chunks: readonly StoredChunk[]): RowChange[] {
+    const changes: RowChange[] = []
+    const keys = chunks.map((stored) => {
+      const id = this.#idOf(stored.chunk.batch.epoch)
+      const [byTopic, byEpoch] = keysOf(stored.chunk, id)
+      const row = rows.encodeChunk(stored, id)
+      changes.push(['by-topic', byTopic, row], ['by-epoch', byEpoch, row])
+      return byTopic
+    })
+    const { segment, offset } = chunks[0]!
+    const last = chunks.at(-1)!
+    const end = rows.idKey(last.offset + last.chunk.length)
+    changes.push(['extents', rows.idKey(segment, offset), Buffer.concat([end, ...keys])])
+    return changes
+  }
+
+  removal(chunk: Chunk): RowChange[] {
+    const [byTopic, byEpoch] = keysOf(chunk, this.#idOf(chunk.batch.epoch))
+    return [
+      ['by-topic', byTopic],
+      ['by-epoch', byEpoch],
+    ]
+  }
+
+  *extentRemovals(segment: number): Generator<RowChange> {
+    for (const [key] of this.#tables.rows('extents', {
+      start: rows.idKey(segment),
+      end: rows.idKey(segment + 1),
+    }))
+      yield ['extents', key]
+  }
+
+  async commit(changes: RowChange[]): Promise<void> {
+    const known = this.#epochs.length
+    for (let id = this.#savedEpochs; id < known; id++)
+      changes.push(['epochs', rows.idKey(id), pack(this.#epochs[id])])
+    await this.#tables.commit(changes)
+    this.#savedEpochs = known
+  }
+
+  #at(key: Buffer): StoredChunk | undefined {
+    const row = this.#tables.get('by-topic', key)
+    return row && rows.decodeChunk(row, rows.topicInTopicKey(key), this.#epochOf)
+  }
+
+  #idOf(epoch: Epoch): number {
+    let id = this.#epochIds.get(epoch)
+    if (id === undefined) this.#epochIds.set(epoch, (id = this.#epochs.push(epoch) - 1))
+    return id
+  }
+}
+
+const keysOf = ({ topic, lastTimestamp, batch }: Chunk, epochId: number): [Buffer, Buffer] => [
+  rows.topicKey(topic, lastTimestamp, epochId),
+  rows.epochKey(epochId, batch.to, lastTimestamp, topic),
+]

@@ -1,0 +1,200 @@
+/** The history of a server with `--data`: contents in segment files, indexes in LMDB. */
+import { statfs } from 'node:fs/promises'
+import { crc32 } from 'node:zlib'
+import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
+import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from '@jwp/server/core'
+import { describeTrouble } from '../disk-trouble.js'
+import { ChunkIndex, factRow, topicRow } from './chunk-index.js'
+import { ChunkWriter } from './chunk-writer.js'
+import { currentMoment, downtimeBetween, type Moment } from './downtime.js'
+import type { IndexTables } from './index-tables.js'
+import type { Location } from './rows.js'
+import { SegmentFiles, segmentsIn } from './segment-files.js'
+import { Upkeep } from './upkeep.js'
+
+export interface DiskHistoryOptions {
+  readonly folder: string
+  readonly sync: boolean
+  /** A segment is closed by the write that takes it past this size. */
+  readonly segmentBytes?: number
+  /** The time from `start` to the first scrub. */
+  readonly scrubDelayMs?: number
+}
+
+export interface HistoryListener {
+  readonly onDamaged: (chunks: readonly Chunk[]) => void
+  readonly warn: (info: string) => void
+}
+
+const compactionPauseMs = 10
+const idlePauseMs = 1_000
+const retryPauseMs = 10_000
+const scrubBytesPerMs = 4_096
+const leastScrubPauseMs = 20
+const scrubPassPauseMs = 86_400_000
+
+export class DiskHistory implements HistoryStore {
+  readonly downtimeMs: number
+  readonly #options: DiskHistoryOptions
+  readonly #tables: IndexTables
+  readonly #index: ChunkIndex
+  readonly #files: SegmentFiles
+  readonly #writer: ChunkWriter
+  /** Where to look for lost chunks, in segments that were missing or short at opening. */
+  readonly #suspects: Location[] = []
+  readonly #reportedSegments = new Set<number>()
+  readonly #timers = new Set<NodeJS.Timeout>()
+  #listener: HistoryListener | undefined
+  #queue: Promise<unknown> = Promise.resolve()
+  #freeBytes = Infinity
+  #deadBytes = 0
+  #isClosed = false
+
+  private constructor(tables: IndexTables, options: DiskHistoryOptions) {
+    this.#options = options
+    this.#tables = tables
+    this.#index = new ChunkIndex(tables)
+    this.#files = new SegmentFiles(options.folder, options.sync)
+    this.#writer = new ChunkWriter(this.#index, this.#files, options.segmentBytes ?? 33_554_432)
+    const written = this.#index.fact('written') as Moment | undefined
+    this.downtimeMs = written === undefined ? 0 : downtimeBetween(written, currentMoment())
+  }
+
+  /** Cuts what a crash has left uncommitted. Reads no segment. */
+  static async recover(tables: IndexTables, options: DiskHistoryOptions): Promise<DiskHistory> {
+    const history = new DiskHistory(tables, options)
+    const files = history.#files
+    const { sizes } = history.#writer
+    await Promise.all(
+      [...new Set([...sizes.keys(), ...segmentsIn(options.folder)])].map(async (segment) => {
+        const committed = sizes.get(segment)?.length ?? 0
+        const length = await files.lengthOf(segment)
+        if (length < committed) history.#suspects.push({ segment, offset: 0 })
+        else if (length > committed || committed === 0) await files.cut(segment, committed)
+      }),
+    )
+    await history.#measure()
+    return history
+  }
+
+  /** Starts compaction and scrubbing. */
+  start(listener: HistoryListener): void {
+    this.#listener = listener
+    const upkeep = new Upkeep({
+      index: this.#index,
+      files: this.#files,
+      writer: this.#writer,
+      onDamaged: (segment, chunks) => {
+        this.#warnOfDamage(segment)
+        if (!this.#isClosed) listener.onDamaged(chunks)
+      },
+    })
+    this.#repeat('compact', 0, async () => {
+      await this.#measure()
+      // `spareBytes` promises the dead bytes, so a filling disk must get them back from fuller segments too.
+      const liveShare = this.#deadBytes > this.#freeBytes ? 0.95 : 0.5
+      return (await upkeep.compact(liveShare)) ? compactionPauseMs : idlePauseMs
+    })
+    this.#repeat('verify', 0, async () => {
+      const [suspect] = this.#suspects
+      if (suspect === undefined) return undefined
+      const next = await upkeep.verify(suspect)
+      this.#suspects.splice(0, 1, ...(next === undefined ? [] : [next]))
+      return 0
+    })
+    this.#repeat('scrub', this.#options.scrubDelayMs ?? 60_000, async () => {
+      const bytes = await upkeep.scrub()
+      return bytes === undefined ? scrubPassPauseMs : Math.max(leastScrubPauseMs, bytes / scrubBytesPerMs)
+    })
+  }
+
+  get spareBytes(): number {
+    return this.#freeBytes + this.#deadBytes
+  }
+
+  state(): unknown {
+    return this.#index.fact('state')
+  }
+
+  topics(): Iterable<readonly [string, TopicRecord]> {
+    return this.#index.topics()
+  }
+
+  ofTopic(topic: string, timestamp: Timestamp, isBackward = false): Iterable<Chunk> {
+    return this.#index.ofTopic(topic, timestamp, isBackward)
+  }
+
+  ofEpoch(epoch: Epoch, to: LogIndex, isBackward = false): Iterable<Chunk> {
+    return this.#index.ofEpoch(epoch, to, isBackward)
+  }
+
+  read(chunk: Chunk): Uint8Array | 'damaged' | 'removed' {
+    const stored = this.#index.find(chunk)
+    if (stored === undefined) return 'removed'
+    const content = this.#files.readSync(stored, stored.chunk.length)
+    if (content !== undefined && crc32(content) === stored.checksum) return content
+    this.#warnOfDamage(stored.segment)
+    return 'damaged'
+  }
+
+  /** Atomic. A rejected write changes nothing, and later writes may succeed. */
+  async write({ remove, add, topics, state }: HistoryWrite): Promise<void> {
+    if (this.#isClosed) throw new Error('the history is closed')
+    const rows = topics.map(([topic, record]) => topicRow(topic, record))
+    rows.push(factRow('state', state), factRow('written', currentMoment()))
+    await this.#inTurn(async () => {
+      await this.#writer.write(remove, add, rows)
+      await this.#measure()
+    })
+  }
+
+  /** Waits for the writes in progress. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    for (const timer of this.#timers) clearTimeout(timer)
+    await this.#queue
+    this.#files.close()
+    await this.#tables.root.close()
+  }
+
+  #inTurn<Result>(task: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(task)
+    this.#queue = result.catch(() => undefined)
+    return result
+  }
+
+  /** Runs a step between writes, again and again. It returns the next pause in milliseconds, or undefined to end. */
+  #repeat(verb: string, pauseMs: number | undefined, step: () => Promise<number | undefined>): void {
+    if (this.#isClosed || pauseMs === undefined) return
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer)
+      void this.#inTurn(step)
+        .catch((error: unknown) => {
+          this.#listener?.warn(
+            `cannot ${verb} the history in ${this.#options.folder}: ${describeTrouble(error)}`,
+          )
+          return retryPauseMs
+        })
+        .then((nextMs) => {
+          this.#repeat(verb, nextMs, step)
+        })
+    }, pauseMs).unref()
+    this.#timers.add(timer)
+  }
+
+  async #measure(): Promise<void> {
+    const space = await statfs(this.#options.folder).catch(() => undefined)
+    // Some network file systems report no size at all.
+    if (space !== undefined && space.blocks > 0) this.#freeBytes = space.bavail * space.bsize
+    this.#deadBytes = 0
+    for (const { length, liveBytes } of this.#writer.sizes.values()) this.#deadBytes += length - liveBytes
+  }
+
+  #warnOfDamage(segment: number): void {
+    if (this.#listener === undefined || this.#reportedSegments.has(segment)) return
+    this.#reportedSegments.add(segment)
+    this.#listener.warn(
+      `the history file ${this.#files.pathOf(segment)} is corrupt, truncated or missing: the affected messages will be copied from other servers that have them`,
+    )
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Checks the history index in a child process. A small index is checked before the server maps it. Of a large one only
+ * the first rows are, and the rest while the server runs, so that the start does not depend on its size.
+ */
+import { spawn } from 'node:child_process'
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { crashes, isShort } from '../lmdb-file.js'
+import { DamagedData, damagedCode } from '../record.js'
+import { segmentsIn } from './segment-files.js'
+
+/** Exists while a check runs in the background. If the server dies meanwhile, the next start waits for a full check. */
+const uncheckedFile = 'unchecked'
+/** Holds the reason why the next start must set the history aside. */
+const damagedFile = 'damaged'
+
+const defaultForegroundRows = 20_000
+/** A damaged page can send LMDB into an endless loop. Far more than slow disks need. */
+const leastLimitMs = 120_000
+const limitMsPerMebibyte = 1_000
+
+export class IndexCheck {
+  /** Why the index cannot be used, as far as is known before opening. */
+  readonly beforeOpening: Promise<string | undefined>
+  /** The same, after the whole index has been read. */
+  readonly finished: Promise<string | undefined>
+  readonly #folder: string
+  #kill: () => void = () => undefined
+
+  constructor(folder: string, foregroundRows = defaultForegroundRows) {
+    this.#folder = folder
+    let release: (flaw: undefined) => void
+    const released = new Promise<undefined>((resolve) => (release = resolve))
+    this.finished = this.#check(foregroundRows, () => {
+      this.#mark(uncheckedFile, '')
+      release(undefined)
+    }).catch((error: unknown) => (error instanceof DamagedData ? error.message : undefined))
+    this.beforeOpening = Promise.race([released, this.finished])
+  }
+
+  /** Makes the next start set the history aside. */
+  condemn(flaw: string): void {
+    this.#mark(damagedFile, flaw)
+  }
+
+  async stop(): Promise<void> {
+    this.#kill()
+    await this.finished
+  }
+
+  async #check(foregroundRows: number, release: () => void): Promise<string | undefined> {
+    const folder = this.#folder
+    if (!existsSync(folder)) return undefined
+    if (existsSync(join(folder, damagedFile))) return readFileSync(join(folder, damagedFile), 'utf8')
+    const path = join(folder, 'data.mdb')
+    const bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0
+    if (bytes === 0) return segmentsIn(folder).length > 0 ? 'data.mdb is missing or empty' : undefined
+    // LMDB may leave free pages at the end unwritten, so a short file is only a suspicion.
+    const isSuspect = isShort(path) || existsSync(join(folder, uncheckedFile))
+    const limitMs = leastLimitMs + (bytes / 1_048_576) * limitMsPerMebibyte
+    const flaw = await this.#read(isSuspect ? Infinity : foregroundRows, limitMs, release)
+    if (flaw === undefined) rmSync(join(folder, uncheckedFile), { force: true })
+    return flaw
+  }
+
+  #read(foregroundRows: number, limitMs: number, release: () => void): Promise<string | undefined> {
+    const script = fileURLToPath(import.meta.resolve('@jwp/server/check-history'))
+    const reader = spawn(process.execPath, [script, this.#folder, String(foregroundRows)], {
+      stdio: ['pipe', 'pipe', 'ignore'],
+    })
+    this.#kill = () => void reader.kill('SIGKILL')
+    let said = ''
+    let isEndless = false
+    const limit = setTimeout(() => {
+      isEndless = true
+      this.#kill()
+    }, limitMs)
+    return new Promise<string | undefined>((resolve, reject) => {
+      reader.once('error', reject)
+      reader.stdout.setEncoding('utf8').on('data', (text: string) => {
+        const isRelease = said === '' && text.startsWith('\n')
+        said += text
+        if (!isRelease) return
+        // At its low priority, a busy machine may starve it for any length of time.
+        clearTimeout(limit)
+        release()
+      })
+      reader.once('close', (code, signal) => {
+        if (isEndless) resolve('reading it timed out')
+        else if (code === damagedCode) resolve(said.trim())
+        else resolve(crashes.has(signal) ? `reading it crashes with ${signal}` : undefined)
+      })
+    }).finally(() => {
+      clearTimeout(limit)
+    })
+  }
+
+  #mark(file: string, text: string): void {
+    try {
+      writeFileSync(join(this.#folder, file), text, { mode: 0o600 })
+    } catch {
+      // The check of the next start finds the damage again.
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/** The LMDB tables of the history index, with checksummed rows. */
+import type { Database, RootDatabase } from 'lmdb'
+import { openEnvironment, reasonOf, type TablesOptions } from '../environment.js'
+import { seal, unseal } from './rows.js'
+
+export const tableNames = [
+  'facts',
+  'epochs',
+  'segments',
+  'topics',
+  'extents',
+  'by-topic',
+  'by-epoch',
+] as const
+export type TableName = (typeof tableNames)[number]
+
+/** Without content, it deletes the row. */
+export type RowChange = readonly [table: TableName, key: Buffer, content?: Uint8Array | undefined]
+
+export interface KeyRange {
+  /** Inclusive. */
+  readonly start?: Buffer
+  /** Exclusive. */
+  readonly end?: Buffer
+  readonly reverse?: boolean
+}
+
+const firstPageRows = 2
+const maxPageRows = 256
+
+export class IndexTables {
+  readonly root: RootDatabase
+  readonly tables: Readonly<Record<TableName, Database<Buffer, Buffer>>>
+  /** Called with the error of a failed read, before it is thrown. */
+  onDamage: (error: Error) => void = () => undefined
+
+  private constructor(root: RootDatabase) {
+    this.root = root
+    const binary = { encoding: 'binary', keyEncoding: 'binary' } as const
+    const tables = tableNames.map((name) => [name, root.openDB<Buffer, Buffer>(name, binary)])
+    this.tables = Object.fromEntries(tables) as IndexTables['tables']
+  }
+
+  static async open(folder: string, options: TablesOptions): Promise<IndexTables> {
+    const root = await openEnvironment(folder, options)
+    try {
+      return new IndexTables(root)
+    } catch (error) {
+      await root.close()
+      throw error
+    }
+  }
+
+  get(table: TableName, key: Buffer): Buffer | undefined {
+    return this.#reading(() => {
+      const value = this.tables[table].getBinary(key)
+      return value && unseal(key, value)
+    })
+  }
+
+  /** Fetches growing pages, and holds no cursor between them: the caller may abandon the iterator. */
+  *rows(table: TableName, range: KeyRange = {}): Generator<readonly [key: Buffer, content: Buffer]> {
+    let last: Buffer | undefined
+    for (let limit = firstPageRows; ; limit = Math.min(4 * limit, maxPageRows)) {
+      const page = this.#page(table, last === undefined ? range : { ...range, start: last }, limit)
+      const isLastPage = page.length < limit
+      if (last !== undefined && page[0]?.[0].equals(last) === true) page.shift()
+      yield* page
+      if (isLastPage) return
+      last = page.at(-1)![0]
+    }
+  }
+
+  /** One transaction, which LMDB's own thread applies. */
+  async commit(changes: readonly RowChange[]): Promise<void> {
+    // Everything that can throw comes first: a batch cannot be aborted.
+    const values = changes.map(([, key, content]) => content && seal(key, content))
+    try {
+      await this.root.batch(() => {
+        changes.forEach(([table, key], k) => {
+          const value = values[k]
+          void (value === undefined ? this.tables[table].remove(key) : this.tables[table].put(key, value))
+        })
+      })
+    } catch (error) {
+      throw await reasonOf(error)
+    }
+    this.root.resetReadTxn()
+  }
+
+  #page(table: TableName, range: KeyRange, limit: number): (readonly [Buffer, Buffer])[] {
+    return this.#reading(() => {
+      const page: (readonly [Buffer, Buffer])[] = []
+      for (const { key, value } of this.tables[table].getRange({ ...range, limit }))
+        page.push([key, unseal(key, value)])
+      return page
+    })
+  }
+
+  #reading<Result>(read: () => Result): Result {
+    try {
+      return read()
+    } catch (error) {
+      this.onDamage(error as Error)
+      throw error
+    }
+  }
+}

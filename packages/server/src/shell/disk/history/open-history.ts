@@ -1,0 +1,89 @@
+/** Opens `DATA/history`. A history whose index is unusable is set aside: other servers have copies of it. */
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { DamagedData } from '../record.js'
+import { historyFolder, moveAside } from '../set-aside.js'
+import { ChunkIndex, factRow } from './chunk-index.js'
+import { DiskHistory, type DiskHistoryOptions } from './disk-history.js'
+import { IndexCheck } from './index-check.js'
+import { IndexTables } from './index-tables.js'
+import { segmentsIn } from './segment-files.js'
+
+const format = 1
+
+export interface OpenHistoryOptions extends Omit<DiskHistoryOptions, 'folder'> {
+  /** The data folder, which the caller has locked. */
+  readonly path: string
+}
+
+export interface OpenHistory {
+  readonly store: DiskHistory
+  /** For the log, if the previous history was set aside. */
+  readonly warning?: string
+  /** Resolves with an explanation if the index proves damaged while it is open. The next start sets it aside. */
+  readonly failed: Promise<string>
+  readonly close: () => Promise<void>
+}
+
+export const checkHistory = (path: string, foregroundRows?: number): IndexCheck =>
+  new IndexCheck(join(path, historyFolder), foregroundRows)
+
+/** @param check may be started earlier, to overlap with other work */
+export async function openHistory(
+  options: OpenHistoryOptions,
+  check = checkHistory(options.path),
+): Promise<OpenHistory> {
+  const { path } = options
+  let flaw = await check.beforeOpening
+  if (flaw === undefined)
+    try {
+      return await open(options, check)
+    } catch (error) {
+      await check.stop()
+      if (!isDamage(error)) throw error
+      flaw = error.message
+    }
+  const aside = moveAside(path, [historyFolder], Date.now())
+  return {
+    ...(await open(options, checkHistory(path))),
+    warning: `the history index in ${join(path, historyFolder)} is unusable (${flaw}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
+  }
+}
+
+const isDamage = (error: unknown): error is Error =>
+  error instanceof DamagedData || /MDB_(?!MAP_FULL|READERS_FULL)/.test((error as Error).message)
+
+async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<OpenHistory> {
+  const folder = join(options.path, historyFolder)
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const tables = await IndexTables.open(folder, options)
+  try {
+    await claimFormat(tables, folder)
+    const store = await DiskHistory.recover(tables, { ...options, folder })
+    const failed = new Promise<string>((resolve) => {
+      const fail = (flaw: string | undefined): void => {
+        if (flaw === undefined) return
+        check.condemn(flaw)
+        resolve(
+          `the history index in ${folder} is corrupt (${flaw}): restart the server, which will set it aside and copy the history from other servers`,
+        )
+      }
+      tables.onDamage = (error) => {
+        if (isDamage(error)) fail(error.message)
+      }
+      void check.finished.then(fail)
+    })
+    return { store, failed, close: () => check.stop().then(() => store.close()) }
+  } catch (error) {
+    await tables.root.close()
+    throw error
+  }
+}
+
+async function claimFormat(tables: IndexTables, folder: string): Promise<void> {
+  const found = new ChunkIndex(tables).fact('format')
+  if (found === format) return
+  if (found !== undefined) throw new DamagedData(`its format is ${JSON.stringify(found)}, not ${format}`)
+  if (segmentsIn(folder).length > 0) throw new DamagedData('it is empty')
+  await tables.commit([factRow('format', format)])
+}

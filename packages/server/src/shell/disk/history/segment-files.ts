@@ -1,0 +1,116 @@
+/** The append-only files that hold chunk contents. The index says how much of each is committed. */
+import { closeSync, constants, openSync, readdirSync, readSync } from 'node:fs'
+import { open, rm, stat, truncate } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Location } from './rows.js'
+
+const maxOpenFiles = 32
+
+const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? ''
+/** Other errors, such as a lack of descriptors, say nothing about the data. */
+const isLoss = (error: unknown): boolean => ['ENOENT', 'EIO', 'EISDIR'].includes(codeOf(error))
+
+export const segmentsIn = (folder: string): number[] =>
+  readdirSync(folder)
+    .filter((name) => /^\d{10}\.segment$/.test(name))
+    .map((name) => Number.parseInt(name, 10))
+
+export class SegmentFiles {
+  readonly #folder: string
+  readonly #sync: boolean
+  /** Descriptors for reading, least recently used first. */
+  readonly #open = new Map<number, number>()
+
+  constructor(folder: string, sync: boolean) {
+    this.#folder = folder
+    this.#sync = sync
+  }
+
+  pathOf(segment: number): string {
+    return join(this.#folder, `${String(segment).padStart(10, '0')}.segment`)
+  }
+
+  /** 0 if the file is missing. */
+  async lengthOf(segment: number): Promise<number> {
+    try {
+      return (await stat(this.pathOf(segment))).size
+    } catch (error) {
+      if (isLoss(error)) return 0
+      throw error
+    }
+  }
+
+  /** Undefined if the bytes are missing or unreadable. */
+  readSync({ segment, offset }: Location, length: number): Buffer | undefined {
+    const content = Buffer.allocUnsafeSlow(length)
+    try {
+      return readSync(this.#descriptor(segment), content, 0, length, offset) === length ? content : undefined
+    } catch (error) {
+      if (isLoss(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Bytes that are missing or unreadable are zeros. */
+  async read({ segment, offset }: Location, length: number): Promise<Buffer> {
+    const content = Buffer.alloc(length)
+    try {
+      const file = await open(this.pathOf(segment))
+      await file.read(content, 0, length, offset).finally(() => file.close())
+    } catch (error) {
+      if (!isLoss(error)) throw error
+    }
+    return content
+  }
+
+  async append({ segment, offset }: Location, contents: readonly Uint8Array[]): Promise<void> {
+    const bytes = Buffer.concat(contents)
+    const file = await open(this.pathOf(segment), constants.O_WRONLY | constants.O_CREAT, 0o600)
+    try {
+      // A write that fills the disk is short, and only the next one fails.
+      for (let at = 0; at < bytes.length;)
+        at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
+      if (this.#sync) await file.datasync()
+    } finally {
+      await file.close()
+    }
+    if (offset > 0 || !this.#sync || process.platform === 'win32') return
+    const folder = await open(this.#folder)
+    await folder.sync().finally(() => folder.close())
+  }
+
+  /** Cuts the file to a length; 0 deletes it. A failure only wastes space until the next start, which tries again. */
+  async cut(segment: number, length: number): Promise<void> {
+    const path = this.pathOf(segment)
+    if (length === 0) this.#close(segment)
+    await (length === 0 ? rm(path, { force: true }) : truncate(path, length)).catch(() => undefined)
+  }
+
+  close(): void {
+    for (const segment of this.#open.keys()) this.#close(segment)
+  }
+
+  #descriptor(segment: number): number {
+    const descriptor = this.#open.get(segment) ?? this.#openForReading(segment)
+    this.#open.delete(segment)
+    this.#open.set(segment, descriptor)
+    if (this.#open.size > maxOpenFiles) this.#close(this.#open.keys().next().value!)
+    return descriptor
+  }
+
+  #openForReading(segment: number): number {
+    try {
+      return openSync(this.pathOf(segment), 'r')
+    } catch (error) {
+      if (!['EMFILE', 'ENFILE'].includes(codeOf(error))) throw error
+      this.close()
+      return openSync(this.pathOf(segment), 'r')
+    }
+  }
+
+  #close(segment: number): void {
+    const descriptor = this.#open.get(segment)
+    if (descriptor !== undefined) closeSync(descriptor)
+    this.#open.delete(segment)
+  }
+}
