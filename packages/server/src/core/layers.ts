@@ -14,7 +14,8 @@ export type Layers = ReturnType<typeof createLayers>
 
 export function createLayers(given: ServerOptions, platform: Platform) {
   // Omit the restored state from the options, so that it is freed when the log drops it.
-  const limitsInForce = new LimitsInForce(given.disk === undefined ? given : { ...given, disk: {} })
+  const { restored, ...disk } = given.disk ?? {}
+  const limitsInForce = new LimitsInForce(given.disk === undefined ? given : { ...given, disk })
   const shared: Shared = createShared(limitsInForce.options, platform, (event) =>
     broker.parts.eventsTopic.noted(event),
   )
@@ -31,6 +32,6 @@ export function createLayers(given: ServerOptions, platform: Platform) {
     timed: [...replication.timed, ...broker.timed],
     timedByTraffic: [...replication.timedByTraffic, ...broker.timedByTraffic],
   })
-  parts.persistence.restore(given.disk?.restored)
+  parts.persistence.restore(restored)
   return { ...parts, host, turn, start: new Start({ ...parts, turn }), limitsInForce }
 }

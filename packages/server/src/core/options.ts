@@ -2,6 +2,7 @@
 import type { Address, ClockAddresses } from '@jwp/protocol'
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection, type CoreSection } from '@jwp/protocol/options'
+import type { LogCacheLimits, LogStore } from './replication/storage/log-store.js'
 import type { StoredState } from './replication/storage/store-change.js'
 import { serverOptions, type ServerOptionValues } from './server-options.js'
 
@@ -21,7 +22,14 @@ export interface ServerOptions {
    * State stored by the previous run (`--data`); `{}` at the first start. Undefined: no persistence, and no `store`
    * effects.
    */
-  readonly disk?: { readonly restored?: StoredState } | undefined
+  readonly disk?:
+    | {
+        readonly restored?: StoredState
+        /** Serves the stored log, which `restored.runs` then omits. Absent: the whole log stays in memory. */
+        readonly log?: LogStore
+        readonly logCache?: LogCacheLimits
+      }
+    | undefined
   /** Used while we are root; a child learns its root's. */
   readonly clock: ClockAddresses
   /** Seeds jitter, so that a simulated run can be replayed. */

@@ -11,6 +11,7 @@ import type {
   ServerStatus,
 } from '@jwp/protocol'
 import { backupMessages, type BackupMessage } from './replication/backup/backup-messages.js'
+import { LogUnreadable } from './replication/storage/log-store.js'
 import type { ServerEffect } from './effects.js'
 import { figuresOf, type ServerFigures } from './figures.js'
 import type { ServerInput, ServerInputOf } from './inputs.js'
@@ -45,7 +46,14 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     noteInput(news, input)
     liveness.wake(this.#wakeUpMs)
     this.#deadlineIsKnown = false
-    this.#dispatch(input)
+    try {
+      this.#dispatch(input)
+    } catch (error) {
+      if (!(error instanceof LogUnreadable)) throw error
+      this.#components.persistence.failed(error.message)
+      // The interrupted step may have advanced a cursor past entries that it did not send, so no turn may follow.
+      this.#components.leaving.stopNow({ exitCode: 1, info: `left the network: ${error.message}` })
+    }
     if (input.type === 'turn-ended') this.#wakeUpMs = this.nextDeadlineMs()
     // An overdue deadline requests an immediate tick, which must not count as a stall.
     if (this.#wakeUpMs !== undefined) this.#wakeUpMs = Math.max(this.#wakeUpMs, nowMs)
@@ -102,8 +110,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return this.#components.messageNumbers.hasPublisher(publisher)
   }
 
-  /** A backup of the current log. */
-  backup(): Iterable<BackupMessage> {
+  /** A backup of the current log. Read it to its end, or call `return`. */
+  backup(): IterableIterator<BackupMessage> {
     return backupMessages(this.#components)
   }
 

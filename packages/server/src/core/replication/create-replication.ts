@@ -109,7 +109,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const deadpool = new Deadpool({ ...shared, children })
   const timers = new Timers({ ...shared, links, deadpool, children })
   const retry = new RetryBudget({ time, timers, deadpool })
-  const log = new Log(platform)
+  const log = new Log(platform, options.disk?.log, options.disk?.logCache)
   const queue = new OutboundQueue()
   const clocks = new ClockChoice(options.clock)
   const calendar = new WallClock({ ...shared, log })

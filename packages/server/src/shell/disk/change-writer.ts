@@ -63,6 +63,7 @@ export class ChangeWriter {
     } catch (error) {
       throw await reasonOf(error)
     }
+    this.#shape.log.committed(groups.findLast(({ changes }) => changes.length > 0)?.changes.at(-1)?.number)
   }
 
   /** Writes as it is run through, with a stop after every so many changes and rows. */

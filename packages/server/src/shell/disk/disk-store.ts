@@ -2,14 +2,15 @@
  * State that outlives the process: what the core wants written goes to the data folder in the order given, off the event
  * loop. While one write is under way further changes gather, and go together in the next.
  */
-import type { Address } from '@jwp/protocol'
+import type { Address, LogIndex } from '@jwp/protocol'
 import { bytesOf, count } from '@jwp/protocol'
-import type { ServerInput, StoreChange, StoredState } from '@jwp/server/core'
+import type { LogStore, ServerInput, StoreChange, StoredBlock, StoredState } from '@jwp/server/core'
 import { CannotStart } from '../server-process-options.js'
 import { ChangeKeeper } from './change-keeper.js'
 import { ChangeWriter } from './change-writer.js'
 import { DamagedFolder } from './damaged-folder.js'
 import { DataFolder, whyNoGrowth } from './data-folder.js'
+import type { DiskLogStore } from './disk-log-store.js'
 import { describeTrouble } from './disk-trouble.js'
 import { Journal, makeJournal, readJournal } from './journal.js'
 import { checkFile } from './lmdb-file.js'
@@ -41,6 +42,7 @@ export class DiskStore {
   /** Remembered from the run before, newest first. */
   readonly contacts: readonly Address[]
   readonly #writer: ChangeWriter
+  readonly #log: DiskLogStore
   readonly #sync: boolean
   /** Number of the last write to the journal. */
   readonly #journalled: number
@@ -59,6 +61,7 @@ export class DiskStore {
     this.#folder = folder
     this.#tables = tables
     this.#restored = contents.state
+    this.#log = contents.log
     this.contacts = contents.contacts
     this.#sync = sync
     this.#owner = fact(tables, 'server', String)
@@ -103,11 +106,43 @@ export class DiskStore {
     }
   }
 
-  /** The state that the core begins with, given once: it is not kept here, since most of it is dropped in time. */
-  takeRestored(): { restored?: StoredState } {
+  /** The core's `disk` option. The state is given once: it is not kept here, since most of it is replaced in time. */
+  takeForCore(): { restored?: StoredState; log: LogStore } {
     const restored = this.#restored
     this.#restored = undefined
-    return restored === undefined ? {} : { restored }
+    const disk = this.#log
+    const log: LogStore = {
+      get first() {
+        return disk.first
+      },
+      get last() {
+        return disk.last
+      },
+      get changeNumber() {
+        return disk.changeNumber
+      },
+      read: (index) => this.#read(index),
+      prefetch: (index) => disk.prefetch(index),
+    }
+    return restored === undefined ? { log } : { restored, log }
+  }
+
+  /** The same state with the whole log in memory. Call it before storing anything. */
+  takeRestored(): { restored?: StoredState } {
+    const { restored } = this.takeForCore()
+    if (restored === undefined) return {}
+    return { restored: { ...restored, runs: [...this.#log.blocks()].flatMap(({ runs }) => runs) } }
+  }
+
+  #read(index: LogIndex): StoredBlock {
+    try {
+      return this.#log.read(index)
+    } catch (error) {
+      const info = `cannot read the log in ${this.#folder.path}: ${describeTrouble(error)}`
+      // The core does not see the failure of a read outside its inputs, such as a backup's.
+      setImmediate(() => this.#handle({ type: 'store-failed', info }))
+      throw new Error(info, { cause: error })
+    }
   }
 
   /** The secret by which other servers knew this one in the last run. */

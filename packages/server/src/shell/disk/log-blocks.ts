@@ -7,25 +7,59 @@
  *
  * What many turns have appended gathers until it fills a block, or until the transaction ends.
  */
-import type { LogIndex, LogRun } from '@jwp/protocol'
+import type { BatchLimits, LogIndex, LogRun } from '@jwp/protocol'
 import { countOf, inBatches, packLog } from '@jwp/protocol'
 import { encodeBlock } from './record.js'
-import { diskBlockLimits, type Tables } from './tables.js'
+import type { Tables } from './tables.js'
+
+/** Small, because reading one entry costs its whole block. The entry that fills a block may exceed the size. */
+const blockLimits: BatchLimits = { maxEntries: 256, maxBytes: 32_768 }
+
+/** The log as of a committed transaction. */
+export interface LogCheckpoint {
+  readonly base: LogIndex
+  readonly end: LogIndex
+  readonly changeNumber: number
+}
 
 export class LogBlocks {
   readonly #tables: Tables
   /** First indexes in rising order; the first `#dead` are gone already. */
   #firsts: LogIndex[]
   #dead = 0
+  #base: LogIndex
   #end: LogIndex
+  #checkpoint: LogCheckpoint
   /** The last entries up to the end, which no block holds yet. */
   #gathered: LogRun[] = []
   #gatheredCount = 0
 
-  constructor(tables: Tables, firsts: LogIndex[], end: LogIndex) {
+  constructor(tables: Tables, firsts: LogIndex[], base: LogIndex, end: LogIndex) {
     this.#tables = tables
     this.#firsts = firsts
+    this.#base = base
     this.#end = end
+    this.#checkpoint = { base, end, changeNumber: 0 }
+  }
+
+  get checkpoint(): LogCheckpoint {
+    return this.#checkpoint
+  }
+
+  /** The transaction is committed. @param changeNumber its last change, if it had any */
+  committed(changeNumber = this.#checkpoint.changeNumber): void {
+    this.#checkpoint = { base: this.#base, end: this.#end, changeNumber }
+  }
+
+  /** Up to `count` keys, beginning with the last block that starts at or before `index`. */
+  keysFrom(index: LogIndex, count: number): LogIndex[] {
+    let [low, high] = [this.#dead, this.#firsts.length - 1]
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1
+      if (this.#firsts[middle]! <= index) low = middle
+      else high = middle - 1
+    }
+    return this.#firsts.slice(low, low + count)
   }
 
   get end(): LogIndex {
@@ -38,7 +72,7 @@ export class LogBlocks {
     void this.#tables.log.clearAsync()
     this.#firsts = []
     this.#dead = 0
-    this.#end = index
+    this.#base = this.#end = index
   }
 
   truncateTo(end: LogIndex): void {
@@ -56,13 +90,13 @@ export class LogBlocks {
     const count = countOf(runs)
     this.#gatheredCount += count
     this.#end = from + count - 1
-    if (this.#gatheredCount >= diskBlockLimits.maxEntries) this.write()
+    if (this.#gatheredCount >= 4 * blockLimits.maxEntries) this.write()
   }
 
   /** Writes what has gathered. */
   write(): void {
     let first = this.#end - this.#gatheredCount + 1
-    for (const block of inBatches(this.#gathered, diskBlockLimits)) {
+    for (const block of inBatches(this.#gathered, blockLimits)) {
       void this.#tables.log.put(first, encodeBlock(packLog(block)))
       this.#firsts.push(first)
       first += countOf(block)
@@ -79,6 +113,7 @@ export class LogBlocks {
       this.#firsts.splice(0, this.#dead)
       this.#dead = 0
     }
+    this.#base = base
     this.#end = Math.max(this.#end, base)
   }
 

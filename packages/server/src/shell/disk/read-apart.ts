@@ -5,7 +5,7 @@
  */
 import { writeSync } from 'node:fs'
 import { ABORT } from 'lmdb'
-import { identify, readContents } from './read-state.js'
+import { identify, verifyContents } from './read-state.js'
 import { DamagedData, damagedCode, encodeRecord } from './record.js'
 import { isReadable, openEnvironment, openTables } from './tables.js'
 
@@ -21,7 +21,7 @@ try {
   // Data of an unknown format cannot be judged here.
   if (isReadable(format)) {
     const tables = await openTables(folder, { sync: false })
-    readContents(tables)
+    verifyContents(tables)
     // A write that needs a new page walks through the list of free pages.
     tables.root.transactionSync(() => {
       const value = encodeRecord('x'.repeat(20_000))

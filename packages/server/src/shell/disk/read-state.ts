@@ -2,7 +2,7 @@
  * What a data folder holds, read back and checked before anything is written. The core checks whether the entries make
  * a log.
  */
-import type { EntryRun, LogIndex, LogRun, NumberRange, PublisherMark } from '@jwp/protocol'
+import type { EntryRun, LogIndex, NumberRange, PublisherMark } from '@jwp/protocol'
 import {
   MalformedBytes,
   MalformedMessage,
@@ -17,12 +17,12 @@ import {
   pair,
   record,
   text,
-  unpackLog,
   unpackPending,
   type Address,
 } from '@jwp/protocol'
 import type { StoredBase, StoredState } from '@jwp/server/core'
 import type { StoredShape } from './change-writer.js'
+import { DiskLogStore } from './disk-log-store.js'
 import { LogBlocks } from './log-blocks.js'
 import { OtherBlocks } from './other-blocks.js'
 import { ProjectionStore } from './projection-store.js'
@@ -31,8 +31,9 @@ import { DamagedData, decodeBlock, decodeRecord } from './record.js'
 import { firstFormat, openEnvironment, type FactName, type Tables } from './tables.js'
 
 export interface FolderContents {
-  /** Undefined: nothing was stored yet. */
+  /** Without its runs, which `log` serves. Undefined: nothing was stored yet. */
   readonly state: StoredState | undefined
+  readonly log: DiskLogStore
   readonly shape: StoredShape
   readonly contacts: readonly Address[]
 }
@@ -44,7 +45,12 @@ const baseFact = record({
   lastTimestamp: count,
 })
 
-/** @throws DamagedData */
+/** Reads everything, the log included, and keeps nothing. @throws DamagedData */
+export function verifyContents(tables: Tables): void {
+  for (const _ of readContents(tables).log.blocks());
+}
+
+/** Reads only the keys of the log's blocks. @throws DamagedData */
 export function readContents(tables: Tables): FolderContents {
   try {
     const others = readOthers(tables)
@@ -53,12 +59,13 @@ export function readContents(tables: Tables): FolderContents {
     )
     const base = readBase(tables, others.places, projections)
     const end = fact(tables, 'end', count) ?? base.index
-    const { runs, firsts } = readLog(tables, base, end)
+    if (end < base.index) throw new DamagedData(`the log ends at ${end}, before its base ${base.index}`)
+    const blocks = new LogBlocks(tables, [...tables.log.getKeys({})], base.index, end)
     const queue = readQueue(tables)
     const oldestLevel = fact(tables, 'oldest-level', count)
     const state: StoredState = {
       base,
-      runs,
+      runs: [],
       commit: fact(tables, 'commit', count) ?? 0,
       highestEpochNumber: fact(tables, 'epoch', count) ?? 0,
       ...(oldestLevel === undefined ? {} : { oldestLevel }),
@@ -69,8 +76,9 @@ export function readContents(tables: Tables): FolderContents {
     const isNew = end === 0 && commit + highestEpochNumber + cursors.length + state.queue.length === 0
     return {
       state: isNew ? undefined : state,
+      log: new DiskLogStore(tables, blocks),
       shape: {
-        log: new LogBlocks(tables, firsts, end),
+        log: blocks,
         queue: queue.blocks,
         others: others.blocks,
         projections,
@@ -136,28 +144,6 @@ function readBase(tables: Tables, others: LogIndex[], projections: readonly Proj
   const level = fact(tables, 'level', count)
   const base = { index, lineage: epochs, lastTimestamp, marks, others, level }
   return Object.assign(base, ...projections.map((store) => store.read())) as StoredBase
-}
-
-function readLog(tables: Tables, base: StoredBase, end: LogIndex): { runs: LogRun[]; firsts: LogIndex[] } {
-  const blocks = [...tables.log.getRange({})]
-  const runs: LogRun[] = []
-  let read = base.index
-  for (const [place, { key, value }] of blocks.entries()) {
-    const last = Math.min((blocks[place + 1]?.key ?? Infinity) - 1, end)
-    let first = key
-    for (const run of unpackLog(decodeBlock(value, `the block of log entries at ${key}`))) {
-      const from = Math.max(0, base.index + 1 - first)
-      const to = Math.min(run.count, last - first + 1)
-      if (from < to) {
-        if (first + from !== read + 1) throw new DamagedData(`log entry ${read + 1} is missing`)
-        runs.push(run.slice(from, to))
-        read = first + to - 1
-      }
-      first += run.count
-    }
-  }
-  if (read !== end) throw new DamagedData(`the log ends at ${read} instead of ${end}`)
-  return { runs, firsts: blocks.map(({ key }) => key) }
 }
 
 const ranges = list<NumberRange>((value, where) => {

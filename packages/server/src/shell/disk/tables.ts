@@ -19,7 +19,7 @@ export const formatAt = (level: number): number => firstFormat + level - 1
 export const newestFormat = formatAt(newestLevel)
 export const isReadable = (format: number): boolean => format >= firstFormat && format <= newestFormat
 
-/** Of a block of entries: LMDB wants the pages of one block side by side. */
+/** Of a block of queued entries: LMDB wants the pages of one block side by side. */
 export const diskBlockLimits: BatchLimits = { maxEntries: 1_024, maxBytes: 1_048_576 }
 
 /** Small facts, each under its name. */

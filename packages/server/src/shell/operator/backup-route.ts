@@ -9,7 +9,9 @@ export const backupRoute = ({ core }: OperatorServer): OperatorRoute => ({
   stream: (_query, response) => {
     const about = aboutBackupOf(core().status(), core().figures(), Date.now())
     response.writeHead(200, { 'content-type': 'application/octet-stream' })
+    const messages = core().backup()
+    response.once('close', () => messages.return?.())
     // An asker that goes away is its own affair, and finds no checksum at the end.
-    pipeline(Readable.from(backupBytes(about, core().backup())), response).catch(() => undefined)
+    pipeline(Readable.from(backupBytes(about, messages)), response).catch(() => undefined)
   },
 })

@@ -7,7 +7,9 @@ import type { LogEntry, LogIndex, Random } from '@jwp/protocol'
 import { entriesIn, logRuns, newestLevel, RunTable } from '@jwp/protocol'
 import {
   applyChange,
+  MemoryLogStore,
   nothingStored,
+  type ServerOptions,
   type StoreChange,
   type StoredBase,
   type StoredState,
@@ -16,6 +18,11 @@ import type { EventQueue } from '../event-queue.js'
 
 /** One write takes so long, in milliseconds. */
 export type DiskPace = readonly [number, number]
+
+/** Tiny, so that every run reads from the store. */
+const logCache = { tailBytes: 1_024, coldBytes: 8_192 }
+/** The log store lags by up to this many changes, as the tables lag behind the journal. */
+const changesPerCheckpoint = 3
 
 export interface DiskEvents {
   stored(number: number): void
@@ -28,6 +35,9 @@ export class Disk {
   readonly #pace: DiskPace
   readonly #content = new Content()
   #underWay: StoreChange[] = []
+  /** Each process has its own, so that checkers can read the log of one that has ended. */
+  #log = new MemoryLogStore()
+  #journal: StoreChange[] = []
   #events: DiskEvents | undefined
   #lastDoneMs = 0
   /** Rises when the process ends, so that late writes of its time report nothing. */
@@ -65,6 +75,14 @@ export class Disk {
     return this.#content.read()
   }
 
+  /** Opens it for a core that reads its log from the store. */
+  openForCore(events: DiskEvents): NonNullable<ServerOptions['disk']> {
+    const state = this.open(events)
+    this.#log = new MemoryLogStore(state?.base.index, state?.runs)
+    this.#journal = []
+    return { log: this.#log, logCache, ...(state && { restored: { ...state, runs: [] } }) }
+  }
+
   write(change: StoreChange): void {
     const life = this.#life
     if (!this.#isFull) this.#underWay.push(change)
@@ -95,6 +113,8 @@ export class Disk {
     const change = this.#underWay.shift()
     if (change === undefined) return
     this.#content.apply(change)
+    if (this.#journal.push(change) >= changesPerCheckpoint)
+      for (const each of this.#journal.splice(0)) this.#log.apply(each)
     this.#events?.stored(change.number)
   }
 }

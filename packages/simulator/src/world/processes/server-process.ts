@@ -136,11 +136,10 @@ export class ServerProcess implements Listener {
     this.contacts = options.contacts
     const incarnation = String(options.run)
     this.id = serverId(options.address.name, incarnation)
-    const restored = options.disk?.open({
+    const disk = options.disk?.openForCore({
       stored: (number) => this.receive({ type: 'stored', number }),
       failed: (info) => this.receive({ type: 'store-failed', info }),
     })
-    const disk = options.disk && (restored === undefined ? {} : { restored })
     this.core = new ServerCore({ ...options, self: options.address, incarnation, disk }, this.#platform)
     this.#driver = new MachineDriver<ServerInput, ServerEffect>(this.core, {
       clock: {

@@ -13,23 +13,41 @@ import type { ServerOptions } from '../../options.js'
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>
 
 export interface BackupMessagesNeeds extends BaseSnapshotNeeds {
-  readonly log: Pick<Log, 'base' | 'baseline' | 'runsBetween'>
+  readonly log: Pick<Log, 'base' | 'baseline' | 'copyUpTo'>
   readonly commit: Pick<Commit, 'applied'>
   readonly options: Pick<ServerOptions, 'limits'>
 }
 
-/** Of now, even if the messages are taken later: runs and rows never change. */
-export function backupMessages(needs: BackupMessagesNeeds): Iterable<BackupMessage> {
+/**
+ * Of now, even if the messages are taken later: runs and rows never change. A caller that does not take them all must
+ * call `return`.
+ */
+export function backupMessages(needs: BackupMessagesNeeds): IterableIterator<BackupMessage> {
   const { log, commit, options } = needs
   const parts = new SnapshotParts(baseSnapshot(needs), options.limits.snapshotRows)
   // What is not applied yet may still be cut.
-  const runs = [...log.runsBetween(log.base + 1, commit.applied)]
-  return messagesOf(parts, runs, options.limits.batchEntries)
+  const copy = log.copyUpTo(commit.applied)
+  const messages = messagesOf(parts, copy.runs, options.limits.batchEntries)
+  // A generator's `finally` would not run if it is abandoned before its first message.
+  return {
+    [Symbol.iterator]() {
+      return this
+    },
+    next: () => {
+      const result = messages.next()
+      if (result.done === true) copy.close()
+      return result
+    },
+    return: () => {
+      copy.close()
+      return messages.return(undefined)
+    },
+  }
 }
 
 function* messagesOf(
   parts: SnapshotParts,
-  runs: readonly LogRun[],
+  runs: Iterable<LogRun>,
   maxEntries: number,
 ): Generator<BackupMessage> {
   while (!parts.isDone) yield parts.next()

@@ -1,6 +1,7 @@
 /**
  * This server's copy of the log: a prefix of some root's log, identified by its lineage. It is stored, sent and dropped
- * in runs, as received; individual entries are materialised only on demand.
+ * in runs, as received; individual entries are materialised only on demand. With a store, only the tail is in memory,
+ * and any method that reads or removes entries may throw `LogUnreadable`.
  *
  * Invariant, checked on every append: each publisher's numbers are 1, 2, 3… without gaps, except those covered by a
  * `skip` entry. This gives FIFO order, deduplication and safe resending through any server. (Tracking only the highest
@@ -19,14 +20,16 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import { commonPrefix, cutLineage, epochNumber, lineageEnd, noPublisher } from '@jwp/protocol'
+import type { LogCacheLimits, LogStore } from '../storage/log-store.js'
 import { ActivityCount } from './activity-count.js'
-import { KeptRuns } from './kept-runs.js'
+import { LogCopy } from './log-copy.js'
 import { makesNumbersJump, PublisherNumbers } from './publisher-numbers.js'
+import { sizeOfRun } from './run-size.js'
+import { TieredRuns } from './tiered-runs.js'
+
+export { entryOverheadBytes } from './run-size.js'
 
 export class LogGap extends Error {}
-
-/** Memory per entry beyond its body, so that small activities cannot exceed the retention limit. */
-export const entryOverheadBytes = 256
 
 /** The state that summarises the dropped entries up to `index`: enough to continue the log. */
 export interface LogBase {
@@ -40,7 +43,9 @@ export interface LogBase {
 
 export class Log {
   /** From `#base + 1` on. */
-  #runs = new KeptRuns(0)
+  readonly #runs: TieredRuns
+  readonly #copies = new Set<LogCopy>()
+  #lastTimestamp: Timestamp = 0
   #base: LogIndex = 0
   #baseTimestamp: Timestamp = 0
   /** Publisher numbers as of the base, for snapshots. */
@@ -50,7 +55,8 @@ export class Log {
   #bytes = 0
   readonly #activities = new ActivityCount()
 
-  constructor(platform: Pick<Platform, 'decodeUtf8'>) {
+  constructor(platform: Pick<Platform, 'decodeUtf8'>, store?: LogStore, cache?: LogCacheLimits) {
+    this.#runs = new TieredRuns(store, cache)
     this.#baseNumbers = new PublisherNumbers(platform)
     this.#lastNumbers = new PublisherNumbers(platform)
   }
@@ -64,7 +70,7 @@ export class Log {
     return this.#runs.last
   }
 
-  /** Approximate memory use of the retained entries. */
+  /** Size of the retained entries, in memory or in the store. */
   get bytes(): number {
     return this.#bytes
   }
@@ -74,7 +80,7 @@ export class Log {
   }
 
   get lastTimestamp(): Timestamp {
-    return this.#runs.newest?.lastTimestamp ?? this.#baseTimestamp
+    return this.#lastTimestamp
   }
 
   get lastEpoch(): Epoch | undefined {
@@ -124,6 +130,20 @@ export class Log {
     }
   }
 
+  /** The entries after the base up to `to` as they are at this moment, however late they are read. Must be closed. */
+  copyUpTo(to: LogIndex): { readonly runs: Iterable<LogRun>; close(): void } {
+    const coldEnd = Math.min(to, this.#runs.coldEnd)
+    const tail = [...this.runsBetween(coldEnd + 1, to)]
+    const copy = new LogCopy((index, end) => this.runFrom(index, end), this.#base + 1, coldEnd, tail)
+    if (coldEnd > this.#base) this.#copies.add(copy)
+    return { runs: copy.runs(), close: () => void this.#copies.delete(copy) }
+  }
+
+  /** The store has this log's entries up to `index`, so they may leave memory. */
+  stored(index: LogIndex): void {
+    this.#runs.stored(index)
+  }
+
   epochAt(index: LogIndex): Epoch | undefined {
     if (index < 1) return undefined
     return this.#lineage.find(([, end]) => index <= end)?.[0]
@@ -161,9 +181,10 @@ export class Log {
     }
     const first = this.last + 1
     this.#runs.append(run)
+    this.#lastTimestamp = run.lastTimestamp
     this.#lastNumbers.append(run, first)
     this.#activities.appended(run, first)
-    this.#bytes += sizeOf(run)
+    this.#bytes += sizeOfRun(run)
     const lastTerm = this.#lineage.at(-1)
     if (lastTerm !== undefined && lastTerm[0] === epoch) lastTerm[1] = this.last
     else this.#lineage.push([epoch, this.last])
@@ -174,10 +195,13 @@ export class Log {
     const keep = Math.max(end, this.#base)
     if (keep >= this.last) return []
     let last = this.last
+    const lastTimestamp = this.at(keep)?.timestamp ?? this.#baseTimestamp
+    for (const copy of this.#copies) copy.keepAfter(keep)
     const removed = this.#runs.truncateTo(keep)
+    this.#lastTimestamp = lastTimestamp
     this.#activities.truncateTo(keep)
     for (const run of [...removed].reverse()) {
-      this.#bytes -= sizeOf(run)
+      this.#bytes -= sizeOfRun(run)
       this.#lastNumbers.cut(run, last - run.count + 1)
       last -= run.count
     }
@@ -194,11 +218,12 @@ export class Log {
 
   /** Drops the entries up to `index`, advancing the baseline. Returns them, oldest first. */
   dropTo(index: LogIndex): LogRun[] {
+    for (const copy of this.#copies) copy.keepUpTo(index)
     const dropped = this.#runs.dropTo(Math.min(index, this.last))
     for (const run of dropped) {
       this.#baseNumbers.append(run, this.#base + 1)
       this.#base += run.count
-      this.#bytes -= sizeOf(run)
+      this.#bytes -= sizeOfRun(run)
       this.#baseTimestamp = run.lastTimestamp
     }
     this.#baseNumbers.settle(this.#base)
@@ -228,10 +253,11 @@ export class Log {
 
   /** Discards the log and restarts from another baseline. */
   restart(from: LogBase): void {
+    for (const copy of this.#copies) copy.keepAfter(0)
     this.#bytes = 0
     this.#base = lineageEnd(from.lineage)
-    this.#runs = new KeptRuns(this.#base)
-    this.#baseTimestamp = from.lastTimestamp
+    this.#runs.restart(this.#base)
+    this.#baseTimestamp = this.#lastTimestamp = from.lastTimestamp
     this.#lineage = from.lineage.map(([epoch, end]) => [epoch, end])
     this.#activities.restart(from.others)
     this.#baseNumbers.restart(from.marks)
@@ -263,9 +289,4 @@ export class Log {
   numbers(): Iterator<PublisherMark> {
     return this.#lastNumbers.each()
   }
-}
-
-/** A run's size as counted against the retention limit. */
-function sizeOf(run: LogRun): number {
-  return run.byteLength + run.count * entryOverheadBytes
 }

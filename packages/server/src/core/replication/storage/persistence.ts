@@ -7,11 +7,12 @@
  *
  * Without a disk everything counts as stored at once, so no other piece has to ask which it is.
  */
-import { countOf, type EntryRun, type LogIndex, type LogRun } from '@jwp/protocol'
+import { countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { earliest } from '../../earliest.js'
 import type { Commit } from '../log/commit.js'
 import type { LogFollower } from '../log/log-follower.js'
-import { entryOverheadBytes, type Log } from '../log/log.js'
+import type { Log } from '../log/log.js'
+import { entryOverheadBytes, sizeOfRun } from '../log/run-size.js'
 import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
@@ -22,6 +23,7 @@ import type { SupportedLevels } from '../tree/supported-levels.js'
 import type { Terms } from '../tree/terms.js'
 import type { TurnChanges } from '../../turn-changes.js'
 import type { TurnTime } from '../../turn-time.js'
+import type { LogStore } from './log-store.js'
 import { QueueJournal } from './queue-journal.js'
 import type { BaseAdvance, StoreChange, StoredBase, StoredState } from './store-change.js'
 import type { ReplicationHost } from '../host.js'
@@ -69,6 +71,7 @@ export interface PersistenceNeeds {
     | 'publishersOf'
     | 'restart'
     | 'runsBetween'
+    | 'stored'
   >
   readonly queue: Pick<OutboundQueue, 'journal' | 'restored'>
   readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
@@ -90,6 +93,9 @@ export class Persistence implements LogFollower {
   #storedNumber = 0
   #inFlight: ChangeInFlight[] = []
   #inFlightBytes = 0
+  readonly #logStore: LogStore | undefined
+  /** Stored changes that the log store does not reflect yet. */
+  readonly #awaitingCheckpoint: ChangeInFlight[] = []
   #waiting: { number: number; readonly go: () => void }[] = []
   /** When the disk is given what has changed; undefined: nothing has. */
   #dueMs: number | undefined
@@ -111,6 +117,7 @@ export class Persistence implements LogFollower {
   constructor(needs: PersistenceNeeds) {
     this.#needs = needs
     this.isOn = needs.options.disk !== undefined
+    this.#logStore = needs.options.disk?.log
     this.#storedIndex = this.isOn ? 0 : Infinity
   }
 
@@ -146,6 +153,7 @@ export class Persistence implements LogFollower {
       projections.restart({ base, common: 0, droppedBefore: [] })
       log.restart(base)
       followers.restartAt(base.index)
+      this.#loadLog()
       for (const run of state.runs) log.append(run)
       this.#end = this.#storedIndex = log.last
       this.#commit = Math.min(state.commit, log.last)
@@ -164,6 +172,24 @@ export class Persistence implements LogFollower {
       if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
       if (inLog < run.count) queue.restored(run.slice(inLog))
     }
+  }
+
+  /** Streams the stored entries through the log, which checks them and keeps only its tail. */
+  #loadLog(): void {
+    const { log } = this.#needs
+    while (this.#logStore !== undefined && log.last < this.#logStore.last) {
+      for (const run of this.#logStore.read(log.last + 1).runs) log.append(run)
+      log.stored(log.last)
+    }
+  }
+
+  /** Lets the log evict the entries that have reached its store. */
+  #evict(): void {
+    if (this.#logStore === undefined) return
+    const changes = this.#awaitingCheckpoint
+    let count = 0
+    while (count < changes.length && changes[count]!.number <= this.#logStore.changeNumber) count++
+    this.#needs.log.stored(count === 0 ? 0 : changes.splice(0, count).at(-1)!.last)
   }
 
   /** Does it as soon as everything so far is stored: now if it is. In the order of the calls. */
@@ -186,6 +212,7 @@ export class Persistence implements LogFollower {
     if (!this.isOn) return
     this.#storedIndex = Math.min(this.#storedIndex, end)
     for (const change of this.#inFlight) change.last = Math.min(change.last, end)
+    for (const change of this.#awaitingCheckpoint) change.last = Math.min(change.last, end)
     if (end >= this.#end) return
     this.#end = end
     this.#isCut = true
@@ -205,6 +232,7 @@ export class Persistence implements LogFollower {
     // Nothing that was stored of the old log counts for the new one; the baseline itself is about to be written.
     this.#storedIndex = 0
     for (const change of this.#inFlight) change.last = 0
+    this.#awaitingCheckpoint.length = 0
   }
 
   /** These entries, the oldest that we had, are dropped from the log. */
@@ -273,7 +301,9 @@ export class Persistence implements LogFollower {
       this.#inFlightBytes -= change.bytes
       this.#storedNumber = change.number
       this.#storedIndex = change.last
+      if (this.#logStore !== undefined) this.#awaitingCheckpoint.push(change)
     }
+    this.#evict()
     this.#release()
     commit.stored()
     if (wasBehind && !this.isBehind) news.note()
@@ -346,8 +376,4 @@ function sizeOf({ append, queued }: Omit<StoreChange, 'number'>): number {
   for (const run of append?.runs ?? []) bytes += sizeOfRun(run)
   for (const run of queued ?? []) bytes += sizeOfRun(run)
   return bytes
-}
-
-function sizeOfRun(run: EntryRun): number {
-  return run.byteLength + run.count * entryOverheadBytes
 }

@@ -60,6 +60,13 @@ export class Leaving {
     host.shutdown.begin()
   }
 
+  /** Tells the neighbours and stops, without waiting for entries to be replicated. */
+  stopNow(reason: LeaveReason): void {
+    this.begin(reason)
+    this.#reason = reason
+    this.#stop()
+  }
+
   /** End of a turn: stops as soon as all entries are safe. */
   advance(): void {
     if (this.#deadlineMs === undefined || !this.#needs.host.shutdown.advance()) return

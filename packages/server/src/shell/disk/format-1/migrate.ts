@@ -18,7 +18,7 @@ import { CannotStart } from '../../server-process-options.js'
 import { whyNoGrowth } from '../data-folder.js'
 import { describeTrouble } from '../disk-trouble.js'
 import { makeJournal } from '../journal.js'
-import { readContents } from '../read-state.js'
+import { verifyContents } from '../read-state.js'
 import { DamagedData } from '../record.js'
 import { openEnvironment, openTables } from '../tables.js'
 import {
@@ -109,7 +109,7 @@ async function verify(original: RawTables, result: RawTables, report: Report): P
 async function checkConsistency(draft: string): Promise<void> {
   const tables = await openTables(draft, { sync: true })
   try {
-    readContents(tables)
+    verifyContents(tables)
   } finally {
     await tables.root.close()
   }

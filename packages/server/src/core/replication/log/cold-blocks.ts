@@ -1,0 +1,101 @@
+/** Reads the log's older entries from its store, through an LRU cache of blocks. */
+import type { LogIndex } from '@jwp/protocol'
+import { LogUnreadable, type LogStore, type StoredBlock } from '../storage/log-store.js'
+import { KeptRuns } from './kept-runs.js'
+import { makesNumbersJump } from './publisher-numbers.js'
+import { sizeOfRun } from './run-size.js'
+
+interface CachedBlock {
+  readonly first: LogIndex
+  readonly runs: KeptRuns
+  readonly bytes: number
+}
+
+export class ColdBlocks {
+  readonly #store: LogStore
+  readonly #maxBytes: number
+  /** Ascending and disjoint. */
+  #blocks: CachedBlock[] = []
+  /** Least recently used first. */
+  readonly #byUse = new Set<CachedBlock>()
+  #latest: CachedBlock | undefined
+  #bytes = 0
+
+  constructor(store: LogStore, maxBytes: number) {
+    this.#store = store
+    this.#maxBytes = maxBytes
+  }
+
+  /**
+   * The block that contains `index`. It may begin below the log's base.
+   * @param validUpTo the store's later entries may belong to a log that was truncated since
+   * @throws LogUnreadable
+   */
+  around(index: LogIndex, validUpTo: LogIndex): KeptRuns {
+    const latest = this.#latest
+    if (latest !== undefined && latest.first <= index && index <= latest.runs.last) return latest.runs
+    let block = this.#blocks[this.#slotOf(index)]
+    if (block === undefined || block.first > index) block = this.#insert(this.#read(index, validUpTo))
+    this.#byUse.delete(block)
+    this.#byUse.add(block)
+    this.#latest = block
+    return block.runs
+  }
+
+  clear(): void {
+    this.#blocks = []
+    this.#byUse.clear()
+    this.#latest = undefined
+    this.#bytes = 0
+  }
+
+  #read(index: LogIndex, validUpTo: LogIndex): CachedBlock {
+    let stored: StoredBlock
+    try {
+      stored = this.#store.read(index)
+    } catch (error) {
+      throw new LogUnreadable((error as Error).message, { cause: error })
+    }
+    const runs = new KeptRuns(stored.first - 1)
+    let bytes = 0
+    for (const run of stored.runs) {
+      bytes += sizeOfRun(run)
+      // A store may join runs that the log keeps apart.
+      if (makesNumbersJump(run)) for (let k = 0; k < run.count; k++) runs.append(run.slice(k, k + 1))
+      else runs.append(run)
+    }
+    runs.truncateTo(validUpTo)
+    return { first: stored.first, runs, bytes }
+  }
+
+  #insert(block: CachedBlock): CachedBlock {
+    const slot = this.#slotOf(block.first)
+    const isSequential = this.#blocks[slot - 1]?.runs.last === block.first - 1
+    if (isSequential) this.#store.prefetch?.(block.first)
+    while ((this.#blocks[slot]?.first ?? Infinity) <= block.runs.last) this.#remove(this.#blocks[slot]!)
+    this.#blocks.splice(slot, 0, block)
+    this.#bytes += block.bytes
+    for (const oldest of this.#byUse) {
+      if (this.#bytes <= this.#maxBytes) break
+      this.#remove(oldest)
+    }
+    return block
+  }
+
+  #remove(block: CachedBlock): void {
+    this.#blocks.splice(this.#slotOf(block.first), 1)
+    this.#byUse.delete(block)
+    this.#bytes -= block.bytes
+  }
+
+  /** The first block that ends at or after `index`. */
+  #slotOf(index: LogIndex): number {
+    let [low, high] = [0, this.#blocks.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#blocks[middle]!.runs.last < index) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * A range of the log as of one moment, read once and lazily. It holds in memory only those unread entries that the log
+ * has removed since.
+ */
+import type { LogIndex, LogRun } from '@jwp/protocol'
+
+export class LogCopy {
+  readonly #read: (index: LogIndex, to: LogIndex) => LogRun
+  /** The unread entries: `#before`, then the log's from `#next` to `#end`, then `#after`. */
+  #before: LogRun[] = []
+  #next: LogIndex
+  #end: LogIndex
+  #after: LogRun[]
+
+  /** @param after the entries that follow `to` */
+  constructor(
+    read: (index: LogIndex, to: LogIndex) => LogRun,
+    from: LogIndex,
+    to: LogIndex,
+    after: LogRun[],
+  ) {
+    this.#read = read
+    this.#next = from
+    this.#end = to
+    this.#after = after
+  }
+
+  *runs(): Generator<LogRun> {
+    while (this.#before.length > 0 || this.#next <= this.#end) {
+      if (this.#before.length === 0) this.keepUpTo(this.#next)
+      yield* this.#before.splice(0)
+    }
+    yield* this.#after
+  }
+
+  /** Call before the log drops the entries up to `index`. */
+  keepUpTo(index: LogIndex): void {
+    while (this.#next <= Math.min(index, this.#end)) {
+      const run = this.#read(this.#next, this.#end)
+      this.#before.push(run)
+      this.#next += run.count
+    }
+  }
+
+  /** Call before the log removes the entries after `end`. */
+  keepAfter(end: LogIndex): void {
+    const runs: LogRun[] = []
+    for (let index = Math.max(end + 1, this.#next); index <= this.#end; index += runs.at(-1)!.count)
+      runs.push(this.#read(index, this.#end))
+    this.#after = runs.concat(this.#after)
+    this.#end = Math.min(this.#end, end)
+  }
+}

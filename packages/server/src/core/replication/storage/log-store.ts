@@ -1,0 +1,41 @@
+/**
+ * Read access to the stored log, so that only its tail has to be in memory. A store is written through `StoreChange`s
+ * and may lag behind them: it shows the log as of `changeNumber`.
+ */
+import type { LogIndex, LogRun } from '@jwp/protocol'
+
+/** Consecutive entries, the first of them at index `first`. */
+export interface StoredBlock {
+  readonly first: LogIndex
+  readonly runs: readonly LogRun[]
+}
+
+export interface LogStore {
+  /** The index after the base. */
+  readonly first: LogIndex
+  /** `first - 1` if the store is empty. */
+  readonly last: LogIndex
+  /** The last change that it reflects; 0: none of this process. */
+  readonly changeNumber: number
+  /**
+   * The block of bounded size that contains `index`, within `first` and `last`. Entries that a change after
+   * `changeNumber` removes may be unreadable already.
+   * @throws Error if the entry is missing or damaged
+   */
+  read(index: LogIndex): StoredBlock
+  /** A hint that a sequential reader has reached `index`. */
+  prefetch?(index: LogIndex): void
+}
+
+/** Memory for a log that has a store, in bytes as the log counts them. */
+export interface LogCacheLimits {
+  /** The newest entries. Those that the store lacks stay in memory regardless. */
+  readonly tailBytes: number
+  /** Recently read blocks. Must exceed one retention step, which reads its entries more than once. */
+  readonly coldBytes: number
+}
+
+export const defaultLogCache: LogCacheLimits = { tailBytes: 16_777_216, coldBytes: 8_388_608 }
+
+/** The store failed to return a retained entry. */
+export class LogUnreadable extends Error {}

@@ -1,0 +1,81 @@
+/** The `LogStore` of a data folder: the `log` table as of the last checkpoint. */
+import type { LogIndex, LogRun } from '@jwp/protocol'
+import { countOf, MalformedBytes, unpackLog } from '@jwp/protocol'
+import type { LogStore, StoredBlock } from '@jwp/server/core'
+import type { LogBlocks } from './log-blocks.js'
+import { DamagedData, decodeBlock } from './record.js'
+import type { Tables } from './tables.js'
+
+/** Read-ahead of a sequential reader: about 1 MiB. */
+const prefetchBlocks = 32
+
+export class DiskLogStore implements LogStore {
+  readonly #table: Tables['log']
+  readonly #blocks: LogBlocks
+  #isPrefetching = false
+  /** The last read-ahead covers readers in this range. */
+  #prefetched: readonly [LogIndex, LogIndex] = [0, 0]
+
+  constructor(tables: Pick<Tables, 'log'>, blocks: LogBlocks) {
+    this.#table = tables.log
+    this.#blocks = blocks
+  }
+
+  get first(): LogIndex {
+    return this.#blocks.checkpoint.base + 1
+  }
+
+  get last(): LogIndex {
+    return this.#blocks.checkpoint.end
+  }
+
+  get changeNumber(): number {
+    return this.#blocks.checkpoint.changeNumber
+  }
+
+  /** @throws DamagedData */
+  read(index: LogIndex): StoredBlock {
+    const [key = Infinity, nextKey = Infinity] = this.#blocks.keysFrom(index, 2)
+    const first = Math.max(key, this.first)
+    const last = Math.min(nextKey - 1, this.last)
+    const runs: LogRun[] = []
+    let at = key
+    for (const run of first <= index ? this.#runsAt(key) : []) {
+      const from = Math.max(0, first - at)
+      const to = Math.min(run.count, last - at + 1)
+      if (from < to) runs.push(run.slice(from, to))
+      at += run.count
+    }
+    if (index < first || index >= first + countOf(runs))
+      throw new DamagedData(`log entry ${index} is missing`)
+    return { first, runs }
+  }
+
+  /** Loads the following blocks into the page cache, off the event loop. */
+  prefetch(index: LogIndex): void {
+    if (this.#isPrefetching || (this.#prefetched[0] <= index && index < this.#prefetched[1])) return
+    const keys = this.#blocks.keysFrom(index, 1 + prefetchBlocks).slice(1)
+    if (keys.length === 0) return
+    this.#prefetched = [index, keys[keys.length >> 1]!]
+    this.#isPrefetching = true
+    void this.#table.prefetch(keys, () => (this.#isPrefetching = false))
+  }
+
+  /** Every block in order, one at a time. @throws DamagedData */
+  *blocks(): Generator<StoredBlock> {
+    for (let index = this.first; index <= this.last;) {
+      const block = this.read(index)
+      yield block
+      index = block.first + countOf(block.runs)
+    }
+  }
+
+  #runsAt(key: LogIndex): LogRun[] {
+    const record = this.#table.get(key)
+    try {
+      return record === undefined ? [] : unpackLog(decodeBlock(record, `the block of log entries at ${key}`))
+    } catch (error) {
+      throw error instanceof MalformedBytes ? new DamagedData(error.message) : error
+    }
+  }
+}
