@@ -24,6 +24,9 @@ import type { RetainMark } from './retained.js'
  * - `level`: body is the JSON of a `LevelBody`: from here on there may be kinds that begin with this level.
  * - `account`: body is the JSON of an `AccountBody`: an operator, or its user, has changed an account.
  * - `cursor`: body is the JSON of a `CursorBody`: how far single durable subscriptions of a device are.
+ * - `policy`: body is the JSON of a `PolicyBody`: a retention policy is set or removed.
+ * - `purge`: body is the JSON of a `PurgeBody`: matching messages up to a timestamp are deleted.
+ * - `retained`: a retained message, or its removal, from the other side of a long partition. It is not delivered.
  * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
  */
 export type EntryKind =
@@ -44,6 +47,9 @@ export type EntryKind =
   | 'level'
   | 'account'
   | 'cursor'
+  | 'policy'
+  | 'purge'
+  | 'retained'
 
 /** The order fixes the numbers on the wire: append only. A new one begins with a new level (`levels.ts`). */
 export const entryKinds: readonly EntryKind[] = [
@@ -64,6 +70,9 @@ export const entryKinds: readonly EntryKind[] = [
   'level',
   'account',
   'cursor',
+  'policy',
+  'purge',
+  'retained',
 ]
 
 /** An entry on its way up: its identity is (publisher, n), and the log holds every publisher's n without gaps. */

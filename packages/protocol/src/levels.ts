@@ -16,7 +16,7 @@ export const newestLevel = 3
  * The level with which entries of this kind begin.
  * - 1: what there was before there were levels.
  * - 2: `level`, `account`.
- * - 3: `cursor`.
+ * - 3: `cursor`, `policy`, `purge`, `retained`.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,
@@ -36,6 +36,9 @@ export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   level: 2,
   account: 2,
   cursor: 3,
+  policy: 3,
+  purge: 3,
+  retained: 3,
 }
 
 /** Body of a `level` entry: from here on the log may hold what begins with this level. */

@@ -12,6 +12,9 @@ import { homeRowShape, presenceRowShape, type PresenceTable } from './presence.j
 import { retainedRowShape, type RetainedRow } from './retained.js'
 import { count, list, maybe, pair, record, text, type Check } from './shape.js'
 
+/** A row of any table that begins at feature level 3. The table that it names validates the value. */
+export type TableRecord = readonly [table: string, key: string, value: unknown]
+
 export type SnapshotRows = Readonly<{
   /** Each publisher's last number, */
   marks: readonly PublisherMark[]
@@ -29,6 +32,8 @@ export type SnapshotRows = Readonly<{
   accounts?: readonly AccountRow[] | undefined
   /** the newest changes by operators. */
   audit?: readonly AuditRow[] | undefined
+  /** the rows of all other tables. */
+  records?: readonly TableRecord[] | undefined
 }>
 
 const publisher = text(320) as Check<PublisherId>
@@ -36,6 +41,11 @@ export const userRowShape: Check<RegisterBody> = record({
   ...{ username: text(1_024), salt: text(1_024), verifier: text(1_024) },
   account: maybe(text(1_024)),
 })
+
+const tableRecordShape: Check<TableRecord> = (value, where) => {
+  const [table, key, row] = list<unknown>((each) => each, 3)(value, where)
+  return [text(64)(table, where), text(2_048)(key, where), row]
+}
 
 /** To be spread into the shape of the message that carries them. */
 export const snapshotRowsFields = {
@@ -50,6 +60,7 @@ export const snapshotRowsFields = {
   retained: list(retainedRowShape, maxSnapshotRows),
   accounts: maybe(list(accountRowShape, maxSnapshotRows)),
   audit: maybe(list(auditRowShape, maxSnapshotRows)),
+  records: maybe(list(tableRecordShape, maxSnapshotRows)),
 }
 
 /** What a row costs beside its texts, in bytes: names of fields and numbers on the wire, objects in memory. */
@@ -88,6 +99,19 @@ export const rowBytes = {
     home.length + behind.length * 2 * numberBytes + rowOverheadBytes,
 }
 
+function recordBytes(record: TableRecord): number {
+  let bytes = rowOverheadBytes
+  const open: unknown[] = [...record]
+  while (open.length > 0) {
+    const value = open.pop()
+    bytes += numberBytes
+    if (typeof value === 'string' || value instanceof Uint8Array) bytes += value.length
+    else if (typeof value === 'object' && value !== null)
+      for (const each of Object.values(value)) open.push(each)
+  }
+  return bytes
+}
+
 /** One list of rows in a snapshot: `rows[field]`, or `rows[field][member]`. */
 interface RowList {
   readonly field: keyof SnapshotRows
@@ -108,6 +132,7 @@ const rowLists: readonly RowList[] = [
   { field: 'retained', bytesOf: rowBytes.retained },
   { field: 'accounts', bytesOf: rowBytes.account, isOptional: true },
   { field: 'audit', bytesOf: rowBytes.audit, isOptional: true },
+  { field: 'records', bytesOf: recordBytes, isOptional: true },
 ]
 
 function rowsIn(rows: Partial<SnapshotRows>, { field, member }: RowList): readonly never[] {

@@ -1,7 +1,7 @@
 /** The reference model of `StoreChange`, used by simulated disks and to test the real store. */
 import type { LogEntry, LogIndex, LogRun, PublisherMark } from '@jwp/protocol'
 import { entriesIn, logRuns, maxRememberedOthers, RunTable, type EntryRun } from '@jwp/protocol'
-import type { StoredTable } from './broker/projection.js'
+import { joinParts, type StoredTable } from './broker/projection.js'
 import { storedTables } from './broker/tables.js'
 import type {
   BaseAdvance,
@@ -69,7 +69,7 @@ function baseAfter(base: StoredBase, drop: BaseAdvance): StoredBase {
 }
 
 function tablesFrom(recordsOf: (table: StoredTable) => readonly (readonly [string, unknown])[]): Tables {
-  return Object.assign({}, ...storedTables.map((table) => table.fromRecords(recordsOf(table)))) as Tables
+  return joinParts(storedTables.map((table) => table.fromRecords(recordsOf(table))))
 }
 
 function queueAfter(queue: readonly EntryRun[], { queued = [], unqueued = [] }: StoreChange): EntryRun[] {

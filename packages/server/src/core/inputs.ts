@@ -11,6 +11,7 @@ import type {
   SessionToken,
   Timestamp,
 } from '@jwp/protocol'
+import type { RetentionChange } from './broker/retention/retention-changes.js'
 import type { AccessChange } from './broker/acl/access-changes.js'
 import type { AccountChange } from './broker/accounts/account-change.js'
 import type { AccountAnswer } from './broker/accounts/account-answer.js'
@@ -139,6 +140,8 @@ export type ServerInput =
 
   /** An authenticated operator changes an ACL rule. Answered by `answer-operator`. */
   | { readonly type: 'change-access'; readonly request: number; readonly change: AccessChange }
+  /** An operator sets or removes a retention policy, or purges. Answered by `answer-operator`. */
+  | { readonly type: 'change-retention'; readonly request: number; readonly change: RetentionChange }
 
   /** An operator starts or cancels a drain. Answered by `answer-operator`. */
   | { readonly type: 'drain'; readonly request: number; readonly isOn: boolean }

@@ -197,6 +197,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.persistence.stored(input.number)
       case 'store-failed':
         return components.persistence.failed(input.info)
+      case 'change-retention':
+        return components.retentionChanges.make(input.request, input.change)
       case 'change-access':
         return components.accessChanges.make(input.request, input.change)
       case 'drain':

@@ -8,6 +8,7 @@ import type {
   PublisherId,
   RegisterBody,
   RetainedRow,
+  TableRecord,
 } from '@jwp/protocol'
 
 /** Rows by key; undefined: the row is deleted. */
@@ -30,4 +31,6 @@ export interface TableChanges {
   readonly audit?: readonly AuditRow[] | undefined
   /** By topic. */
   readonly retained: Keyed<string, RetainedRow>
+  /** Of all other tables. An undefined value deletes the row. Absent below feature level 3. */
+  readonly records?: readonly TableRecord[] | undefined
 }

@@ -63,6 +63,9 @@ import { EventsTopic } from './publishing/events-topic.js'
 import { MessageChecks } from './publishing/message-checks.js'
 import { MessageNumbers } from './publishing/message-numbers.js'
 import { Publishing } from './publishing/publishing.js'
+import { Policies } from './retention/policies.js'
+import { Purges } from './retention/purges.js'
+import { RetentionChanges } from './retention/retention-changes.js'
 import { CatchingUp } from './sessions/catching-up.js'
 import { Decisions } from './sessions/decisions.js'
 import { LoginEnds } from './sessions/login-ends.js'
@@ -106,6 +109,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     onAnnouncedWasCut: () => streamCuts.presenceWasCut(),
   })
   const permissions = new Permissions({ platform, isOpen: options.limits.access === 'open' })
+  const purges = new Purges({ platform })
+  const policies = new Policies({ platform, time, purges })
   const retained = new Retained()
   const sessions: Sessions = new Sessions({
     ...below,
@@ -113,7 +118,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       return sessionListeners
     },
   })
-  const tables = { amendments, auditTrail, directory, presence, permissions, retained }
+  const tables = { amendments, auditTrail, directory, presence, permissions, policies, purges, retained }
   const base = { ...below, ...tables, sessions }
 
   // Sessions, subscriptions and delivery
@@ -248,6 +253,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const publishing = new Publishing({ ...base, numbers, messageChecks, readFlow, streams, backpressure })
   const eventsTopic: EventsTopic = new EventsTopic(base)
   const accessChanges = new AccessChanges(base)
+  const retentionChanges = new RetentionChanges(base)
   const accountChanges = new AccountChanges({ ...base, jobs })
   const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs })
   const clients = new Clients({
@@ -299,7 +305,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       ownEntriesLost: () => tracker.wasForgotten(),
       arrived: (run, from) => tracing.arrived(run, from),
     },
-    tables: new BrokerTables({ ...base, registration, accountChanges, accessChanges }),
+    tables: new BrokerTables({ ...base, registration, accountChanges, accessChanges, retentionChanges }),
     cursors,
     stamps: takeovers,
     messages: new PeerMessages({ sweep, startPermits, loads, loginFlood, balance, status }),
@@ -317,6 +323,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       auditTrail,
       permissions,
       networkLevel,
+      policies,
+      purges,
       retained,
       replays,
       registration,
@@ -373,6 +381,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       jobs,
       accessChanges,
       accountChanges,
+      retentionChanges,
       users,
       streams,
       gaps,

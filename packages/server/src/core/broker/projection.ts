@@ -1,5 +1,13 @@
 /** What a projection declares, beside applying and undoing entries, so that its table outlives the retained log. */
-import type { AccessRow, AccountBody, LogIndex, LogRun, RegisterBody } from '@jwp/protocol'
+import type {
+  AccessRow,
+  AccountBody,
+  LogIndex,
+  LogRun,
+  PolicyRow,
+  RegisterBody,
+  Tombstone,
+} from '@jwp/protocol'
 import type { LogProjection } from '../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../replication/storage/store-change.js'
 
@@ -29,6 +37,10 @@ export interface Republish {
   readonly registration: { enterAgain(account: RegisterBody): void }
   readonly accountChanges: { republish(change: AccountBody): void }
   readonly accessChanges: { keep(before: readonly AccessRow[]): void }
+  readonly retentionChanges: {
+    keepPolicies(before: ReadonlyMap<string, PolicyRow>): void
+    keepTombstones(before: ReadonlyMap<string, Tombstone>): void
+  }
 }
 
 /** A projection's table as key-value records. */
@@ -37,9 +49,10 @@ export interface StoredTable<Value = unknown> {
   readonly name: string
   /**
    * `value`: one record, whose key is the table's name. `map`: a record per key. `sequence`: records in insertion order,
-   * stored without their keys; the first record of a key stays until it is deleted.
+   * stored without their keys; the first record of a key stays until it is deleted. `records`: a map that shares
+   * its storage with others, and leaves no trace while it is empty (`keyed-table.ts`).
    */
-  readonly layout: 'value' | 'map' | 'sequence'
+  readonly layout: 'value' | 'map' | 'sequence' | 'records'
   /** What error messages call a record, before its key. */
   readonly label?: string
   /** @throws MalformedMessage */
@@ -48,6 +61,12 @@ export interface StoredTable<Value = unknown> {
   fromRecords(records: readonly (readonly [key: string, value: Value])[]): Partial<Tables>
   /** In order. An undefined value deletes the record. */
   writes(changes: TableChanges): Iterable<readonly [key: string, value: Value | undefined]>
+}
+
+/** Joins the projections' parts of a snapshot or change. All of them may contribute to `records`. */
+export function joinParts<Whole extends Pick<Tables, 'records'>>(parts: readonly Partial<Whole>[]): Whole {
+  const records = parts.flatMap((part) => part.records ?? [])
+  return Object.assign({}, ...parts, records.length === 0 ? {} : { records }) as Whole
 }
 
 /** Lazy, since a table may have a million rows. */

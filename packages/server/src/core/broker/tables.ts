@@ -1,5 +1,5 @@
 /** The list of the broker's projections that have a table under the retained log. */
-import type { LogIndex, LogRun } from '@jwp/protocol'
+import { MalformedMessage, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
 import type { ServerOptions } from '../options.js'
 import type { TableChanges, Tables } from '../replication/storage/store-change.js'
 import { accountsTable } from './accounts/amendments.js'
@@ -8,7 +8,15 @@ import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
 import { oldestBacklog, type OldestBacklog } from './presence/oldest-backlog.js'
 import { presenceTable, type Presence } from './presence/presence.js'
-import type { DroppedEntries, Republish, StoredTable, TableProjection } from './projection.js'
+import {
+  joinParts,
+  type DroppedEntries,
+  type Republish,
+  type StoredTable,
+  type TableProjection,
+} from './projection.js'
+import { policiesTable } from './retention/policies.js'
+import { purgesTable } from './retention/purges.js'
 import { retainedTable } from './subscriptions/retained.js'
 
 /** Each projection, by its name in the broker, with its storage. Merge rules run in this order. */
@@ -19,9 +27,27 @@ const projections = [
   ['presence', presenceTable],
   ['retained', retainedTable],
   ['permissions', accessTable],
+  ['policies', policiesTable],
+  ['purges', purgesTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)
+
+/** Validates the generic records of a snapshot or backup. @throws RangeError */
+export function withCheckedRecords<Rows extends Tables>(tables: Rows): Rows {
+  if (tables.records === undefined) return tables
+  const records = tables.records.map(([name, key, value]): TableRecord => {
+    const table = storedTables.find((each) => each.layout === 'records' && each.name === name)
+    if (table === undefined) throw new RangeError(`SNAPSHOT has an unknown table: ${JSON.stringify(name)}`)
+    try {
+      return [name, key, table.check(value, key)]
+    } catch (error) {
+      if (!(error instanceof MalformedMessage)) throw error
+      throw new RangeError(`SNAPSHOT has an invalid ${name} record: ${error.message}`, { cause: error })
+    }
+  })
+  return { ...tables, records }
+}
 
 export interface BrokerTablesNeeds
   extends Republish, Record<(typeof projections)[number][0], TableProjection> {
@@ -39,7 +65,7 @@ export class BrokerTables {
   }
 
   at(index: LogIndex): Tables {
-    return Object.assign({}, ...this.#all.map((each) => each.snapshotAt(index))) as Tables
+    return joinParts(this.#all.map((each) => each.snapshotAt(index)))
   }
 
   changes(
@@ -53,10 +79,11 @@ export class BrokerTables {
       upTo,
       has: (...kinds) => runs.some(({ kind }) => kinds.includes(kind)),
     }
-    return Object.assign(
-      {},
-      ...this.#all.map((each) => each.changesFor(dropped, unstored ?? {})),
-    ) as TableChanges
+    return joinParts(this.#all.map((each) => each.changesFor(dropped, unstored ?? {})))
+  }
+
+  checked<Rows extends Tables>(tables: Rows): Rows {
+    return withCheckedRecords(tables)
   }
 
   beforeSnapshot(): () => void {

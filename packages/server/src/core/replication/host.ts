@@ -43,6 +43,8 @@ export interface ReplicationHost {
       after: LogIndex,
       upTo: LogIndex,
     ): TableChanges
+    /** Validates what the wire format leaves to the projections. @throws RangeError */
+    checked<Rows extends Tables>(tables: Rows): Rows
     /** Called before a snapshot replaces them. The result is called afterwards, to publish again what it lacks. */
     beforeSnapshot(): () => void
     /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */

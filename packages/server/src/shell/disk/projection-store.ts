@@ -1,6 +1,6 @@
 /** One projection's table in a data folder, in the layout that the projection declares. */
 import type { StoredBase, StoredTable } from '@jwp/server/core'
-import type { Database } from 'lmdb'
+import type { Database, RangeOptions } from 'lmdb'
 import { decodeRecord, encodeRecord } from './record.js'
 
 export class ProjectionStore {
@@ -9,10 +9,14 @@ export class ProjectionStore {
   /** Of a sequence: the number under which each key's record is stored. */
   readonly #numbers = new Map<string, number>()
   #lastNumber = 0
+  /** Of the layout `records`: what precedes each key in the shared database, and the keys that are stored. */
+  readonly #prefix: string
+  readonly #keys = new Set<string>()
 
   constructor(table: StoredTable, database: Database<Buffer, string | number>) {
     this.table = table
     this.#database = database
+    this.#prefix = table.layout === 'records' ? `${table.name}/` : ''
   }
 
   /**
@@ -21,10 +25,11 @@ export class ProjectionStore {
    */
   read(): Partial<StoredBase> {
     const { table } = this
-    const range = table.layout === 'value' ? { start: table.name, end: table.name, inclusiveEnd: true } : {}
-    const records = [...this.#database.getRange(range)].map(({ key, value }) => {
-      const what = table.label === undefined ? `${key}` : `${table.label} ${key}`
-      return [`${key}`, table.check(decodeRecord(value, what), `${key}`)] as const
+    const records = [...this.#database.getRange(this.#range)].map(({ key: stored, value }) => {
+      const key = `${stored}`.slice(this.#prefix.length)
+      if (table.layout === 'records') this.#keys.add(key)
+      const what = table.label === undefined ? key : `${table.label} ${key}`
+      return [key, table.check(decodeRecord(value, what), key)] as const
     })
     const rows = table.fromRecords(records)
     if (table.layout === 'sequence') {
@@ -37,14 +42,16 @@ export class ProjectionStore {
 
   /** Before all records are written anew. A single value is overwritten instead. */
   clear(): void {
-    if (this.table.layout !== 'value') void this.#database.clearAsync()
+    if (this.table.layout === 'records') for (const key of this.#keys) this.write(key, undefined)
+    else if (this.table.layout !== 'value') void this.#database.clearAsync()
     this.#numbers.clear()
     this.#lastNumber = 0
   }
 
   /** An undefined value deletes the record. */
   write(key: string, value: unknown): void {
-    if (this.table.layout !== 'sequence') return this.#put(key, value)
+    if (this.table.layout === 'records') this.#keys[value === undefined ? 'delete' : 'add'](key)
+    if (this.table.layout !== 'sequence') return this.#put(this.#prefix + key, value)
     const number = this.#numbers.get(key)
     if (value === undefined && number !== undefined) {
       this.#numbers.delete(key)
@@ -53,6 +60,13 @@ export class ProjectionStore {
       this.#numbers.set(key, ++this.#lastNumber)
       this.#put(this.#lastNumber, value)
     }
+  }
+
+  get #range(): RangeOptions {
+    const { layout, name } = this.table
+    if (layout === 'value') return { start: name, end: name, inclusiveEnd: true }
+    // `0` is the character after `/`.
+    return layout === 'records' ? { start: this.#prefix, end: `${name}0` } : {}
   }
 
   #put(key: string | number, value: unknown): void {

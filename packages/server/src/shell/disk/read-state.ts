@@ -20,7 +20,7 @@ import {
   unpackPending,
   type Address,
 } from '@jwp/protocol'
-import type { StoredBase, StoredState } from '@jwp/server/core'
+import { joinParts, type StoredBase, type StoredState } from '@jwp/server/core'
 import type { StoredShape } from './change-writer.js'
 import { DiskLogStore } from './disk-log-store.js'
 import { LogBlocks } from './log-blocks.js'
@@ -143,7 +143,7 @@ function readBase(tables: Tables, others: LogIndex[], projections: readonly Proj
   const marks = numbersOf(tables.marks)
   const level = fact(tables, 'level', count)
   const base = { index, lineage: epochs, lastTimestamp, marks, others, level }
-  return Object.assign(base, ...projections.map((store) => store.read())) as StoredBase
+  return joinParts<StoredBase>([base, ...projections.map((store) => store.read())])
 }
 
 const ranges = list<NumberRange>((value, where) => {

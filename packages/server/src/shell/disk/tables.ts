@@ -51,7 +51,7 @@ export interface Tables {
   readonly marks: Database<number, string>
   /** Index of a base → record of the dropped places below it that were no activities, from the base before on. */
   readonly others: Database<Buffer, number>
-  /** The projections' records at the base. Those of the layout `value` are among the facts. */
+  /** The projections' records at the base. Those of the layouts `value` and `records` are among the facts. */
   readonly projections: ReadonlyMap<StoredTable, Database<Buffer, string | number>>
   /** Publisher → how far its session has confirmed. */
   readonly cursors: Database<number, string>
@@ -75,7 +75,10 @@ export async function openTables(folder: string, options: TablesOptions): Promis
     projections: new Map(
       storedTables.map((table) => [
         table,
-        root.openDB<Buffer, string | number>(table.layout === 'value' ? 'facts' : table.name, binary),
+        root.openDB<Buffer, string | number>(
+          table.layout === 'value' || table.layout === 'records' ? 'facts' : table.name,
+          binary,
+        ),
       ]),
     ),
     cursors: root.openDB<number, string>('cursors', {}),

@@ -60,7 +60,9 @@ export class AuditTrail implements TableProjection {
 
   changesFor(dropped: DroppedEntries, { audit }: Partial<TableChanges>): Partial<TableChanges> {
     return {
-      audit: dropped.has('account', 'access', 'level') ? unlessEmpty(this.rowsAt(dropped.upTo)) : audit,
+      audit: dropped.has('account', 'access', 'level', 'policy', 'purge')
+        ? unlessEmpty(this.rowsAt(dropped.upTo))
+        : audit,
     }
   }
 

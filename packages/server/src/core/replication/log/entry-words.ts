@@ -2,8 +2,12 @@
 import {
   accessBodyShape,
   accountBodyShape,
+  hasLimit,
   levelBodyShape,
   MalformedMessage,
+  policyBodyShape,
+  policyFlags,
+  purgeBodyShape,
   visibleText,
   type AccountBody,
   type LogEntry,
@@ -19,6 +23,17 @@ export interface OperatorDeed {
   readonly says: string
 }
 
+const operatorKinds: ReadonlySet<LogEntry['kind']> = new Set([
+  'access',
+  'account',
+  'level',
+  'policy',
+  'purge',
+])
+
+/** Stands for the operator in changes that were republished after a merge. */
+const afterMerge = 'a server that was cut off'
+
 type EntryContent = Pick<LogEntry, 'kind' | 'body'>
 
 /** Undefined if the entry is not an operator's action, or is malformed. */
@@ -27,12 +42,25 @@ export function operatorDeedIn(
   platform: Pick<Platform, 'decodeUtf8'>,
 ): OperatorDeed | undefined {
   const { kind, body } = entry
-  if (kind !== 'access' && kind !== 'account' && kind !== 'level') return undefined
+  if (!operatorKinds.has(kind)) return undefined
   try {
     const value: unknown = JSON.parse(platform.decodeUtf8(body))
     if (kind === 'access') {
       const { verdict, may, filter, who, by = '' } = accessBodyShape(value, kind)
       return { by, says: `${verdict === 'default' ? 'reset' : verdict} ${may} ${filter} --who ${who}` }
+    }
+    if (kind === 'policy') {
+      const { filter, limits, by = afterMerge } = policyBodyShape(value, kind)
+      return {
+        by,
+        says: hasLimit(limits)
+          ? `retention set ${filter} ${policyFlags(limits)}`
+          : `retention remove ${filter}`,
+      }
+    }
+    if (kind === 'purge') {
+      const { filter, by = afterMerge } = purgeBodyShape(value, kind)
+      return { by, says: `purge ${filter}` }
     }
     if (kind === 'level') {
       const { level, by = 'the root' } = levelBodyShape(value, kind)
@@ -55,7 +83,7 @@ export function entryWords(entry: EntryContent, platform: Pick<Platform, 'decode
   const text = platform.decodeUtf8(body)
   if (kind === 'activity') return shortened(activityIn(text))
   if (kind === 'register' || kind === 'account') return nameIn(text)
-  return shortened(text)
+  return shortened(kind === 'retained' ? text.split('\n', 1)[0]! : text)
 }
 
 const shortened = (text: string): string =>

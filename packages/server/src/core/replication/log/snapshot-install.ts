@@ -92,7 +92,7 @@ export class SnapshotInstall implements TreeListener {
     this.#mayCome()
     if (lineageEnd(message.lineage) !== message.index)
       throw new RangeError('SNAPSHOT ends elsewhere than its lineage')
-    const snapshot = this.#intake.complete(message)
+    const snapshot = this.#needs.host.tables.checked(this.#intake.complete(message))
     this.#isDue = false
     this.#isLate = true
     this.#install(snapshot)

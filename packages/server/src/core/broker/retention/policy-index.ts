@@ -1,0 +1,76 @@
+/** A fixed set of retention policies, indexed by filter. */
+import { filterCovers, hasLimit, type PolicyLimits, type PolicyRow } from '@jwp/protocol'
+import { TopicTree } from '../topic-tree.js'
+
+/** Infinity: no limit. Age and messages count per topic, bytes per policy. */
+export interface RetentionPolicy {
+  readonly filter: string
+  readonly ageMs: number
+  readonly messages: number
+  readonly bytes: number
+}
+
+export class PolicyIndex {
+  /** Sorted by filter. */
+  readonly all: readonly RetentionPolicy[]
+  readonly #tree = new TopicTree<{ readonly policy: RetentionPolicy; readonly rank: string }>()
+
+  constructor(policies: readonly RetentionPolicy[]) {
+    this.all = policies.toSorted((a, b) => (a.filter < b.filter ? -1 : 1))
+    for (const policy of policies) this.#tree.set(policy.filter, { policy, rank: rankOf(policy.filter) })
+  }
+
+  /** The most specific policy that covers a topic or filter. */
+  covering(name: string): RetentionPolicy | undefined {
+    if (this.all.length === 0) return undefined
+    const isOpen = name.endsWith('#')
+    let best: { readonly policy: RetentionPolicy; readonly rank: string } | undefined
+    for (const each of this.#tree.matchedBy(name === '#' ? '+/#' : name))
+      if (each.rank > (best?.rank ?? '') && (!isOpen || filterCovers(each.policy.filter, name))) best = each
+    return best?.policy
+  }
+}
+
+/** Sorts by specificity, level by level: the filter's end or a name beats `+`, which beats `#`. */
+const rankOf = (filter: string): string =>
+  `${filter
+    .split('/')
+    .map((level) => (level === '#' ? 0 : level === '+' ? 1 : 2))
+    .join('')}3`
+
+/** Of concurrent changes, each limit is the most generous one, and a removal loses. */
+export function limitsOf(heads: PolicyRow['heads']): PolicyLimits {
+  const all = heads.map(([, , limits]) => limits).filter(hasLimit)
+  if (all.length === 0) return {}
+  const limits: Record<string, number> = {}
+  for (const name of ['ageMs', 'messages', 'bytes'] as const) {
+    const longest = Math.max(...all.map((each) => each[name] ?? Infinity))
+    if (longest < Infinity) limits[name] = longest
+  }
+  // Changes that limit different things leave no limit, which must not read as a removal.
+  return hasLimit(limits) ? limits : { messages: unlimited }
+}
+
+const unlimited = Number.MAX_SAFE_INTEGER
+
+/** Undefined: the policy is removed. */
+export function policyOf(filter: string, heads: PolicyRow['heads']): RetentionPolicy | undefined {
+  const limits = limitsOf(heads)
+  if (!hasLimit(limits)) return undefined
+  const { ageMs = Infinity, messages = unlimited, bytes = Infinity } = limits
+  return { filter, ageMs, messages: messages === unlimited ? Infinity : messages, bytes }
+}
+
+/** Keeps whatever either policy keeps, under the first one's filter. */
+export function longerOf(
+  a: RetentionPolicy | undefined,
+  b: RetentionPolicy | undefined,
+): RetentionPolicy | undefined {
+  if (a === undefined || b === undefined) return a ?? b
+  return {
+    filter: a.filter,
+    ageMs: Math.max(a.ageMs, b.ageMs),
+    messages: Math.max(a.messages, b.messages),
+    bytes: Math.max(a.bytes, b.bytes),
+  }
+}
