@@ -4,7 +4,7 @@ import type { ExternalAccounts } from './accounts/external-accounts.js'
 import type { ClientShell } from './client-shell.js'
 import type { ClockLine } from './clock-line.js'
 import type { ContactsKeeper } from './contacts-file.js'
-import type { DiskStore } from './disk/disk-store.js'
+import type { DataStores } from './disk/data-stores.js'
 import type { ServerStarter } from './growth/server-starter.js'
 import type { LinkShell } from './link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
@@ -22,7 +22,7 @@ export interface EffectHandlers {
   readonly traces: Pick<TraceRoute, 'traced'>
   readonly contacts: Pick<ContactsKeeper, 'remember'>
   /** Undefined: the core has no disk, and stores nothing. */
-  readonly disk: DiskStore | undefined
+  readonly disk: DataStores | undefined
   /** Undefined: the core may not start servers. */
   readonly starter: ServerStarter | undefined
   readonly report: (effect: ServerEffectOf<'report'>) => void
@@ -66,7 +66,7 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
     case 'remember-contacts':
       return by.contacts.remember(effect.contacts)
     case 'store':
-      return by.disk!.store(effect.change)
+      return by.disk!.log.store(effect.change)
     case 'report':
       return by.report(effect)
     case 'stop':

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
 import type { ServerEvent, ServerOptions } from '@jwp/server/core'
-import { dataOptions, liveOptions, serverOptions } from '@jwp/server/options'
+import { liveOptions, serverOptions } from '@jwp/server/options'
 import { asServer, certificateWarning, steadyUnixMs, type DialTls, type TlsIdentity } from '@jwp/lines'
 import type { SharedPort } from '@jwp/transport'
 import { openAccounts } from './accounts/open-accounts.js'
@@ -17,7 +17,7 @@ import { CoreDriver } from './core-driver.js'
 import { coreOptionsOf } from './core-options.js'
 import { dialIdentityOf, sourceOf } from './dial-identity.js'
 import { DamagedFolder } from './disk/damaged-folder.js'
-import { DiskStore } from './disk/disk-store.js'
+import type { DataStores } from './disk/data-stores.js'
 import { describeTrouble } from './disk/disk-trouble.js'
 import { setAside } from './disk/set-aside.js'
 import { ServerStarter } from './growth/server-starter.js'
@@ -27,6 +27,7 @@ import { fileKeyOf, findFormerSecret } from './keyring.js'
 import { LinkShell } from './link-shell.js'
 import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
+import { openData } from './open-data.js'
 import { addressOfRemote } from './remote-address.js'
 import type { Renewal } from './renewal.js'
 import { SecretHashing } from './secret-hashing.js'
@@ -114,7 +115,7 @@ class ServerShell implements RunningServer {
   #listenPort = 0
   #driver!: CoreDriver
   /** Undefined: nothing but contacts outlives the process. */
-  #disk: DiskStore | undefined
+  #disk: DataStores | undefined
   #contacts!: ContactsKeeper
   /** Servers of the network, also those that have died since: pages that they have served go on here. */
   #met: readonly Address[] = []
@@ -168,10 +169,8 @@ class ServerShell implements RunningServer {
   }
 
   async start(): Promise<void> {
-    const { data } = this.#options
     // Before the port opens: reading takes a while, and a folder that cannot be used is known at once.
-    if (data !== undefined)
-      this.#disk = await this.#openDisk(data.path, data.sync ?? dataOptions.sync.default)
+    this.#disk = await openData(this.#options)
     let port: SharedPort | undefined
     try {
       const parent = this.#parent()
@@ -204,28 +203,12 @@ class ServerShell implements RunningServer {
     }
   }
 
-  /** The server's own log does not exist yet: its name may depend on the port that it gets. */
-  async #openDisk(path: string, sync: boolean): Promise<DiskStore> {
-    const { advertisedHost = defaultHost, listenPort, advertisedPort = listenPort } = this.#options
-    const name =
-      this.#options.name ?? (advertisedPort === 0 ? undefined : `${advertisedHost}:${advertisedPort}`)
-    let log: ServerLog | undefined
-    const onProgress = (progress: string): void => {
-      log ??= new ServerLog(name ?? advertisedHost, this.#options.log)
-      log.info(progress)
-    }
-    try {
-      return await DiskStore.open({ path, sync, name, onProgress })
-    } finally {
-      await log?.close()
-    }
-  }
-
   /** @throws CannotStart when its secret cannot be found */
   #parent(): Address | undefined {
     const { remote, listenPort } = this.#options
     if (remote === undefined) return undefined
-    const remembered = this.#disk?.contacts ?? rememberedAt(fileKeyOf(listenPort, sourceOf(this.#options)))
+    const remembered =
+      this.#disk?.log.contacts ?? rememberedAt(fileKeyOf(listenPort, sourceOf(this.#options)))
     return addressOfRemote(remote, { mayBeDown: remembered.length > 0 })
   }
 
@@ -244,25 +227,25 @@ class ServerShell implements RunningServer {
       // Servers that remember this one from the run before still know its secret of then.
       secret:
         this.#options.secret ??
-        this.#disk?.secret ??
+        this.#disk?.log.secret ??
         findFormerSecret(fileKey) ??
         randomBytes(16).toString('hex'),
     }
     this.#log = new ServerLog(this.#self.name, this.#options.log)
     this.#contacts =
-      this.#disk ??
+      this.#disk?.log ??
       new ContactsFile(fileKey, (error) => {
         this.#missRuntimeFolder(error)
       })
     const time = Math.floor(steadyUnixMs()).toString(36)
-    const starts = this.#disk?.begin(this.#self, this.#handle)
+    const starts = this.#disk?.log.begin(this.#self, this.#handle)
     const coreOptions = coreOptionsOf(this.#options, {
       self: this.#self,
       // The number of starts is new even when the wall clock was set back.
       incarnation: `${starts === undefined ? '' : `${starts}-`}${time}${randomBytes(3).toString('hex')}`,
       remote: parent,
       contacts: this.#contacts.contacts,
-      disk: this.#disk?.takeForCore(),
+      disk: this.#disk?.log.takeForCore(),
     })
     this.#met = coreOptions.contacts
     this.#driver = this.#makeDriver(coreOptions)
@@ -292,6 +275,7 @@ class ServerShell implements RunningServer {
     this.#log.info(`listening on port ${port}`, { port, id: `${this.#self.name}#${coreOptions.incarnation}` })
     this.#log.info(clockWords(coreOptions.clock, parent !== undefined))
     this.#lookAtCertificate(this.#options.tls)
+    this.#disk?.start(this.#handle, (info) => this.warn(info))
     this.#driver.handle({ type: 'start' })
     // Its library takes a while to load: not before the server has begun, and not when an unauthenticated peer asks.
     setImmediate(() => {
@@ -360,7 +344,7 @@ class ServerShell implements RunningServer {
         },
       })
     } catch (error) {
-      throw this.#disk?.cannotGoOn(error) ?? error
+      throw this.#disk?.log.cannotGoOn(error) ?? error
     }
   }
 
@@ -451,7 +435,7 @@ class ServerShell implements RunningServer {
     this.#port.stopListening()
     this.#stopComponents()
     this.#clients.closeAll()
-    await this.#contacts.close()
+    await (this.#disk ?? this.#contacts).close()
     this.#keyringEntry?.leave()
     if (reason.exitCode === 0) this.#log.info(reason.info)
     else this.#log.error(reason.info)

@@ -17,7 +17,8 @@ import { join } from 'node:path'
 import { LockedByProcess, lockForProcess, makeFolder } from '@jwp/transport'
 import { CannotStart } from '../server-process-options.js'
 import { describeTrouble } from './disk-trouble.js'
-import { beginFolder, stageOf, writeStage } from './folder-stage.js'
+import { beginFolder, stageFile, stageOf, writeStage } from './folder-stage.js'
+import { historyFolder } from './set-aside.js'
 
 /** Room that must be there at the start, in bytes: LMDB's own files, which it maps, and a first transaction. */
 const leastRoomBytes = 262_144
@@ -79,7 +80,10 @@ export class DataFolder {
 
   #refuseForeign(): void {
     if (existsSync(join(this.path, 'data.mdb'))) return
-    const foreign = readdirSync(this.path).find((name) => name !== 'lock.mdb' && !harmless.test(name))
+    const names = readdirSync(this.path)
+    // Anybody's folder may contain something called `history`.
+    const own = names.includes(stageFile) ? ['lock.mdb', historyFolder] : ['lock.mdb']
+    const foreign = names.find((name) => !own.includes(name) && !harmless.test(name))
     if (foreign !== undefined)
       throw new CannotStart(
         'data',
