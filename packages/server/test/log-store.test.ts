@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { asEpoch, asPublisherId, bytesOf, countOf, entriesIn, EntryRun, LogRun } from '@jwp/protocol'
 import { MemoryLogStore, type LogStore, type StoreChange } from '@jwp/server/core'
 import { ChangeWriter } from '#dist/shell/disk/change-writer.js'
-import { readContents } from '#dist/shell/disk/read-state.js'
+import { readContents, verifyContents } from '#dist/shell/disk/read-state.js'
 import { DamagedData } from '#dist/shell/disk/record.js'
 import { openTables, type Tables } from '#dist/shell/disk/tables.js'
 import { changesOf, turns } from './support/random-changes.js'
@@ -66,6 +66,10 @@ for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as c
           index += countOf(block.runs)
           t.deepEqual(entriesIn(block.runs), entries.slice(block.first - store.first, index - store.first))
         }
+        let scanned = 0
+        for (const run of store.scan())
+          t.deepEqual(entriesIn([run]), entries.slice(scanned, (scanned += run.count)))
+        t.is(scanned, entries.length)
         for (const outside of [store.first - 1, store.last + 1])
           t.throws(() => store.read(outside), { message: `log entry ${outside} is missing` })
       }
@@ -94,10 +98,12 @@ test('disk: a damaged or missing block is an error, and the others stay readable
   const subject = await onDisk(t)
   const { store, tables } = subject
   await subject.write([appended(1, 1, 200)])
+  verifyContents(tables)
   const [, damaged, missing] = [...tables.log.getKeys({})] as [number, number, number]
   await tables.log.put(damaged, Buffer.from(tables.log.get(damaged)!).fill(0, 500, 501))
   await tables.log.remove(missing)
   t.throws(() => store.read(damaged), { instanceOf: DamagedData, message: /does not match its checksum/ })
   t.throws(() => store.read(missing), { instanceOf: DamagedData, message: /is missing/ })
   t.notThrows(() => store.read(200))
+  t.throws(() => verifyContents(tables), { instanceOf: DamagedData, message: /does not match its checksum/ })
 })

@@ -60,7 +60,7 @@ export function wordsFor(event: ServerEvent): string {
     case 'client-silent':
       return `client of ${event.username} timed out after ${inWords(event.forMs)}`
     case 'disk-failed':
-      return `disk write failed: ${event.info}`
+      return `disk failed: ${event.info}`
     case 'starting-server':
       return `autoscaling: starting a server because ${event.servers === 1 ? 'this one is' : `all ${event.servers} are`} full`
     case 'server-came':

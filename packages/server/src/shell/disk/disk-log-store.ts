@@ -35,12 +35,33 @@ export class DiskLogStore implements LogStore {
 
   /** @throws DamagedData */
   read(index: LogIndex): StoredBlock {
+    return this.#block(index, (key) => this.#table.get(key))
+  }
+
+  /**
+   * Reads into LMDB's reusable buffer, since allocation would dominate the time.
+   * @throws DamagedData
+   */
+  *scan(): Generator<LogRun> {
+    const borrow = (key: LogIndex): Buffer | undefined => {
+      const record = this.#table.getBinaryFast(key)
+      // lmdb overrides `length` on a larger buffer.
+      return record && Buffer.from(record.buffer, record.byteOffset, record.length)
+    }
+    for (let index = this.first; index <= this.last;) {
+      const { runs } = this.#block(index, borrow)
+      index += countOf(runs)
+      yield* runs
+    }
+  }
+
+  #block(index: LogIndex, recordAt: (key: LogIndex) => Buffer | undefined): StoredBlock {
     const [key = Infinity, nextKey = Infinity] = this.#blocks.keysFrom(index, 2)
     const first = Math.max(key, this.first)
     const last = Math.min(nextKey - 1, this.last)
     const runs: LogRun[] = []
     let at = key
-    for (const run of first <= index ? this.#runsAt(key) : []) {
+    for (const run of first <= index ? runsIn(recordAt(key), key) : []) {
       const from = Math.max(0, first - at)
       const to = Math.min(run.count, last - at + 1)
       if (from < to) runs.push(run.slice(from, to))
@@ -69,13 +90,12 @@ export class DiskLogStore implements LogStore {
       index = block.first + countOf(block.runs)
     }
   }
+}
 
-  #runsAt(key: LogIndex): LogRun[] {
-    const record = this.#table.get(key)
-    try {
-      return record === undefined ? [] : unpackLog(decodeBlock(record, `the block of log entries at ${key}`))
-    } catch (error) {
-      throw error instanceof MalformedBytes ? new DamagedData(error.message) : error
-    }
+function runsIn(record: Buffer | undefined, key: LogIndex): LogRun[] {
+  try {
+    return record === undefined ? [] : unpackLog(decodeBlock(record, `the block of log entries at ${key}`))
+  } catch (error) {
+    throw error instanceof MalformedBytes ? new DamagedData(error.message) : error
   }
 }

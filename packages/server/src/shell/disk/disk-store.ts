@@ -122,6 +122,7 @@ export class DiskStore {
         return disk.changeNumber
       },
       read: (index) => this.#read(index),
+      scan: () => disk.scan(),
       prefetch: (index) => disk.prefetch(index),
     }
     return restored === undefined ? { log } : { restored, log }

@@ -190,6 +190,12 @@ export class Log {
     else this.#lineage.push([epoch, this.last])
   }
 
+  /** Appends a run that the store has, like all before it, and keeps no reference to its bytes. @throws LogGap */
+  appendStored(run: LogRun): void {
+    this.append(run)
+    this.#runs.stored(this.last, 0)
+  }
+
   /** Removes the entries after `end` and returns them, oldest first. Never truncates below the base. */
   truncateTo(end: LogIndex): LogRun[] {
     const keep = Math.max(end, this.#base)

@@ -39,9 +39,9 @@ export class TieredRuns {
   }
 
   /** The store has the entries up to `index`. Evicts those that exceed the tail's limit. */
-  stored(index: LogIndex): void {
+  stored(index: LogIndex, maxTailBytes = this.#maxTailBytes): void {
     this.#storedEnd = Math.max(this.#storedEnd, index)
-    while (this.#tailBytes > this.#maxTailBytes && this.#coldEnd < this.#storedEnd)
+    while (this.#tailBytes > maxTailBytes && this.#coldEnd < this.#storedEnd)
       this.#takeFromTail(this.#coldEnd + this.#tail.runFrom(this.#coldEnd + 1, this.#storedEnd).count)
   }
 

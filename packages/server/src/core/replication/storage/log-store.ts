@@ -23,6 +23,8 @@ export interface LogStore {
    * @throws Error if the entry is missing or damaged
    */
   read(index: LogIndex): StoredBlock
+  /** All entries in order, for start-up. A run's bodies are valid only until the next run is taken. */
+  scan(): Iterable<LogRun>
   /** A hint that a sequential reader has reached `index`. */
   prefetch?(index: LogIndex): void
 }

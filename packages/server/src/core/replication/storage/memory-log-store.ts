@@ -40,6 +40,14 @@ export class MemoryLogStore implements LogStore {
     return { first, runs }
   }
 
+  *scan(): Generator<LogRun> {
+    for (let index = this.first; index <= this.last;) {
+      const run = this.#runs.runFrom(index, this.last)
+      index += run.count
+      yield run
+    }
+  }
+
   apply({ number, restart, cutTo, append, drop }: StoreChange): void {
     this.#changeNumber = number
     if (restart !== undefined) this.#restart(restart.index)

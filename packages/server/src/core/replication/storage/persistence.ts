@@ -61,6 +61,7 @@ export interface PersistenceNeeds {
   readonly log: Pick<
     Log,
     | 'append'
+    | 'appendStored'
     | 'base'
     | 'baseline'
     | 'baseNumber'
@@ -153,7 +154,7 @@ export class Persistence implements LogFollower {
       projections.restart({ base, common: 0, droppedBefore: [] })
       log.restart(base)
       followers.restartAt(base.index)
-      this.#loadLog()
+      for (const run of this.#logStore?.scan() ?? []) log.appendStored(run)
       for (const run of state.runs) log.append(run)
       this.#end = this.#storedIndex = log.last
       this.#commit = Math.min(state.commit, log.last)
@@ -171,15 +172,6 @@ export class Persistence implements LogFollower {
       const inLog = run.countUpTo(log.lastNumber(run.publisher))
       if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
       if (inLog < run.count) queue.restored(run.slice(inLog))
-    }
-  }
-
-  /** Streams the stored entries through the log, which checks them and keeps only its tail. */
-  #loadLog(): void {
-    const { log } = this.#needs
-    while (this.#logStore !== undefined && log.last < this.#logStore.last) {
-      for (const run of this.#logStore.read(log.last + 1).runs) log.append(run)
-      log.stored(log.last)
     }
   }
 
