@@ -1,4 +1,5 @@
 /** A log whose older entries are only in its store. */
+import { deepStrictEqual } from 'node:assert'
 import test from 'ava'
 import fc from 'fast-check'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun } from '@jwp/protocol'
@@ -44,22 +45,22 @@ test('it behaves like a log in memory, although its store holds truncated entrie
       if (kind === 'append') for (const each of [log, model]) each.append(run)
       if (kind === 'restart') for (const each of [log, model]) each.restart(base)
       if (kind === 'truncate')
-        t.deepEqual(entriesIn(log.truncateTo(last - size)), entriesIn(model.truncateTo(last - size)))
+        deepStrictEqual(entriesIn(log.truncateTo(last - size)), entriesIn(model.truncateTo(last - size)))
       if (kind === 'drop')
-        t.deepEqual(entriesIn(log.dropTo(base.index + size)), entriesIn(model.dropTo(base.index + size)))
+        deepStrictEqual(entriesIn(log.dropTo(base.index + size)), entriesIn(model.dropTo(base.index + size)))
       if (kind === 'copy') copies.push([log.copyUpTo(last).runs, whole(model)])
       if (kind === 'checkpoint') {
         store.apply({ number: step, cutTo: 0, append: { from: base.index + 1, runs: whole(model) } })
         log.stored(last)
       }
-      t.deepEqual(entriesIn(whole(log)), entriesIn(whole(model)))
-      t.deepEqual(
+      deepStrictEqual(entriesIn(whole(log)), entriesIn(whole(model)))
+      deepStrictEqual(
         [log.bytes, log.lastTimestamp, log.baseline()],
         [model.bytes, model.lastTimestamp, model.baseline()],
       )
       if (log.last > log.base) t.is(log.runUpTo(log.base + 1).count, 1)
     }
-    for (const [copy, expected] of copies) t.deepEqual(entriesIn([...copy]), entriesIn(expected))
+    for (const [copy, expected] of copies) deepStrictEqual(entriesIn([...copy]), entriesIn(expected))
     reads += store.reads
   })
   fc.assert(property, { numRuns: 30, seed: 27 })
