@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { checkBackup, restoreBackup } from '@jwp/server'
-import { serverProtocolVersions } from '@jwp/protocol'
 import { aboutBackupOf, backupBytes } from '#dist/shell/backup/backup-file.js'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
 import { address, makeCore } from './support/make-core.js'
@@ -76,7 +75,7 @@ test('another file, and one of a newer version, are refused in words', async (t)
     await t.throwsAsync(checkBackup(other), { message: /other is not a JWP backup/ })
   }
   await t.throwsAsync(checkBackup(join(folder, 'none')), { message: /^file not found/ })
-  const path = await backupIn(folder, { protocol: serverProtocolVersions[1] + 1, software: '99.0.0' })
+  const path = await backupIn(folder, { protocol: 5, software: '99.0.0' })
   await t.throwsAsync(checkBackup(path), { message: /written by a newer version of JWP \(99.0.0\)/ })
 })
 

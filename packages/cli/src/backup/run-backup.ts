@@ -10,6 +10,7 @@ import { operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
 import { operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { counted } from '../terminal/readable-numbers.js'
+import { withProgress } from './with-progress.js'
 import { print } from '../terminal/print.js'
 
 /** @throws CliFailure */
@@ -19,15 +20,25 @@ export async function runBackup(file: string, asked: AskedPlace): Promise<void> 
   const draft = `${file}.${process.pid}.part`
   try {
     // Flushed: a power failure must not leave a name without its bytes.
-    await pipeline(response, createWriteStream(draft, { mode: 0o600, flags: 'wx', flush: true }))
-    const { about, entries } = await checkBackup(draft)
+    const output = createWriteStream(draft, { mode: 0o600, flags: 'wx', flush: true })
+    await withProgress('downloading', () => output.bytesWritten, pipeline(response, output))
+    const { about, entries, history } = await withProgress(
+      'verifying',
+      () => output.bytesWritten,
+      checkBackup(draft),
+    )
     await rename(draft, file)
     const what = [
       counted(about.names, 'name'),
       counted(about.retainedTopics, 'retained topic'),
       counted(entries, 'log entry', 'log entries'),
+      ...(history === undefined ? [] : [counted(history.messages, 'history message')]),
     ]
     print(`${file}: ${what.join(', ')}, taken at ${about.made}`)
+    if (history !== undefined && history.damaged > 0)
+      process.stderr.write(
+        `warning: the backup lacks ${counted(history.damaged, 'history message')}, damaged on the server's disk: back up another server (-rp)\n`,
+      )
   } catch (error) {
     await rm(draft, { force: true })
     throw CliFailure.failed(

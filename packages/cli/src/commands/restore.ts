@@ -1,4 +1,5 @@
 import { dataOptions } from '@jwp/server/options'
+import { withProgress } from '../backup/with-progress.js'
 import { argument } from '../flags/argument.js'
 import { defineCommand } from '../flags/define-command.js'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -24,10 +25,14 @@ export default defineCommand({
   },
   async run({ file, data }) {
     const { CannotStart, NoBackup, restoreBackup } = await import('@jwp/server')
-    const { made, server } = await restoreBackup(file, data).catch((error: unknown) => {
-      if (!(error instanceof NoBackup) && !(error instanceof CannotStart)) throw error
-      throw CliFailure.failed(error.message, 'jwp restore --help', error)
-    })
+    let bytes = 0
+    const restoring = restoreBackup(file, data, (restored) => (bytes = restored))
+    const { made, server } = await withProgress('restoring', () => bytes, restoring).catch(
+      (error: unknown) => {
+        if (!(error instanceof NoBackup) && !(error instanceof CannotStart)) throw error
+        throw CliFailure.failed(error.message, 'jwp restore --help', error)
+      },
+    )
     print(`restored the backup of ${server}, taken at ${made}, to ${data}`)
     print(`start a server with it: jwp server -lp <port> --data ${data}`)
   },

@@ -12,6 +12,7 @@ import { HttpClients } from './protocols/http/http-clients.js'
 import { httpRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
 import { accessRoute } from './operator/access-route.js'
+import type { OperatorServer } from './operator/operator-door.js'
 import { backupRoute } from './operator/backup-route.js'
 import { drainRoute } from './operator/drain-route.js'
 import { loadRoute } from './operator/load-route.js'
@@ -37,6 +38,7 @@ import type { ServerProcessOptions } from './server-process-options.js'
 /** The functions are called once the server has started. */
 export interface HttpServerNeeds {
   readonly core: () => ServerCore
+  readonly copyHistory: OperatorServer['copyHistory']
   readonly handle: (input: ServerInput) => void
   readonly port: () => SharedPort
   readonly self: () => Address

@@ -146,6 +146,7 @@ class ServerShell implements RunningServer {
     this.#http = new HttpServer(options, {
       handle,
       core: () => this.#driver.core,
+      copyHistory: () => this.#disk?.copyHistory(),
       port: () => this.#port,
       self: () => this.#self,
       contacts: () => this.#met,

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { open } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
 import {
   fromWire,
@@ -19,13 +20,18 @@ import {
 } from '@jwp/protocol'
 import type { BackupMessage, ServerFigures } from '@jwp/server/core'
 import { FrameSplitter, packFrame, unpackFrame } from '@jwp/transport'
+import type { HistoryPart } from '../disk/history/history-copy.js'
+import { packPart, partsIn } from './history-section.js'
 
 const title = 'JWP backup '
 const longestLineBytes = 4_096
 const checksumBytes = 32
+/** In this format, the history and its length follow the messages. A backup without history keeps the older format. */
+const historyFormat = 4
+const historyLengthBytes = 8
 
 export interface AboutBackup {
-  /** Of servers, in which the rest is told. */
+  /** The format. Up to 3, it is the server protocol version of the messages. */
   readonly protocol: number
   readonly software: string
   /** In seconds, as people read it. */
@@ -56,9 +62,12 @@ export class NoBackup extends Error {}
 export async function* backupBytes(
   about: AboutBackup,
   messages: Iterable<BackupMessage>,
+  history?: Iterable<HistoryPart>,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
-  const line = Buffer.from(`${title}${JSON.stringify(about)}\n`)
+  const line = Buffer.from(
+    `${title}${JSON.stringify(history === undefined ? about : { ...about, protocol: historyFormat })}\n`,
+  )
   hash.update(line)
   yield line
   for (const message of messages) {
@@ -68,13 +77,32 @@ export async function* backupBytes(
     }
     await setImmediate()
   }
+  if (history !== undefined)
+    for (const bytes of historyBytes(history)) {
+      hash.update(bytes)
+      yield bytes
+      await setImmediate()
+    }
   yield hash.digest()
+}
+
+function* historyBytes(history: Iterable<HistoryPart>): Generator<Buffer> {
+  let length = 0
+  for (const part of history) {
+    const bytes = packPart(part)
+    length += bytes.length
+    yield bytes
+  }
+  const trailer = Buffer.alloc(historyLengthBytes)
+  trailer.writeBigUInt64LE(BigInt(length))
+  yield trailer
 }
 
 export interface BackupFile {
   readonly about: AboutBackup
   /** @throws NoBackup */
   readonly messages: () => AsyncIterable<ServerMessage>
+  readonly history?: () => AsyncIterable<HistoryPart>
 }
 
 /** @throws NoBackup when it is none, not whole, or written by a version that this one does not know */
@@ -86,7 +114,18 @@ export async function openBackup(path: string): Promise<BackupFile> {
     const hash = createHash('sha256')
     for await (const chunk of createReadStream(path, range)) hash.update(chunk as Buffer)
     if (!hash.digest().equals(checksum)) throw new NoBackup(`${path} is truncated or corrupt`)
-    return { about, messages: () => messagesIn(path, { ...range, start: line.length + 1 }) }
+    const start = line.length + 1
+    if (about.protocol !== historyFormat)
+      return { about, messages: () => messagesIn(path, { ...range, start }) }
+    const historyEnd = bytes - checksumBytes - historyLengthBytes
+    const trailer = await buffer(createReadStream(path, { ...range, start: historyEnd }))
+    const historyStart = historyEnd - Number(trailer.readBigUInt64LE())
+    if (historyStart <= start) throw new NoBackup(`${path} is invalid: its history has a wrong length`)
+    return {
+      about,
+      messages: () => messagesIn(path, { start, end: historyStart - 1 }),
+      history: () => partsIn(path, historyStart, historyEnd),
+    }
   } catch (error) {
     if (error instanceof NoBackup) throw error
     const { code, message } = error as NodeJS.ErrnoException
@@ -127,7 +166,7 @@ function aboutFrom(path: string, line: Buffer): AboutBackup {
   }
   const { protocol = 0, software = '?', made = '?', server = '?' } = about
   const { names = 0, retainedTopics = 0 } = about
-  if (highestInCommon(serverProtocolVersions, [protocol, protocol]) !== undefined)
+  if (highestInCommon([serverProtocolVersions[0], historyFormat], [protocol, protocol]) !== undefined)
     return { protocol, software, made, server, names, retainedTopics }
   const which = protocol > serverProtocolVersions[1] ? 'a newer' : 'an older'
   throw new NoBackup(

@@ -14,6 +14,7 @@ import { firstFormat, openTables } from '../disk/tables.js'
 import { nodePlatform } from '../platform.js'
 import { CannotStart } from '../server-process-options.js'
 import { NoBackup, openBackup, type AboutBackup } from './backup-file.js'
+import { countHistory, restoreHistory, type HistoryCounts } from './history-section.js'
 
 /** What file systems put into a folder that nobody has used yet. */
 const ofFileSystem = new Set(['lost+found', '.DS_Store'])
@@ -22,6 +23,8 @@ export interface BackupContents {
   readonly about: AboutBackup
   /** Of the log, as far as it was kept for those who were away. */
   readonly entries: number
+  /** Absent if the backup has none. */
+  readonly history?: HistoryCounts
 }
 
 /**
@@ -29,12 +32,13 @@ export interface BackupContents {
  * @throws NoBackup
  */
 export async function checkBackup(path: string): Promise<BackupContents> {
-  const { about, messages } = await openBackup(path)
+  const { about, messages, history } = await openBackup(path)
   let entries = 0
   await understood(path, async () => {
     for await (const message of messages()) if (message.type === 'LOG') entries += countOf(message.runs)
   })
-  return { about, entries }
+  if (history === undefined) return { about, entries }
+  return { about, entries, history: await understood(path, () => countHistory(history())) }
 }
 
 /**
@@ -42,9 +46,13 @@ export async function checkBackup(path: string): Promise<BackupContents> {
  * @throws NoBackup
  * @throws CannotStart when the folder is in use, or cannot be used
  */
-export async function restoreBackup(path: string, folder: string): Promise<AboutBackup> {
+export async function restoreBackup(
+  path: string,
+  folder: string,
+  onProgress: (historyBytes: number) => void = () => undefined,
+): Promise<AboutBackup> {
   refuseUsed(folder)
-  const { about, messages } = await openBackup(path)
+  const { about, messages, history } = await openBackup(path)
   const state = await understood(path, () =>
     restoredState(messages(), {
       platform: nodePlatform,
@@ -54,6 +62,7 @@ export async function restoreBackup(path: string, folder: string): Promise<About
   )
   const data = new DataFolder(folder)
   try {
+    if (history !== undefined) await restoreHistory(history(), folder, onProgress)
     await fill(folder, state)
     data.hasBegun()
   } catch (error) {

@@ -3,6 +3,7 @@ import type { ServerInput } from '@jwp/server/core'
 import { CannotStart } from '../server-process-options.js'
 import { DiskStore, type DiskStoreOptions } from './disk-store.js'
 import { describeTrouble } from './disk-trouble.js'
+import type { HistoryCopy } from './history/history-copy.js'
 import type { IndexCheck } from './history/index-check.js'
 import { checkHistory, openHistory, type OpenHistory } from './history/open-history.js'
 import { checkFile } from './lmdb-file.js'
@@ -46,6 +47,10 @@ export class DataStores {
     void failed.then((info) => {
       this.#handle({ type: 'store-failed', info })
     })
+  }
+
+  copyHistory(): HistoryCopy | undefined {
+    return this.#history.store.copy()
   }
 
   async close(): Promise<void> {

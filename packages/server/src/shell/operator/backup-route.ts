@@ -4,14 +4,21 @@ import { pipeline } from 'node:stream/promises'
 import { aboutBackupOf, backupBytes } from '../backup/backup-file.js'
 import type { OperatorRoute, OperatorServer } from './operator-door.js'
 
-export const backupRoute = ({ core }: OperatorServer): OperatorRoute => ({
+/** A backup keeps disk space from being freed, so a stalled download is ended. */
+const stallLimitMs = 120_000
+
+export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRoute => ({
   path: '/backup',
   stream: (_query, response) => {
     const about = aboutBackupOf(core().status(), core().figures(), Date.now())
     response.writeHead(200, { 'content-type': 'application/octet-stream' })
     const messages = core().backup()
     response.once('close', () => messages.return?.())
+    // In the same turn as the log's copy, so that nothing falls between the two.
+    const history = copyHistory()
+    response.once('close', () => history?.close())
+    response.setTimeout(stallLimitMs, () => response.destroy())
     // An asker that goes away is its own affair, and finds no checksum at the end.
-    pipeline(Readable.from(backupBytes(about, messages)), response).catch(() => undefined)
+    pipeline(Readable.from(backupBytes(about, messages, history?.parts)), response).catch(() => undefined)
   },
 })

@@ -87,6 +87,11 @@ export class ChunkIndex {
       yield rows.decodeChunk(row, rows.topicInEpochKey(key), this.#epochOf).chunk
   }
 
+  *all(): Generator<StoredChunk> {
+    for (const [key, row] of this.#tables.rows('by-epoch'))
+      yield rows.decodeChunk(row, rows.topicInEpochKey(key), this.#epochOf)
+  }
+
   find({ topic, lastTimestamp, batch }: Chunk): StoredChunk | undefined {
     const id = this.#epochIds.get(batch.epoch)
     return id === undefined ? undefined : this.#at(rows.topicKey(topic, lastTimestamp, id))

@@ -32,6 +32,9 @@ export class ChunkWriter {
   readonly #segmentBytes: number
   /** The segment that is appended to. It need not exist yet. */
   #active = 1
+  #holds = 0
+  /** Empty segments whose files are held. */
+  readonly #held: number[] = []
 
   constructor(index: ChunkIndex, files: SegmentFiles, segmentBytes: number) {
     this.#index = index
@@ -44,6 +47,14 @@ export class ChunkWriter {
   /** Nothing more is appended to this segment. */
   seal(segment: number): void {
     if (segment === this.#active) this.#active++
+  }
+
+  /** Deletes no segment file until the result is called. */
+  hold(): () => void {
+    this.#holds++
+    return () => {
+      if (--this.#holds === 0) for (const segment of this.#held.splice(0)) void this.#files.cut(segment, 0)
+    }
   }
 
   /** An addition replaces a stored chunk of the same identity. Calls must not overlap. */
@@ -127,6 +138,7 @@ export class ChunkWriter {
   async #delete(segment: number): Promise<void> {
     this.seal(segment)
     this.sizes.delete(segment)
-    await this.#files.cut(segment, 0)
+    if (this.#holds > 0) this.#held.push(segment)
+    else await this.#files.cut(segment, 0)
   }
 }

@@ -5,8 +5,9 @@ import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from '@jwp/server/core'
 import { describeTrouble } from '../disk-trouble.js'
 import { ChunkIndex, factRow, topicRow } from './chunk-index.js'
-import { ChunkWriter } from './chunk-writer.js'
+import { ChunkWriter, type Addition } from './chunk-writer.js'
 import { currentMoment, downtimeBetween, type Moment } from './downtime.js'
+import { partsOf, type HistoryCopy } from './history-copy.js'
 import type { IndexTables } from './index-tables.js'
 import type { Location } from './rows.js'
 import { SegmentFiles, segmentsIn } from './segment-files.js'
@@ -44,6 +45,7 @@ export class DiskHistory implements HistoryStore {
   readonly #suspects: Location[] = []
   readonly #reportedSegments = new Set<number>()
   readonly #timers = new Set<NodeJS.Timeout>()
+  readonly #copies = new Set<HistoryCopy>()
   #listener: HistoryListener | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #freeBytes = Infinity
@@ -138,7 +140,12 @@ export class DiskHistory implements HistoryStore {
   }
 
   /** Atomic. A rejected write changes nothing, and later writes may succeed. */
-  async write({ remove, add, topics, state }: HistoryWrite): Promise<void> {
+  async write({
+    remove,
+    add,
+    topics,
+    state,
+  }: Omit<HistoryWrite, 'add'> & { add: readonly Addition[] }): Promise<void> {
     if (this.#isClosed) throw new Error('the history is closed')
     const rows = topics.map(([topic, record]) => topicRow(topic, record))
     rows.push(factRow('state', state), factRow('written', currentMoment()))
@@ -148,10 +155,30 @@ export class DiskHistory implements HistoryStore {
     })
   }
 
+  /** Undefined if there are no chunks. */
+  copy(): HistoryCopy | undefined {
+    const tables = this.#tables.snapshot()
+    const index = new ChunkIndex(tables)
+    const releaseFiles = this.#writer.hold()
+    const copy: HistoryCopy = {
+      parts: partsOf(index, this.#files),
+      close: () => {
+        if (!this.#copies.delete(copy)) return
+        tables.release()
+        releaseFiles()
+      },
+    }
+    this.#copies.add(copy)
+    if (index.all().next().done !== true) return copy
+    copy.close()
+    return undefined
+  }
+
   /** Waits for the writes in progress. */
   async close(): Promise<void> {
     this.#isClosed = true
     for (const timer of this.#timers) clearTimeout(timer)
+    for (const copy of this.#copies) copy.close()
     await this.#queue
     this.#files.close()
     await this.#tables.root.close()

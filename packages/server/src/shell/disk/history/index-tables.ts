@@ -1,5 +1,5 @@
 /** The LMDB tables of the history index, with checksummed rows. */
-import type { Database, RootDatabase } from 'lmdb'
+import type { Database, RootDatabase, Transaction } from 'lmdb'
 import { openEnvironment, reasonOf, type TablesOptions } from '../environment.js'
 import { seal, unseal } from './rows.js'
 
@@ -34,26 +34,41 @@ export class IndexTables {
   /** Called with the error of a failed read, before it is thrown. */
   onDamage: (error: Error) => void = () => undefined
 
-  private constructor(root: RootDatabase) {
+  /** Set in a snapshot. */
+  readonly #at: { readonly transaction?: Transaction }
+  #isReleased = false
+
+  private constructor(root: RootDatabase, tables: IndexTables['tables'], transaction?: Transaction) {
     this.root = root
-    const binary = { encoding: 'binary', keyEncoding: 'binary' } as const
-    const tables = tableNames.map((name) => [name, root.openDB<Buffer, Buffer>(name, binary)])
-    this.tables = Object.fromEntries(tables) as IndexTables['tables']
+    this.tables = tables
+    this.#at = transaction === undefined ? {} : { transaction }
   }
 
   static async open(folder: string, options: TablesOptions): Promise<IndexTables> {
     const root = await openEnvironment(folder, options)
     try {
-      return new IndexTables(root)
+      const binary = { encoding: 'binary', keyEncoding: 'binary' } as const
+      const tables = tableNames.map((name) => [name, root.openDB<Buffer, Buffer>(name, binary)])
+      return new IndexTables(root, Object.fromEntries(tables) as IndexTables['tables'])
     } catch (error) {
       await root.close()
       throw error
     }
   }
 
+  /** A view that later commits do not change. It must be released. */
+  snapshot(): IndexTables {
+    return new IndexTables(this.root, this.tables, this.root.useReadTransaction())
+  }
+
+  release(): void {
+    this.#isReleased = true
+    this.#at.transaction?.done()
+  }
+
   get(table: TableName, key: Buffer): Buffer | undefined {
     return this.#reading(() => {
-      const value = this.tables[table].getBinary(key)
+      const value = this.tables[table].get(key, this.#at)
       return value && unseal(key, value)
     })
   }
@@ -91,13 +106,14 @@ export class IndexTables {
   #page(table: TableName, range: KeyRange, limit: number): (readonly [Buffer, Buffer])[] {
     return this.#reading(() => {
       const page: (readonly [Buffer, Buffer])[] = []
-      for (const { key, value } of this.tables[table].getRange({ ...range, limit }))
+      for (const { key, value } of this.tables[table].getRange({ ...range, ...this.#at, limit }))
         page.push([key, unseal(key, value)])
       return page
     })
   }
 
   #reading<Result>(read: () => Result): Result {
+    if (this.#isReleased) throw new Error('the snapshot was released')
     try {
       return read()
     } catch (error) {

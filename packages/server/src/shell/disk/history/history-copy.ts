@@ -1,0 +1,42 @@
+/** The history as of one moment, in bounded parts, for a backup. */
+import type { Chunk, TopicRecord } from '@jwp/server/core'
+import type { ChunkIndex } from './chunk-index.js'
+import type { SegmentFiles } from './segment-files.js'
+
+export interface HistoryPart {
+  /** With the checksums they were stored under: a damaged chunk is restored as a damaged one. */
+  readonly add: (readonly [Chunk, content: Uint8Array, checksum: number])[]
+  readonly topics: (readonly [string, TopicRecord])[]
+  /** Only in the last part. */
+  readonly state: unknown
+}
+
+export interface HistoryCopy {
+  readonly parts: Iterable<HistoryPart>
+  /** Until then, neither segments nor index pages are freed. May be called twice. */
+  readonly close: () => void
+}
+
+const partRows = 512
+const partBytes = 524_288
+
+export function* partsOf(index: ChunkIndex, files: SegmentFiles): Generator<HistoryPart> {
+  const emptyPart = (): HistoryPart => ({ add: [], topics: [], state: undefined })
+  let part = emptyPart()
+  let bytes = 0
+  for (const stored of index.all()) {
+    const { chunk, checksum } = stored
+    part.add.push([chunk, files.readSync(stored, chunk.length) ?? Buffer.alloc(chunk.length), checksum])
+    bytes += chunk.length
+    if (bytes < partBytes && part.add.length < partRows) continue
+    yield part
+    part = emptyPart()
+    bytes = 0
+  }
+  for (const topic of index.topics()) {
+    if (part.topics.push(topic) < partRows) continue
+    yield part
+    part = emptyPart()
+  }
+  yield { ...part, state: index.fact('state') }
+}

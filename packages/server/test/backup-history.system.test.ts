@@ -1,0 +1,53 @@
+/** History in a backup: as of one moment, and with its damage. */
+import { readFileSync, truncateSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import test from 'ava'
+import { checkBackup, restoreBackup } from '@jwp/server'
+import { aboutBackupOf, backupBytes } from '#dist/shell/backup/backup-file.js'
+import { DataStores } from '#dist/shell/disk/data-stores.js'
+import { openHistory } from '#dist/shell/disk/history/open-history.js'
+import { adding, chunkAt, conditionOf, newFolder, segmentFiles, until } from './support/history-fixtures.js'
+import { makeCore } from './support/make-core.js'
+
+test('a backup restores the history of its moment, whatever is written meanwhile', async (t) => {
+  const path = newFolder(t)
+  const { store, close } = await openHistory({ path, sync: false, segmentBytes: 1_000 })
+  t.is(store.copy(), undefined)
+  const chunks = Array.from({ length: 1_500 }, (_, k) => chunkAt(k + 1))
+  const topics = chunks.map(({ last }) => [`t${last + 1_000}`, [last]] as const)
+  await store.write({ ...adding(chunks), topics, state: { covered: 1_500 } })
+  const [segment] = segmentFiles(path)
+  truncateSync(segment!, 1_498_500)
+  const copy = store.copy()!
+  await store.write({ ...adding([chunkAt(2_000)]), remove: chunks, topics: [['later', [1]]], state: 'later' })
+
+  const core = makeCore()
+  core.handle({ type: 'start' }, 1_000)
+  core.handle({ type: 'turn-ended' }, 1_000)
+  const file = join(path, 'backup')
+  await writeFile(
+    file,
+    backupBytes(aboutBackupOf(core.status(), core.figures(), 0), core.backup(), copy.parts),
+  )
+  copy.close()
+  await until(() => !segmentFiles(path).includes(segment!))
+  await close()
+  t.regex(readFileSync(file, 'latin1').slice(0, 40), /"protocol":4/)
+  t.like(await checkBackup(file), { entries: 1, history: { messages: 1_500, damaged: 2 } })
+
+  const data = join(path, 'data')
+  let progress = 0
+  await restoreBackup(file, data, (bytes) => (progress = bytes))
+  t.is(progress, 1_500_000)
+  await (await DataStores.open({ path: data, sync: false })).close()
+  const restored = await openHistory({ path: data, sync: false })
+  t.deepEqual(restored.store.state(), { covered: 1_500 })
+  t.deepEqual<unknown, unknown>([...restored.store.topics()], topics)
+  t.deepEqual([...restored.store.ofTopic('a', 0)], chunks)
+  t.deepEqual(
+    chunks.map((chunk) => conditionOf(restored.store, chunk)),
+    chunks.map(({ last }) => (last > 1_498 ? 'damaged' : 'intact')),
+  )
+  await restored.close()
+})
