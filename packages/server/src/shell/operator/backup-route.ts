@@ -13,10 +13,12 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
     const about = aboutBackupOf(core().status(), core().figures(), Date.now())
     response.writeHead(200, { 'content-type': 'application/octet-stream' })
     const messages = core().backup()
-    response.once('close', () => messages.return?.())
     // In the same turn as the log's copy, so that nothing falls between the two.
     const history = copyHistory()
-    response.once('close', () => history?.close())
+    response.once('close', () => {
+      messages.return?.()
+      history?.close()
+    })
     response.setTimeout(stallLimitMs, () => response.destroy())
     // An asker that goes away is its own affair, and finds no checksum at the end.
     pipeline(Readable.from(backupBytes(about, messages, history?.parts)), response).catch(() => undefined)
