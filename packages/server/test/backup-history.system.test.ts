@@ -6,8 +6,10 @@ import test from 'ava'
 import { checkBackup, restoreBackup } from '@jwp/server'
 import { aboutBackupOf, backupBytes } from '#dist/shell/backup/backup-file.js'
 import { DataStores } from '#dist/shell/disk/data-stores.js'
+import { DiskStore } from '#dist/shell/disk/disk-store.js'
 import { openHistory } from '#dist/shell/disk/history/open-history.js'
 import { adding, chunkAt, conditionOf, newFolder, segmentFiles, until } from './support/history-fixtures.js'
+import { CoreAtHand } from './support/core-at-hand.js'
 import { makeCore } from './support/make-core.js'
 
 test('a backup restores the history of its moment, whatever is written meanwhile', async (t) => {
@@ -50,4 +52,42 @@ test('a backup restores the history of its moment, whatever is written meanwhile
     chunks.map(({ last }) => (last > 1_498 ? 'damaged' : 'intact')),
   )
   await restored.close()
+})
+
+test('policies and tombstones that have left the log survive a backup', async (t) => {
+  const server = new CoreAtHand()
+  const settle = (): void => {
+    for (let round = 0; round < 20; round++) {
+      if (server.effects.some(({ type }) => type === 'ask-clock')) server.grant()
+      else if (round % 2 === 0 && server.changes.length > 0) server.stored()
+      else server.rest()
+    }
+  }
+  server.turn({ type: 'start' })
+  settle()
+  for (const change of [
+    { does: 'set', filter: 'chat/#', limits: { messages: 5 }, by: 'me' },
+    { does: 'purge', filter: 'old/#', by: 'me' },
+  ] as const) {
+    server.turn({ type: 'change-retention', request: 1, change })
+    settle()
+  }
+  for (let second = 0; second < 700; second++) {
+    server.pass(1_000)
+    server.rest()
+  }
+  settle()
+  const { records } = server.onDisk.base
+  t.deepEqual(records?.map(([, filter]) => filter).sort(), ['chat/#', 'old/#'])
+
+  const { core } = server
+  const path = newFolder(t)
+  await writeFile(
+    join(path, 'backup'),
+    backupBytes(aboutBackupOf(core.status(), core.figures(), 0), core.backup()),
+  )
+  await restoreBackup(join(path, 'backup'), join(path, 'data'))
+  const store = await DiskStore.open({ path: join(path, 'data'), sync: false })
+  t.deepEqual(store.takeForCore().restored?.base.records, records)
+  await store.close()
 })
