@@ -41,6 +41,7 @@ export const chapters: readonly Chapter[] = [
       'docs/operate/scaling.md',
       'docs/operate/clocks.md',
       'docs/operate/storage.md',
+      'docs/operate/retention.md',
       'docs/operate/backup.md',
       'docs/operate/upgrades.md',
       'docs/operate/monitoring.md',

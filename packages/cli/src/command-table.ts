@@ -17,7 +17,9 @@ import LevelCommand from './commands/level.js'
 import EventsCommand from './commands/events.js'
 import LogCommand from './commands/log.js'
 import PubCommand from './commands/pub.js'
+import PurgeCommand from './commands/purge.js'
 import RestoreCommand from './commands/restore.js'
+import RetentionCommand from './commands/retention.js'
 import ServerCommand from './commands/server.js'
 import SimCommand from './commands/sim.js'
 import SubCommand from './commands/sub.js'
@@ -45,6 +47,8 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
   ADMINISTER: {
     users: UsersCommand,
     access: AccessCommand,
+    retention: RetentionCommand,
+    purge: PurgeCommand,
     drain: DrainCommand,
     level: LevelCommand,
     backup: BackupCommand,

@@ -1,7 +1,7 @@
 /** The last activity that its publisher has asked to keep, of one topic: who comes later gets it first. */
 import { asEpoch, asPublisherId, type Epoch, type LogIndex, type PublisherId, type Timestamp } from './ids.js'
 import { maxFinishedLineBytes, maxTopicBytes } from './limits.js'
-import { bytes, count, record, text, type Check } from './shape.js'
+import { bytes, count, flag, maybe, record, text, type Check } from './shape.js'
 
 /** What an activity does to its topic: it is kept, or what was kept is no more. */
 export type RetainMark = 'keep' | 'clear'
@@ -15,6 +15,8 @@ export interface RetainedRow {
   readonly epoch: Epoch
   readonly index: LogIndex
   readonly timestamp: Timestamp
+  /** It came from a `retained` entry: the log has no message at `index`. */
+  readonly isMerged?: boolean | undefined
 }
 
 const fields = record({
@@ -25,6 +27,7 @@ const fields = record({
   epoch: text(352),
   index: count,
   timestamp: count,
+  isMerged: maybe(flag),
 })
 
 export const retainedRowShape: Check<RetainedRow> = (value, where) => {

@@ -66,10 +66,10 @@ export function policyFlags({ ageMs, messages, bytes }: PolicyLimits): string {
 }
 
 export const ageText = (ms: number): string =>
-  inLargestUnit(ms, { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 })
+  inLargestUnit(ms, { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 })
 
 export const sizeText = (bytes: number): string =>
-  inLargestUnit(bytes, { TiB: 2 ** 40, GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, B: 1 })
+  inLargestUnit(bytes, { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, '': 1 })
 
 function inLargestUnit(value: number, units: Readonly<Record<string, number>>): string {
   const all = Object.entries(units)

@@ -4,14 +4,26 @@ import {
   asEpoch,
   asPublisherId,
   LogRun,
+  type EntryKind,
+  type LogEntry,
   type LogIndex,
   type RetainedRow,
   type RetainMark,
 } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
 import fc from 'fast-check'
+import { Purges } from '#dist/core/broker/retention/purges.js'
+import { RetainedClears } from '#dist/core/broker/retention/retained-clears.js'
+import { RetainedMerge } from '#dist/core/broker/retention/retained-merge.js'
 import { Retained } from '#dist/core/broker/subscriptions/retained.js'
 import { bytes, text } from './support/pieces.js'
+
+const platform = { decodeUtf8: text, encodeUtf8: bytes }
+
+const newClears = (): RetainedClears => new RetainedClears({ networkLevel: { inLog: 3 } })
+
+const newTable = (purges = new Purges({ platform }), clears = newClears()): Retained =>
+  new Retained({ platform, purges, clears })
 
 interface Said {
   readonly topic: string
@@ -61,7 +73,7 @@ const step = fc.oneof(
 test('after anything that happens to the log it is the fold of the log, in its order', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-      let retained = new Retained()
+      let retained = newTable()
       let log: Said[] = []
       let base = 0
       for (const [mark, each] of steps.entries()) {
@@ -86,7 +98,7 @@ test('after anything that happens to the log it is the fold of the log, in its o
           retained.settle(base)
         } else {
           // Another server begins with what this one has under its log, and reads the rest.
-          const next = new Retained()
+          const next = newTable()
           const rows = retained.rowsAt(base)
           next.restart({
             base: { ...nothingStored.base, index: base, retained: rows },
@@ -108,14 +120,69 @@ test('after anything that happens to the log it is the fold of the log, in its o
 })
 
 test('what is retained does not keep what came with it in memory', (t) => {
-  const retained = new Retained()
+  const retained = newTable()
   const whole = new Uint8Array(1_000_000)
   const run = new LogRun(
     ...([asPublisherId('lamp'), 'activity', 1, whole, 0, Uint32Array.of(10, 1_000_000)] as const),
     ...([asEpoch('1.root'), 1, 'a', 'keep'] as const),
   )
   retained.applyActivities(run.slice(0, 1), 1)
-  t.is(retained.of('a')!.line.buffer.byteLength, 1_000_000, 'the log has it anyway')
-  retained.settle(1)
   t.is(retained.of('a')!.line.buffer.byteLength, 10)
+})
+
+const entryOf = (kind: EntryKind, body: Uint8Array): LogEntry => ({
+  kind,
+  body,
+  publisher: asPublisherId('s'),
+  n: 1,
+  epoch: asEpoch('9.root'),
+  timestamp: 99,
+})
+
+test('a purge deletes matching values up to its bound, and a truncation restores them', (t) => {
+  const retained = newTable()
+  for (const [k, topic] of ['a/1', 'b', 'a/2'].entries())
+    retained.applyActivities(runAt(k + 1, { topic, retain: 'keep', mark: 0 }), k + 1)
+  retained.apply(entryOf('purge', bytes('{"filter":"a/#","before":2}')), 4)
+  t.deepEqual(named(retained.rows()), ['b 0: 2', 'a/2 0: 3'])
+  retained.truncateTo(3)
+  t.deepEqual(named(retained.rows(['a/+'])), ['a/1 0: 1', 'a/2 0: 3'])
+})
+
+test('in a merge the newest change of each topic wins, once, and purged values stay deleted', (t) => {
+  const purges = new Purges({ platform })
+  const clears = newClears()
+  const [senior, junior] = [newTable(purges), newTable(undefined, clears)]
+  const say = (table: Retained, at: number, topic: string, retain: RetainMark = 'keep'): void =>
+    table.applyActivities(runAt(at, { topic, retain, mark: 0 }), at)
+  for (const table of [senior, junior]) say(table, 1, 'cleared')
+  say(junior, 2, 'cleared', 'clear')
+  say(junior, 3, 'older')
+  say(senior, 4, 'older')
+  say(senior, 5, 'newer')
+  say(junior, 6, 'newer')
+  say(junior, 7, 'gone')
+  say(senior, 8, 'gone', 'clear')
+  say(junior, 9, 'purged')
+  purges.apply(entryOf('purge', bytes('{"filter":"purged","before":10}')), 10)
+  junior.settle(9)
+  for (const projection of [junior, clears])
+    projection.restart({
+      base: { ...nothingStored.base, index: 10, retained: senior.rowsAt(10) },
+      common: 1,
+      droppedBefore: [],
+    })
+  const sent: LogEntry[] = []
+  const publish = (kind: EntryKind, body: Uint8Array, then?: (index: LogIndex) => void): number => {
+    then?.(0)
+    return sent.push(entryOf(kind, body))
+  }
+  new RetainedMerge({
+    platform,
+    ownEntries: { publish },
+    levelGate: { needsOperator: () => false, open: () => undefined },
+  }).keep(junior)
+  for (const [k, entry] of [...sent, ...sent].entries()) senior.apply(entry, 11 + k)
+  t.deepEqual(named(senior.rows()), ['older 0: 4', 'newer 0: 6'])
+  t.true(senior.of('newer')!.index <= 10 + sent.length)
 })

@@ -30,8 +30,10 @@ import type { Amendments } from './broker/accounts/amendments.js'
 import type { Directory } from './broker/accounts/directory.js'
 import type { LevelGate } from './replication/log/level-gate.js'
 import type { NetworkLevel } from './replication/log/network-level.js'
+import type { Policies, RetentionPolicy } from './broker/retention/policies.js'
 import type { Permissions } from './broker/acl/permissions.js'
 import type { Presence } from './broker/presence/presence.js'
+import type { ServerOptions } from './options.js'
 import type { Self } from './self.js'
 import type { Children } from './replication/tree/children.js'
 import type { Deadpool } from './replication/tree/deadpool.js'
@@ -44,6 +46,11 @@ import type { Timed } from './turn.js'
 
 /** A read-only view of the state for checkers. */
 export interface Inspection {
+  /** The default applies per topic, where no policy matches. */
+  retention(): {
+    readonly policies: readonly RetentionPolicy[]
+    readonly default: Omit<RetentionPolicy, 'filter'>
+  }
   readonly role: ServerStatus['role']
   readonly parent: ServerId | undefined
   readonly childIds: readonly ServerId[]
@@ -105,6 +112,8 @@ export interface StatusNeeds {
   readonly directory: Directory
   readonly presence: Presence
   readonly tracker: PresenceTracker
+  readonly options: Pick<ServerOptions, 'limits'>
+  readonly policies: Pick<Policies, 'all'>
   readonly permissions: Permissions
   readonly loads: Loads
   readonly capacity: Capacity
@@ -151,6 +160,13 @@ export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspe
     numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),
     levels: () => ({ now: needs.networkLevel.now, inLog: needs.networkLevel.inLog }),
+    retention: () => {
+      const { retentionMs, retentionBytes } = needs.options.limits
+      return {
+        policies: needs.policies.all(),
+        default: { ageMs: retentionMs, messages: Infinity, bytes: Math.floor(retentionBytes / 16) },
+      }
+    },
     isLevelTooLow: () => needs.levelGate.needsOperator('account'),
     accounts: () => needs.amendments.rowsAt(commit.applied),
     members: () => [...needs.sessions.all()].flatMap(({ member }) => (member === undefined ? [] : [member])),

@@ -22,6 +22,7 @@ import { EventFeed } from './operator/event-feed.js'
 import { eventsRoute } from './operator/events-route.js'
 import { OperatorDoor, whyNoOperator } from './operator/operator-door.js'
 import { OperatorRequests } from './operator/operator-requests.js'
+import { purgeRoute, retentionRoute } from './operator/retention-route.js'
 import { serversRoute } from './operator/servers-route.js'
 import { usersRoute } from './operator/users-route.js'
 import { TraceRoute } from './operator/trace-route.js'
@@ -133,7 +134,17 @@ export class HttpServer {
         return maxRate()
       },
     })
-    const routes = [accessRoute, backupRoute, drainRoute, levelRoute, loadRoute, logRoute, usersRoute]
+    const routes = [
+      accessRoute,
+      backupRoute,
+      drainRoute,
+      levelRoute,
+      loadRoute,
+      logRoute,
+      purgeRoute,
+      retentionRoute,
+      usersRoute,
+    ]
     const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [
       ...routes.map((route) => route({ ...server, requests: this.requests })),
       eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),

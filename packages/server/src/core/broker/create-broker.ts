@@ -65,6 +65,8 @@ import { MessageNumbers } from './publishing/message-numbers.js'
 import { Publishing } from './publishing/publishing.js'
 import { Policies } from './retention/policies.js'
 import { Purges } from './retention/purges.js'
+import { RetainedClears } from './retention/retained-clears.js'
+import { RetainedMerge } from './retention/retained-merge.js'
 import { RetentionChanges } from './retention/retention-changes.js'
 import { CatchingUp } from './sessions/catching-up.js'
 import { Decisions } from './sessions/decisions.js'
@@ -111,14 +113,25 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const permissions = new Permissions({ platform, isOpen: options.limits.access === 'open' })
   const purges = new Purges({ platform })
   const policies = new Policies({ platform, time, purges })
-  const retained = new Retained()
+  const clears = new RetainedClears({ networkLevel })
+  const retained = new Retained({ platform, purges, clears })
   const sessions: Sessions = new Sessions({
     ...below,
     get listeners() {
       return sessionListeners
     },
   })
-  const tables = { amendments, auditTrail, directory, presence, permissions, policies, purges, retained }
+  const tables = {
+    amendments,
+    auditTrail,
+    directory,
+    presence,
+    permissions,
+    policies,
+    purges,
+    clears,
+    retained,
+  }
   const base = { ...below, ...tables, sessions }
 
   // Sessions, subscriptions and delivery
@@ -305,7 +318,14 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       ownEntriesLost: () => tracker.wasForgotten(),
       arrived: (run, from) => tracing.arrived(run, from),
     },
-    tables: new BrokerTables({ ...base, registration, accountChanges, accessChanges, retentionChanges }),
+    tables: new BrokerTables({
+      ...base,
+      registration,
+      accountChanges,
+      accessChanges,
+      retentionChanges,
+      retainedMerge: new RetainedMerge(base),
+    }),
     cursors,
     stamps: takeovers,
     messages: new PeerMessages({ sweep, startPermits, loads, loginFlood, balance, status }),
@@ -326,6 +346,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       policies,
       purges,
       retained,
+      clears,
       replays,
       registration,
       dismissals,

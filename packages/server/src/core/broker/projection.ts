@@ -10,6 +10,7 @@ import type {
 } from '@jwp/protocol'
 import type { LogProjection } from '../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../replication/storage/store-change.js'
+import type { UnmergedChanges } from './retention/retained-merge.js'
 
 type RequiredHooks = Required<Pick<LogProjection, 'apply' | 'truncateTo' | 'settle' | 'restart'>>
 
@@ -37,6 +38,7 @@ export interface Republish {
   readonly registration: { enterAgain(account: RegisterBody): void }
   readonly accountChanges: { republish(change: AccountBody): void }
   readonly accessChanges: { keep(before: readonly AccessRow[]): void }
+  readonly retainedMerge: { keep(table: UnmergedChanges): void }
   readonly retentionChanges: {
     keepPolicies(before: ReadonlyMap<string, PolicyRow>): void
     keepTombstones(before: ReadonlyMap<string, Tombstone>): void

@@ -17,6 +17,7 @@ import {
 } from './projection.js'
 import { policiesTable } from './retention/policies.js'
 import { purgesTable } from './retention/purges.js'
+import { clearsTable } from './retention/retained-clears.js'
 import { retainedTable } from './subscriptions/retained.js'
 
 /** Each projection, by its name in the broker, with its storage. Merge rules run in this order. */
@@ -29,6 +30,7 @@ const projections = [
   ['permissions', accessTable],
   ['policies', policiesTable],
   ['purges', purgesTable],
+  ['clears', clearsTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)

@@ -181,7 +181,8 @@ export class Replay {
     }
   }
 
-  #wasReplayed({ index }: RetainedRow): boolean {
+  #wasReplayed({ index, isMerged }: RetainedRow): boolean {
+    if (isMerged === true) return false
     return index > this.#after && !this.#lost.some(([from, to]) => index > from && index <= to)
   }
 

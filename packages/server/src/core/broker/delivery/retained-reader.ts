@@ -1,5 +1,5 @@
 /** Iterates over the retained messages that match some filters, in log order. Tolerates concurrent changes. */
-import { filterMatches, isExactFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { filterMatches, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import type { Retained } from '../subscriptions/retained.js'
 
 type Table = Pick<Retained, 'of' | 'orders' | 'rows'>
@@ -7,8 +7,6 @@ type Table = Pick<Retained, 'of' | 'orders' | 'rows'>
 export class RetainedReader {
   readonly #table: Table
   #filters: readonly string[]
-  /** Set if no filter has a wildcard. */
-  #topics: readonly string[] | undefined
   #rows: Iterator<RetainedRow>
   #orders: number
   #last: LogIndex = 0
@@ -16,40 +14,28 @@ export class RetainedReader {
   constructor(table: Table, filters: readonly string[]) {
     this.#table = table
     this.#filters = filters
-    this.#topics = topicsOf(filters)
-    this.#rows = this.#begin()
+    this.#rows = this.#table.rows(this.#filters)
     this.#orders = table.orders
   }
 
   /** Replaces the filters without repeating rows. */
   narrowTo(filters: readonly string[]): void {
     this.#filters = filters
-    this.#topics = topicsOf(filters)
-    this.#rows = this.#begin()
+    this.#rows = this.#table.rows(this.#filters)
   }
 
   /** The next row up to `end`. `'other'`: a row was skipped, call again. Undefined: done. */
   next(end: LogIndex): RetainedRow | 'other' | undefined {
     if (this.#orders !== this.#table.orders) {
-      this.#rows = this.#begin()
+      this.#rows = this.#table.rows(this.#filters)
       this.#orders = this.#table.orders
     }
     const { value, done } = this.#rows.next() as IteratorResult<RetainedRow, undefined>
     if (done === true || value.index > end) return undefined
     // Already returned before the table was reordered, or replaced since the lookup.
     if (value.index <= this.#last || this.#table.of(value.topic) !== value) return 'other'
-    if (this.#topics === undefined && !this.#filters.some((filter) => filterMatches(filter, value.topic)))
-      return 'other'
+    if (!this.#filters.some((filter) => filterMatches(filter, value.topic))) return 'other'
     this.#last = value.index
     return value
   }
-
-  #begin(): Iterator<RetainedRow> {
-    if (this.#topics === undefined) return this.#table.rows()
-    const rows = this.#topics.flatMap((topic) => this.#table.of(topic) ?? [])
-    return rows.sort((a, b) => a.index - b.index).values()
-  }
 }
-
-const topicsOf = (filters: readonly string[]): readonly string[] | undefined =>
-  filters.every((filter) => isExactFilter(filter)) ? filters : undefined

@@ -2,10 +2,36 @@
  * Projection of each topic's retained message, independent of log retention. It never evicts: messages over the size
  * limit are rejected when published.
  */
-import { isExactFilter, retainedRowShape, type LogIndex, type LogRun, type RetainedRow } from '@jwp/protocol'
+import {
+  isExactFilter,
+  purgeBodyShape,
+  retainedRowShape,
+  type LogEntry,
+  type LogIndex,
+  type LogRun,
+  type Platform,
+  type RetainedRow,
+} from '@jwp/protocol'
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
-import { keyed, type DroppedEntries, type StoredTable, type TableProjection } from '../projection.js'
+import { bodyOf } from '../keyed-table.js'
+import {
+  keyed,
+  type DroppedEntries,
+  type Republish,
+  type StoredTable,
+  type TableProjection,
+} from '../projection.js'
+import type { Purges } from '../retention/purges.js'
+import type { RetainedClears } from '../retention/retained-clears.js'
+import { decodeChange, type RetainedChange } from '../retention/retained-merge.js'
+import { TopicTree } from '../topic-tree.js'
+
+export interface RetainedNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly purges: Pick<Purges, 'upTo'>
+  readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
+}
 
 /** A change of a topic's retained message, for undo. */
 interface Step {
@@ -29,14 +55,24 @@ export const retainedTable: StoredTable<RetainedRow> = {
 }
 
 export class Retained implements TableProjection {
+  readonly #needs: RetainedNeeds
   /** In log order. */
   #rows = new Map<string, RetainedRow>()
   /** Undo steps within the retained log, oldest first. */
   #steps: Step[] = []
   #bytes = 0
   #orders = 0
-  /** Topic counts by first segment. */
-  #firstSegments = new Map<string, number>()
+  #tree = new TopicTree<RetainedRow>()
+  #changes = 0
+  #settled: LogIndex = 0
+  /** Topics whose last change was truncated. It will be logged again, and needs no merge. */
+  readonly #undone = new Set<string>()
+  /** By topic: what this server had before a snapshot, and the log may lack. */
+  readonly #unmerged = new Map<string, RetainedChange>()
+
+  constructor(needs: RetainedNeeds) {
+    this.#needs = needs
+  }
 
   get size(): number {
     return this.#rows.size
@@ -52,20 +88,44 @@ export class Retained implements TableProjection {
     return this.#orders
   }
 
-  /** In log order. Rows added during iteration come last. */
-  rows(): Iterator<RetainedRow> {
-    return this.#rows.values()
+  /**
+   * In log order. Rows added during iteration come last.
+   * @param filters leave out most rows that do not match; rows may repeat, or be replaced already
+   */
+  *rows(filters?: readonly string[]): Generator<RetainedRow> {
+    for (let seen = -1; seen !== this.#changes;) {
+      const isFirst = seen === -1
+      seen = this.#changes
+      const few = filters && this.#fewMatches(filters)
+      if (few === undefined) return yield* this.#rows.values()
+      yield* few
+      // One more lookup finds what was added meanwhile. Constant updates must not keep a reader here for ever.
+      if (!isFirst) return
+    }
+  }
+
+  get hasUnmerged(): boolean {
+    for (const change of this.#unmerged.values()) {
+      if (this.#isNewer(change)) return true
+      this.#unmerged.delete(change.topic)
+    }
+    return false
+  }
+
+  takeUnmerged(): RetainedChange | undefined {
+    if (!this.hasUnmerged) return undefined
+    const [change] = this.#unmerged.values()
+    this.#unmerged.delete(change!.topic)
+    return change
   }
 
   of(topic: string): RetainedRow | undefined {
     return this.#rows.get(topic)
   }
 
-  /** A quick check that may give false positives, but no false negatives. */
   mayMatch(filter: string): boolean {
     if (isExactFilter(filter)) return this.#rows.has(filter)
-    const first = firstSegmentOf(filter)
-    return isExactFilter(first) ? this.#firstSegments.has(first) : this.#rows.size > 0
+    return this.#tree.matching(filter).next().done !== true
   }
 
   /** The total size if this line became its topic's retained message. */
@@ -90,23 +150,26 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (run.retain === undefined) return
-    for (let k = 0; k < run.count; k++) this.#put(first + k, run.topic!, rowOf(run, k, first + k))
+    for (let k = 0; k < run.count; k++)
+      this.#change(first + k, run.topic!, rowOf(run, k, first + k), run.firstTimestamp + k)
   }
 
-  apply(): void {
-    // Only activities are retained.
+  apply(entry: LogEntry, index: LogIndex): void {
+    if (entry.kind === 'purge') this.#purge(entry, index)
+    else if (entry.kind === 'retained') this.#merge(entry, index)
   }
 
   truncateTo(end: LogIndex): void {
     if ((this.#steps.at(-1)?.index ?? 0) <= end) return
+    for (const { index, topic } of this.#steps) if (index > end) this.#undone.add(topic)
     this.#rows = this.#tableAt(end)
     this.#steps = this.#steps.filter(({ index }) => index <= end)
     this.#ordered()
   }
 
   settle(settled: LogIndex): void {
+    this.#settled = settled
     if ((this.#steps[0]?.index ?? Infinity) > settled) return
-    for (const [, row] of this.changesUpTo(settled)) if (row !== undefined) detachLine(row)
     const after = this.#steps.findIndex(({ index }) => index > settled)
     this.#steps.splice(0, after === -1 ? this.#steps.length : after)
   }
@@ -119,19 +182,92 @@ export class Retained implements TableProjection {
     return { retained: [...retained, ...this.changesUpTo(upTo)] }
   }
 
-  restart({ base: { retained } }: Restart): void {
+  /** What only this side of a long partition had is published again. The newest original timestamp wins. */
+  beforeSnapshot({ retainedMerge }: Republish): () => void {
+    return () => retainedMerge.keep(this)
+  }
+
+  /** Must precede the restart of the clears. */
+  restart(restart: Restart): void {
+    const { retained, index } = restart.base
+    if (restart.common < this.#settled)
+      for (const change of this.#changesSince(restart))
+        if (!this.#undone.has(change.topic)) this.#unmerged.set(change.topic, change)
+    this.#undone.clear()
+    this.#settled = index
     for (const row of retained) detachLine(row)
     this.#rows = new Map(retained.map((row) => [row.topic, row]))
     this.#steps = []
     this.#ordered()
   }
 
+  /** Our changes after the common prefix. Later ones supersede earlier ones. */
+  *#changesSince({ base, common }: Restart): Generator<RetainedChange> {
+    // A shared row that we lack was cleared here, even if the time of that is not recorded.
+    for (const { topic, index, timestamp } of base.retained)
+      if (index <= common && !this.#rows.has(topic)) yield { topic, timestamp }
+    for (const [topic, { index, timestamp }] of this.#needs.clears.rows)
+      if (index > common) yield { topic, timestamp }
+    const logged = new Map(base.marks)
+    for (const row of this.#rows.values())
+      if (row.index > common && (row.isMerged === true || row.n > (logged.get(row.publisher) ?? 0)))
+        yield { topic: row.topic, timestamp: row.timestamp, message: row }
+  }
+
+  /** Of equal timestamps a clear wins, so a change that arrives twice has no second effect. */
+  #isNewer({ topic, timestamp, message }: RetainedChange): boolean {
+    const { clears, purges } = this.#needs
+    const row = this.#rows.get(topic)
+    if (row !== undefined && timestamp <= row.timestamp)
+      return timestamp === row.timestamp && message === undefined
+    return timestamp > Math.max(clears.rows.get(topic)?.timestamp ?? 0, purges.upTo(topic))
+  }
+
+  #merge({ body, epoch }: LogEntry, index: LogIndex): void {
+    const change = decodeChange(body, this.#needs.platform)
+    if (change === undefined || !this.#isNewer(change)) return
+    const { topic, timestamp, message } = change
+    this.#change(
+      index,
+      topic,
+      message && { topic, ...message, epoch, index, timestamp, isMerged: true },
+      timestamp,
+    )
+  }
+
+  #purge(entry: LogEntry, index: LogIndex): void {
+    const purge = bodyOf(entry, purgeBodyShape, this.#needs.platform)
+    if (purge === undefined) return
+    for (const { topic, timestamp } of [...this.#tree.matching(purge.filter)])
+      if (timestamp <= purge.before) this.#put(index, topic, undefined)
+  }
+
+  #change(index: LogIndex, topic: string, row: RetainedRow | undefined, timestamp: number): void {
+    if (row === undefined) this.#needs.clears.cleared(index, topic, timestamp)
+    else this.#needs.clears.replaced(index, topic)
+    if (timestamp > (this.#unmerged.get(topic)?.timestamp ?? Infinity)) this.#unmerged.delete(topic)
+    this.#put(index, topic, row)
+  }
+
+  /** Undefined: so many rows match that a scan, which can pause, is better than sorting them. */
+  #fewMatches(filters: readonly string[]): RetainedRow[] | undefined {
+    const most = Math.max(1_024, this.#rows.size / 16)
+    const found = new Set<RetainedRow>()
+    for (const filter of filters)
+      for (const row of this.#tree.matching(filter)) if (found.add(row).size > most) return undefined
+    return [...found].sort((a, b) => a.index - b.index)
+  }
+
   #put(index: LogIndex, topic: string, row: RetainedRow | undefined): void {
     const before = this.#rows.get(topic)
+    this.#undone.delete(topic)
+    if (row === before) return
+    if (row !== undefined) detachLine(row)
+    this.#changes++
     this.#steps.push({ index, topic, row, before })
     this.#bytes += bytesOf(row) - bytesOf(before)
-    if (before === undefined && row !== undefined) this.#count(topic, 1)
-    if (before !== undefined && row === undefined) this.#count(topic, -1)
+    if (row === undefined) this.#tree.delete(topic)
+    else this.#tree.set(topic, row)
     // Delete first, to keep the map in log order.
     this.#rows.delete(topic)
     if (row !== undefined) this.#rows.set(topic, row)
@@ -152,18 +288,11 @@ export class Retained implements TableProjection {
   #ordered(): void {
     this.#orders++
     this.#bytes = 0
-    this.#firstSegments.clear()
+    this.#tree = new TopicTree()
     for (const row of this.#rows.values()) {
       this.#bytes += bytesOf(row)
-      this.#count(row.topic, 1)
+      this.#tree.set(row.topic, row)
     }
-  }
-
-  #count(topic: string, more: 1 | -1): void {
-    const first = firstSegmentOf(topic)
-    const count = (this.#firstSegments.get(first) ?? 0) + more
-    if (count === 0) this.#firstSegments.delete(first)
-    else this.#firstSegments.set(first, count)
   }
 }
 
@@ -177,13 +306,11 @@ function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined
   }
 }
 
-/** Copies the line, so that it does not pin the buffer of a dropped run. */
+/** Copies the line, so that it does not pin the buffer of its run. */
 function detachLine(row: RetainedRow): void {
   const { line } = row
   if (line.length < line.buffer.byteLength) (row as { line: Uint8Array }).line = new Uint8Array(line)
 }
-
-const firstSegmentOf = (name: string): string => name.split('/', 1)[0]!
 
 const bytesFor = (topic: string, lineBytes: number): number => topic.length + lineBytes + rowOverheadBytes
 

@@ -1,0 +1,90 @@
+import { ageText, hasLimit, sizeText, whyNoRetentionFilter } from '@jwp/protocol'
+import { count, duration, size, toggle } from '@jwp/protocol/options'
+import { operatorName } from '../access/operator-name.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { argument } from '../flags/argument.js'
+import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
+import { print, printJson } from '../terminal/print.js'
+
+/** Null: no limit. */
+type Limits = Readonly<Record<'ageMs' | 'messages' | 'bytes', number | null>>
+
+interface Listing {
+  readonly policies: readonly (Limits & { readonly filter: string })[]
+  readonly default: Limits
+}
+
+export default operatorCommand({
+  summary: 'Manage retention policies: how much history topics keep.',
+  description:
+    'A policy applies to the topics that match its filter; $broadcast matches messages without a topic. If several match, the\nmost specific one wins. Age and messages count per topic, bytes per policy. "set" replaces all limits of the policy.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  usage: 'retention list | retention set|remove <filter> [flags]',
+  examples: {
+    'Keep a month of chat': "jwp retention set 'chat/#' --age 30d --bytes 2GiB",
+    'List all policies': 'jwp retention list',
+  },
+  args: {
+    action: argument({ required: true, description: 'list, set or remove' }),
+    filter: argument({ description: 'Topic filter, such as chat/#, or $broadcast' }),
+  },
+  options: {
+    age: { flag: 'age', kind: duration, help: 'Delete messages older than this' },
+    messages: {
+      flag: 'messages',
+      kind: count('messages'),
+      help: 'Keep at most this many messages per topic',
+    },
+    bytes: {
+      flag: 'bytes',
+      kind: size,
+      help: 'Keep at most this much for all topics of the policy together',
+    },
+    as: operatorOptions.as,
+    json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+  },
+  advice: 'jwp retention list',
+  shortest: 'jwp retention list',
+  async run({ action, filter, age, messages, bytes, as, json }, server) {
+    const limits = { ageMs: age, messages, bytes }
+    if (!['list', 'set', 'remove'].includes(action))
+      throw wrong(`unknown action ${JSON.stringify(action)}: expected list, set, remove`)
+    if (action !== 'set' && hasLimit(limits)) throw wrong(`"${action}" takes no limits`)
+    if (action === 'list') {
+      if (filter !== undefined) throw wrong('"list" takes no filter')
+      const listing = await server.ask<Listing>('/retention')
+      return json ? printJson(listing) : print(await tableOf(listing))
+    }
+    const whyNot = filter === undefined ? 'a policy requires a topic filter' : whyNoRetentionFilter(filter)
+    if (whyNot !== undefined) throw wrong(whyNot)
+    if (action === 'set' && !hasLimit(limits)) throw wrong('a policy requires --age, --messages or --bytes')
+    if (age === 0 || bytes === 0) throw wrong('a limit must be more than 0; "jwp purge" deletes messages')
+    const { index } = await server.ask('/retention', {
+      does: action,
+      filter,
+      ...limits,
+      by: operatorName(as),
+    })
+    if (json) printJson({ index })
+    else print(`done: applies after log index ${index}`)
+  },
+})
+
+async function tableOf({ policies, default: fallback }: Listing): Promise<string> {
+  const { textColumns } = await import('../terminal/text-columns.js')
+  const shown = (limit: number | null, text: (limit: number) => string): string =>
+    limit === null ? '-' : text(limit)
+  const rows = [...policies, { ...fallback, filter: '(default)' }].map(
+    ({ filter, ageMs, messages, bytes }) => [
+      filter,
+      shown(ageMs, ageText),
+      shown(messages, String),
+      shown(bytes, sizeText),
+    ],
+  )
+  rows.at(-1)![3] += ' per topic'
+  const cells = [['FILTER', 'AGE', 'MESSAGES', 'BYTES'], ...rows].map((row) => row.map((text) => ({ text })))
+  return textColumns(cells, (_style, text) => text).join('\n')
+}
+
+const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp retention set 'chat/#' --age 30d")

@@ -1,0 +1,95 @@
+/** Republishes the retained messages and clears that only this side of a long partition had, as `retained` entries. */
+import {
+  count,
+  maxBatchBytes,
+  maxTopicBytes,
+  maybe,
+  publisherShape,
+  record,
+  text,
+  type Platform,
+  type RetainedRow,
+  type Timestamp,
+} from '@jwp/protocol'
+import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { OwnEntries } from '../../replication/log/own-entries.js'
+import { bodyOf } from '../keyed-table.js'
+
+/** A topic's retained message as of its original timestamp. No `message`: it was cleared. */
+export interface RetainedChange {
+  readonly topic: string
+  readonly timestamp: Timestamp
+  readonly message?: Pick<RetainedRow, 'line' | 'n' | 'publisher'> | undefined
+}
+
+export interface UnmergedChanges {
+  readonly hasUnmerged: boolean
+  /** Removes and returns the next change that the log lacks. */
+  takeUnmerged(): RetainedChange | undefined
+}
+
+export interface RetainedMergeNeeds {
+  readonly levelGate: Pick<LevelGate, 'needsOperator' | 'open'>
+  readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+}
+
+const batchEntries = 1_024
+
+export class RetainedMerge {
+  readonly #needs: RetainedMergeNeeds
+
+  constructor(needs: RetainedMergeNeeds) {
+    this.#needs = needs
+  }
+
+  /** Each batch follows a barrier, so it leaves out what the log has gained, also from other servers of this side. */
+  keep(table: UnmergedChanges): void {
+    const { levelGate, ownEntries, platform } = this.#needs
+    if (!table.hasUnmerged) return
+    if (levelGate.needsOperator('retained')) {
+      while (table.takeUnmerged() !== undefined);
+      return
+    }
+    ownEntries.publish('barrier', new Uint8Array(0), () => {
+      for (let k = 0, bytes = 0; k < batchEntries && bytes < maxBatchBytes; k++) {
+        if (!table.hasUnmerged || levelGate.open('retained') !== undefined) break
+        const body = encodeChange(table.takeUnmerged()!, platform)
+        ownEntries.publish('retained', body)
+        bytes += body.length
+      }
+      this.keep(table)
+    })
+  }
+}
+
+const headShape = record({
+  topic: text(maxTopicBytes),
+  timestamp: count,
+  from: maybe(record({ publisher: publisherShape, n: count })),
+})
+
+/** A line of JSON, followed by the stored message if there is one. */
+function encodeChange(
+  { topic, timestamp, message }: RetainedChange,
+  platform: Pick<Platform, 'encodeUtf8'>,
+): Uint8Array {
+  const from = message && { publisher: message.publisher, n: message.n }
+  const head = platform.encodeUtf8(`${JSON.stringify({ topic, timestamp, from })}\n`)
+  const body = new Uint8Array(head.length + (message?.line.length ?? 0))
+  body.set(head)
+  body.set(message?.line ?? [], head.length)
+  return body
+}
+
+/** Undefined: malformed. */
+export function decodeChange(
+  body: Uint8Array,
+  platform: Pick<Platform, 'decodeUtf8'>,
+): RetainedChange | undefined {
+  const end = body.indexOf(0x0a) + 1
+  const head = bodyOf({ kind: 'retained', body: body.subarray(0, end) }, headShape, platform)
+  if (head === undefined) return undefined
+  const { topic, timestamp, from } = head
+  return { topic, timestamp, message: from && { ...from, line: body.subarray(end) } }
+}

@@ -1,0 +1,25 @@
+/** `jwp retention` and `jwp purge` against a real server. */
+import { connect } from '@jwp/client'
+import test from 'ava'
+import { RealNetwork } from '../support/real-network.js'
+
+test('policies are set, listed and removed, purges are audited, and nonsense is rejected', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startOnDisk('a')
+  const port = await network.portFor('a')
+  const jwp = async (...argv: string[]): Promise<string> => {
+    const command = network.start(argv[0]!, 0, [...argv, '-rp', String(port)])
+    return `${await command.ended} ${command.printed()}`
+  }
+  const writer = await connect({ servers: [`localhost:${port}`] })
+  t.teardown(() => writer.close({ now: true }))
+  await writer.send({ is: 'on' }, { topic: 'lamp', retain: true })
+
+  t.regex(await jwp('retention', 'set', '$user/#', '--age', '30d', '--bytes', '2GiB'), /^0 done/)
+  t.regex(await jwp('retention', 'list'), /\$user\/# +30d +- +2GiB\n\(default\) +10min/)
+  t.regex(await jwp('retention', 'set', 'chat/#', '--age', '0'), /^2 /)
+  t.regex(await jwp('retention', 'remove', 'chat/#'), /^1 /)
+  t.regex(await jwp('purge', 'lamp'), /^0 done/)
+  t.regex(await jwp('log', '--admin'), /retention set \$user\/# --age 30d --bytes 2GiB[^]*purge lamp/)
+})
