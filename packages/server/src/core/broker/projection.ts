@@ -10,7 +10,7 @@ import type {
 } from '@jwp/protocol'
 import type { LogProjection } from '../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../replication/storage/store-change.js'
-import type { UnmergedChanges } from './retention/retained-merge.js'
+import type { UnmergedChanges } from './retention/retained-change.js'
 
 type RequiredHooks = Required<Pick<LogProjection, 'apply' | 'truncateTo' | 'settle' | 'restart'>>
 

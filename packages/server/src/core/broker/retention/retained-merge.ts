@@ -8,25 +8,11 @@ import {
   record,
   text,
   type Platform,
-  type RetainedRow,
-  type Timestamp,
 } from '@jwp/protocol'
 import type { LevelGate } from '../../replication/log/level-gate.js'
 import type { OwnEntries } from '../../replication/log/own-entries.js'
 import { bodyOf } from '../keyed-table.js'
-
-/** A topic's retained message as of its original timestamp. No `message`: it was cleared. */
-export interface RetainedChange {
-  readonly topic: string
-  readonly timestamp: Timestamp
-  readonly message?: Pick<RetainedRow, 'line' | 'n' | 'publisher'> | undefined
-}
-
-export interface UnmergedChanges {
-  readonly hasUnmerged: boolean
-  /** Removes and returns the next change that the log lacks. */
-  takeUnmerged(): RetainedChange | undefined
-}
+import type { RetainedChange, UnmergedChanges } from './retained-change.js'
 
 export interface RetainedMergeNeeds {
   readonly levelGate: Pick<LevelGate, 'needsOperator' | 'open'>

@@ -24,7 +24,8 @@ import {
 } from '../projection.js'
 import type { Purges } from '../retention/purges.js'
 import type { RetainedClears } from '../retention/retained-clears.js'
-import { decodeChange, type RetainedChange } from '../retention/retained-merge.js'
+import type { RetainedChange } from '../retention/retained-change.js'
+import { decodeChange } from '../retention/retained-merge.js'
 import { TopicTree } from '../topic-tree.js'
 
 export interface RetainedNeeds {
