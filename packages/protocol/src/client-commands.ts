@@ -19,6 +19,7 @@ export const features = [
   'tickets',
   'renewal',
   'cursors',
+  'history',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -72,6 +73,13 @@ export type ReplayStart =
   | { readonly epoch: Epoch; readonly index: LogIndex }
   | { readonly time: number; readonly epoch?: Epoch; readonly index?: LogIndex }
   | { readonly last: number; readonly epoch?: Epoch; readonly index?: LogIndex }
+
+/**
+ * Why a page of history may lack messages:
+ * - `removed`: they were evicted or damaged, or the cursor is older than the retention.
+ * - `catching-up`: this server does not have them yet. Try again, or ask another server.
+ */
+export type HistoryGap = 'removed' | 'catching-up'
 
 /** What a client may say. */
 export type ClientCommand =
@@ -149,6 +157,18 @@ export type ClientCommand =
     }
   /** With `topics`. Answered by UNSUBSCRIBED. */
   | { readonly command: 'UNSUBSCRIBE'; readonly filters: readonly string[] }
+  /** With `history`. Answered by the page's messages, oldest first, and HISTORY_END; or by HISTORY_FAILED. */
+  | {
+      readonly command: 'HISTORY'
+      readonly id: number
+      readonly filters?: readonly string[]
+      /** Also messages without a topic (default: false). */
+      readonly broadcasts?: boolean
+      /** A cursor, or a time in Unix milliseconds. Without either bound, the page has the newest messages. */
+      readonly before?: string | number
+      readonly after?: string | number
+      readonly limit?: number
+    }
   /** With `window`: so many lines of ACTIVITY_BROADCAST are returned. */
   | { readonly command: 'RECEIVED'; readonly count: number }
   /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
@@ -278,6 +298,22 @@ export type ServerCommand =
       /** So many activities (of all topics) were dropped while this client was reading. */
       readonly missed?: number
     }
+  /** Directly follows a page's messages. `more`: there are further ones in the direction of the request. */
+  | {
+      readonly command: 'HISTORY_END'
+      readonly id: number
+      /** The cursors for older and for newer messages. */
+      readonly before: string
+      readonly after: string
+      readonly more: boolean
+      readonly gap?: HistoryGap
+    }
+  | {
+      readonly command: 'HISTORY_FAILED'
+      readonly id: number
+      readonly info: string
+      readonly code: RefusalCode
+    }
   /** With `topics` and `resume`: up to this place there is nothing for this client but what it has got. */
   | { readonly command: 'AT'; readonly epoch: Epoch; readonly index: LogIndex }
   /** With `servers`, on change: where to go when this server dies, nearest first. */
@@ -307,6 +343,8 @@ export interface ActivityBroadcast {
   readonly replayed?: boolean
   /** …or whenever it was, as the last one of its topic. */
   readonly retained?: boolean
+  /** It belongs to the page that the next HISTORY_END ends, and does not count against `window`. */
+  readonly history?: boolean
   /** These five with `resume`. */
   readonly epoch?: Epoch
   readonly index?: LogIndex

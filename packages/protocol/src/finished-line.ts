@@ -92,11 +92,11 @@ export const openLine = (run: LogRun, k: number): Uint8Array =>
   run.bytes.subarray(run.bodyStart(k), run.ends[k]! - 2)
 
 /** The topic of an activity, for readers with `topics`: it follows `openLine`. */
-export function topicAfter(topic: string | undefined, past?: PastMark): string {
+export function topicAfter(topic: string | undefined, past?: PastMark | 'history'): string {
   return `${aboutOf(topic, past)}}\n`
 }
 
-function aboutOf(topic: string | undefined, past: PastMark | undefined): string {
+function aboutOf(topic: string | undefined, past: PastMark | 'history' | undefined): string {
   const named = topic === undefined ? '' : `,"topic":${nameForOneLine(topic)}`
   return past === undefined ? named : `${named},"${past}":true`
 }
@@ -108,7 +108,7 @@ function aboutOf(topic: string | undefined, past: PastMark | undefined): string 
  */
 export function placesAfter(
   { epoch, publisher, topic, firstN, firstTimestamp }: LogRun,
-  past?: PastMark,
+  past?: PastMark | 'history',
 ): (k: number, index: LogIndex) => string {
   const before = `${aboutOf(topic, past)},"epoch":${nameForOneLine(epoch)},"index":`
   const between = `,"publisher":${nameForOneLine(publisher)},"n":`

@@ -90,3 +90,7 @@ export const maxOperatorWordsLength = 200
 export const maxAuditRows = 1_000
 /** Of one name: accounts that were deleted, as its next registration remembers them. */
 export const maxDeletedPerName = 8
+
+/** Messages on a page of history. */
+export const defaultHistoryLimit = 50
+export const maxHistoryLimit = 1_000

@@ -16,6 +16,7 @@ import { queueLimitEntries } from '#dist/core/broker/publishing/backpressure.js'
 import type { PlaceRequest } from '#dist/core/broker/placement/capacity.js'
 import type { User } from '#dist/core/broker/accounts/directory.js'
 import type { Backlog } from '#dist/core/broker/presence/backlog.js'
+import { emptyHistory } from './support/empty-history.js'
 import { address, clientState, effectsOf, Ground, term, type GroundOptions } from './support/pieces.js'
 
 /** A session's id must not tell whose it is, and differs from user to user: so these tests hash for real. */
@@ -64,6 +65,7 @@ class Bench extends Ground {
       this.owner && { ...this.owner, account: this.owner.salt, ban: undefined, index: 1 },
   }
   readonly welcome = new Welcome({
+    ...emptyHistory(this.log),
     directory: this.directory,
     ...{ self: this.self, log: this.log, commit: this.commit, numbered: this.numbered, outbox: this.outbox },
     decisions: this.decisions,

@@ -18,6 +18,7 @@ import { StreamWriter } from '#dist/core/broker/delivery/stream-writer.js'
 import { Streams } from '#dist/core/broker/delivery/streams.js'
 import { ClientWindows } from '#dist/core/broker/subscriptions/client-windows.js'
 import { encodeJsonLines, type ServerEffectOf } from '@jwp/server/core'
+import { emptyHistory } from './support/empty-history.js'
 import { bytes, Ground, parsed, platform, term } from './support/pieces.js'
 
 const client = asClientId(1)
@@ -90,18 +91,19 @@ class Bench {
     const sessions = { appliedNumber: () => 0, get: () => undefined, close: () => undefined }
     const writer = new StreamWriter({ outbox, clientWindows })
     const control = new ControlEvents({ time, log, presence, writer })
-    const gaps = new Gaps({ log, sessions, control, outbox })
+    const gaps = new Gaps({ log, sessions, outbox })
     this.streams = new Streams({ time, clientWindows })
     const { streams } = this
     this.cuts = new StreamCuts({ streams, log, outbox })
     const reader = new StreamReader({
       ...{ log, streams, writer, control, gaps, sessions },
+      ...emptyHistory(log),
       topicReaders: { of: () => [], filtersOf: () => new Set() },
       readingRights: { begin: () => undefined, among: (takers) => takers },
       onAccessChanged: () => undefined,
     })
     const replays = { count: 0, hasMore: false, flush: () => undefined }
-    this.#fanOut = new FanOut({ time, options, commit, streams, replays, reader, control })
+    this.#fanOut = new FanOut({ log, time, options, commit, streams, replays, reader, control })
   }
 
   take(): string[] {

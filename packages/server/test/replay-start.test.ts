@@ -6,21 +6,21 @@ import { platform } from './support/make-core.js'
 
 const droppedUntilMs = Date.parse('2026-12-22T21:00:00Z')
 /** Ten entries were there; none is kept. */
-const log = {
-  base: 10,
-  baseline: () => ({ index: 10, lastTimestamp: timestampAtUnixMs(droppedUntilMs) }),
-  at: () => undefined,
-  lastOf: () => undefined,
-  activitiesBetween: () => 0,
-} as unknown as Parameters<typeof beginningOf>[2]
+const needs = {
+  platform,
+  log: { base: 10, at: () => undefined },
+  history: { select: () => undefined, indexBefore: () => 10 },
+  losses: { holes: [], after: () => [], goneUpTo: () => timestampAtUnixMs(droppedUntilMs) },
+} as unknown as Parameters<typeof beginningOf>[0]
+const answerTo = (time: number) =>
+  beginningOf(needs, { time }, 10, { filters: ['a'], broadcasts: false }).answer
 
 test('a time before what is kept: the client is told up to when all is gone', (t) => {
-  t.deepEqual(beginningOf({ time: droppedUntilMs - 1_000 }, 10, log, platform), {
-    after: 10,
-    answer: { info: 'what was said up to 2026-12-22T21:00:00.000Z is kept no longer' },
+  t.deepEqual(answerTo(droppedUntilMs - 1_000), {
+    info: 'what was said up to 2026-12-22T21:00:00.000Z is kept no longer',
   })
 })
 
 test('a time after what was dropped: nothing is missing, and nothing is told', (t) => {
-  t.deepEqual(beginningOf({ time: droppedUntilMs + 1_000 }, 10, log, platform), { after: 10, answer: {} })
+  t.deepEqual(answerTo(droppedUntilMs + 1_000), {})
 })

@@ -13,6 +13,7 @@ import type {
 } from '@jwp/protocol'
 import type { AccountQuestion } from './broker/accounts/account-answer.js'
 import type { StreamEvent } from './broker/delivery/stream-event.js'
+import type { HistoryWrite } from './broker/history/store.js'
 import type { StoreChange } from './replication/storage/store-change.js'
 import type { TraceWord } from './broker/monitoring/passage.js'
 import type { StopCode } from './replication/tree/stop-code.js'
@@ -127,6 +128,8 @@ export type ServerEffect =
 
   /** Write this change, after those before it, all or nothing. Answered by `stored` or `store-failed`. */
   | { readonly type: 'store'; readonly change: StoreChange }
+  /** One at a time. Answered by `history-stored` or `store-failed`. */
+  | { readonly type: 'store-history'; readonly write: HistoryWrite }
 
   /** Something that an operator may want to know. */
   | { readonly type: 'report'; readonly event: ServerEvent }

@@ -16,6 +16,7 @@ import type { AccessChange } from './broker/acl/access-changes.js'
 import type { AccountChange } from './broker/accounts/account-change.js'
 import type { AccountAnswer } from './broker/accounts/account-answer.js'
 import type { Command } from './broker/commands.js'
+import type { Chunk } from './broker/history/store.js'
 import type { Decoded } from './broker/invalid-command.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
 import type { LiveLimits } from './live-limits.js'
@@ -136,6 +137,9 @@ export type ServerInput =
   /** Changes up to this number are persisted. Only with `disk`. */
   | { readonly type: 'stored'; readonly number: number }
   /** A write has failed, and so will all later ones. `info` says why. */
+  | { readonly type: 'history-stored' }
+  /** The store has found that it cannot read these. */
+  | { readonly type: 'history-damaged'; readonly chunks: readonly Chunk[] }
   | { readonly type: 'store-failed'; readonly info: string }
 
   /** An authenticated operator changes an ACL rule. Answered by `answer-operator`. */

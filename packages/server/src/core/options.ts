@@ -2,6 +2,7 @@
 import type { Address, ClockAddresses } from '@jwp/protocol'
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection, type CoreSection } from '@jwp/protocol/options'
+import type { HistoryStore } from './broker/history/store.js'
 import type { LogCacheLimits, LogStore } from './replication/storage/log-store.js'
 import type { StoredState } from './replication/storage/store-change.js'
 import { serverOptions, type ServerOptionValues } from './server-options.js'
@@ -28,6 +29,8 @@ export interface ServerOptions {
         /** Serves the stored log, which `restored.runs` then omits. Absent: the whole log stays in memory. */
         readonly log?: LogStore
         readonly logCache?: LogCacheLimits
+        /** Changed only through `store-history` effects. Absent: the history stays in memory. */
+        readonly history?: HistoryStore
       }
     | undefined
   /** Used while we are root; a child learns its root's. */

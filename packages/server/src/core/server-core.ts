@@ -195,6 +195,10 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.provisioning.failed(input)
       case 'stored':
         return components.persistence.stored(input.number)
+      case 'history-stored':
+        return components.archive.written()
+      case 'history-damaged':
+        return input.chunks.forEach((chunk) => components.archive.damaged(chunk))
       case 'store-failed':
         return components.persistence.failed(input.info)
       case 'change-retention':

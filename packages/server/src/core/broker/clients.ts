@@ -16,6 +16,7 @@ import { noFeatures, type ClientFeatures, type ClientState } from './sessions/cl
 import { InvalidCommand, valid } from './invalid-command.js'
 import type { Decisions } from './sessions/decisions.js'
 import type { Streams } from './delivery/streams.js'
+import type { Pages } from './history/pages.js'
 import type { Publishing } from './publishing/publishing.js'
 import type { ReadFlow } from './sessions/read-flow.js'
 import type { Sessions } from './sessions/sessions.js'
@@ -37,6 +38,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
   readonly secretChange: Pick<SecretChange, 'begin'>
   readonly publishing: Pick<Publishing, 'finish' | 'publish' | 'publishLines' | 'withdraw'>
   readonly subscribing: Pick<Subscribing, 'subscribe' | 'unsubscribe'>
+  readonly pages: Pick<Pages, 'request'>
   readonly clientWindows: Pick<ClientWindows, 'returned'>
   readonly streams: Pick<Streams, 'isBlocked' | 'furthest' | 'join' | 'position'>
   readonly log: Pick<Log, 'epochAt'>
@@ -153,6 +155,8 @@ export class Clients {
         return needs.subscribing.subscribe(client, command)
       case 'unsubscribe':
         return needs.subscribing.unsubscribe(client, command.filters)
+      case 'history':
+        return needs.pages.request(client, command)
       case 'confirm':
         return this.#confirm(client, command)
       case 'credit':

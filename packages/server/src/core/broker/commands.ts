@@ -40,6 +40,16 @@ export type Command =
       readonly replaysBroadcasts?: boolean
     }
   | { readonly type: 'unsubscribe'; readonly filters: readonly string[] }
+  /** One page of past messages. `before` and `after` are cursors, or times in Unix milliseconds. */
+  | {
+      readonly type: 'history'
+      readonly id: number
+      readonly filters: readonly string[]
+      readonly broadcasts: boolean
+      readonly before?: string | number | undefined
+      readonly after?: string | number | undefined
+      readonly limit?: number | undefined
+    }
   /** The client has handled everything up to this position. */
   | {
       readonly type: 'confirm'

@@ -37,6 +37,8 @@ import { StreamReader } from './delivery/stream-reader.js'
 import { StreamWriter } from './delivery/stream-writer.js'
 import { Streams } from './delivery/streams.js'
 import { TopicReaders } from './delivery/topic-readers.js'
+import { createHistory } from './history/create-history.js'
+import { Pages } from './history/pages.js'
 import { Housekeeping } from './housekeeping.js'
 import { Tracing } from './monitoring/tracing.js'
 import { MessageCodec } from './message-codec.js'
@@ -132,7 +134,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     clears,
     retained,
   }
-  const base = { ...below, ...tables, sessions }
+  const past = createHistory({ ...below, ...tables })
+  const base = { ...below, ...tables, ...past, sessions }
 
   // Sessions, subscriptions and delivery
   const cursors = new SessionCursors(base)
@@ -146,7 +149,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const streams = new Streams({ time, clientWindows })
   const writer = new StreamWriter({ ...base, clientWindows })
   const control = new ControlEvents({ ...base, writer })
-  const gaps = new Gaps({ ...base, control })
+  const gaps = new Gaps(base)
   const streamCuts = new StreamCuts({ ...base, streams })
   const reader = new StreamReader({
     ...base,
@@ -158,7 +161,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     readingRights,
     onAccessChanged: (clients, index) => subscribing.accessChanged(clients, index),
   })
-  const replays = new Replays({ ...base, clientWindows, streams })
+  const replays = new Replays({ ...base, clientWindows, streams, readingRights })
+  const pages = new Pages({ ...base, streams, readingRights })
   const fanOut = new FanOut({ ...base, streams, replays, reader, control })
   const durableSubscriptions = new DurableSubscriptions({ ...base, readFlow })
   const subscribing: Subscribing = new Subscribing({
@@ -284,6 +288,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     tracker,
     cursors,
     subscribing,
+    pages,
     clientWindows,
     readFlow,
   })
@@ -297,6 +302,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     readFlow,
     streams,
     replays,
+    pages,
     subscribing,
     durableSubscriptions,
     clientWindows,
@@ -326,6 +332,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       retentionChanges,
       retainedMerge: new RetainedMerge(base),
     }),
+    archiver: past.archiver,
     cursors,
     stamps: takeovers,
     messages: new PeerMessages({ sweep, startPermits, loads, loginFlood, balance, status }),
@@ -347,6 +354,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       purges,
       retained,
       clears,
+      past.logTopics,
+      past.archiver,
       replays,
       registration,
       dismissals,
@@ -371,6 +380,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       loads,
       sweep,
       idleEnd,
+      pages,
     }),
     timed: [
       silence,
@@ -391,12 +401,15 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       draining,
       provisioning,
       idleEnd,
+      past.archiver,
+      pages,
     ],
     /** Components whose deadlines a traffic-only turn can change. */
     timedByTraffic: [tracker, fanOut],
     /** What the server's inputs, turns and status need. */
     parts: {
       ...tables,
+      ...past,
       sessions,
       clients,
       jobs,

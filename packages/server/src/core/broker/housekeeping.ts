@@ -3,6 +3,7 @@
  * log.
  */
 import type { EventsTopic } from './publishing/events-topic.js'
+import type { Pages } from './history/pages.js'
 import type { ServerList } from './sessions/server-list.js'
 import type { Takeovers } from './sessions/takeovers.js'
 import type { Balance } from './placement/balance.js'
@@ -20,6 +21,7 @@ export interface HousekeepingNeeds {
   readonly capacity: Pick<Capacity, 'advance' | 'waitingCount'>
   readonly takeovers: Pick<Takeovers, 'flush' | 'hasNews'>
   readonly eventsTopic: Pick<EventsTopic, 'flush' | 'hasMore'>
+  readonly pages: Pick<Pages, 'flush'>
   readonly serverList: Pick<ServerList, 'advance'>
   readonly balance: Pick<Balance, 'advance' | 'isAtRest'>
   readonly draining: Pick<Draining, 'advance'>
@@ -47,7 +49,8 @@ export class Housekeeping {
 
   /** Runs after delivery, so that a moved client misses nothing. */
   afterTraffic(): void {
-    const { serverList, balance, draining, loads, sweep, idleEnd } = this.#needs
+    const { pages, serverList, balance, draining, loads, sweep, idleEnd } = this.#needs
+    pages.flush()
     serverList.advance()
     balance.advance()
     draining.advance()

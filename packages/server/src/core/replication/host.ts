@@ -16,6 +16,12 @@ import type { TableChanges, Tables } from './storage/store-change.js'
 import type { LinkOwner } from './tree/link-owner.js'
 import type { TreeListener } from './tree/tree-listener.js'
 
+/** Entries up to these indexes are past `--retention-age`, and past `--backlog-age`. */
+export interface OldEntries {
+  readonly oldUpTo: LogIndex
+  readonly oldInBacklogUpTo: LogIndex
+}
+
 export interface ReplicationHost {
   /** The publishers that are connected to this server. */
   readonly publishers: {
@@ -49,6 +55,13 @@ export interface ReplicationHost {
     beforeSnapshot(): () => void
     /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */
     oldestNeeded(): { readonly from: LogIndex; readonly recipient: string | undefined }
+  }
+  /** Keeps messages beyond the log. */
+  readonly archiver: {
+    /** It takes nothing until a later turn. */
+    readonly isBusy: boolean
+    /** @returns up to where the log may drop its entries now; call again for the rest */
+    archive(upTo: LogIndex, old: OldEntries): LogIndex
   }
   /** A position in the log for each publisher, stored with the log but not replicated. */
   readonly cursors: {

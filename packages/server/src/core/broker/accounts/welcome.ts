@@ -24,7 +24,8 @@ import type { Commit } from '../../replication/log/commit.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
 import type { Balance } from '../placement/balance.js'
-import { countBacklog, type Backlog } from '../presence/backlog.js'
+import { ArchivedBacklog, type ArchivedBacklogNeeds } from '../delivery/archived-backlog.js'
+import type { Backlog } from '../presence/backlog.js'
 import { onlineList } from '../presence/online-list.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { Directory } from './directory.js'
@@ -36,6 +37,8 @@ import { isNumbered, type LoginRequest } from './login-request.js'
 import type { NumberedSessions } from './numbered-sessions.js'
 
 export interface DeliveryStart extends Backlog {
+  /** It is a user's backlog, whose losses are reported at login. */
+  readonly isOfUser?: boolean
   /** Set if part of the backlog has expired. */
   readonly lost?: {
     /** Number of expired messages. */
@@ -45,7 +48,7 @@ export interface DeliveryStart extends Backlog {
   }
 }
 
-export interface WelcomeNeeds {
+export interface WelcomeNeeds extends ArchivedBacklogNeeds {
   readonly self: Pick<Self, 'address'>
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'lineageUpTo'>
   readonly commit: Pick<Commit, 'applied'>
@@ -95,11 +98,14 @@ export class Welcome {
   /** For a user with a backlog. */
   startOfUser({ resume }: LoginRequest, backlog: Backlog): DeliveryStart {
     const confirmed = this.#confirmedBy(resume)
-    return this.#clipToRetained(confirmed === undefined ? backlog : { after: confirmed, skippedRanges: [] })
+    return {
+      ...(confirmed === undefined ? backlog : { after: confirmed, skippedRanges: [] }),
+      isOfUser: true,
+    }
   }
 
-  /** @param start where delivery begins; undefined: at the current position */
-  say(client: ClientState, member: Member, request: LoginRequest, start: DeliveryStart | undefined): void {
+  /** @param from where delivery begins; undefined: at the current position */
+  say(client: ClientState, member: Member, request: LoginRequest, from: DeliveryStart | undefined): void {
     const { decisions, outbox, streams, log, serverList, presence, tracker, balance, numbered, subscribing } =
       this.#needs
     const { ownRules, loginEnds } = this.#needs
@@ -111,9 +117,10 @@ export class Welcome {
     loginEnds.begin(client)
     this.#warnOfLoopback(client)
     if (isNumbered(features) && client.session === undefined) numbered.begin(client, request)
+    const durable = this.#needs.durableSubscriptions.of(client)
+    const start = from?.isOfUser === true ? this.#clipToKept(client, request, from, durable) : from
     const at = start?.after ?? streams.position(client.id) ?? 0
     const missed = start?.lost?.missed ?? 0
-    const durable = this.#needs.durableSubscriptions.of(client)
     const lost = missed > 0 ? `, missed ${missed} activities that are kept no longer` : ''
     outbox.sendToClient(client.id, {
       command: 'LOGIN_SUCCESS',
@@ -153,6 +160,7 @@ export class Welcome {
         taken: takenBy(client, request),
         presenceAfter: features.wantsPresence ? presence.at : undefined,
         after: at,
+        joinedAt: this.#needs.commit.applied,
         ...(durable.length === 0
           ? { skippedRanges: start.skippedRanges }
           : { owed: this.#owed(request, start, durable) }),
@@ -224,15 +232,28 @@ export class Welcome {
   }
 
   /**
-   * Clips the backlog to the retained log now, since a plain client cannot be told of a gap later without being
-   * disconnected.
+   * Moves the start of the backlog to the first message that is kept. A plain client's start moves past all losses,
+   * since it cannot be told of a gap later without being disconnected.
    */
-  #clipToRetained(backlog: Backlog): DeliveryStart {
-    const { log } = this.#needs
-    if (backlog.after >= log.base) return backlog
-    const missed = countBacklog(backlog, log.base, (from, to) => log.activitiesBetween(from, to))
-    const skippedRanges = backlog.skippedRanges.filter(([, end]) => end > log.base)
-    return { ...backlog, after: log.base, skippedRanges, lost: { missed, after: backlog.after } }
+  #clipToKept(
+    client: ClientState,
+    request: LoginRequest,
+    backlog: Backlog,
+    durable: readonly DurableFilter[],
+  ): DeliveryStart {
+    const { after, skippedRanges: away } = backlog
+    if (after >= this.#needs.log.base) return backlog
+    const subscriber = {
+      filters: request.choice?.filters ?? [],
+      broadcasts: takenBy(client, request) !== 'topics',
+      durable: durable.map(([filter]) => filter),
+      away,
+    }
+    const archived = new ArchivedBacklog(this.#needs, subscriber, after)
+    const firstKept = archived.next(after)?.index ?? after + 1
+    const start = Math.max(firstKept - 1, client.features.confirmsDelivery ? 0 : archived.lostUpTo)
+    const lost = { missed: archived.missedIn(after, start), after }
+    return { ...backlog, after: start, skippedRanges: away.filter(([, end]) => end > start), lost }
   }
 
   /** A client that kept its session but lost its position resumes after its last confirmation here. */

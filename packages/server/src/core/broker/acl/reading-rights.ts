@@ -2,15 +2,18 @@
  * Which subscribers may get a message of a stream. The ACLs at the message's index must allow it. A stream that is behind
  * (a backlog, a resumed session, a slow subscriber) needs the current ACLs as well. Without ACLs this costs nothing.
  */
-import { anonymous, type ClientId, type LogIndex } from '@jwp/protocol'
+import { anonymous, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
 import type { AccessRules } from './access-rules.js'
 import type { Permissions } from './permissions.js'
 import type { OwnRules } from './own-rules.js'
+import type { Directory } from '../accounts/directory.js'
+import type { ClientState } from '../sessions/client-state.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Readers } from '../delivery/topic-readers.js'
 
 export interface ReadingRightsNeeds {
   readonly permissions: Pick<Permissions, 'at' | 'mayForbidReading' | 'now'>
+  readonly directory: Pick<Directory, 'heldSince'>
   readonly ownRules: Pick<OwnRules, 'exist'>
   readonly sessions: Pick<Sessions, 'get'>
 }
@@ -52,6 +55,24 @@ export class ReadingRights {
     if (found === undefined)
       this.#cache.set(key, (found = this.#filterAllowed(subscribers, topic, [rules, current], clients)))
     return found
+  }
+
+  /** The current ACLs decide, whatever was allowed when the message was published. */
+  mayReadPast(client: ClientId, topic: string | undefined, index: LogIndex): boolean {
+    const { permissions, sessions, directory } = this.#needs
+    const username = sessions.get(client)?.member?.username ?? anonymous
+    const isToFormerOwner =
+      topic !== undefined && inboxKindOf(topic) === 'user' && index <= directory.heldSince(username)
+    return !isToFormerOwner && this.#mayRead(client, topic, permissions.now)
+  }
+
+  /** False: the client may read nothing that this filter matches. Another client's inbox is always denied. */
+  mayUseFilter({ member, session }: ClientState, filter: string): boolean {
+    const { username = anonymous, rules } = member ?? {}
+    return (
+      isOwnInbox(filter, username, session?.id) &&
+      !this.#needs.permissions.now.with(rules).shuts(username, filter)
+    )
   }
 
   #filterAllowed(

@@ -3,6 +3,7 @@
  * log at their own pace, so nothing is dropped or queued in memory for them.
  */
 import type { Commit } from '../../replication/log/commit.js'
+import type { Log } from '../../replication/log/log.js'
 import { earliest } from '../../earliest.js'
 import type { ServerOptions } from '../../options.js'
 import type { TurnTime } from '../../turn-time.js'
@@ -14,10 +15,11 @@ import type { Streams } from './streams.js'
 export interface FanOutNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'timing'>
+  readonly log: Pick<Log, 'base'>
   readonly commit: Pick<Commit, 'applied'>
   readonly streams: Pick<
     Streams,
-    'all' | 'forgetSettledTimes' | 'isStuck' | 'partThoseWithLittleRoom' | 'unite'
+    'all' | 'forgetSettledTimes' | 'isStuck' | 'partThoseBehind' | 'partThoseWithLittleRoom' | 'unite'
   >
   readonly reader: Pick<StreamReader, 'read'>
   readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore'>
@@ -41,7 +43,7 @@ export class FanOut {
   }
 
   flush(): void {
-    const { commit, time, options, streams, replays, reader, control } = this.#needs
+    const { log, commit, time, options, streams, replays, reader, control } = this.#needs
     this.#hasMore = false
     streams.forgetSettledTimes()
     if (options.timing.deliverEveryMs > 0) {
@@ -51,19 +53,20 @@ export class FanOut {
     // Replays first, so that a stream can continue with live messages in the same turn.
     replays.flush()
     this.#hasMore = replays.hasMore
+    streams.partThoseBehind(log.base)
     streams.partThoseWithLittleRoom(commit.applied)
     for (const stream of [...streams.all]) {
       if (streams.isStuck(stream)) continue
       if (stream.isListDue) control.sendOnline(stream)
       if (stream.cursor < commit.applied) {
-        reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
+        const canContinue = reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
         stream.times.wrote(stream.cursor, time.nowMs)
-        if (stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
+        if (canContinue && stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
       }
       if (stream.positionDueMs !== undefined && time.nowMs >= stream.positionDueMs)
         control.sendPosition(stream)
     }
-    streams.unite()
+    streams.unite(log.base)
     this.#appliedBefore = commit.applied
   }
 

@@ -3,14 +3,11 @@ import type { LogIndex } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
-import { countBacklog } from '../presence/backlog.js'
-import type { ControlEvents } from './control-events.js'
 import type { Stream } from './stream.js'
 
 export interface GapsNeeds {
-  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'lineageUpTo' | 'skippedAt'>
+  readonly log: Pick<Log, 'lineageUpTo' | 'skippedAt'>
   readonly sessions: Pick<Sessions, 'get' | 'close'>
-  readonly control: Pick<ControlEvents, 'sendOnline'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
@@ -36,18 +33,11 @@ export class Gaps {
       this.#needs.outbox.sendToClient(client, { command: 'GAP', from, to, missed: 0, lineage })
   }
 
-  /** The stream's cursor has fallen behind the retained log. */
-  passBase(stream: Stream): void {
+  /** Moves the cursor over dropped entries that the history does not have for this stream. */
+  pass(stream: Stream, to: LogIndex, missed: number): void {
     const from = stream.cursor + 1
-    const { log, control } = this.#needs
-    const { base } = log
-    const backlog = { after: stream.cursor, skippedRanges: stream.skippedRanges }
-    const missed = countBacklog(backlog, base, (after, upTo) => log.activitiesBetween(after, upTo))
-    stream.skippedRanges = stream.skippedRanges.filter(([, to]) => to > base)
-    stream.cursor = base
+    stream.cursor = to
     this.#tellMissed(stream, from, missed)
-    // Presence changes in the gap are lost, so resend the list.
-    if (stream.presenceAfter !== undefined) control.sendOnline(stream)
   }
 
   /** The entry at the cursor is a placeholder for messages that no server retains. */
@@ -64,7 +54,7 @@ export class Gaps {
     const to = stream.cursor
     // The gap may span whole epochs, whose boundaries the client cannot know.
     const lineage = stream.format === 'positioned' ? log.lineageUpTo(to) : []
-    this.sentCount += stream.clients.size
+    if (missed > 0) this.sentCount += stream.clients.size
     this.activitiesMissed += missed * stream.clients.size
     for (const client of [...stream.clients]) {
       if (stream.format === 'positioned') {

@@ -1,34 +1,34 @@
 /**
- * The replay for one SUBSCRIBE: scans back for the last N matches, reads the log from there, then sends the retained
+ * The replay for one SUBSCRIBE: scans back for the last N matches, reads the history from there, then sends the retained
  * messages that were not among them. Each step is bounded by a byte budget.
  */
 import {
-  anonymous,
-  filterMatches,
-  inboxKindOf,
   LogRun,
   type ClientId,
   type LogIndex,
   type PastMark,
   type RetainedRow,
+  type Timestamp,
 } from '@jwp/protocol'
 import type { ClientWindows } from '../subscriptions/client-windows.js'
-import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
-import type { Directory } from '../accounts/directory.js'
-import type { Permissions } from '../acl/permissions.js'
+import type { ReadingRights } from '../acl/reading-rights.js'
+import type { History } from '../history/history.js'
+import { countIn, type Losses } from '../history/losses.js'
+import { unbounded } from '../history/scan.js'
+import type { Selection } from '../history/selection.js'
 import type { Retained } from '../subscriptions/retained.js'
 import { PastLog } from './past-log.js'
 import { RetainedReader } from './retained-reader.js'
 import type { StreamFormat } from './stream.js'
 
 export interface ReplayNeeds {
-  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runFrom' | 'runUpTo'>
-  readonly retained: Pick<Retained, 'of' | 'orders' | 'rows'>
-  readonly directory: Pick<Directory, 'heldSince'>
-  readonly permissions: Pick<Permissions, 'now'>
-  readonly sessions: Pick<Sessions, 'get'>
+  readonly log: Pick<Log, 'activitiesBetween' | 'base'>
+  readonly history: Pick<History, 'inLogOrder' | 'select'>
+  readonly losses: Pick<Losses, 'after' | 'isIncomplete' | 'readable' | 'skippedIn'>
+  readonly retained: ConstructorParameters<typeof RetainedReader>[0] & Pick<Retained, 'of'>
+  readonly readingRights: Pick<ReadingRights, 'mayReadPast'>
   readonly clientWindows: Pick<ClientWindows, 'roomOf' | 'sent'>
   readonly outbox: Pick<Outbox, 'deliver' | 'sendToClient'>
 }
@@ -41,6 +41,10 @@ export interface ReplayRequest {
   readonly after?: LogIndex | undefined
   /** Also replay the last N matches before that index. */
   readonly last?: number | undefined
+  /** Leave out messages before this timestamp. */
+  readonly since?: Timestamp | undefined
+  /** Losses up to this index need no further report. */
+  readonly reportedUpTo?: LogIndex | undefined
   /** The client's request id. */
   readonly id?: number
 }
@@ -50,27 +54,29 @@ export interface Room {
   bytes: number
 }
 
-/** Cost of scanning one run or retained message, per filter. */
-const lookBytes = 16
+/** Cost of one scan step, or of looking at a retained message. */
+const lookBytes = 128
 
 export class Replay {
   readonly #needs: ReplayNeeds
   readonly #client: ClientId
   readonly #format: StreamFormat
-  readonly #past: PastLog
-  readonly #broadcasts: boolean
-  readonly #id: { readonly id?: number }
+  readonly #request: ReplayRequest
+  readonly past: PastLog
   /** SUBSCRIBED has been sent. */
   isStarted = false
+  /** What it needs next is being copied from another server. */
+  isWaiting = false
   #filters: readonly string[]
   /** Matches that the backward scan has yet to find. */
   #toFind: number
   /** The range (after, cursor] has been read. */
   #after: LogIndex
   #cursor: LogIndex
-  /** Ranges (from, to] that were compacted before they could be read. */
-  readonly #lost: (readonly [from: LogIndex, to: LogIndex])[] = []
   #missed = 0
+  #reportedUpTo: LogIndex
+  /** Per topic, the index of the newest replayed message that was published as retained. */
+  readonly #replayed = new Map<string, LogIndex>()
   #retained: RetainedReader | undefined
 
   /** @param end the last index to replay */
@@ -78,18 +84,18 @@ export class Replay {
     needs: ReplayNeeds,
     client: ClientId,
     format: StreamFormat,
-    { filters, broadcasts, after, last, id }: ReplayRequest,
+    request: ReplayRequest,
     end: LogIndex,
   ) {
     this.#needs = needs
     this.#client = client
     this.#format = format
-    this.#past = new PastLog(needs.log, end)
-    this.#broadcasts = broadcasts
-    this.#id = id === undefined ? {} : { id }
-    this.#filters = filters
-    this.#toFind = last ?? 0
-    this.#after = this.#cursor = Math.min(end, after ?? end)
+    this.#request = request
+    this.past = new PastLog(needs.history, end)
+    this.#filters = request.filters
+    this.#reportedUpTo = request.reportedUpTo ?? 0
+    this.#toFind = request.last ?? 0
+    this.#after = this.#cursor = Math.min(end, request.after ?? end)
   }
 
   get filters(): readonly string[] {
@@ -101,33 +107,38 @@ export class Replay {
     this.#retained?.narrowTo(this.#filters)
   }
 
-  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
-    this.#past.truncateTo(end, cut)
-  }
-
   /**
    * @param position the client's stream cursor
    * @returns whether the replay is complete
    */
   advance(room: Room, position: LogIndex): boolean {
-    const isWanted = this.#broadcasts || this.#filters.length > 0
-    if (isWanted && !this.#advance(room, position)) return false
-    const about = { ...this.#id, ...(this.#missed > 0 ? { missed: this.#missed } : {}) }
+    const { id, broadcasts } = this.#request
+    this.isWaiting = false
+    if ((broadcasts || this.#filters.length > 0) && !this.#advance(room, position)) return false
+    const about = {
+      ...(id === undefined ? {} : { id }),
+      ...(this.#missed > 0 ? { missed: this.#missed } : {}),
+    }
     this.#needs.outbox.sendToClient(this.#client, { command: 'REPLAYED', filters: this.#filters, ...about })
     return true
   }
 
   #advance(room: Room, position: LogIndex): boolean {
-    while (this.#toFind > 0 && this.#cursor > this.#past.base) {
-      if (room.bytes <= 0) return false
-      this.#lookBack(room)
-    }
-    this.#toFind = 0
-    while (this.#cursor < this.#past.end) {
-      if (room.bytes <= 0 || this.#lines === 0) return false
-      this.#readOn(room)
-    }
+    if (this.#toFind > 0) this.#lookBack(room, this.#select())
+    if (this.#toFind === 0 && this.#cursor < this.past.end) this.#readOn(room, this.#select())
+    if (this.#toFind > 0 || this.#cursor < this.past.end) return false
     return this.#sendRetained(room, Math.max(position, this.#needs.log.base))
+  }
+
+  /** A replay from a position alone resumes a subscription, whose backlog outlasts the policies. */
+  #select(): Selection {
+    const { broadcasts, last, after, since } = this.#request
+    return this.#needs.history.select({
+      filters: this.#filters,
+      broadcasts,
+      obeysPolicies: after === undefined || (since ?? 0) > 0 || (last !== undefined && this.#cursor < after),
+      mayRead: (topic) => this.#mayRead(topic, Infinity),
+    })
   }
 
   /** Free slots in the client's window. */
@@ -135,35 +146,60 @@ export class Replay {
     return this.#needs.clientWindows.roomOf(this.#client)
   }
 
-  #lookBack(room: Room): void {
-    room.bytes -= this.#lookBytes
-    const run = this.#past.runUpTo(this.#cursor)
-    const isAskedFor = this.#isAskedFor(run, this.#cursor)
-    const count = isAskedFor ? Math.min(run.count, this.#toFind) : run.count
-    if (isAskedFor) this.#toFind -= count
-    this.#after = this.#cursor -= count
-  }
-
-  #readOn(room: Room): void {
-    const { base } = this.#past
-    if (this.#cursor < base) return this.#lose(base)
-    const first = this.#cursor + 1
-    const run = this.#past.runFrom(first)
-    room.bytes -= this.#lookBytes
-    if (!this.#isAskedFor(run, first)) {
-      this.#cursor += run.count
-      return
+  #lookBack(room: Room, selection: Selection): void {
+    const { losses } = this.#needs
+    const start = this.#cursor
+    const [afterIndex] = losses.readable([0, start], true)
+    const query = { ...unbounded, selection, isBackward: true, afterIndex, beforeIndex: start + 1 }
+    for (const { run, index } of this.past.scan(query)) {
+      room.bytes -= lookBytes
+      const isMatch = run !== undefined && this.#mayRead(run.topic, index)
+      const count = isMatch ? Math.min(run.count, this.#toFind) : 0
+      this.#toFind -= count
+      const cursor = run === undefined ? index : index - 1 + (isMatch ? run.count - count : 0)
+      this.#after = this.#cursor = Math.min(this.#cursor, cursor)
+      if (this.#toFind === 0 || (room.bytes <= 0 && this.#cursor < start)) return
     }
-    const part = run.slice(0, Math.min(run.endWithin(0, Math.max(1, room.bytes)), this.#lines))
-    this.#cursor += part.count
-    this.#write(part, first, 'replayed')
-    room.bytes -= part.byteLength
+    this.isWaiting = this.#cursor === afterIndex && afterIndex > 0
+    if (this.#cursor > 0) return
+    // Fewer messages than requested are no loss, unless their policy should have kept more.
+    const isShort = losses.isIncomplete(selection, 0, Infinity)
+    this.#reportedUpTo = isShort
+      ? 0
+      : Math.max(this.#reportedUpTo, losses.after(0, selection).at(-1)?.[1] ?? 0)
+    this.#toFind = 0
   }
 
-  #lose(upTo: LogIndex): void {
-    this.#missed += this.#needs.log.activitiesBetween(this.#cursor, upTo)
-    this.#lost.push([this.#cursor, upTo])
-    this.#cursor = upTo
+  #readOn(room: Room, selection: Selection): void {
+    const { log, losses } = this.#needs
+    const start = this.#cursor
+    const [, end] = losses.readable([start, this.past.end])
+    const lost = [...losses.after(start, selection), ...this.past.lost]
+    const afterTimestamp = Math.max(0, (this.#request.since ?? 0) - 1)
+    const query = {
+      ...unbounded,
+      selection,
+      isBackward: false,
+      afterIndex: start,
+      beforeIndex: end + 1,
+      afterTimestamp,
+    }
+    for (const { run, index } of this.past.scan(query)) {
+      room.bytes -= lookBytes
+      this.#cursor = Math.max(this.#cursor, index - 1)
+      if (this.#lines === 0 || (room.bytes <= 0 && this.#cursor > start)) break
+      if (run === undefined || !this.#mayRead(run.topic, index)) continue
+      const part = run.slice(0, Math.min(run.endWithin(0, Math.max(1, room.bytes)), this.#lines))
+      this.#cursor += part.count
+      this.#write(part, index, 'replayed')
+      if (part.retain !== undefined) this.#replayed.set(part.topic!, this.#cursor)
+      room.bytes -= part.byteLength
+      if (part.count < run.count) break
+    }
+    const read = [Math.max(start, this.#reportedUpTo), this.#cursor] as const
+    this.#missed += countIn(lost, read, (from, to) => log.activitiesBetween(from, to))
+    if (start < log.base) this.#missed += losses.skippedIn([start, Math.min(log.base, this.#cursor)])
+    this.isWaiting = this.#cursor === end && end < this.past.end
   }
 
   /** @returns whether all have been sent */
@@ -173,7 +209,7 @@ export class Replay {
       if (room.bytes <= 0 || this.#lines === 0) return false
       const row = this.#retained.next(end)
       if (row === undefined) return true
-      room.bytes -= this.#lookBytes
+      room.bytes -= lookBytes
       if (row === 'other' || this.#wasReplayed(row) || !this.#mayRead(row.topic, row.index)) continue
       const { line: body, index, ...about } = row
       this.#write(LogRun.of({ kind: 'activity', body, ...about }), index, 'retained')
@@ -181,9 +217,10 @@ export class Replay {
     }
   }
 
-  #wasReplayed({ index, isMerged }: RetainedRow): boolean {
+  /** Or the stream will deliver it. */
+  #wasReplayed({ topic, index, isMerged }: RetainedRow): boolean {
     if (isMerged === true) return false
-    return index > this.#after && !this.#lost.some(([from, to]) => index > from && index <= to)
+    return index > this.past.end || (index > this.#after && index <= (this.#replayed.get(topic) ?? 0))
   }
 
   #write(run: LogRun, first: LogIndex, past: PastMark): void {
@@ -192,32 +229,7 @@ export class Replay {
     clientWindows.sent([this.#client], run.count)
   }
 
-  #isAskedFor({ kind, topic }: LogRun, index: LogIndex): boolean {
-    if (kind !== 'activity') return false
-    const matches =
-      topic === undefined ? this.#broadcasts : this.#filters.some((filter) => filterMatches(filter, topic))
-    return matches && this.#mayRead(topic, index)
-  }
-
-  /** The current ACLs decide, whatever was allowed when the message was published. */
   #mayRead(topic: string | undefined, index: LogIndex): boolean {
-    const { permissions, sessions } = this.#needs
-    if (this.#isToAnother(topic, index)) return false
-    const member = sessions.get(this.#client)?.member
-    return permissions.now.with(member?.rules).allows(this.#username, 'subscribe', topic)
-  }
-
-  /** The message was addressed to a previous owner of this username. */
-  #isToAnother(topic: string | undefined, index: LogIndex): boolean {
-    if (topic === undefined || inboxKindOf(topic) !== 'user') return false
-    return index <= this.#needs.directory.heldSince(this.#username)
-  }
-
-  get #username(): string {
-    return this.#needs.sessions.get(this.#client)?.member?.username ?? anonymous
-  }
-
-  get #lookBytes(): number {
-    return lookBytes * (this.#filters.length + 1)
+    return this.#needs.readingRights.mayReadPast(this.#client, topic, index)
   }
 }

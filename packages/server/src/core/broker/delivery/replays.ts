@@ -6,7 +6,7 @@ import { maxFilters, type ClientId, type LogIndex, type LogRun } from '@jwp/prot
 import type { ClientState } from '../sessions/client-state.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
-import type { LogProjection } from '../../replication/log/log-projection.js'
+import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
 import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'
 import type { Streams } from './streams.js'
 
@@ -95,12 +95,17 @@ export class Replays implements LogProjection, SessionListener {
       turn.bytes -= room.bytes
       this.#advance(client, replays, room)
       turn.bytes += room.bytes
-      if (this.#canTake(client, replays)) this.#hasMore = true
+      if (this.#canTake(client, replays) && !replays[0]!.isWaiting) this.#hasMore = true
     }
   }
 
   truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
-    for (const replays of this.#waiting.values()) for (const replay of replays) replay.truncateTo(end, cut)
+    for (const replays of this.#waiting.values())
+      for (const replay of replays) replay.past.truncateTo(end, cut)
+  }
+
+  restart({ common }: Restart): void {
+    for (const replays of this.#waiting.values()) for (const replay of replays) replay.past.restartAt(common)
   }
 
   /** Replays run in the order of their SUBSCRIBED replies. */

@@ -2,6 +2,8 @@
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Log } from '../../replication/log/log.js'
+import type { PolicyTable } from '../history/rules.js'
+import { ArchivedBacklog, type ArchivedBacklogNeeds } from './archived-backlog.js'
 import type { Gaps } from './gaps.js'
 import type { ControlEvents } from './control-events.js'
 import { owedSectionAfter, type OwedSection } from './owed-section.js'
@@ -12,12 +14,13 @@ import type { StreamWriter } from './stream-writer.js'
 import type { Streams } from './streams.js'
 import type { Readers, TopicReaders } from './topic-readers.js'
 
-export interface StreamReaderNeeds {
-  readonly log: Pick<Log, 'base' | 'runFrom'>
+export interface StreamReaderNeeds extends ArchivedBacklogNeeds {
+  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'epochAt' | 'runFrom'>
+  readonly policies: Pick<PolicyTable, 'purgedUpTo'>
   readonly streams: Pick<Streams, 'roomIn'>
   readonly writer: Pick<StreamWriter, 'write'>
-  readonly control: Pick<ControlEvents, 'add' | 'schedulePosition'>
-  readonly gaps: Pick<Gaps, 'jump' | 'passBase' | 'tellSkipped'>
+  readonly control: Pick<ControlEvents, 'add' | 'schedulePosition' | 'sendOnline'>
+  readonly gaps: Pick<Gaps, 'jump' | 'pass' | 'tellSkipped'>
   readonly sessions: Pick<Sessions, 'appliedNumber'>
   readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
   readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
@@ -29,6 +32,8 @@ export interface StreamReaderNeeds {
  * Cost in bytes of skipping a run without subscribers, so that a lagging client cannot use a whole turn for scanning.
  */
 const passedRunBytes = 64
+/** Read from the history per stream and turn. Higher: faster backlogs, and slower live delivery beside them. */
+const archiveBytes = 262_144
 
 export class StreamReader {
   readonly #needs: StreamReaderNeeds
@@ -43,12 +48,18 @@ export class StreamReader {
   /**
    * @param applied the end of what may be delivered
    * @param isBehind the stream had not reached the end of the log in the previous turn
+   * @returns false if it waits for history that is being copied
    */
-  read(stream: Stream, applied: LogIndex, isBehind: boolean): void {
+  read(stream: Stream, applied: LogIndex, isBehind: boolean): boolean {
     const { log, streams, writer, control, gaps, readingRights } = this.#needs
     stream.before = stream.cursor
     this.#section = undefined
-    if (stream.cursor < log.base) gaps.passBase(stream)
+    if (stream.cursor < log.base) {
+      const canContinue = this.#readArchive(stream)
+      if (stream.cursor < log.base) return canContinue
+      // Presence changes are not archived, so resend the list.
+      if (stream.presenceAfter !== undefined) control.sendOnline(stream)
+    }
     readingRights.begin(isBehind)
     let buffer = new EventBuffer()
     let bytes = 0
@@ -87,6 +98,49 @@ export class StreamReader {
     writer.write(stream, buffer)
     if (stream.cursor >= (stream.owed?.upTo ?? Infinity)) stream.owed = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
+    return true
+  }
+
+  /** Reads what has left the log, for a stream with one client. @returns false if it must wait */
+  #readArchive(stream: Stream): boolean {
+    const { log, streams, writer, gaps, readingRights, topicReaders } = this.#needs
+    const { clients, taken, owed } = stream
+    const [only] = clients
+    const subscriber = {
+      filters: taken === 'broadcasts' ? [] : [...topicReaders.filtersOf(only!)],
+      broadcasts: taken !== 'topics',
+      durable: owed?.durable.map(([filter]) => filter) ?? [],
+      away: owed?.awayRanges ?? stream.skippedRanges,
+    }
+    const backlog = new ArchivedBacklog(this.#needs, subscriber, stream.cursor)
+    readingRights.begin(true)
+    let buffer = new EventBuffer()
+    let bytes = 0
+    for (let next = backlog.next(stream.cursor); next !== undefined; next = backlog.next(stream.cursor)) {
+      const { run, index } = next
+      const room = streams.roomIn(stream) - buffer.activities
+      if (room === 0) break
+      const hole = stream.skippedRanges.find(([, to]) => to >= index)
+      const isSkipped = run !== undefined && hole !== undefined && hole[0] < index
+      const passed = isSkipped ? Math.min(hole[1], backlog.end) : index - 1
+      if (passed > stream.cursor) {
+        const missed = backlog.missedIn(stream.cursor, passed)
+        // A client learns of new epochs from the lineage in GAP.
+        if (missed > 0 || passed === log.base || log.epochAt(passed) !== log.epochAt(stream.cursor)) {
+          writer.write(stream, buffer)
+          buffer = new EventBuffer()
+          gaps.pass(stream, passed, missed)
+        } else stream.cursor = passed
+        stream.skippedRanges = stream.skippedRanges.filter(([, to]) => to > passed)
+      }
+      if (run === undefined || clients.size === 0) break
+      if (isSkipped) continue
+      const count = Math.min(run.count, Math.min(hole?.[0] ?? Infinity, this.#sectionEnd(stream)) - passed)
+      bytes += this.#addActivities(buffer, stream, run.slice(0, count), archiveBytes - bytes, room)
+      if (bytes >= archiveBytes) break
+    }
+    writer.write(stream, buffer)
+    return stream.cursor < backlog.end
   }
 
   /** Enters the backlog section at the cursor. @returns its last index */
@@ -102,7 +156,7 @@ export class StreamReader {
 
   /** Adds at least one message, and at most `room` messages or `maxBytes`. @returns their size in bytes */
   #addActivities(buffer: EventBuffer, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
-    const { readingRights, control } = this.#needs
+    const { readingRights, control, policies } = this.#needs
     const first = stream.cursor + 1
     const recipients = readingRights.among(this.#subscribersOf(run, stream), run.topic, first, stream.clients)
     if (recipients !== 'all' && recipients.length === 0) {
@@ -112,7 +166,8 @@ export class StreamReader {
     }
     const count = Math.min(run.endWithin(0, maxBytes), room)
     const had = stream.had?.get(run.publisher) ?? 0
-    const from = Math.min(count, run.countUpTo(had))
+    const purged = first > stream.joinedAt ? 0 : policies.purgedUpTo(run.topic, stream.joinedAt)
+    const from = Math.min(count, Math.max(run.countUpTo(had), purged + 1 - run.firstTimestamp))
     stream.cursor += count
     if (from === count) return 0
     const part = run.slice(from, count)

@@ -17,6 +17,8 @@ export interface Subscription {
   readonly presenceAfter?: LogIndex | undefined
   /** Delivery begins after this log index. */
   readonly after: LogIndex
+  /** The applied index at login. Purges up to here apply to the backlog. */
+  readonly joinedAt?: LogIndex
   /** Ranges (from, to] that are not delivered. */
   readonly skippedRanges?: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** The backlog of a device with durable subscriptions; replaces `skippedRanges`. */
@@ -36,6 +38,7 @@ export interface Stream {
   presenceAfter: LogIndex | undefined
   /** Presence sent to these clients may be stale; send the list again. */
   isListDue: boolean
+  readonly joinedAt: LogIndex
   /** Everything up to here was delivered. */
   cursor: LogIndex
   /** The cursor before the last write, which may still be buffered if the socket is full. */
@@ -60,11 +63,19 @@ export interface Stream {
 
 export function streamOf(
   client: ClientId,
-  { format, taken = 'broadcasts', presenceAfter, after, skippedRanges = [], owed }: Subscription,
+  {
+    format,
+    taken = 'broadcasts',
+    presenceAfter,
+    after,
+    joinedAt = 0,
+    skippedRanges = [],
+    owed,
+  }: Subscription,
   isWindowed: boolean,
 ): Stream {
   return {
-    ...{ format, taken, isWindowed, presenceAfter, skippedRanges, owed },
+    ...{ format, taken, isWindowed, presenceAfter, joinedAt, skippedRanges, owed },
     positionDueMs: undefined,
     isListDue: false,
     cursor: after,

@@ -139,13 +139,24 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** Merges equivalent streams with the same cursor. */
-  unite(): void {
+  /** The history is searched per client, so those behind this index share no stream. */
+  partThoseBehind(base: LogIndex): void {
+    for (const stream of this.#all)
+      if (stream.cursor < base) for (const client of [...stream.clients].slice(1)) this.#part(client, stream)
+  }
+
+  /** Merges equivalent streams with the same cursor within the log. */
+  unite(base: LogIndex): void {
     if (this.#all.length < 2) return
     const shared = new Map<string, Stream>()
     this.#all = this.#all.filter((stream) => {
       if (this.isStuck(stream) || stream.had !== undefined || stream.skippedRanges.length > 0) return true
-      if (stream.owed !== undefined || stream.isListDue || (stream.presenceAfter ?? 0) > stream.cursor)
+      if (
+        stream.owed !== undefined ||
+        stream.isListDue ||
+        stream.cursor < base ||
+        (stream.presenceAfter ?? 0) > stream.cursor
+      )
         return true
       const { format, taken, isWindowed, presenceAfter, cursor } = stream
       const key = `${format} ${taken} ${isWindowed} ${presenceAfter !== undefined} ${cursor}`

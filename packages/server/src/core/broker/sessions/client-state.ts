@@ -76,6 +76,7 @@ export const noFeatures = {
   /** It confirms each durable subscription separately. */
   tracksCursors: false,
   usesTopics: false,
+  readsHistory: false,
   wantsPresence: false,
   wantsServers: false,
   wantsTickets: false,

@@ -8,7 +8,6 @@ import {
   type ClientId,
   type Epoch,
   type LogIndex,
-  type Platform,
   type ReplayStart,
   type ServerCommand,
   type SessionRule,
@@ -21,7 +20,7 @@ import type { ClientState } from '../sessions/client-state.js'
 import type { CommandOf } from '../commands.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { DurableSubscriptions } from './durable-subscriptions.js'
-import { beginningOf, type ReplayBeginning } from '../delivery/replay-start.js'
+import { beginningOf, type ReplayBeginning, type ReplayStartNeeds } from '../delivery/replay-start.js'
 import type { ReplayRequest } from '../delivery/replay.js'
 import type { Replays } from '../delivery/replays.js'
 import type { Retained } from './retained.js'
@@ -39,15 +38,14 @@ interface Past {
   readonly request: ReplayRequest
 }
 
-export interface SubscribingNeeds {
-  readonly platform: Pick<Platform, 'isoTime'>
+export interface SubscribingNeeds extends ReplayStartNeeds {
   readonly topicReaders: TopicReaders
   readonly durableSubscriptions: Pick<
     DurableSubscriptions,
     'begin' | 'countAfter' | 'end' | 'expectedOf' | 'mayHave' | 'of' | 'whyNot'
   >
   readonly streams: Pick<Streams, 'isBlocked' | 'position'>
-  readonly log: Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'baseline' | 'epochAt' | 'lastOf'>
+  readonly log: Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'epochAt' | 'lastOf'>
   readonly retained: Pick<Retained, 'mayMatch'>
   readonly replays: Pick<Replays, 'begin' | 'mustTake' | 'withdraw'>
   readonly permissions: Pick<Permissions, 'at' | 'now'>
@@ -139,7 +137,7 @@ export class Subscribing implements SessionListener {
     broadcasts: boolean,
     from: ReplayStart | undefined,
   ): Past | undefined {
-    const { replays, retained, log, streams, platform } = this.#needs
+    const { replays, retained, streams } = this.#needs
     const isWanted =
       from === undefined
         ? filters.some((filter) => retained.mayMatch(filter))
@@ -147,7 +145,9 @@ export class Subscribing implements SessionListener {
     if (!isWanted) return undefined
     replays.mustTake(client.id, filters.length)
     const begun =
-      from === undefined ? undefined : beginningOf(from, streams.position(client.id) ?? 0, log, platform)
+      from === undefined
+        ? undefined
+        : beginningOf(this.#needs, from, streams.position(client.id) ?? 0, { filters, broadcasts })
     const { answer = {}, ...beginning }: Partial<ReplayBeginning> = begun ?? {}
     return { answer: { replay: true, ...answer }, request: { filters, broadcasts, ...beginning } }
   }

@@ -50,7 +50,13 @@ export const sseMessages = encodeOnce(({ run, first, past }: MessageBatch, platf
   const { epoch, publisher, firstN } = run
   const positionOf = placesAfter(run, past)
   return Array.from({ length: run.count }, (_, k) => ({
-    position: { epoch, index: first + k, publisher, n: firstN + k, ...(past && { past }) },
+    position: {
+      epoch,
+      index: first + k,
+      publisher,
+      n: firstN + k,
+      ...(past && past !== 'history' && { past }),
+    },
     json: platform.decodeUtf8(openLine(run, k)) + positionOf(k, first + k).trimEnd(),
   }))
 })

@@ -3,6 +3,7 @@ import {
   ackLevels,
   asPublisherId,
   asSessionToken,
+  maxHistoryLimit,
   maxHolderLength,
   versionRangeFrom,
   whyNoDevice,
@@ -10,6 +11,7 @@ import {
 } from '@jwp/protocol'
 import type { AckLevel, Activity, Epoch, Lineage, ReplayStart, Resume, SessionToken } from '@jwp/protocol'
 import type { TopicChoice } from '../../broker/accounts/login-request.js'
+import type { CommandOf } from '../../broker/commands.js'
 import { InvalidCommand } from '../../broker/invalid-command.js'
 import { filtersOf, secretOf, type Fields } from '../arguments.js'
 
@@ -83,6 +85,29 @@ export function replayStartOf({ from }: Fields): ReplayStart | undefined {
   throw new InvalidCommand(
     'from must be {epoch, index}, {time} in Unix milliseconds, or {last} with a number of 1 or more',
   )
+}
+
+/** @throws InvalidCommand */
+export function historyOf({ id, filters, broadcasts, before, after, limit }: Fields): CommandOf<'history'> {
+  if (!isCount(id)) throw new InvalidCommand('the id of HISTORY must be a whole number, 0 or more')
+  if (before !== undefined && after !== undefined)
+    throw new InvalidCommand('HISTORY takes before or after, not both')
+  if (limit !== undefined && !(isCount(limit) && limit >= 1 && limit <= maxHistoryLimit))
+    throw new InvalidCommand(`limit must be a whole number from 1 to ${maxHistoryLimit}`)
+  const boundOf = (value: unknown): string | number | undefined => {
+    if (value === undefined || typeof value === 'string') return value
+    if (typeof value === 'number' && Math.abs(value) <= maxUnixMs) return value
+    throw new InvalidCommand('before and after must be a cursor, or a time in Unix milliseconds')
+  }
+  return {
+    type: 'history',
+    id,
+    filters: filters === undefined ? [] : filtersOf(filters, 'filters'),
+    broadcasts: broadcasts === true,
+    before: boundOf(before),
+    after: boundOf(after),
+    limit,
+  }
 }
 
 /** The positions of single durable filters in DELIVERED. @throws InvalidCommand */

@@ -21,6 +21,7 @@ import {
   activityOf,
   cursorsOf,
   hasCommand,
+  historyOf,
   idOf,
   isCount,
   isDurable,
@@ -132,6 +133,8 @@ function controlOf(name: string, fields: Fields, features: ClientFeatures): Comm
     case 'UNSUBSCRIBE':
       if (!features.usesTopics) return undefined
       return { type: 'unsubscribe', filters: filtersOf(fields['filters'], 'filters') }
+    case 'HISTORY':
+      return features.readsHistory ? historyOf(fields) : undefined
     case 'RECEIVED':
       return features.usesTopics ? { type: 'credit', count: isCount(count) ? count : 0 } : undefined
     default:

@@ -10,12 +10,14 @@ import { EntryAges } from './entry-ages.js'
 import type { LogFollower } from './log-follower.js'
 import { entryOverheadBytes, type Log } from './log.js'
 import type { StableIndex } from './stable-index.js'
-import type { ReplicationHost } from '../host.js'
+import type { OldEntries, ReplicationHost } from '../host.js'
 
 /** Retention lasts minutes, so checking once a second is enough. */
 const dropEveryMs = 1_000
 /** Used while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
+/** Dropped per turn, since these entries may have to be read from disk and archived. */
+const stepBytes = 4_194_304
 
 /** Why an entry is still retained. */
 export type LogHold =
@@ -30,6 +32,7 @@ export interface RetentionNeeds {
   readonly host: {
     readonly publishers: Pick<ReplicationHost['publishers'], 'backpressured'>
     readonly tables: Pick<ReplicationHost['tables'], 'oldestNeeded'>
+    readonly archiver: ReplicationHost['archiver']
   }
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits'>
@@ -45,6 +48,8 @@ export class Retention implements LogFollower {
   readonly #needs: RetentionNeeds
   readonly #ages = new EntryAges()
   #nextDropMs = 0
+  /** The last step has left entries that are due. */
+  #hasMore = false
 
   constructor(needs: RetentionNeeds) {
     this.#needs = needs
@@ -60,7 +65,8 @@ export class Retention implements LogFollower {
   }
 
   get isDue(): boolean {
-    return this.#needs.time.nowMs >= this.#nextDropMs
+    const { time, host } = this.#needs
+    return time.nowMs >= this.#nextDropMs || (this.#hasMore && !host.archiver.isBusy)
   }
 
   tick(): void {
@@ -69,7 +75,9 @@ export class Retention implements LogFollower {
 
   /** Backpressured publishers may be waiting for the log to shrink, with no other event to trigger a turn. */
   nextDeadlineMs(): number | undefined {
-    return this.#needs.host.publishers.backpressured() > 0 ? this.#nextDropMs : undefined
+    const { time, host } = this.#needs
+    if (this.#hasMore && !host.archiver.isBusy) return time.nowMs
+    return host.publishers.backpressured() > 0 ? this.#nextDropMs : undefined
   }
 
   /** Why the oldest entry is retained; undefined if the log is empty. */
@@ -86,22 +94,27 @@ export class Retention implements LogFollower {
   }
 
   #dropOld(): void {
-    const { log, time, options, persistence, projections } = this.#needs
+    const { host, log, time, options, persistence, projections } = this.#needs
     const isFull = log.bytes > options.limits.retentionBytes
     this.#nextDropMs = time.nowMs + (isFull ? dropOftenMs : dropEveryMs)
     this.#ages.look(log.last, time.nowMs)
-    persistence.dropped(log.dropTo(this.#lastToDrop()))
+    const { retentionMs, backlogMs } = options.limits
+    const old = {
+      oldUpTo: this.#ages.lastOlderThan(retentionMs),
+      oldInBacklogUpTo: this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs)),
+    }
+    const { upTo, isAll } = this.#nextStep(old)
+    const archived = host.archiver.archive(upTo, old)
+    this.#hasMore = !isAll || archived < upTo
+    persistence.dropped(log.dropTo(archived))
     this.#ages.dropTo(log.base)
     projections.settle(log.base)
   }
 
-  /** The last index that every server has and that exceeds the age or size limit. */
-  #lastToDrop(): LogIndex {
+  /** The last index that every server has and that exceeds the age or size limit, within one step. */
+  #nextStep({ oldUpTo, oldInBacklogUpTo }: OldEntries): { upTo: LogIndex; isAll: boolean } {
     const { log, options } = this.#needs
     const droppable = this.#droppableUpTo()
-    const { retentionMs, backlogMs } = options.limits
-    const oldUpTo = this.#ages.lastOlderThan(retentionMs)
-    const oldInBacklogUpTo = this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs))
     const backlogFrom = this.#needs.host.tables.oldestNeeded().from
     let drop = log.base
     let bytes = log.bytes
@@ -114,12 +127,13 @@ export class Retention implements LogFollower {
       for (let k = 0; k < run.count; k++) {
         const at = first + k
         const isOld = at <= (at > backlogFrom ? oldInBacklogUpTo : oldUpTo)
-        if (!isOld && bytes <= options.limits.retentionBytes) return drop
+        if (!isOld && bytes <= options.limits.retentionBytes) return { upTo: drop, isAll: true }
+        if (log.bytes - bytes >= stepBytes) return { upTo: drop, isAll: false }
         bytes -= run.ends[k]! - run.bodyStart(k) + entryOverheadBytes
         drop = at
       }
     }
-    return drop
+    return { upTo: drop, isAll: true }
   }
 
   /** Every server has the log up to this index. */

@@ -1,0 +1,90 @@
+/** The part of a subscriber's backlog that has left the log, as the history has it in this turn. */
+import type { LogIndex } from '@jwp/protocol'
+import type { Log } from '../../replication/log/log.js'
+import type { History } from '../history/history.js'
+import { countIn, type Interval, type Losses } from '../history/losses.js'
+import { unbounded, type Found } from '../history/scan.js'
+import { countBacklog } from '../presence/backlog.js'
+
+export interface ArchivedBacklogNeeds {
+  readonly log: Pick<Log, 'activitiesBetween' | 'base'>
+  readonly history: Pick<History, 'inLogOrder' | 'select'>
+  readonly losses: Pick<Losses, 'after' | 'readable' | 'skippedIn'>
+}
+
+export interface Subscriber {
+  readonly filters: readonly string[]
+  readonly broadcasts: boolean
+  readonly durable: readonly string[]
+  /** Ranges in which only the durable filters apply. */
+  readonly away: readonly Interval[]
+}
+
+/** Scan steps without a message, after which `next` reports its progress. */
+const maxIdleSteps = 512
+
+export class ArchivedBacklog {
+  readonly #needs: ArchivedBacklogNeeds
+  readonly #away: readonly Interval[]
+  readonly #lost: readonly Interval[]
+  readonly #lostDurable: readonly Interval[]
+  readonly #scan: Iterator<Found>
+  #found: Found | undefined
+  /** What follows this index is still being copied from another server, or is in the log. */
+  readonly end: LogIndex
+
+  constructor(
+    needs: ArchivedBacklogNeeds,
+    { filters, broadcasts, durable, away }: Subscriber,
+    after: LogIndex,
+  ) {
+    const { log, history, losses } = needs
+    const selection = history.select({
+      filters: [...new Set([...filters, ...durable])],
+      broadcasts,
+      obeysPolicies: false,
+    })
+    this.#needs = needs
+    this.#away = away
+    this.end = losses.readable([after, log.base])[1]
+    this.#lost = losses.after(after, selection)
+    this.#lostDurable =
+      durable.length === 0
+        ? []
+        : losses.after(after, history.select({ filters: durable, broadcasts: false, obeysPolicies: false }))
+    const bounds = { afterIndex: after, beforeIndex: this.end + 1 }
+    this.#scan = history.inLogOrder({ ...unbounded, ...bounds, selection, isBackward: false })
+  }
+
+  /** Nothing is missing after this index. */
+  get lostUpTo(): LogIndex {
+    return Math.min(this.end, this.#lost.at(-1)?.[1] ?? 0)
+  }
+
+  /** The next messages after `cursor`, or a position before which there are none. Undefined: try again next turn. */
+  next(cursor: LogIndex): Found | undefined {
+    for (let steps = 0; cursor < this.end; steps++) {
+      const { run, index = 0 } = this.#found ?? {}
+      if (run !== undefined && index + run.count - 1 > cursor) {
+        const from = Math.max(0, cursor + 1 - index)
+        return { run: run.slice(from), index: index + from, timestamp: run.firstTimestamp + from }
+      }
+      if (index > cursor + 1 && (index > this.end || steps >= maxIdleSteps)) return this.#found
+      this.#found = this.#scan.next().value as Found | undefined
+      if (this.#found === undefined) break
+    }
+    return undefined
+  }
+
+  /** An upper bound for the subscriber's lost messages in (`after`, `upTo`]: it counts those of all topics. */
+  missedIn(after: LogIndex, upTo: LogIndex): number {
+    const { log, losses } = this.#needs
+    const between = (from: LogIndex, to: LogIndex): number => log.activitiesBetween(from, to)
+    const online = countBacklog({ after, skippedRanges: this.#away }, upTo, (from, to) =>
+      countIn(this.#lost, [from, to], between),
+    )
+    return (
+      Math.max(online, countIn(this.#lostDurable, [after, upTo], between)) + losses.skippedIn([after, upTo])
+    )
+  }
+}

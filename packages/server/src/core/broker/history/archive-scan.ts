@@ -1,0 +1,122 @@
+/** Scans the archived messages of one epoch, through the index that suits the query. */
+import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
+import type { Archive } from './archive.js'
+import { clip, merge, type Found, type Query } from './scan.js'
+import type { Batch, Chunk, HistoryStore } from './store.js'
+import type { TopicRow } from './topic-rows.js'
+
+/** Up to this many topics are read through their own chunks, at one seek each. More are read batch by batch. */
+const maxSeeks = 256
+
+/** The topics that have selected messages; undefined if there are too many to seek. */
+export function fewTopicsOf({ topics }: Archive, { selection }: Query): TopicRow[] | undefined {
+  const rows = new Set<TopicRow>()
+  for (const row of topics.matching(selection))
+    if (row.count > 0 && rows.add(row).size > maxSeeks) return undefined
+  return [...rows].filter(({ topic, newestTimestamp }) => selection.floorOf(topic) < newestTimestamp)
+}
+
+/** @throws DamagedChunk */
+export function* scanEpoch(
+  archive: Archive,
+  epoch: Epoch,
+  query: Query,
+  topics: readonly TopicRow[] | undefined,
+): Generator<Found> {
+  const { store } = archive
+  const oldest = batchFrom(store, epoch, query.afterIndex + 1)
+  if (oldest === undefined) return
+  const newest = batchFrom(store, epoch, query.beforeIndex - 1) ?? batchFrom(store, epoch, Infinity, true)!
+  const bounded: Query = {
+    ...query,
+    afterTimestamp: Math.max(query.afterTimestamp, oldest.firstTimestamp - 1),
+    beforeTimestamp: Math.min(query.beforeTimestamp, newest.lastTimestamp + 1),
+  }
+  if (bounded.afterTimestamp + 1 >= bounded.beforeTimestamp) return
+  if (topics === undefined) return yield* scanBatches(archive, epoch, bounded)
+  yield* merge(
+    topics.map(({ topic }) => scanChunks(archive, chunksOf(store, topic, epoch, bounded), bounded)),
+    query.isBackward,
+  )
+}
+
+/** The first batch with messages at or after this timestamp. */
+export function batchAt(store: HistoryStore, epoch: Epoch, timestamp: Timestamp): Batch | undefined {
+  let high = batchFrom(store, epoch, Infinity, true)
+  if (high === undefined || high.lastTimestamp < timestamp) return undefined
+  for (let [low, top] = [0, high.from]; low < top;) {
+    const middle = Math.ceil((low + top) / 2)
+    const batch: Batch = batchFrom(store, epoch, middle)!
+    if (batch.lastTimestamp < timestamp) low = batch.to
+    else [high, top] = [batch, Math.min(batch.from, middle - 1)]
+  }
+  return high
+}
+
+function batchFrom(store: HistoryStore, epoch: Epoch, to: LogIndex, isBackward = false): Batch | undefined {
+  for (const { batch } of store.ofEpoch(epoch, Math.min(to, Number.MAX_SAFE_INTEGER), isBackward))
+    return batch
+  return undefined
+}
+
+function* chunksOf(store: HistoryStore, topic: string, epoch: Epoch, query: Query): Generator<Chunk> {
+  const { isBackward, beforeTimestamp } = query
+  const after = Math.max(query.afterTimestamp, query.selection.floorOf(topic))
+  // Chunks are keyed by their end, so the newest one may reach beyond the query.
+  for (const chunk of store.ofTopic(topic, isBackward ? beforeTimestamp : after + 1)) {
+    const isOurs = chunk.batch.epoch === epoch
+    if (isOurs) yield chunk
+    if (chunk.lastTimestamp >= beforeTimestamp && (isOurs || !mayFollow(store, epoch, chunk))) break
+  }
+  if (!isBackward) return
+  for (const chunk of store.ofTopic(topic, beforeTimestamp - 1, true)) {
+    if (chunk.lastTimestamp <= after) return
+    if (chunk.batch.epoch === epoch) yield chunk
+  }
+}
+
+/** Whether a chunk of this epoch can end after that of another epoch. */
+const mayFollow = (store: HistoryStore, epoch: Epoch, { lastTimestamp }: Chunk): boolean =>
+  batchFrom(store, epoch, Infinity, true)!.lastTimestamp >= lastTimestamp
+
+function* scanBatches(archive: Archive, epoch: Epoch, query: Query): Generator<Found> {
+  const { store } = archive
+  const { isBackward, afterTimestamp, beforeTimestamp } = query
+  const start = isBackward ? beforeTimestamp - 1 : afterTimestamp + 1
+  let batch = batchAt(store, epoch, start)
+  while (batch !== undefined) {
+    if (isBackward ? batch.lastTimestamp <= afterTimestamp : batch.firstTimestamp >= beforeTimestamp) return
+    const { from, to, firstTimestamp, lastTimestamp } = batch
+    yield isBackward
+      ? { index: to, timestamp: lastTimestamp }
+      : { index: from + 1, timestamp: firstTimestamp }
+    const scans: Generator<Found>[] = []
+    batch = undefined
+    for (const chunk of store.ofEpoch(epoch, to, isBackward)) {
+      if (chunk.batch.to !== to) {
+        batch = chunk.batch
+        break
+      }
+      if (isAskedFor(chunk, query)) scans.push(scanChunks(archive, [chunk], query))
+    }
+    yield* merge(scans, isBackward)
+  }
+}
+
+/** Announces each chunk before reading it, so that a merge reads only those that it reaches. */
+function* scanChunks(archive: Archive, chunks: Iterable<Chunk>, query: Query): Generator<Found> {
+  for (const chunk of chunks) {
+    if (!isAskedFor(chunk, query)) continue
+    yield query.isBackward
+      ? { index: chunk.last, timestamp: chunk.lastTimestamp }
+      : { index: chunk.first, timestamp: chunk.firstTimestamp }
+    const parts = archive.read(chunk).flatMap((slice) => clip(slice, query) ?? [])
+    yield* query.isBackward ? parts.reverse() : parts
+  }
+}
+
+const isAskedFor = (chunk: Chunk, query: Query): boolean =>
+  chunk.last > query.afterIndex &&
+  chunk.first < query.beforeIndex &&
+  chunk.firstTimestamp < query.beforeTimestamp &&
+  chunk.lastTimestamp > Math.max(query.afterTimestamp, query.selection.floorOf(chunk.topic))

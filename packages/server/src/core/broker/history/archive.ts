@@ -1,0 +1,150 @@
+/** The messages that have left the log. Changes are staged here, and go to the store as one write. */
+import type { Epoch, LogIndex, PublisherId, Timestamp } from '@jwp/protocol'
+import { chunkOf, decodeSlices, type Slice } from './chunks.js'
+import { Forgotten, type ForgottenRows } from './forgotten.js'
+import { MessageAges, type AgeMark } from './message-ages.js'
+import { union, without, type Range } from './ranges.js'
+import type { PolicyTable } from './rules.js'
+import type { Batch, Chunk, HistoryStore, HistoryWrite } from './store.js'
+import { TopicRows } from './topic-rows.js'
+
+/** The entry at this position stands for these numbers, which only the other side of a partition had. */
+export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: PublisherId, from: number, to: number]
+
+export interface ArchiveState {
+  readonly coverage: readonly Range[]
+  readonly skips: readonly Skip[]
+  readonly forgotten: ForgottenRows
+  readonly untracked: Timestamp
+  readonly ages: readonly AgeMark[]
+}
+
+/** A scan has met a damaged chunk. Its range is no longer covered. */
+export class DamagedChunk extends Error {}
+
+const maxSkips = 10_000
+
+export class Archive {
+  readonly topics: TopicRows
+  readonly forgotten: Forgotten
+  readonly ages = new MessageAges()
+  /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
+  untracked: Timestamp = 0
+  /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
+  #coverage: readonly Range[] = []
+  #skips: readonly Skip[] = []
+  #staged: { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } | undefined
+  /** The ranges of the write in progress. */
+  #writing: readonly Range[] | undefined
+
+  constructor(
+    readonly store: HistoryStore,
+    policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>,
+    private readonly onDamaged: (range: Range) => void = () => undefined,
+  ) {
+    this.topics = new TopicRows(store.topics())
+    this.forgotten = new Forgotten(policies)
+    const state = store.state() as ArchiveState | undefined
+    if (state === undefined) return
+    this.#coverage = state.coverage
+    this.#skips = state.skips
+    this.untracked = state.untracked
+    this.forgotten.merge(state.forgotten)
+    this.ages.add(state.ages, store.downtimeMs)
+  }
+
+  get coverage(): readonly Range[] {
+    return this.#coverage
+  }
+
+  get skips(): readonly Skip[] {
+    return this.#skips
+  }
+
+  /** Nothing may be added or deleted meanwhile. */
+  get isWriting(): boolean {
+    return this.#writing !== undefined
+  }
+
+  get hasChanged(): boolean {
+    return this.#staged !== undefined || this.topics.hasChanged
+  }
+
+  get state(): ArchiveState {
+    const { coverage, skips, untracked } = this
+    return { coverage, skips, untracked, forgotten: this.forgotten.rows, ages: this.ages.marks }
+  }
+
+  /**
+   * Covers a range that is not covered yet, replacing what is left of it after damage.
+   * @param chunks the messages to keep, from `inChunks`
+   */
+  add(range: Range, chunks: readonly (readonly Slice[])[]): void {
+    const { epoch, from, to } = range
+    for (const chunk of this.store.ofEpoch(epoch, from + 1)) {
+      if (chunk.batch.from >= to) break
+      if (!this.#stage.ranges.some((other) => overlaps(chunk.batch, other))) this.delete(chunk)
+    }
+    let [firstTimestamp, lastTimestamp] = [Infinity, 0]
+    for (const slices of chunks) {
+      firstTimestamp = Math.min(firstTimestamp, slices[0]!.run.firstTimestamp)
+      lastTimestamp = Math.max(lastTimestamp, slices.at(-1)!.run.lastTimestamp)
+    }
+    const batch: Batch = { epoch, from, to, firstTimestamp, lastTimestamp }
+    for (const slices of chunks) {
+      const added = chunkOf(slices, batch)
+      this.#stage.add.push(added)
+      this.topics.added(added[0])
+    }
+    this.#stage.ranges.push(range)
+  }
+
+  delete(chunk: Chunk): void {
+    this.#stage.remove.push(chunk)
+    this.topics.deleted(chunk)
+  }
+
+  addSkips(skips: readonly Skip[]): void {
+    const known = new Set(this.#skips.map(String))
+    this.#skips = [...this.#skips, ...skips.filter((skip) => !known.has(String(skip)))].slice(-maxSkips)
+  }
+
+  /** @throws DamagedChunk, unless the damage is known */
+  read(chunk: Chunk): readonly Slice[] {
+    const content = this.store.read(chunk)
+    if (content === 'damaged' && this.damaged(chunk)) throw new DamagedChunk()
+    return typeof content === 'string' ? [] : decodeSlices(content)
+  }
+
+  /** Uncovers the chunk's batch, so that it is fetched again. @returns whether that is news */
+  damaged({ batch }: Chunk): boolean {
+    if (!this.#coverage.some((range) => overlaps(batch, range))) return false
+    const { epoch, from, to, firstTimestamp, lastTimestamp } = batch
+    const range = { epoch, from, to, fromTimestamp: firstTimestamp - 1, toTimestamp: lastTimestamp }
+    this.#coverage = without(this.#coverage, [range])
+    this.#staged ??= this.#stage
+    this.onDamaged(range)
+    return true
+  }
+
+  /** Begins a write, which `written` ends. */
+  takeWrite(): HistoryWrite {
+    const { add, remove, ranges } = this.#stage
+    this.#staged = undefined
+    this.#writing = ranges
+    const state = { ...this.state, coverage: union(this.#coverage, ranges) }
+    return { remove, add, topics: this.topics.takeChanges(), state }
+  }
+
+  written(): void {
+    if (this.#writing?.length) this.#coverage = union(this.#coverage, this.#writing)
+    this.#writing = undefined
+  }
+
+  get #stage(): { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } {
+    return (this.#staged ??= { add: [], remove: [], ranges: [] })
+  }
+}
+
+const overlaps = (batch: Batch, { epoch, from, to }: Range): boolean =>
+  batch.epoch === epoch && batch.from < to && from < batch.to

@@ -1,0 +1,95 @@
+/** Messages with their log indexes, and their encoding: a count, each message's index, and a block of log entries. */
+import { countOf, packLog, unpackLog, type LogIndex, type LogRun } from '@jwp/protocol'
+import type { Batch, Chunk } from './store.js'
+
+/** A run of messages, the first of them at `index`. */
+export interface Slice {
+  readonly run: LogRun
+  readonly index: LogIndex
+}
+
+/** Small, so that a page reads little beyond its messages. */
+const maxChunkBytes = 32_768
+const headBytes = 12
+
+/** A chunk's size as counted against limits, including its index rows. */
+export const sizeOf = ({ length }: Pick<Chunk, 'length'>): number => length + 256
+
+export const lastOf = ({ run, index }: Slice): LogIndex => index + run.count - 1
+
+/** The messages from position `from` up to before `to`. */
+export function cut({ run, index }: Slice, from: number, to = run.count): Slice {
+  return { run: run.slice(from, to), index: index + from }
+}
+
+/** @param slices in log order, at least one */
+export function encodeSlices(slices: readonly Slice[]): Uint8Array {
+  const runs = slices.map(({ run }) => run)
+  const [count, first] = [countOf(runs), slices[0]!.index]
+  const parts = packLog(runs)
+  let at = headBytes + 4 * count
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, at))
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  const view = new DataView(bytes.buffer)
+  view.setUint32(0, count, true)
+  view.setFloat64(4, first, true)
+  at = headBytes
+  for (const { run, index } of slices)
+    for (let k = 0; k < run.count; k++, at += 4) view.setUint32(at, index + k - first, true)
+  return bytes
+}
+
+/** @throws MalformedBytes or RangeError */
+export function decodeSlices(bytes: Uint8Array): Slice[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const [count, first] = [view.getUint32(0, true), view.getFloat64(4, true)]
+  let at = headBytes
+  return unpackLog(bytes.subarray(headBytes + 4 * count), count).map((run) => {
+    const index = first + view.getUint32(at, true)
+    at += 4 * run.count
+    return { run, index }
+  })
+}
+
+/** Groups slices by topic, and splits each group into the contents of chunks, oldest first. */
+export function inChunks(slices: readonly Slice[]): Map<string, Slice[][]> {
+  const topics = new Map<string, Slice[][]>()
+  const room = new Map<string, number>()
+  for (let slice of slices) {
+    const topic = slice.run.topic ?? ''
+    const chunks = topics.get(topic) ?? topics.set(topic, []).get(topic)!
+    let left = room.get(topic) ?? 0
+    for (;;) {
+      if (left <= 0) {
+        chunks.push([])
+        left = maxChunkBytes
+      }
+      const count = slice.run.endWithin(0, left)
+      const part = cut(slice, 0, count)
+      chunks.at(-1)!.push(part)
+      left -= part.run.byteLength
+      if (count === slice.run.count) break
+      slice = cut(slice, count)
+    }
+    room.set(topic, left)
+  }
+  return topics
+}
+
+export function chunkOf(slices: readonly Slice[], batch: Batch): readonly [Chunk, Uint8Array] {
+  const [oldest, newest, content] = [slices[0]!, slices.at(-1)!, encodeSlices(slices)]
+  const chunk: Chunk = {
+    topic: oldest.run.topic ?? '',
+    batch,
+    first: oldest.index,
+    last: lastOf(newest),
+    firstTimestamp: oldest.run.firstTimestamp,
+    lastTimestamp: newest.run.lastTimestamp,
+    count: countOf(slices.map(({ run }) => run)),
+    length: content.length,
+  }
+  return [chunk, content]
+}

@@ -1,0 +1,176 @@
+/** Removes archived messages that no rule keeps, and the heaviest topics' oldest ones when space runs out. */
+import type { ServerOptions } from '../../options.js'
+import type { Log } from '../../replication/log/log.js'
+import type { Archive } from './archive.js'
+import { sizeOf } from './chunks.js'
+import { bytesIn, overShare } from './fair-shares.js'
+import type { Position } from './forgotten.js'
+import type { LogTopics } from './log-topics.js'
+import type { PolicyTable, Rules } from './rules.js'
+import type { Chunk } from './store.js'
+import type { TopicRow } from './topic-rows.js'
+
+export interface EvictionNeeds {
+  readonly options: Pick<ServerOptions, 'disk' | 'limits'>
+  readonly log: Pick<Log, 'epochAt'>
+  readonly archive: Archive
+  readonly logTopics: Pick<LogTopics, 'totalsOf'>
+  readonly policies: Pick<PolicyTable, 'all' | 'of'>
+}
+
+/** Defaults of `--history-bytes`. */
+const memoryBytes = 67_108_864
+const diskBytes = 10_737_418_240
+/** Eviction goes this far below a limit, since choosing victims visits every topic. */
+const lowWater = 0.95
+/** Per step, to keep turns short. */
+const maxChunks = 4_096
+const maxRows = 1_000
+/** Beyond this many topics, losses are tracked for all topics together. */
+const maxRemovalMarks = 100_000
+
+export class Eviction {
+  readonly #needs: EvictionNeeds
+  /** The position of the round through all topics. */
+  #round: Iterator<TopicRow> | undefined
+  #chunksLeft = 0
+
+  constructor(needs: EvictionNeeds) {
+    this.#needs = needs
+  }
+
+  /** The most that the archive may hold now. */
+  get capacity(): number {
+    const { archive, options } = this.#needs
+    const { historyBytes = options.disk === undefined ? memoryBytes : diskBytes, historyMinFreeBytes } =
+      options.limits
+    return Math.max(
+      0,
+      Math.min(historyBytes, archive.topics.bytes + archive.store.spareBytes - historyMinFreeBytes),
+    )
+  }
+
+  get isOverCapacity(): boolean {
+    return this.#needs.archive.topics.bytes > this.capacity
+  }
+
+  /** Durable subscriptions within their quota share at least half of the capacity, apart from all other topics. */
+  makeRoom(rules: Rules): void {
+    const { archive, options } = this.#needs
+    const budget = this.capacity * lowWater
+    const pending = this.#pendingRows(rules, Math.min(options.limits.backlogBytes, budget / 2))
+    const others = [...archive.topics.all.values()].filter((row) => row.count > 0 && !pending.has(row))
+    const forOthers = Math.min(bytesIn(others), Math.max(budget / 2, budget - bytesIn([...pending])))
+    this.#chunksLeft = maxChunks
+    this.#shrink(others, forOthers, rules)
+    this.#shrink([...pending], budget - forOthers, rules)
+  }
+
+  /** Enforces each policy's byte limit on what no durable subscription waits for. */
+  limitPolicies(rules: Rules): void {
+    const { archive, policies, options } = this.#needs
+    this.#chunksLeft = maxChunks
+    for (const { filter, bytes } of policies.all()) {
+      if (bytes >= archive.topics.bytes) continue
+      const rows = [...archive.topics.matching({ filters: [filter], broadcasts: true })].filter(
+        ({ topic }) => policies.of(topic || undefined)?.filter === filter,
+      )
+      if (bytesIn(rows) <= bytes) continue
+      const pending = this.#pendingRows(rules, options.limits.backlogBytes)
+      this.#shrink(
+        rows.filter((row) => !pending.has(row)),
+        bytes * lowWater,
+        rules,
+      )
+    }
+  }
+
+  /** Continues the round through all topics. @returns whether it has ended */
+  expire(rules: Rules): boolean {
+    const { topics } = this.#needs.archive
+    this.#chunksLeft = maxChunks
+    this.#round ??= topics.all.values()
+    for (let k = 0; k < maxRows; k++) {
+      const row = this.#round.next().value as TopicRow | undefined
+      if (row !== undefined) this.#expire(row, rules)
+      if (row !== undefined && this.#chunksLeft > 0) continue
+      this.#round = undefined
+      return row === undefined
+    }
+    return false
+  }
+
+  restartRound(): void {
+    this.#round = undefined
+  }
+
+  /** Records that the topic's messages up to this one are gone. */
+  removed(topic: string, message: Position, rules: Rules): void {
+    const { archive, policies } = this.#needs
+    if (rules.isPurged(topic, message)) return
+    if (rules.isMissed(topic, message)) {
+      const { topics } = archive
+      if (topics.withRemovals.size < maxRemovalMarks || topics.all.has(topic))
+        return topics.markRemoved(topic, message)
+      archive.untracked = Math.max(archive.untracked, message.timestamp)
+    }
+    archive.forgotten.advance(policies.of(topic || undefined)?.filter, message)
+  }
+
+  #expire(row: TopicRow, rules: Rules): void {
+    const { archive, logTopics } = this.#needs
+    const { topic } = row
+    const inLog = logTopics.totalsOf(topic)
+    const keeps = (message: Position, count: number, bytes: number): boolean =>
+      rules.keeps(topic, message, {
+        count: inLog.count + row.count - count,
+        bytes: inLog.bytes + row.bytes - bytes,
+      })
+    if (row.count > 0 && !keeps({ index: row.oldestIndex, timestamp: row.oldestTimestamp }, 1, 0))
+      this.#evict(row, rules, (chunk) => !keeps(this.#endOf(chunk), chunk.count, sizeOf(chunk)))
+    const removed = { index: row.removedIndex, timestamp: row.removedTimestamp }
+    if (removed.timestamp === 0 || rules.isMissed(topic, removed)) return
+    archive.topics.clearRemoved(row)
+    this.removed(topic, removed, rules)
+  }
+
+  #shrink(rows: readonly TopicRow[], budget: number, rules: Rules): void {
+    const { topics } = this.#needs.archive
+    const goal = topics.bytes - (bytesIn(rows) - budget)
+    for (const [row, share] of overShare(rows, budget).sort(
+      ([a], [b]) => a.oldestTimestamp - b.oldestTimestamp,
+    )) {
+      if (topics.bytes <= goal || this.#chunksLeft <= 0) return
+      this.#evict(row, rules, () => row.bytes > share && topics.bytes > goal)
+    }
+  }
+
+  /** Removes the topic's oldest chunks while the condition holds. At most once per topic and write. */
+  #evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean): void {
+    const { archive } = this.#needs
+    for (const chunk of archive.store.ofTopic(row.topic, 0)) {
+      const end = this.#endOf(chunk)
+      row.oldestIndex = end.index
+      row.oldestTimestamp = end.timestamp
+      if (this.#chunksLeft <= 0 || !goes(chunk)) return
+      this.#chunksLeft--
+      archive.delete(chunk)
+      this.removed(row.topic, end, rules)
+    }
+  }
+
+  /** Messages from the other side of a partition have no index in this log. */
+  #endOf({ batch, first, last, lastTimestamp }: Chunk): Position {
+    return { index: this.#needs.log.epochAt(first) === batch.epoch ? last : 0, timestamp: lastTimestamp }
+  }
+
+  /** The topics of the durable filters that have messages pending, and hold no more than the quota. */
+  #pendingRows(rules: Rules, quota: number): Set<TopicRow> {
+    const pending = new Set<TopicRow>()
+    for (const filter of rules.durable.keys()) {
+      const rows = [...this.#needs.archive.topics.matching({ filters: [filter], broadcasts: false })]
+      if (bytesIn(rows) <= quota) for (const row of rows) pending.add(row)
+    }
+    return pending
+  }
+}

@@ -1,0 +1,155 @@
+/** An index of the applied log by topic, so that a reader skips other topics without reading the log. */
+import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import type { LogProjection } from '../../replication/log/log-projection.js'
+import { entryOverheadBytes, type Log } from '../../replication/log/log.js'
+import { firstWhere } from './first-where.js'
+import { clip, type Found, type Query } from './scan.js'
+
+export interface TopicTotals {
+  readonly topic: string
+  count: number
+  /** As counted against `--retention-bytes`. */
+  bytes: number
+}
+
+/** Up to `pageRuns` runs in columns. Those before `start` have left the log. */
+class Page {
+  start = 0
+  readonly topics: TopicTotals[] = []
+  readonly indexes: LogIndex[] = []
+  readonly timestamps: Timestamp[] = []
+  readonly counts: number[] = []
+  readonly sizes: number[] = []
+  /** Made on demand. */
+  distinct: readonly TopicTotals[] | undefined
+}
+
+const pageRuns = 1_024
+
+export class LogTopics implements LogProjection {
+  #pages: Page[] = []
+  readonly #totals = new Map<string, TopicTotals>()
+
+  constructor(private readonly log: Pick<Log, 'runFrom'>) {}
+
+  /** @param topic empty for broadcasts */
+  totalsOf(topic: string): TopicTotals {
+    return this.#totals.get(topic) ?? { topic, count: 0, bytes: 0 }
+  }
+
+  applyActivities({ topic = '', count, byteLength, firstTimestamp }: LogRun, first: LogIndex): void {
+    let totals = this.#totals.get(topic)
+    if (totals === undefined) this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0 }))
+    let page = this.#pages[this.#pages.length - 1]
+    if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
+    const size = byteLength + count * entryOverheadBytes
+    totals.count += count
+    totals.bytes += size
+    page.distinct = undefined
+    page.topics.push(totals)
+    page.indexes.push(first)
+    page.timestamps.push(firstTimestamp)
+    page.counts.push(count)
+    page.sizes.push(size)
+  }
+
+  truncateTo(end: LogIndex): void {
+    for (let page = this.#pages.at(-1); page !== undefined; page = this.#pages.at(-1)) {
+      const k = page.topics.length - 1
+      if (!this.#shorten(page, k, page.indexes[k]! + page.counts[k]! - 1 - end)) return
+      for (const column of [page.topics, page.indexes, page.timestamps, page.counts, page.sizes]) column.pop()
+      if (k === page.start) this.#pages.pop()
+    }
+  }
+
+  settle(base: LogIndex): void {
+    for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
+      const k = page.start
+      const dropped = Math.max(0, base + 1 - page.indexes[k]!)
+      if (!this.#shorten(page, k, dropped)) {
+        page.indexes[k]! += dropped
+        page.timestamps[k]! += dropped
+        return
+      }
+      if (++page.start === page.topics.length) this.#pages.shift()
+    }
+  }
+
+  restart(): void {
+    this.#pages = []
+    this.#totals.clear()
+  }
+
+  /** The timestamp of the topic's message that has `newer` messages after it; 0 if the log does not have it. */
+  timestampBehind(topic: string, newer: number): Timestamp {
+    const totals = this.totalsOf(topic)
+    let left = newer
+    for (let p = this.#pages.length - 1; p >= 0 && totals.count > newer; p--) {
+      const { topics, start, counts, timestamps } = this.#pages[p]!
+      for (
+        let k = topics.lastIndexOf(totals);
+        k >= start;
+        k = k === 0 ? -1 : topics.lastIndexOf(totals, k - 1)
+      ) {
+        if (counts[k]! > left) return timestamps[k]! + counts[k]! - 1 - left
+        left -= counts[k]!
+      }
+    }
+    return 0
+  }
+
+  *scan(query: Query): Generator<Found> {
+    const { selection, isBackward, afterIndex, beforeIndex, afterTimestamp, beforeTimestamp } = query
+    const pages = this.#pages
+    const step = isBackward ? -1 : 1
+    const isLate = ({ indexes, timestamps }: Page, k: number): boolean =>
+      indexes[k]! >= beforeIndex || timestamps[k]! >= beforeTimestamp
+    const isEarly = ({ indexes, timestamps, counts }: Page, k: number): boolean =>
+      indexes[k]! + counts[k]! - 1 <= afterIndex || timestamps[k]! + counts[k]! - 1 <= afterTimestamp
+    const low = firstWhere(pages, (page) => !isEarly(page, page.topics.length - 1))
+    const high = firstWhere(pages, (page) => isLate(page, page.start)) - 1
+    for (let p = isBackward ? high : low; p >= low && p <= high; p += step) {
+      const page = pages[p]!
+      const { topics, start, indexes, timestamps, counts } = page
+      const last = topics.length - 1
+      const end = isBackward ? counts[last]! - 1 : 0
+      const edge = isBackward ? last : start
+      yield { index: indexes[edge]! + end, timestamp: timestamps[edge]! + end }
+      page.distinct ??= [...new Set(topics)]
+      if (page.distinct.every(({ topic }) => selection.floorOf(topic) === Infinity)) continue
+      for (let k = edge; k >= start && k <= last; k += step) {
+        if (isEarly(page, k) || isLate(page, k)) continue
+        if (timestamps[k]! + counts[k]! - 1 <= selection.floorOf(topics[k]!.topic)) continue
+        const parts = this.#read(indexes[k]!, counts[k]!, query)
+        yield* isBackward ? parts.reverse() : parts
+      }
+    }
+  }
+
+  /** A run may span blocks of the log's store. */
+  #read(first: LogIndex, count: number, query: Query): Found[] {
+    const parts: Found[] = []
+    const last = Math.min(first + count, query.beforeIndex) - 1
+    for (let index = Math.max(first, query.afterIndex + 1); index <= last;) {
+      const run = this.log.runFrom(index, last)
+      const part = clip({ run, index }, query)
+      if (part !== undefined) parts.push(part)
+      index += run.count
+    }
+    return parts
+  }
+
+  /** Removes up to `count` messages from a run. @returns whether none are left */
+  #shorten({ topics, counts, sizes }: Page, k: number, count: number): boolean {
+    if (count <= 0) return false
+    const totals = topics[k]!
+    const removed = Math.min(count, counts[k]!)
+    const size = Math.round((sizes[k]! * removed) / counts[k]!)
+    counts[k]! -= removed
+    sizes[k]! -= size
+    totals.count -= removed
+    totals.bytes -= size
+    if (totals.count === 0) this.#totals.delete(totals.topic)
+    return counts[k] === 0
+  }
+}

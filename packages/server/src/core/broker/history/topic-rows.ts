@@ -1,0 +1,128 @@
+/** What the history holds and has removed of each topic. The table is in memory; its changes go to the store. */
+import type { LogIndex, Timestamp } from '@jwp/protocol'
+import { TopicTree } from '../topic-tree.js'
+import { sizeOf } from './chunks.js'
+import type { Position } from './forgotten.js'
+import type { Selection } from './selection.js'
+import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
+
+export interface TopicRow {
+  /** Empty for broadcasts. */
+  readonly topic: string
+  count: number
+  bytes: number
+  /** Lower bounds for the end of the oldest chunk, so that expiry need not read the store. */
+  oldestIndex: LogIndex
+  oldestTimestamp: Timestamp
+  newestTimestamp: Timestamp
+  /** The newest message that was removed although a reader may still ask for it; 0: none. */
+  removedIndex: LogIndex
+  removedTimestamp: Timestamp
+}
+
+/** The layout of a `TopicRecord`. */
+const fields = [
+  ...(['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp'] as const),
+  ...(['removedIndex', 'removedTimestamp'] as const),
+]
+
+export class TopicRows {
+  readonly all = new Map<string, TopicRow>()
+  readonly withRemovals = new Set<TopicRow>()
+  bytes = 0
+  count = 0
+  readonly #tree = new TopicTree<TopicRow>()
+  readonly #changed = new Set<TopicRow>()
+
+  constructor(records: Iterable<readonly [string, TopicRecord]>) {
+    for (const [topic, record] of records) {
+      const row = this.#open(topic)
+      for (const [k, field] of fields.entries()) row[field] = record[k] ?? 0
+      if (row.removedTimestamp > 0) this.withRemovals.add(row)
+      this.bytes += row.bytes
+      this.count += row.count
+    }
+  }
+
+  get hasChanged(): boolean {
+    return this.#changed.size > 0
+  }
+
+  /** A row comes once per matching filter. */
+  *matching({ filters, broadcasts }: Pick<Selection, 'broadcasts' | 'filters'>): Generator<TopicRow> {
+    if (broadcasts && this.all.has('')) yield this.all.get('')!
+    for (const filter of filters) yield* this.#tree.matching(filter)
+  }
+
+  added(chunk: Chunk): void {
+    const row = this.#edit(chunk.topic)
+    const isFirst = row.count === 0
+    row.oldestIndex = Math.min(chunk.last, isFirst ? Infinity : row.oldestIndex)
+    row.oldestTimestamp = Math.min(chunk.lastTimestamp, isFirst ? Infinity : row.oldestTimestamp)
+    row.newestTimestamp = Math.max(row.newestTimestamp, chunk.lastTimestamp)
+    this.#count(row, chunk, 1)
+  }
+
+  deleted(chunk: Chunk): void {
+    this.#count(this.#edit(chunk.topic), chunk, -1)
+  }
+
+  markRemoved(topic: string, { index, timestamp }: Position): void {
+    const row = this.#edit(topic)
+    row.removedIndex = Math.max(row.removedIndex, index)
+    row.removedTimestamp = Math.max(row.removedTimestamp, timestamp)
+    this.withRemovals.add(row)
+  }
+
+  clearRemoved(row: TopicRow): void {
+    this.#changed.add(row)
+    row.removedIndex = row.removedTimestamp = 0
+    this.withRemovals.delete(row)
+  }
+
+  /** Later indexes belong to another log. */
+  truncateTo(end: LogIndex): void {
+    for (const row of this.withRemovals) if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end
+  }
+
+  takeChanges(): HistoryWrite['topics'] {
+    const changes = [...this.#changed].map((row) => {
+      if (row.count > 0 || row.removedTimestamp > 0)
+        return [row.topic, fields.map((field) => row[field])] as const
+      this.all.delete(row.topic)
+      if (row.topic !== '') this.#tree.delete(row.topic)
+      return [row.topic, undefined] as const
+    })
+    this.#changed.clear()
+    return changes
+  }
+
+  #count(row: TopicRow, chunk: Chunk, sign: 1 | -1): void {
+    for (const totals of [row, this]) {
+      totals.count += sign * chunk.count
+      totals.bytes += sign * sizeOf(chunk)
+    }
+  }
+
+  #edit(topic: string): TopicRow {
+    const row = this.all.get(topic) ?? this.#open(topic)
+    this.#changed.add(row)
+    return row
+  }
+
+  #open(topic: string): TopicRow {
+    const row: TopicRow = {
+      topic,
+      count: 0,
+      bytes: 0,
+      oldestIndex: 0,
+      oldestTimestamp: 0,
+      newestTimestamp: 0,
+      removedIndex: 0,
+      removedTimestamp: 0,
+    }
+    this.all.set(topic, row)
+    if (topic !== '') this.#tree.set(topic, row)
+    return row
+  }
+}
