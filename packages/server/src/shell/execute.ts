@@ -67,6 +67,8 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
       return by.contacts.remember(effect.contacts)
     case 'store':
       return by.disk!.log.store(effect.change)
+    case 'store-history':
+      return by.disk!.storeHistory(effect.write)
     case 'report':
       return by.report(effect)
     case 'stop':

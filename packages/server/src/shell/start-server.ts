@@ -246,7 +246,7 @@ class ServerShell implements RunningServer {
       incarnation: `${starts === undefined ? '' : `${starts}-`}${time}${randomBytes(3).toString('hex')}`,
       remote: parent,
       contacts: this.#contacts.contacts,
-      disk: this.#disk?.log.takeForCore(),
+      disk: this.#disk?.takeForCore(),
     })
     this.#met = coreOptions.contacts
     this.#driver = this.#makeDriver(coreOptions)

@@ -1,5 +1,5 @@
 /** The two stores of a data folder, opened and closed together: the log with its tables, and the history. */
-import type { ServerInput } from '@jwp/server/core'
+import type { HistoryWrite, ServerInput, ServerOptions } from '@jwp/server/core'
 import { CannotStart } from '../server-process-options.js'
 import { DiskStore, type DiskStoreOptions } from './disk-store.js'
 import { describeTrouble } from './disk-trouble.js'
@@ -11,9 +11,11 @@ import { checkFile } from './lmdb-file.js'
 export class DataStores {
   readonly log: DiskStore
   readonly #history: OpenHistory
+  readonly #path: string
   #handle: (input: ServerInput) => void = () => undefined
 
-  private constructor(log: DiskStore, history: OpenHistory) {
+  private constructor(path: string, log: DiskStore, history: OpenHistory) {
+    this.#path = path
     this.log = log
     this.#history = history
   }
@@ -29,7 +31,7 @@ export class DataStores {
         check = checkHistory(path)
         return checkFile(path)
       })
-      return new DataStores(log, await openHistory({ path, sync }, check))
+      return new DataStores(path, log, await openHistory({ path, sync }, check))
     } catch (error) {
       await check?.stop()
       await log?.abandon()
@@ -38,15 +40,29 @@ export class DataStores {
     }
   }
 
+  takeForCore(): ServerOptions['disk'] {
+    return { ...this.log.takeForCore(), history: this.#history.store }
+  }
+
   /** Starts the history's background work. */
   start(handle: (input: ServerInput) => void, warn: (info: string) => void): void {
     const { store, warning, failed } = this.#history
     this.#handle = handle
     if (warning !== undefined) warn(warning)
-    store.start({ warn, onDamaged: () => undefined })
+    store.start({ warn, onDamaged: (chunks) => this.#handle({ type: 'history-damaged', chunks }) })
     void failed.then((info) => {
       this.#handle({ type: 'store-failed', info })
     })
+  }
+
+  storeHistory(write: HistoryWrite): void {
+    void this.#history.store.write(write).then(
+      () => this.#handle({ type: 'history-stored' }),
+      (error: unknown) => {
+        const info = `cannot write the history in ${this.#path}: ${describeTrouble(error)}`
+        this.#handle({ type: 'store-failed', info })
+      },
+    )
   }
 
   copyHistory(): HistoryCopy | undefined {
