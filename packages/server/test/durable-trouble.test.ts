@@ -202,7 +202,7 @@ test('a device that never returns is forgotten, and the log is kept for it no lo
 })
 
 test('what is kept no longer is told to a device until it has heard of it', async (t) => {
-  const server = await serve(t, { retentionBytes: 20_000 })
+  const server = await serve(t, { retentionBytes: 20_000, backlogBytes: 1_000 })
   await annAt(t, server)
   const say = await publisherAt(t, server)
   const [first] = await logIn(t, server, 'phone')
@@ -223,4 +223,23 @@ test('what is kept no longer is told to a device until it has heard of it', asyn
   await leave(second, server)
   const [, last] = await logIn(t, server, 'phone')
   t.false('missed' in last, 'it has confirmed that')
+})
+
+test("a busy topic does not evict an offline device's backlog", async (t) => {
+  const server = await serve(t, { retentionBytes: 20_000, historyBytes: 100_000 })
+  await annAt(t, server)
+  const say = await publisherAt(t, server)
+  const [first] = await logIn(t, server, 'phone')
+  await subscribe(first, 'dev/1')
+  await leave(first, server)
+  const texts = Array.from({ length: 20 }, (_, k) => `command ${k}`)
+  for (const text of texts) await say(text, 'dev/1')
+  const { last } = server.status().log
+  await eventually('the backlog has left the log', async () => {
+    await say('x'.repeat(20_000), 'busy')
+    return server.status().log.first > last + 20 || undefined
+  })
+  const [second, welcome] = await logIn(t, server, 'phone')
+  t.false('missed' in welcome)
+  t.deepEqual(await readUpTo(second, texts.at(-1)!), texts)
 })

@@ -5,7 +5,7 @@ import { startServer, type RunningServer, type ServerProcessOptions } from '@jwp
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
-import { until } from '@jwp/transport'
+import { freePort, until } from '@jwp/transport'
 
 const runtimeFolder = mkdtempSync(joinPath(tmpdir(), 'jwp-client-test-'))
 process.env['JWP_RUNTIME_DIR'] = runtimeFolder
@@ -17,12 +17,12 @@ export const quiet = { silent: true }
 /** No process listens there: the root continues with hybrid time. */
 export const noClock = { host: '127.0.0.1', port: 1 }
 
-export const start = (
+export const start = async (
   parent?: RunningServer,
   options: Partial<ServerProcessOptions> = {},
 ): Promise<RunningServer> =>
   startServer({
-    listenPort: 0,
+    listenPort: await freePort(),
     balance: false,
     bindHost: '127.0.0.1',
     advertisedHost: '127.0.0.1',

@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
-import { eventually } from '@jwp/transport'
+import { eventually, freePort } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 
 const folder = mkdtempSync(join(tmpdir(), 'jwp-server-test-'))
@@ -21,7 +21,8 @@ export async function serve(
   options: Partial<ServerProcessOptions> = {},
 ): Promise<RunningServer> {
   const server = await startServer({
-    listenPort: 0,
+    // Not port 0: the system may give that one to a connection before a test listens on it again.
+    listenPort: await freePort(),
     balance: false,
     clock: { host: 'localhost', port: 1 },
     log: { silent: true },

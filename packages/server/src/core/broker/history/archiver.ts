@@ -22,6 +22,8 @@ export interface ArchiverNeeds extends EvictionNeeds, RulesNeeds {
 /** A reader of many topics sorts one batch at a time. */
 const maxBatchRuns = 1_024
 const expireEveryMs = 1_000
+/** After a snapshot, the log may still bring a policy that keeps what has been copied. */
+const catchUpMs = 30_000
 /** After a crash, messages that were younger than this age from the restart. */
 const storeAgesEveryMs = 5_000
 
@@ -31,6 +33,7 @@ export class Archiver implements LogProjection {
   readonly #needs: ArchiverNeeds
   readonly #eviction: Eviction
   #nextExpiryMs = 0
+  #pausedUntilMs = 0
   #nextAgesMs = 0
   #storedAge = 0
   /** The policies that the last complete round of expiry has enforced, and those of the current round. */
@@ -75,6 +78,7 @@ export class Archiver implements LogProjection {
     if (archive.isWriting) return
     if (this.#eviction.isOverCapacity) this.#eviction.makeRoom(this.#rules())
     else if (archive.topics.all.size === 0) this.#enforced = policies.version
+    else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
     else if (this.#areLimitsDue) {
       this.#areLimitsDue = false
       this.#eviction.limitPolicies(this.#rules())
@@ -86,9 +90,9 @@ export class Archiver implements LogProjection {
   nextDeadlineMs(): number | undefined {
     const { archive, time, policies } = this.#needs
     if (archive.isWriting || archive.topics.all.size === 0) return undefined
-    const isUrgent =
-      this.#eviction.isOverCapacity || this.#areLimitsDue || this.#enforced !== policies.version
-    return isUrgent ? time.nowMs : this.#nextExpiryMs
+    const isChanged =
+      time.nowMs >= this.#pausedUntilMs && (this.#areLimitsDue || this.#enforced !== policies.version)
+    return isChanged || this.#eviction.isOverCapacity ? time.nowMs : this.#nextExpiryMs
   }
 
   /** Stores what is staged in the archive. On a disk, the input `history-stored` follows. */
@@ -113,7 +117,8 @@ export class Archiver implements LogProjection {
 
   /** A snapshot replaces a log whose archived part may be from the other side of a partition. */
   restart({ common, base }: Restart): void {
-    const { archive, log } = this.#needs
+    const { archive, log, time } = this.#needs
+    this.#pausedUntilMs = time.nowMs + catchUpMs
     if (common >= log.base) return
     archive.topics.truncateTo(common)
     archive.forgotten.truncateTo(common)

@@ -1,0 +1,231 @@
+/** What a server keeps beyond its log, as pages and replays show it. */
+import test, { type ExecutionContext } from 'ava'
+import { filterMatches, Random } from '@jwp/protocol'
+import { MemoryHistoryStore, type Chunk } from '@jwp/server/core'
+import { LoneCore } from './support/lone-core.js'
+import type { CoreOptions } from './support/make-core.js'
+import type { Line } from './support/server-under-test.js'
+
+const dayMs = 86_400_000
+const numbersOf = (lines: Line[]) =>
+  lines.filter(({ activity }) => activity !== undefined).map(({ activity }) => (activity as { n: number }).n)
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, k) => from + k)
+
+/** Unlike `t.like`, it compares arrays whole. */
+function has(t: ExecutionContext, actual: object, expected: object, message?: string) {
+  const fields = Object.keys(expected).map((key) => [key, (actual as Line)[key]])
+  t.deepEqual(Object.fromEntries(fields), expected, message)
+}
+
+/** @param store puts the history on a disk */
+function server(limits: CoreOptions['limits'] = {}, store?: MemoryHistoryStore) {
+  const core = new LoneCore(
+    {
+      limits: { retentionBytes: 20_000, ...limits },
+      timing: { clientSilenceMs: 100 * dayMs },
+      ...(store && { disk: { history: store } }),
+    },
+    (effect) => {
+      if (effect.type !== 'store-history') return []
+      store!.write(effect.write)
+      return [{ type: 'history-stored' }]
+    },
+  )
+  const say = core.connect()
+  const topics: string[] = []
+  let id = 0
+  const page = (filter: string, fields: object = {}) => {
+    const lines = say({ command: 'HISTORY', id: ++id, filters: [filter], ...fields })
+    return {
+      ...(lines.at(-1) as { before: string; after: string; more: boolean; gap?: string }),
+      numbers: numbersOf(lines),
+    }
+  }
+  return {
+    core,
+    topics,
+    page,
+    publish(names: string[], bytes = 10) {
+      const text = 'x'.repeat(bytes)
+      say(
+        ...names.map((topic) => ({
+          command: 'ACTIVITY_MESSAGE',
+          topic,
+          activity: { n: topics.push(topic) - 1, text },
+        })),
+      )
+      // Until retention has run.
+      core.pass(1_000)
+    },
+    change(filter: string, change: object) {
+      core.turn({
+        type: 'change-retention',
+        request: ++id,
+        change: { filter, by: 'test', ...change } as never,
+      })
+    },
+    replay(filter: string, from: object) {
+      const lines = say({ command: 'SUBSCRIBE', filters: [filter], from })
+      say({ command: 'UNSUBSCRIBE', filters: [filter] })
+      return { numbers: numbersOf(lines), isShort: lines.some((line) => 'missed' in line || 'info' in line) }
+    },
+  }
+}
+
+const times = (count: number, topic: string) => Array.from({ length: count }, () => topic)
+const month = { does: 'set', limits: { ageMs: 30 * dayMs } }
+
+for (const [seed, count] of [3, 20, 700].entries())
+  test(`pages and replays return every match once, in order, among ${count} topics`, (t) => {
+    const random = new Random(seed)
+    const s = server({}, seed % 2 === 0 ? new MemoryHistoryStore() : undefined)
+    s.change('#', month)
+    const startMs: number[] = []
+    while (s.topics.length < 3_000) {
+      const names = range(0, 1 + random.below(40)).flatMap(() => {
+        const k = random.below(count)
+        return times(random.pick([1, 1, 5]), `t/${k % 2}/${k}`)
+      })
+      startMs.push(...names.map(() => s.core.nowMs))
+      s.publish(names, random.pick([10, 10, 3_000]))
+    }
+    t.true(s.core.core.status().log.first > 2_800)
+    for (const filter of ['#', 't/0/+', 't/1/1', 'none/#']) {
+      const expected = s.topics.flatMap((topic, n) => (filterMatches(filter, topic) ? [n] : []))
+      for (const direction of ['before', 'after'] as const) {
+        let found: number[] = []
+        for (let bound: object = direction === 'after' ? { after: 0 } : {}, more = true; more;) {
+          const limit = 1 + random.below(300)
+          const page = s.page(filter, { ...bound, limit })
+          t.is(page.gap, undefined)
+          if (page.more) t.is(page.numbers.length, limit)
+          found = direction === 'after' ? [...found, ...page.numbers] : [...page.numbers, ...found]
+          ;[bound, more] = [{ [direction]: page[direction] }, page.more]
+        }
+        t.deepEqual(found, expected, `${filter} ${direction}`)
+      }
+      for (const last of [1, 70, 5_000])
+        t.deepEqual(s.replay(filter, { last }), { numbers: expected.slice(-last), isShort: false })
+      const time = random.pick(startMs)
+      t.deepEqual(s.replay(filter, { time }), {
+        numbers: expected.filter((n) => startMs[n]! >= time),
+        isShort: false,
+      })
+    }
+  })
+
+test('without a policy, a busy topic evicts only its own messages, and its readers are told', (t) => {
+  const s = server({ retentionBytes: 200_000 })
+  s.publish(times(20, 'room'))
+  for (let k = 0; k < 20; k++) s.publish(times(100, 'busy'), 1_000)
+  has(t, s.page('room'), { numbers: range(0, 20), gap: undefined, more: false })
+  t.deepEqual(s.replay('room', { last: 50 }), { numbers: range(0, 20), isShort: false })
+  has(t, s.page('busy'), { gap: undefined, more: true })
+  has(t, s.page('busy', { limit: 1_000 }), { gap: 'removed', more: false })
+  t.true(s.replay('busy', { last: 1_000 }).isShort)
+})
+
+test('at capacity, the heaviest branch of topics loses first', (t) => {
+  const s = server({ historyBytes: 100_000 })
+  s.change('#', month)
+  s.publish(times(20, 'room'), 500)
+  for (let k = 0; k < 20; k++) s.publish(range(0, 100).map((n) => `flood/${k}/${n}`))
+  has(t, s.page('room'), { numbers: range(0, 20), gap: undefined })
+  const flood = s.page('flood/#', { limit: 1_000 })
+  has(t, flood, { gap: 'removed', more: false })
+  t.true(flood.numbers.length > 100 && flood.numbers.length < 400)
+})
+
+test('without a policy, history ends at the retention age', (t) => {
+  const s = server({ retentionMs: 20_000, retentionBytes: 200_000 })
+  s.publish(times(3, 'room'))
+  s.publish(times(300, 'busy'), 1_000)
+  const { after } = s.page('room', { after: 0, limit: 1 })
+  s.core.pass(15_000)
+  t.deepEqual(s.page('room').numbers, [0, 1, 2])
+  s.core.pass(25_000)
+  has(t, s.page('room'), { numbers: [], gap: undefined })
+  has(t, s.page('room', { after }), { numbers: [], gap: 'removed' }, 'the cursor is stale')
+})
+
+test('a count limit holds per topic, exactly, in the log and beyond it', (t) => {
+  const s = server()
+  s.change('room/+', { does: 'set', limits: { messages: 5 } })
+  s.publish([...times(8, 'room/a'), ...times(3, 'room/b')])
+  for (const expected of [range(3, 11), [5, 6, 7, 8, 9, 10, 111, 112]]) {
+    has(t, s.page('room/+'), { numbers: expected, gap: undefined })
+    s.publish(times(100, 'busy'), 1_000)
+    has(t, s.page('room/+'), { numbers: expected, gap: undefined })
+    s.publish(times(2, 'room/a'))
+  }
+})
+
+test("a policy's byte limit holds for its topics together", (t) => {
+  const store = new MemoryHistoryStore()
+  const s = server({}, store)
+  s.change('cam/#', { does: 'set', limits: { bytes: 200_000 } })
+  for (let k = 0; k < 20; k++) s.publish([...times(20, 'cam/1'), ...times(20, 'cam/2')], 1_000)
+  s.core.pass(2_000)
+  const bytes = ['cam/1', 'cam/2']
+    .flatMap((topic) => [...store.ofTopic(topic, 0)])
+    .reduce((sum, { length }) => sum + length, 0)
+  t.true(bytes > 100_000 && bytes <= 200_000, String(bytes))
+})
+
+test('a clock that jumps ahead expires nothing early, and ages survive a restart', (t) => {
+  const store = new MemoryHistoryStore()
+  const s = server({}, store)
+  s.change('room', { does: 'set', limits: { ageMs: 60_000 } })
+  s.publish(times(3, 'room'))
+  s.core.clockSkewMs = 400 * dayMs
+  s.publish(times(100, 'busy'), 1_000)
+  s.core.pass(40_000)
+  s.publish(['busy'])
+  t.deepEqual(s.page('room').numbers, [0, 1, 2])
+  s.core.pass(6_000)
+  const { ages } = store.state() as { ages: [number, number][] }
+  t.true(ages[0]![1] >= 40_000)
+  s.core.pass(20_000)
+  t.deepEqual(s.page('room').numbers, [])
+  t.deepEqual([...store.ofTopic('room', 0)], [])
+})
+
+test('a purge deletes matching messages from the log and the store, and no later ones', (t) => {
+  const store = new MemoryHistoryStore()
+  const s = server({}, store)
+  s.change('#', month)
+  s.publish(['a', 'b'])
+  s.publish(times(100, 'busy'), 1_000)
+  s.publish(['a'])
+  s.change('a', { does: 'purge' })
+  s.publish(['a'])
+  has(t, s.page('a'), { numbers: [103], gap: undefined })
+  t.deepEqual(s.replay('a', { last: 9 }), { numbers: [103], isShort: false })
+  t.deepEqual(s.page('b').numbers, [1])
+  t.deepEqual([...store.ofTopic('a', 0)], [])
+})
+
+test('a damaged chunk that no peer has is a gap, and the rest is still read', (t) => {
+  const store = new (class extends MemoryHistoryStore {
+    override read(chunk: Chunk) {
+      return chunk.topic === 'room' && chunk.count === 2 ? 'damaged' : super.read(chunk)
+    }
+  })()
+  const s = server({}, store)
+  s.change('#', month)
+  for (const count of [1, 2, 3]) {
+    s.publish(times(count, 'room'))
+    s.publish(times(100, 'busy'), 1_000)
+  }
+  has(t, s.page('room'), { numbers: [0, 203, 204, 205], gap: 'removed' })
+  t.deepEqual(s.replay('room', { last: 9 }), { numbers: [0, 203, 204, 205], isShort: true })
+})
+
+test('a forged cursor fails only its request', (t) => {
+  const s = server()
+  s.publish(['a'])
+  const { before } = s.page('a')
+  for (const forged of ['', 'c', `${before}0`, before.replace(/^c./, 'cz')])
+    has(t, s.page('a', { before: forged }), { command: 'HISTORY_FAILED', code: 'malformed' })
+  t.deepEqual(s.page('a').numbers, [0])
+})

@@ -1,0 +1,76 @@
+/** A core that is a cluster by itself, with a clock that answers at once and clients that speak JSON lines. */
+import { asClientId, asSessionToken, timestampAtUnixMs } from '@jwp/protocol'
+import { encodeJsonLines, type ServerEffect, type ServerInput } from '@jwp/server/core'
+import { makeCore, platform, type CoreOptions } from './make-core.js'
+import type { Line } from './server-under-test.js'
+
+export class LoneCore {
+  readonly core
+  nowMs = 1_800_000_000_000
+  /** How far the clock server is ahead of real time. */
+  clockSkewMs = 0
+  readonly #lines = new Map<number, Line[]>()
+
+  /** @param answer gives the inputs that follow an effect */
+  constructor(
+    options: CoreOptions = {},
+    private readonly answer: (effect: ServerEffect) => ServerInput[] = () => [],
+  ) {
+    this.core = makeCore(options)
+    this.turn({ type: 'start' })
+  }
+
+  /** Runs these inputs, and everything that is due at once afterwards. */
+  turn(...first: ServerInput[]): void {
+    for (let inputs = first, turns = 0; inputs.length > 0; turns++) {
+      if (turns > 100_000) throw new Error('the core does not come to rest')
+      inputs = [...inputs, { type: 'turn-ended' } as const]
+        .flatMap((input) => this.core.handle(input, this.nowMs))
+        .flatMap((effect) => this.#execute(effect))
+      if ((this.core.nextDeadlineMs() ?? Infinity) <= this.nowMs) inputs.push({ type: 'tick' })
+    }
+  }
+
+  pass(ms: number): void {
+    for (let left = ms; left > 0; left -= 500) {
+      this.nowMs += Math.min(left, 500)
+      this.turn({ type: 'tick' })
+    }
+  }
+
+  /** Logs in anonymously. The result sends commands as one turn, and returns the lines received since the last call. */
+  connect(login: object = {}): (...commands: object[]) => Line[] {
+    const client = asClientId(this.#lines.size + 1)
+    const lines: Line[] = []
+    this.#lines.set(client, lines)
+    const freshToken = asSessionToken(String(client).padStart(32, '0'))
+    this.turn({ type: 'client-opened', client, freshToken, dialect: 'lines' })
+    const say = (...commands: object[]): Line[] => {
+      this.turn(...commands.map((value) => ({ type: 'client-line', client, value }) as const))
+      return lines.splice(0)
+    }
+    say({
+      command: 'LOGIN',
+      username: 'anonymous',
+      features: ['topics', 'history'],
+      broadcasts: false,
+      ...login,
+    })
+    return say
+  }
+
+  #execute(effect: ServerEffect): ServerInput[] {
+    if (effect.type === 'ask-clock') {
+      const start = Math.max(effect.atLeast + 1, timestampAtUnixMs(this.nowMs + this.clockSkewMs))
+      return [{ type: 'clock-granted', nonce: effect.nonce, start, count: effect.count }]
+    }
+    if (effect.type === 'store') return [{ type: 'stored', number: effect.change.number }]
+    if (effect.type === 'send-to-client') this.#lines.get(effect.client)!.push(effect.command as Line)
+    if (effect.type === 'deliver') {
+      const lines = Buffer.concat(encodeJsonLines(effect.events, platform)).toString().trim().split('\n')
+      for (const client of effect.clients)
+        this.#lines.get(client)!.push(...lines.map((line) => JSON.parse(line) as Line))
+    }
+    return this.answer(effect)
+  }
+}
