@@ -20,7 +20,7 @@ test('the first login asks for the features and shows no session', (t) => {
       command: 'LOGIN',
       username: 'aaron',
       secret: 'horse',
-      features: ['ack', 'resume', 'servers', 'topics', 'places', 'refusals', 'tickets', 'renewal'],
+      features: ['ack', 'resume', 'servers', 'topics', 'places', 'refusals', 'tickets', 'renewal', 'history'],
       versions: [1, 1],
       ackLevel: 'held',
       holder: 'bench',

@@ -8,6 +8,7 @@
 import type { Machine, RefusalCode } from '@jwp/protocol'
 import type { ClientEffect, ClientStopError } from './effects.js'
 import type { ClientInput, Ticket } from './inputs.js'
+import { HistoryPages } from './history-pages.js'
 import { Liveness } from './liveness.js'
 import { Login } from './login.js'
 import { LogProgress } from './log-progress.js'
@@ -52,6 +53,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #subscribing: Subscribing
   readonly #presence: Presence
   readonly #renewal: Renewal
+  readonly #history: HistoryPages
   readonly #login: Login
   #promisedMs: number | undefined
   #closing = false
@@ -89,8 +91,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing })
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
     const renewal = (this.#renewal = new Renewal(shared))
+    const history = (this.#history = new HistoryPages(shared))
     this.#login = new Login({
       ...shared,
+      history,
       renewal,
       search,
       ownSecret,
@@ -138,6 +142,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     if (this.#search.phase.is !== 'stopped') this.#dispatch(input)
     else if (input.type === 'publish') this.#outbox.failed(input.ticket, false, 'the connection is closed')
     else if (input.type === 'change-secret') this.#ownSecret.isOver()
+    else if (input.type === 'history') {
+      const outcome = { info: 'the connection is closed', code: undefined }
+      this.#outbox.push({ type: 'history', id: input.request.id, outcome })
+    }
     this.#adjustReading()
     this.#returnLines()
     this.#promisedMs = this.nextDeadlineMs()
@@ -171,7 +179,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'command':
         return this.#command(input.value, input.bytes ?? 0)
       case 'unreadable':
-        return this.#receiving.unreadable(input)
+        return input.isHistory === true ? this.#history.unreadable() : this.#receiving.unreadable(input)
+      case 'history':
+        return this.#history.request(input.request)
+      case 'cancel-history':
+        return this.#history.cancel(input.id)
       case 'publish':
         return this.#closing
           ? this.#outbox.failed(input.ticket, false, 'the connection is closing')
@@ -209,7 +221,13 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const { name, fields } = command
     switch (name) {
       case 'ACTIVITY_BROADCAST':
-        return this.#receiving.broadcast(fields, bytes)
+        return fields['history'] === true
+          ? this.#history.message(fields)
+          : this.#receiving.broadcast(fields, bytes)
+      case 'HISTORY_END':
+        return this.#history.ended(fields)
+      case 'HISTORY_FAILED':
+        return this.#history.failed(fields)
       case 'ACTIVITY_ACK':
         return this.#publishing.acknowledged(fields)
       case 'NOT_PUBLISHED':
@@ -290,6 +308,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   /** The next connection is read, and its silence counts from its own beginning. */
   #lineIsOver(): void {
+    this.#history.disconnected()
     this.#readFlow.begin()
     this.#liveness.resume(this.#time.nowMs)
   }
@@ -302,7 +321,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   #adjustReading(): void {
     if (!this.#search.isOnline) return
-    const isAwaiting = !this.#own.isSettled || (this.#readFlow.isFull && this.#subscribing.awaitsAnswers)
+    const isAwaiting =
+      !this.#own.isSettled ||
+      this.#history.isAwaiting ||
+      (this.#readFlow.isFull && this.#subscribing.awaitsAnswers)
     const change = this.#readFlow.adjust(isAwaiting)
     if (change === undefined) return
     if (change === 'pause') this.#liveness.pause(this.#time.nowMs)
@@ -328,6 +350,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       this.#outbox.send({ command: 'LOGOUT' })
     }
     this.#search.stop()
+    this.#history.fail(error?.info ?? 'the connection was closed')
     this.#ownSecret.stop(error?.info ?? 'the connection was closed')
     this.#publishing.fail(this.#own.abandon(), error?.info ?? 'the connection was closed', error?.code)
     this.#outbox.push({ type: 'stop', error })

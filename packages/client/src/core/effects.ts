@@ -12,6 +12,7 @@ import type {
   Timestamp,
   RefusalCode,
 } from '@jwp/protocol'
+import type { HistoryOutcome } from './history-pages.js'
 import type { Ticket } from './inputs.js'
 
 /** One activity, as every client of the network sees it, in the order in which every client sees it. */
@@ -103,6 +104,7 @@ export type ClientEffect =
       readonly type: 'secret-answered'
       readonly failure: { readonly info: string; readonly mayHaveHappened: boolean } | undefined
     }
+  | { readonly type: 'history'; readonly id: number; readonly outcome: HistoryOutcome }
   | { readonly type: 'report'; readonly event: ClientEvent }
   /** The client is done. `error`: why it had to give up. */
   | { readonly type: 'stop'; readonly error: ClientStopError | undefined }

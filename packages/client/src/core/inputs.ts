@@ -1,5 +1,6 @@
 /** Every fact that can change a client's core. */
 import type { Activity, Epoch, LinePosition, LogIndex, ReplayStart } from '@jwp/protocol'
+import type { HistoryRequest } from './history-pages.js'
 
 /** The caller's own number for one message, which later effects name. Later ones are higher. */
 export type Ticket = number
@@ -18,7 +19,15 @@ export type ClientInput =
   /** One line of the server, parsed: any JSON value. `bytes`: its length, to bound what waits. */
   | { readonly type: 'command'; readonly value: unknown; readonly bytes?: number }
   /** A line that cannot be taken: too long, or no JSON. `place`: of the activity in it, as its end tells. */
-  | { readonly type: 'unreadable'; readonly place: LinePosition | undefined; readonly info: string }
+  | {
+      readonly type: 'unreadable'
+      readonly place: LinePosition | undefined
+      readonly info: string
+      readonly isHistory?: boolean
+    }
+  /** Answered by `history` with the same id, unless it is cancelled. */
+  | { readonly type: 'history'; readonly request: HistoryRequest }
+  | { readonly type: 'cancel-history'; readonly id: number }
   /** `topic` undefined: it is for everybody. */
   | {
       readonly type: 'publish'

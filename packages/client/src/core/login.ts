@@ -8,6 +8,7 @@ import {
   type RefusalCode,
 } from '@jwp/protocol'
 import type { ClientStopError } from './effects.js'
+import type { HistoryPages } from './history-pages.js'
 import type { Liveness } from './liveness.js'
 import type { LogProgress } from './log-progress.js'
 import type { ClientOptions } from './options.js'
@@ -38,6 +39,7 @@ export interface LoginNeeds {
     'hasTopics' | 'hasWithdrawnFrom' | 'settledUpTo' | 'canResumeAt' | 'resumeAt' | 'renumber'
   >
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
+  readonly history: Pick<HistoryPages, 'loggedIn'>
   readonly renewal: Pick<Renewal, 'granted'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
@@ -150,6 +152,7 @@ export class Login {
     subscribing.loggedIn(welcome.durable, welcome.cursors)
     if (hasLost) subscribing.missed(1, welcome.at, true)
     this.#needs.ownSecret.loggedIn()
+    this.#needs.history.loggedIn(welcome.hasHistory)
     // Else the next login would be told of the same loss.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()
     own.resumeAt(welcome.expect)

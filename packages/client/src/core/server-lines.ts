@@ -47,6 +47,7 @@ export interface Welcome {
   readonly hasTopics: boolean
   /** It refuses single messages, and takes back their numbers. */
   readonly hasRefusals: boolean
+  readonly hasHistory: boolean
   /** Backlog to us, and kept no longer. */
   readonly missed: number
   /** Of our messages that are logged and were not acknowledged to us. */
@@ -81,6 +82,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     version: versionRangeFrom(fields['version']),
     hasTopics: Array.isArray(features) && features.includes('topics'),
     hasRefusals: Array.isArray(features) && features.includes('refusals'),
+    hasHistory: Array.isArray(features) && features.includes('history'),
     missed: isCount(missed) ? missed : 0,
     places: messagePlacesOf(fields),
     durable: filtersOf({ filters: fields['durable'] }),

@@ -34,6 +34,7 @@ export function loginCommand(
       'refusals',
       'tickets',
       'renewal',
+      'history',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

@@ -1,8 +1,17 @@
 /** Options that make no sense are refused before anything happens, in words that name the option. */
-import { ackLevels, anonymous, maxFilters, whyNoDevice, whyNoFilter, whyNoTopic } from '@jwp/protocol'
+import {
+  ackLevels,
+  anonymous,
+  maxFilters,
+  maxHistoryLimit,
+  whyNoDevice,
+  whyNoFilter,
+  whyNoTopic,
+} from '@jwp/protocol'
 import { defaultClientLimits } from '@jwp/client/core'
 import type { ConnectOptions } from './connect-options.js'
 import { BadOption } from './errors.js'
+import type { HistoryOptions } from './history-options.js'
 import type { RegisterOptions } from './register-options.js'
 import type { SubscribeOptions } from './subscribe-options.js'
 import { shown } from './shown.js'
@@ -65,17 +74,31 @@ export function checkSubscribeOptions(
   return true
 }
 
+/** @returns the filters, each once. @throws BadOption */
+export function checkHistory(filters: unknown, options: HistoryOptions): readonly string[] {
+  const checks = { before: historyBound, after: historyBound, limit: pageLimit, broadcasts: flag, signal }
+  checkAll<HistoryOptions>('history', { limit: 20 }, checks, options)
+  if (options.before !== undefined && options.after !== undefined)
+    throw new BadOption('history takes before or after, not both')
+  const isOnlyBroadcasts = options.broadcasts === true && Array.isArray(filters) && filters.length === 0
+  return isOnlyBroadcasts ? [] : checkFilters(filters, new Map(), 'history')
+}
+
 /** @param others that the connection has already; @returns the filters, each once. @throws BadOption */
-export function checkFilters(filters: unknown, others: ReadonlyMap<string, unknown>): readonly string[] {
+export function checkFilters(
+  filters: unknown,
+  others: ReadonlyMap<string, unknown>,
+  call = 'subscribe',
+): readonly string[] {
   const list: readonly unknown[] = Array.isArray(filters) ? filters : [filters]
-  if (list.length === 0) throw new BadOption("subscribe needs a filter, such as subscribe('team/#')")
+  if (list.length === 0) throw new BadOption(`${call} needs a filter, such as ${call}('team/#')`)
   for (const filter of list) {
     const whyNot = whyNoFilter(filter)
-    if (whyNot !== undefined) throw new BadOption(`subscribe: invalid filter ${shown(filter)}: ${whyNot}`)
+    if (whyNot !== undefined) throw new BadOption(`${call}: invalid filter ${shown(filter)}: ${whyNot}`)
   }
   const chosen = [...new Set(list as readonly string[])]
   if (others.size + chosen.filter((filter) => !others.has(filter)).length > maxFilters)
-    throw new BadOption(`subscribe: a connection has at most ${maxFilters} filters`)
+    throw new BadOption(`${call}: a connection has at most ${maxFilters} filters`)
   return chosen
 }
 
@@ -140,6 +163,19 @@ const replayStart: Check = (value, option) => {
         : typeof unixMs === 'number' && Math.abs(unixMs) <= maxUnixMs
   if (!isStart)
     throw new BadOption(`${option} must be { last: 10 }, { time } or { epoch, index }, not ${shown(value)}`)
+}
+
+const historyBound: Check = (value, option) => {
+  const bound = value instanceof Date ? value.getTime() : value
+  const isCursor = typeof bound === 'string' && /^[a-z][\w.-]{0,255}$/.test(bound)
+  if (!isCursor && !(typeof bound === 'number' && Math.abs(bound) <= maxUnixMs))
+    throw new BadOption(`${option} must be a page's cursor, a Date or Unix milliseconds, not ${shown(value)}`)
+}
+
+const pageLimit: Check = (value, option) => {
+  wholeNumber(value, option)
+  if ((value as number) > maxHistoryLimit)
+    throw new BadOption(`${option} must be at most ${maxHistoryLimit}, not ${shown(value)}`)
 }
 
 const atLeastOne: Check = (value, option) => {

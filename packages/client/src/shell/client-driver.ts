@@ -12,6 +12,9 @@ import type { ConnectOptions } from './connect-options.js'
 import { afterThisCode, afterThisTurn, alarmClock, dialServer, dialTlsOf, onWayBack } from './platform.js'
 import type { ServerLine } from './server-line.js'
 
+/** The members that follow the activity in a line of a history page. */
+const historyAtEnd = /,"history":true,"epoch":"(?:[^"\\]|\\.)*",[^{}]*\}\s*$/
+
 export class ClientDriver {
   readonly #core: ClientCore
   readonly #driver: MachineDriver<ClientInput, ClientEffect>
@@ -157,7 +160,12 @@ export class ClientDriver {
     }
     line.onUnreadable = (info, end) => {
       if (this.#line === line)
-        this.handle({ type: 'unreadable', place: end === undefined ? undefined : positionAtEnd(end), info })
+        this.handle({
+          type: 'unreadable',
+          place: end === undefined ? undefined : positionAtEnd(end),
+          info,
+          isHistory: end !== undefined && historyAtEnd.test(end),
+        })
     }
     line.onClosed = () => {
       if (this.#line === line) this.#lost()

@@ -23,6 +23,7 @@ import { BroadcastQueue } from './broadcast-queue.js'
 import {
   checkCloseOptions,
   checkFilters,
+  checkHistory,
   checkSecrets,
   checkRequestOptions,
   checkSendOptions,
@@ -39,6 +40,8 @@ import {
   type ConnectOptions,
 } from './connect-options.js'
 import { HandledMark } from './handled-mark.js'
+import { OpenPages, type HistoryPage } from './history.js'
+import type { HistoryOptions } from './history-options.js'
 import { emitGuarded, watchNewListeners } from './listeners.js'
 import { BadOption, LoginFailed, NotAllowed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
 import { afterThisCode, afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
@@ -95,7 +98,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   readonly #sends = new OpenSends()
   readonly #queue: BroadcastQueue<Broadcast>
   readonly #brake = new ReadingBrake((paused, hasBytesLeft) =>
-    this.#driver.handle({ type: 'reading', paused, hasReserve: hasBytesLeft && this.#requests.isUsed }),
+    this.#driver.handle({
+      type: 'reading',
+      paused,
+      hasReserve: hasBytesLeft && (this.#requests.isUsed || this.#pages.isUsed),
+    }),
   )
   readonly #subscriptions: Subscriptions
   #hasSubscribed = false
@@ -120,6 +127,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     awaitAnswers: (areAwaited) => this.#driver.handle({ type: 'answers', areAwaited }),
     ticketOf: (id) => this.#driver.ticketOf(id),
     giveUp: (ticket, info) => this.#driver.handle({ type: 'give-up', ticket, info }),
+  })
+  readonly #pages: OpenPages = new OpenPages((input) => {
+    this.#brake.report()
+    this.#driver.handle(input)
   })
   #secretAnswered: ((failure: SecretNotChanged | undefined) => void) | undefined
   #lastDelivered: Broadcast | undefined
@@ -343,6 +354,19 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     return subscription
   }
 
+  /**
+   * One page of past messages, oldest first: by default the newest 50. The request is repeated after a failover, and
+   * does not affect subscriptions.
+   *
+   * @throws BadOption for invalid arguments or a forged cursor, NotAllowed without permission, Refused if the server does
+   * not support history, NotConnected if the connection ends first
+   * @example const page = await connection.history('chat/lobby', { limit: 20 })
+   * @example if (page.more) await connection.history('chat/lobby', { before: page.cursor })
+   */
+  async history(filters: string | readonly string[], options: HistoryOptions = {}): Promise<HistoryPage> {
+    return this.#pages.read(checkHistory(filters, options), options)
+  }
+
   #open(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
     const { subscription, number } = this.#subscriptions.add(filters, durable)
     this.#hasSubscribed = true
@@ -476,6 +500,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         return this.#deliver(effect.broadcast, effect.bytes, effect.subscription)
       case 'answer':
         return this.#requests.cameEarly(shownBroadcast(effect.broadcast))
+      case 'history':
+        return this.#pages.answered(effect)
       case 'ready':
         return this.#subscriptions.ready(effect.subscription)
       case 'began':

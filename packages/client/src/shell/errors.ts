@@ -102,7 +102,7 @@ export class NotAllowed extends ClientError {
   override readonly name = 'NotAllowed'
 }
 
-/** The servers refused what this client says, again and again. */
+/** The servers refused what this client says, again and again; or this server cannot answer `history`. */
 export class Refused extends RefusalError {
   override readonly name = 'Refused'
 }

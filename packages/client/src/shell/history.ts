@@ -1,0 +1,80 @@
+/** The promises of `connection.history()`. */
+import type { HistoryGap } from '@jwp/protocol'
+import type { ClientEffect, ClientInput } from '@jwp/client/core'
+import { shownBroadcast, type Broadcast } from './broadcast.js'
+import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
+import type { HistoryOptions } from './history-options.js'
+
+export interface HistoryPage {
+  /** Oldest first, with `past: 'replayed'`. */
+  readonly messages: readonly Broadcast[]
+  /** Continues in the direction of the request, at any server. It equals `before` or `after`. */
+  readonly cursor: string
+  /** The cursor for older messages. */
+  readonly before: string
+  /** The cursor for newer messages. */
+  readonly after: string
+  /** There are further messages in the direction of the request. */
+  readonly more: boolean
+  /** Messages may be missing: they were `removed`, or this server is still `catching-up`. */
+  readonly gap?: HistoryGap
+}
+
+type Answer = Extract<ClientEffect, { type: 'history' }>
+
+export class OpenPages {
+  readonly #handle: (input: ClientInput) => void
+  readonly #open = new Map<number, (outcome: Answer['outcome'] | undefined) => void>()
+  #lastId = 0
+
+  constructor(handle: (input: ClientInput) => void) {
+    this.#handle = handle
+  }
+
+  get isUsed(): boolean {
+    return this.#lastId > 0
+  }
+
+  async read(filters: readonly string[], options: HistoryOptions): Promise<HistoryPage> {
+    const { before, after, limit, broadcasts = false, signal } = options
+    signal?.throwIfAborted()
+    const id = ++this.#lastId
+    const abort = (): void => {
+      this.#handle({ type: 'cancel-history', id })
+      this.#open.get(id)?.(undefined)
+    }
+    const outcome = await new Promise<Answer['outcome'] | undefined>((resolve) => {
+      this.#open.set(id, resolve)
+      signal?.addEventListener('abort', abort)
+      const request = {
+        id,
+        filters,
+        broadcasts,
+        ...(limit && { limit }),
+        ...(before !== undefined && { before: boundOf(before) }),
+        ...(after !== undefined && { after: boundOf(after) }),
+      }
+      this.#handle({ type: 'history', request })
+    })
+    this.#open.delete(id)
+    signal?.removeEventListener('abort', abort)
+    if (outcome === undefined) throw signal!.reason
+    if ('info' in outcome) {
+      const { code } = outcome
+      const info = `history: ${outcome.info}`
+      if (code === undefined) throw new NotConnected(info)
+      if (code === 'malformed') throw new BadOption(info)
+      throw code === 'forbidden' ? new NotAllowed(info) : new Refused(info, { code })
+    }
+    const { messages, gap, ...rest } = outcome
+    const cursor = after === undefined ? rest.before : rest.after
+    return { messages: messages.map(shownBroadcast), cursor, ...rest, ...(gap && { gap }) }
+  }
+
+  answered({ id, outcome }: Answer): void {
+    this.#open.get(id)?.(outcome)
+  }
+}
+
+const boundOf = (bound: string | Date | number): string | number =>
+  typeof bound === 'object' ? bound.getTime() : bound
