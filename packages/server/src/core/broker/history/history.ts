@@ -16,7 +16,7 @@ export interface HistoryNeeds {
   readonly options: Pick<ServerOptions, 'limits'>
   readonly log: Pick<Log, 'base' | 'epochAt' | 'lineage' | 'lineageUpTo'>
   readonly archive: Archive
-  readonly logTopics: Pick<LogTopics, 'scan' | 'timestampBehind' | 'totalsOf'>
+  readonly logTopics: Pick<LogTopics, 'all' | 'scan' | 'timestampBehind' | 'totalsOf'>
   readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo'>
 }
 
@@ -27,6 +27,10 @@ export interface Wanted {
   readonly obeysPolicies: boolean
   readonly mayRead?: (topic: string | undefined) => boolean
 }
+
+/** Bounds the cost of `hiddenUpTo`, per source of topics. */
+const maxVisited = 10_000
+const maxSelected = 1_024
 
 export class History {
   readonly #needs: HistoryNeeds
@@ -41,6 +45,19 @@ export class History {
       const purged = this.#needs.policies.purgedUpTo(topic || undefined)
       return obeysPolicies ? Math.max(purged, this.#beyondPolicy(topic)) : purged
     })
+  }
+
+  /** The highest floor of the selected topics, including those that a scan has not reached. A lower bound. */
+  hiddenUpTo(selection: Selection): Timestamp {
+    const { archive, logTopics } = this.#needs
+    for (const topics of [logTopics.all, archive.topics.matching(selection)]) {
+      let [visited, selected] = [0, 0]
+      for (const { topic } of topics) {
+        if (selection.floorOf(topic) < Infinity) selected++
+        if (++visited === maxVisited || selected === maxSelected) break
+      }
+    }
+    return selection.highestFloor
   }
 
   /** The messages of this log, by index. The last result is at the query's bound, unless damage ends the scan. */

@@ -32,6 +32,10 @@ export class LogTopics implements LogProjection {
 
   constructor(private readonly log: Pick<Log, 'runFrom'>) {}
 
+  get all(): Iterable<TopicTotals> {
+    return this.#totals.values()
+  }
+
   /** @param topic empty for broadcasts */
   totalsOf(topic: string): TopicTotals {
     return this.#totals.get(topic) ?? { topic, count: 0, bytes: 0 }

@@ -19,7 +19,7 @@ import { InvalidCommand } from '../invalid-command.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import { cut, type Slice } from './chunks.js'
-import { cursorAt, timestampOfCursor } from './cursor.js'
+import { cursorAt, parseCursor, type Cursor } from './cursor.js'
 import type { History } from './history.js'
 import type { Losses } from './losses.js'
 import { unbounded } from './scan.js'
@@ -29,7 +29,7 @@ export interface PagesNeeds {
   readonly time: TurnTime
   readonly log: Pick<Log, 'at' | 'last' | 'lastTimestamp'>
   readonly commit: Pick<Commit, 'applied'>
-  readonly history: Pick<History, 'inTimeOrder' | 'select'>
+  readonly history: Pick<History, 'hiddenUpTo' | 'inTimeOrder' | 'select'>
   readonly losses: Pick<Losses, 'goneUpTo' | 'isAwaited' | 'isIncomplete'>
   readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter'>
   readonly streams: Pick<Streams, 'isBlocked'>
@@ -41,6 +41,8 @@ interface Request {
   readonly isBackward: boolean
   /** Exclusive, as is the position. */
   readonly start: Timestamp
+  /** Removals up to here do not make the request's cursor stale. */
+  readonly knownGoneUpTo: Timestamp
   /** Until then it waits for a lagging log or a copy. */
   readonly deadlineMs: number
   position: Timestamp
@@ -84,11 +86,20 @@ export class Pages implements SessionListener {
     if (broadcasts && !readingRights.mayReadPast(client.id, undefined, Infinity))
       return fail(refusal('forbidden', 'no permission to read broadcasts'))
     const isBackward = after === undefined
-    const start = startOf(after ?? before, isBackward)
-    if (start === undefined)
+    const cursor = startOf(after ?? before, isBackward)
+    if (cursor === undefined)
       return fail(refusal('malformed', 'invalid cursor: pass it as a page returned it'))
+    const { timestamp: start, goneUpTo: knownGoneUpTo } = cursor
     const empty = { slices: [], count: 0, bytes: 0, hiddenUpTo: 0, isWaiting: false }
-    requests.push({ command, isBackward, start, position: start, deadlineMs: time.nowMs + waitMs, ...empty })
+    requests.push({
+      command,
+      isBackward,
+      start,
+      knownGoneUpTo,
+      position: start,
+      deadlineMs: time.nowMs + waitMs,
+      ...empty,
+    })
     this.#pending.set(client.id, requests)
   }
 
@@ -145,8 +156,10 @@ export class Pages implements SessionListener {
       Object.assign(request, { position: start, slices: [], count: 0, bytes: 0, isWaiting: true })
       return false
     }
-    const isStale =
-      isCursor && !isBackward && Math.max(request.hiddenUpTo, losses.goneUpTo(selection)) > start
+    // The next page must not take removals that have happened by now for new ones.
+    const ahead = more && !isBackward ? history.hiddenUpTo(selection) : 0
+    request.hiddenUpTo = Math.max(request.hiddenUpTo, ahead, losses.goneUpTo(selection))
+    const isStale = !isBackward && Math.min(request.newest!, request.hiddenUpTo) > request.knownGoneUpTo
     const isShort = isStale || losses.isIncomplete(selection, after, before)
     this.#answer(
       client,
@@ -206,17 +219,19 @@ export class Pages implements SessionListener {
     const before =
       slices[0]?.run.firstTimestamp ??
       (isBackward ? Math.min(start, newest + 1) : Math.min(start, newest) + 1)
-    // A poll continues from what this server has looked at, however old the last match is.
+    // A poll continues from what this server has looked at, however old the last match is. At a lagging server it
+    // stays where it was.
+    const reached = slices.at(-1)?.run.lastTimestamp ?? (typeof command.after === 'string' ? start : 0)
     const after = isBackward
       ? Math.min(start - 1, newest)
       : more
         ? request.position
-        : Math.max(newest, before - 1)
+        : Math.max(newest, reached)
     outbox.sendToClient(client, {
       command: 'HISTORY_END',
       id: command.id,
       before: cursorAt(before),
-      after: cursorAt(Math.max(0, after)),
+      after: cursorAt(Math.max(0, after), Math.min(newest, request.hiddenUpTo)),
       more,
       ...(gap === undefined ? {} : { gap }),
     })
@@ -224,8 +239,8 @@ export class Pages implements SessionListener {
 }
 
 /** @param from a cursor, or a time in Unix milliseconds */
-function startOf(from: string | number | undefined, isBackward: boolean): Timestamp | undefined {
-  if (from === undefined) return Infinity
-  if (typeof from === 'string') return timestampOfCursor(from)
-  return Math.max(0, timestampAtUnixMs(from) - (isBackward ? 0 : 1))
+function startOf(from: string | number | undefined, isBackward: boolean): Cursor | undefined {
+  if (from === undefined) return { timestamp: Infinity, goneUpTo: Infinity }
+  if (typeof from === 'string') return parseCursor(from)
+  return { timestamp: Math.max(0, timestampAtUnixMs(from) - (isBackward ? 0 : 1)), goneUpTo: Infinity }
 }
