@@ -15,6 +15,7 @@ import DoctorCommand from './commands/doctor.js'
 import DrainCommand from './commands/drain.js'
 import LevelCommand from './commands/level.js'
 import EventsCommand from './commands/events.js'
+import HistoryCommand from './commands/history.js'
 import LogCommand from './commands/log.js'
 import PubCommand from './commands/pub.js'
 import PurgeCommand from './commands/purge.js'
@@ -34,7 +35,12 @@ type Commands = Readonly<Record<string, Command.Class>>
 /** The sections of `jwp --help`, in order. */
 export const commandGroups: Readonly<Record<string, Commands>> = {
   'RUN A CLUSTER': { up: UpCommand, server: ServerCommand, clock: ClockCommand },
-  'PUBLISH AND SUBSCRIBE': { client: ClientCommand, sub: SubCommand, pub: PubCommand },
+  'PUBLISH AND SUBSCRIBE': {
+    client: ClientCommand,
+    sub: SubCommand,
+    pub: PubCommand,
+    history: HistoryCommand,
+  },
   MONITOR: {
     tree: TreeCommand,
     dashboard: DashboardCommand,

@@ -14,6 +14,8 @@ export const exitCodes = {
   refused: 4,
   /** Nothing listens there, an unknown host, or something that does not speak the protocol. */
   unreachable: 5,
+  /** `jwp history` printed what the server has, but messages may be missing. */
+  incomplete: 6,
   /** A second Ctrl-C (128 + SIGINT). */
   interrupted: 130,
 } as const

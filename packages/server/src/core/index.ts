@@ -23,6 +23,7 @@ export { parseEventId, sse, sseMessages, type LogPosition } from './protocols/ht
 export { encodeJsonLines } from './protocols/json-lines/line-encoder.js'
 export type { StreamEvent } from './broker/delivery/stream-event.js'
 export { EventSession, type EventRequest } from './protocols/http/event-session.js'
+export { historyRequestOf, nextPageQuery } from './protocols/http/history-query.js'
 export { loginCommand, publishCommand } from './protocols/http/http-commands.js'
 export type { Inspection } from './status.js'
 export type { KnownRecipient, KnownUser, UserSession } from './broker/accounts/users.js'

@@ -1,4 +1,4 @@
-/** Routes `POST /publish` and `GET /events`. */
+/** Routes `POST /publish`, `GET /events` and `GET /history`. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { maxLineBytes } from '@jwp/protocol'
@@ -7,6 +7,7 @@ import type { ClientConnection } from '../../client-connection.js'
 import { allowOrigin, answerOptions } from './cors.js'
 import { credentialsOf, type Credentials } from './credentials.js'
 import { rejectStream, streamEvents, type EventStreamNeeds } from './event-stream.js'
+import { answerHistory } from './history-page.js'
 import type { IdempotencyNeeds } from './idempotency.js'
 import { Publisher } from './publisher.js'
 import { respond } from './respond.js'
@@ -14,6 +15,7 @@ import { respond } from './respond.js'
 const methodsOf: Readonly<Record<string, readonly string[]>> = {
   '/publish': ['POST', 'OPTIONS'],
   '/events': ['GET', 'HEAD', 'OPTIONS'],
+  '/history': ['GET', 'HEAD', 'OPTIONS'],
 }
 const tooLong: HttpAnswer = {
   code: 413,
@@ -79,10 +81,14 @@ export class HttpClients {
       return reject({ code: 405, text: `${path} is for ${methods[0]}\n`, headers: { allow } })
     const credentials = credentialsOf(request, takesTokens)
     if (typeof credentials === 'string') return reject({ code: 401, text: `${credentials}\n` })
-    const badBody = isStream ? undefined : whyBadBody(request)
+    const badBody = path === '/publish' ? whyBadBody(request) : undefined
     if (badBody !== undefined) return reject(badBody)
     const full = whyFull(request, response, isStream)
     if (full !== undefined) return reject({ code: 503, text: `${full}\n` })
+    if (path === '/history')
+      return answerHistory(request, response, credentials, (connection) =>
+        open(connection, { isVisitor: true, isPinned: true }),
+      )
     if (!isStream) return this.#publish(request, response, credentials)
     return streamEvents(request, response, credentials, {
       ...this.#needs,

@@ -45,6 +45,8 @@ export function refusalOf({
       return httpError(isTemporary(code) ? 503 : 401, code, info)
     case 'INVALID_MESSAGE':
       return httpError(400, code, info)
+    case 'HISTORY_FAILED':
+      return httpError(code === 'forbidden' ? 403 : isTemporary(code) ? 503 : 400, code, info)
     case 'NOT_PUBLISHED':
       return httpError(codes[reason], reason, info)
     case 'SUBSCRIBED':

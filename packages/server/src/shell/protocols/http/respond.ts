@@ -1,4 +1,4 @@
-/** Ends a response of `/publish` or `/events`, with the headers that RFC 9110 asks for with its status. */
+/** Ends a response of a client route, with the headers that RFC 9110 asks for with its status. */
 import type { ServerResponse } from 'node:http'
 import type { RefusalCode } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
