@@ -1,5 +1,7 @@
 /** The chat of `examples/chat`, as two people use it. */
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { connect } from '@jwp/client'
 import test from 'ava'
 import type { BrowserContext, Page } from 'playwright-core'
 import { startChromium } from '../support/chromium.js'
@@ -186,5 +188,50 @@ test('what one says to another alone reaches all pages of the two, and no third 
   await say(phone, 'Still there?')
   await button(bob, '@ann, 1 unread').waitFor()
   await button(ann, '@bob').waitFor()
+  t.deepEqual(faults, [])
+})
+
+test('a new browser scrolls back through history after all servers were restarted', async (t) => {
+  const network = new RealNetwork(t)
+  const start = (letter: string, parent?: string) =>
+    network.startServer(letter, parent, [
+      '--page',
+      chat,
+      '--data',
+      join(network.folder, letter),
+      '--retention-bytes',
+      '1MiB',
+    ])
+  await network.startClock()
+  const { port } = await start('a')
+  await start('b', 'a')
+  t.is(
+    await network.start('retention', 0, ['retention', 'set', 'chat/#', '--age', '30d', '-rp', `${port}`])
+      .ended,
+    0,
+  )
+  const writer = await connect({ servers: [`localhost:${port}`] })
+  const texts = Array.from({ length: 620 }, (_, n) => `message ${n}`)
+  await Promise.all(
+    texts.map((text) => writer.send({ text, padding: 'x'.repeat(4_000) }, { topic: 'chat/lobby' })),
+  )
+  await writer.close()
+  await network.kill('a', 'b')
+  await Promise.all([start('a'), start('b', 'a')])
+  await network.untilOneTree('a', 'b')
+
+  const context = await (await startChromium(t)).newContext()
+  const faults: string[] = []
+  context.on('weberror', (error) => faults.push(String(error.error())))
+  const page = await enter(context, network.server('b').port, 'ann')
+  await shows(page, 'message 619')
+  const shown = page.locator('#messages li:not(.note) span')
+  t.true((await shown.count()) < texts.length, 'older pages are loaded on demand')
+  await page.waitForFunction(`(() => {
+    const list = document.querySelector('#messages ol:not([hidden])')
+    list.scrollTop = 0
+    return list.querySelector('li span').textContent === 'message 0'
+  })()`)
+  t.deepEqual(await shown.allTextContents(), texts)
   t.deepEqual(faults, [])
 })
