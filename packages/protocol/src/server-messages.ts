@@ -7,6 +7,7 @@
 import type { Address } from './address.js'
 import type { ClockAddresses } from './clock-messages.js'
 import type { EntryRun, LogRun } from './entry-run.js'
+import type { HistoryMessage } from './history-messages.js'
 import type { Epoch, LogIndex, PublisherId, ServerId, ServerName, Timestamp } from './ids.js'
 import type { TreeLevels } from './levels.js'
 import type { MachineFacts } from './machine-facts.js'
@@ -352,6 +353,7 @@ export type ServerMessage =
     }
   /** Send so many, within two seconds; and how many I have now, these included. */
   | { readonly type: 'OFFER_RESULT'; readonly count: number; readonly clients: number }
+  | HistoryMessage
   /** A tool's question, first on a link. */
   | { readonly type: 'STATUS'; readonly secret: string }
   | { readonly type: 'STATUS_RESULT'; readonly status: ServerStatus }
@@ -406,6 +408,9 @@ export interface ServerStatus {
     readonly everywhere: LogIndex
     readonly bytes: number
   }
+  /** Messages kept beyond the log. `toCopy`: the share of a running copy that is left. `missing`: ranges that no server has. */
+  readonly history?:
+    Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> | undefined
   /** Entries of ours and our subtree's that are not in the log yet. */
   readonly pending: number
   readonly users: number

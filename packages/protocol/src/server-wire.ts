@@ -17,6 +17,7 @@ import {
   maxServerNameLength,
   maxUsernameBytes,
 } from './limits.js'
+import { historyChecks } from './history-messages.js'
 import { treeLevelsShape } from './levels.js'
 import { machineFactsShape } from './machine-facts.js'
 import type { PackedMessage } from './packed-message.js'
@@ -168,6 +169,7 @@ const status = record({
   clients: count,
   maxClients: maybe(count),
   log: record({ first: count, last: count, commit: count, applied: count, everywhere: count, bytes: count }),
+  history: maybe(record({ bytes: count, messages: count, capacity: count, toCopy: finite, missing: count })),
   pending: count,
   users: count,
   online: count,
@@ -234,6 +236,7 @@ const checks: Checks = {
     ...snapshotRowsFields,
   }),
   SNAPSHOT_PART: record({ index: count, part: count, ...snapshotRowsFields }),
+  ...historyChecks,
   LOST: record({}),
   ROLL_CALL: record({ number: count }),
   ROLL_ANSWER: record({ number: count, homes: list(id, maxHomes) }),

@@ -53,6 +53,19 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `${name} is drained and accepts no clients`,
       `stop it, or return it to service: jwp drain ${name} --undo`,
     )
+  for (const { name, history } of servers) {
+    if (history === undefined) continue
+    if (history.missing > 0)
+      risk(
+        `${name} lacks history that no reachable server has (ranges: ${history.missing})`,
+        'start a server that has it; until then, readers get a gap',
+      )
+    if (history.bytes > 0.9 * history.capacity)
+      risk(
+        `the history of ${name} is near its capacity: the heaviest topics lose their oldest messages`,
+        'raise --history-bytes, free disk space, or shorten a policy: jwp retention list',
+      )
+  }
   const versions = new Set(servers.map(({ version }) => version))
   if (versions.size > 1)
     risk(`versions differ: ${[...versions].sort().join(', ')}`, 'upgrade all servers to the newest version')

@@ -18,6 +18,8 @@ export function healthOf(status: ServerStatus): Health {
     return { text: `clock ${status.clock.host}:${status.clock.port} unreachable`, style: 'yellow' }
   }
   if (status.pending >= pendingWorthShowing) return { text: `busy${waiting(status)}`, style: 'yellow' }
+  const toCopy = status.history?.toCopy ?? 0
+  if (toCopy > 0) return { text: `copying history, ${Math.ceil(100 * toCopy)}% left`, style: 'yellow' }
   return { text: 'ok', style: 'green' }
 }
 

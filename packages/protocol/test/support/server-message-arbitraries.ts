@@ -214,6 +214,15 @@ type Fields = { [Type in ServerMessageType]: Arbitrary<Omit<ServerMessageOf<Type
 const present = (fields: object): object =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined))
 
+const range = fc.record({ epoch, from: count, to: count, fromTimestamp: count, toTimestamp: count })
+const ranges = fc.array(range, { maxLength: 3 })
+const positions = fc.array(fc.tuple(topic, fc.record({ index: count, timestamp: count })), { maxLength: 3 })
+const part = fc.record({
+  ...{ range, messages: body, removed: positions, forgotten: positions, untracked: count },
+  skips: fc.array(fc.record({ index: count, publisher, from: count, to: count }), { maxLength: 3 }),
+  ages: fc.array(fc.tuple(count, count), { maxLength: 3 }),
+})
+
 const fields = {
   AUTHENTICATE: fc.record({
     ...asker,
@@ -312,6 +321,11 @@ const fields = {
   }),
   OFFER: fc.record({ secret: text, clients: count, count, full: optional(flag) }),
   OFFER_RESULT: fc.record({ count, clients: count }),
+  HISTORY_NEWS: fc.record({ foreign: ranges }),
+  HISTORY_QUERY: fc.record({ nonce: count }),
+  HISTORY_RANGES: fc.record({ nonce: count, disk: ranges, memory: ranges }),
+  HISTORY_FETCH: fc.record({ nonce: count, range, disk: flag, omit: fc.array(topic, { maxLength: 3 }) }),
+  HISTORY_PART: fc.record({ nonce: count, part: optional(part) }),
   STATUS: fc.record({ secret: text }),
   STATUS_RESULT: fc.record({ status }),
 } as unknown as Fields

@@ -157,6 +157,9 @@ export type ServerEvent =
    * log.
    */
   | { readonly event: 'messages-replaced'; readonly count: number }
+  | { readonly event: 'copying-history'; readonly entries: number }
+  /** `missing`: ranges that no server has. */
+  | { readonly event: 'history-copied'; readonly bytes: number; readonly missing: number }
   | { readonly event: 'clock-lost'; readonly info: string }
   | { readonly event: 'clock-back' }
   /** The machine's calendar has gone forward (above 0: it has slept, or was set) or back by so much. */

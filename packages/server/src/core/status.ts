@@ -28,6 +28,7 @@ import type { Loads, LoadTotals } from './broker/placement/loads.js'
 import type { PresenceTracker } from './broker/presence/presence-tracker.js'
 import type { Amendments } from './broker/accounts/amendments.js'
 import type { Directory } from './broker/accounts/directory.js'
+import type { Copier } from './broker/history/copying/copier.js'
 import type { LevelGate } from './replication/log/level-gate.js'
 import type { NetworkLevel } from './replication/log/network-level.js'
 import type { Policies, RetentionPolicy } from './broker/retention/policies.js'
@@ -126,6 +127,7 @@ export interface StatusNeeds {
   readonly supportedLevels: SupportedLevels
   readonly levelGate: Pick<LevelGate, 'needsOperator'>
   readonly networkLevel: NetworkLevel
+  readonly copier: Pick<Copier, 'status'>
 }
 
 export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspection {
@@ -208,6 +210,7 @@ export function statusOf(needs: StatusNeeds): ServerStatus {
       everywhere: stable.index,
       bytes: log.bytes,
     },
+    history: needs.copier.status,
     pending: queue.size,
     users: directory.size,
     online: presence.onlineCount,

@@ -21,6 +21,10 @@ export function wordsFor(event: ServerEvent): string {
       return `child ${nameIn(event.child)} joined${event.size > 1 ? `, with ${servers(event.size - 1)} below it` : ''}`
     case 'child-lost':
       return `lost child ${nameIn(event.child)} (${event.why})`
+    case 'copying-history':
+      return `copying the history of ${event.entries} log entries from other servers`
+    case 'history-copied':
+      return `copied ${event.bytes} bytes of history${event.missing > 0 ? `; ranges still missing: ${event.missing}` : ''}`
     case 'merging':
       return `found a tree with a longer log or more servers: merging into its root ${nameIn(event.withRoot)}`
     case 'clients-moved':

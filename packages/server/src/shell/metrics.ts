@@ -130,6 +130,27 @@ function describeLog({ gauge, counter }: Figures): void {
   )
   gauge('jwp_retained_topics', 'Topics with a retained message', ({ figures }) => figures.retainedTopics)
   gauge('jwp_retained_bytes', 'Size of retained messages in memory', ({ figures }) => figures.retainedBytes)
+  gauge(
+    'jwp_history_bytes',
+    'Size of the messages kept beyond the log',
+    ({ status }) => status.history?.bytes ?? 0,
+  )
+  gauge('jwp_history_messages', 'Messages kept beyond the log', ({ status }) => status.history?.messages ?? 0)
+  gauge(
+    'jwp_history_capacity_bytes',
+    'The most that the history may hold',
+    ({ status }) => status.history?.capacity ?? 0,
+  )
+  gauge(
+    'jwp_history_to_copy_ratio',
+    'Share of a running history copy that is left',
+    ({ status }) => status.history?.toCopy ?? 0,
+  )
+  gauge(
+    'jwp_history_missing_ranges',
+    'Ranges of history that no reachable server has',
+    ({ status }) => status.history?.missing ?? 0,
+  )
 }
 
 function describeClients({ gauge, counter }: Figures): void {

@@ -3,6 +3,7 @@
  * log.
  */
 import type { EventsTopic } from './publishing/events-topic.js'
+import type { Copier } from './history/copying/copier.js'
 import type { Pages } from './history/pages.js'
 import type { ServerList } from './sessions/server-list.js'
 import type { Takeovers } from './sessions/takeovers.js'
@@ -21,6 +22,7 @@ export interface HousekeepingNeeds {
   readonly capacity: Pick<Capacity, 'advance' | 'waitingCount'>
   readonly takeovers: Pick<Takeovers, 'flush' | 'hasNews'>
   readonly eventsTopic: Pick<EventsTopic, 'flush' | 'hasMore'>
+  readonly copier: Pick<Copier, 'advance'>
   readonly pages: Pick<Pages, 'flush'>
   readonly serverList: Pick<ServerList, 'advance'>
   readonly balance: Pick<Balance, 'advance' | 'isAtRest'>
@@ -45,6 +47,7 @@ export class Housekeeping {
     capacity.advance()
     takeovers.flush()
     eventsTopic.flush()
+    this.#needs.copier.advance()
   }
 
   /** Runs after delivery, so that a moved client misses nothing. */

@@ -1,6 +1,7 @@
 /** The broker's own messages on links between servers. */
 import type { LinkId, ServerMessage, ServerMessageOf, ServerStatus } from '@jwp/protocol'
 import type { LoginFlood } from './accounts/login-flood.js'
+import type { Copier } from './history/copying/copier.js'
 import type { Balance } from './placement/balance.js'
 import type { Loads } from './placement/loads.js'
 import type { StartPermits } from './placement/start-permits.js'
@@ -12,6 +13,7 @@ export interface PeerMessagesNeeds {
   readonly loads: Pick<Loads, 'received'>
   readonly loginFlood: Pick<LoginFlood, 'allowed' | 'asked' | 'denied' | 'linkLost'>
   readonly balance: Pick<Balance, 'offered'>
+  readonly copier: Pick<Copier, 'handle' | 'linkGone'>
   readonly status: () => ServerStatus
 }
 
@@ -47,7 +49,7 @@ export class PeerMessages {
     else if (message.type === 'LOGIN_REQUEST') loginFlood.asked(link, message)
     else if (message.type === 'LOGIN_ALLOWED') loginFlood.allowed(link, message)
     else if (message.type === 'LOGIN_DENIED') loginFlood.denied(link, message)
-    else return false
+    else return this.#needs.copier.handle(link, message)
     return true
   }
 
@@ -57,5 +59,6 @@ export class PeerMessages {
 
   linkGone(link: LinkId): void {
     this.#needs.loginFlood.linkLost(link)
+    this.#needs.copier.linkGone(link)
   }
 }

@@ -84,7 +84,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     receipts,
     stable,
     membership,
-    host.treeListeners.afterLog,
+    ...host.treeListeners.afterLog,
     liveness,
     lastSearch,
   ])

@@ -95,7 +95,9 @@ export interface ReplicationHost {
     readonly isPublishing: boolean
   }
   /** Told of a change of the tree before replication acts on it, before the log flows again, and afterwards. */
-  readonly treeListeners: Readonly<Record<'first' | 'beforeLog' | 'afterLog', TreeListener>>
+  readonly treeListeners: Readonly<Record<'first' | 'beforeLog', TreeListener>> & {
+    readonly afterLog: readonly TreeListener[]
+  }
   readonly logFollower: LogFollower
   /** In the order in which they are applied, replication's own included. */
   readonly projections: readonly LogProjection[]

@@ -16,6 +16,10 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
       return `has a new child, ${nameOf(event.child)}`
     case 'child-lost':
       return `lost its child ${nameOf(event.child)}: ${event.why}`
+    case 'copying-history':
+      return `copies the history of ${event.entries} log entries from other servers`
+    case 'history-copied':
+      return `copied ${event.bytes} bytes of history${event.missing > 0 ? `; ranges still missing: ${event.missing}` : ''}`
     case 'merging':
       return `asks ${nameOf(event.withRoot)} to merge`
     case 'clients-moved':

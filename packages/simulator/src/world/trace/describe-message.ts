@@ -81,6 +81,11 @@ export function describeMessage(message: ServerMessage, nameOf: NameOf): string 
       return message.busy ? 'too busy to ask all servers' : 'not known here'
     case 'SNAPSHOT_PART':
       return `part ${message.part} of a snapshot`
+    case 'HISTORY_NEWS':
+    case 'HISTORY_QUERY':
+    case 'HISTORY_RANGES':
+    case 'HISTORY_FETCH':
+    case 'HISTORY_PART':
     case 'SNAPSHOT':
     case 'STATUS':
     case 'STATUS_RESULT':

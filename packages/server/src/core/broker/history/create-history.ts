@@ -2,13 +2,17 @@
 import type { Outbox } from '../../outbox.js'
 import { Archive } from './archive.js'
 import { Archiver, type ArchiverNeeds } from './archiver.js'
+import { Copier, type CopierNeeds } from './copying/copier.js'
 import { History, type HistoryNeeds } from './history.js'
 import { LogTopics } from './log-topics.js'
 import { Losses, type LossesNeeds } from './losses.js'
 import { MemoryHistoryStore } from './memory-store.js'
 import type { Log } from '../../replication/log/log.js'
 
-type Needs = Omit<ArchiverNeeds & HistoryNeeds & LossesNeeds, 'archive' | 'expected' | 'logTopics'> & {
+type Needs = Omit<
+  ArchiverNeeds & HistoryNeeds & LossesNeeds & CopierNeeds,
+  'archive' | 'archiver' | 'expected' | 'logTopics' | 'losses'
+> & {
   readonly log: Pick<Log, 'runFrom'>
   readonly outbox: Pick<Outbox, 'report'>
 }
@@ -20,6 +24,8 @@ export function createHistory(needs: Needs) {
   )
   const logTopics = new LogTopics(log)
   const base = { ...needs, archive, logTopics }
-  const losses = new Losses({ ...base, expected: () => [] })
-  return { archive, logTopics, losses, archiver: new Archiver(base), history: new History(base) }
+  const losses: Losses = new Losses({ ...base, expected: () => copier.expected })
+  const archiver = new Archiver(base)
+  const copier = new Copier({ ...base, archiver, losses })
+  return { archive, logTopics, losses, archiver, copier, history: new History(base) }
 }

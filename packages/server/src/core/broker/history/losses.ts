@@ -40,6 +40,12 @@ export class Losses {
     }))
   }
 
+  /** The holes that no copy will fill, and that a policy would still keep. */
+  get missing(): Range[] {
+    const { holes } = this
+    return without(holes, this.#needs.expected(holes)).filter((hole) => hole.toTimestamp > this.#oldestKept)
+  }
+
   /** The largest part of (`from`, `to`] that can be read without waiting for a copy, from its start or its end. */
   readable([from, to]: Interval, isBackward = false): Interval {
     const { log, expected } = this.#needs
@@ -89,11 +95,7 @@ export class Losses {
       if (removedTimestamp <= after || removedTimestamp <= selection.floorOf(topic)) continue
       if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs)) return true
     }
-    const oldestKept = Math.min(
-      this.#expiredUpTo(),
-      ...policies.all().map(({ ageMs }) => this.#expiredUpTo(ageMs)),
-    )
-    const from = Math.max(after, oldestKept)
+    const from = Math.max(after, this.#oldestKept)
     const { holes } = this
     return (
       archive.untracked > from ||
@@ -109,6 +111,13 @@ export class Losses {
     for (const { topic, removedTimestamp } of archive.topics.withRemovals)
       if (removedTimestamp > gone && selection.floorOf(topic) < Infinity) gone = removedTimestamp
     return gone
+  }
+
+  get #oldestKept(): Timestamp {
+    return Math.min(
+      this.#expiredUpTo(),
+      ...this.#needs.policies.all().map(({ ageMs }) => this.#expiredUpTo(ageMs)),
+    )
   }
 
   #expiredUpTo(ageMs = this.#needs.options.limits.retentionMs): Timestamp {

@@ -1,0 +1,74 @@
+/** The messages that copy history between tree neighbours. Sent only to servers that support feature level 3. */
+import type { Epoch, LogIndex, PublisherId, Timestamp } from './ids.js'
+import { maxFrameBytes, maxTopicBytes } from './limits.js'
+import { bytes, count, flag, list, maybe, pair, record, text } from './shape.js'
+
+/** The entries (`from`, `to`] of one epoch. Their timestamps lie within (`fromTimestamp`, `toTimestamp`]. */
+interface Range {
+  readonly epoch: Epoch
+  readonly from: LogIndex
+  readonly to: LogIndex
+  readonly fromTimestamp: Timestamp
+  readonly toTimestamp: Timestamp
+}
+
+type Positions = readonly (readonly [string, { readonly index: LogIndex; readonly timestamp: Timestamp }])[]
+
+/** What a server has kept of a range, and what it knows to be gone. */
+interface Part {
+  readonly range: Range
+  /** Absent: none are kept. */
+  readonly messages?: Uint8Array | undefined
+  /** By topic. */
+  readonly removed: Positions
+  /** By policy. */
+  readonly forgotten: Positions
+  readonly untracked: Timestamp
+  readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
+  readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
+}
+
+export type HistoryMessage =
+  /** Flooded: there may be new sources. `foreign`: ranges that a merge has left outside the log's lineage. */
+  | { readonly type: 'HISTORY_NEWS'; readonly foreign: readonly Range[] }
+  /** Flooded: which ranges does your branch have? Every hop has its own nonces. */
+  | { readonly type: 'HISTORY_QUERY'; readonly nonce: number }
+  | {
+      readonly type: 'HISTORY_RANGES'
+      readonly nonce: number
+      readonly disk: readonly Range[]
+      readonly memory: readonly Range[]
+    }
+  /** Forwarded to a server that has the range's end in this medium. `omit`: topics to leave out. */
+  | {
+      readonly type: 'HISTORY_FETCH'
+      readonly nonce: number
+      readonly range: Range
+      readonly disk: boolean
+      readonly omit: readonly string[]
+    }
+  /** The newest part of the range. Absent: the source is gone, or has found damage. */
+  | { readonly type: 'HISTORY_PART'; readonly nonce: number; readonly part?: Part | undefined }
+
+const maxRows = 100_000
+const topic = text(maxTopicBytes)
+const range = record({ epoch: text(352), from: count, to: count, fromTimestamp: count, toTimestamp: count })
+const ranges = list(range, maxRows)
+const positions = list(pair(topic, record({ index: count, timestamp: count })), maxRows)
+const part = record({
+  range,
+  messages: maybe(bytes(maxFrameBytes)),
+  removed: positions,
+  forgotten: positions,
+  untracked: count,
+  skips: list(record({ index: count, publisher: text(352), from: count, to: count }), maxRows),
+  ages: list(pair(count, count), maxRows),
+})
+
+export const historyChecks = {
+  HISTORY_NEWS: record({ foreign: ranges }),
+  HISTORY_QUERY: record({ nonce: count }),
+  HISTORY_RANGES: record({ nonce: count, disk: ranges, memory: ranges }),
+  HISTORY_FETCH: record({ nonce: count, range, disk: flag, omit: list(topic, maxRows) }),
+  HISTORY_PART: record({ nonce: count, part: maybe(part) }),
+}

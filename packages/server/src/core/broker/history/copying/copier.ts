@@ -1,0 +1,286 @@
+/** Copies the history that this server lacks from the others: newest first, one request at a time. */
+import { lineageEnd, type LinkId, type LogIndex, type ServerMessage, type ServerStatus } from '@jwp/protocol'
+import type { ServerOptions } from '../../../options.js'
+import type { Outbox } from '../../../outbox.js'
+import type { Commit } from '../../../replication/log/commit.js'
+import type { Log } from '../../../replication/log/log.js'
+import type { SnapshotInstall } from '../../../replication/log/snapshot-install.js'
+import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/tree/tree-listener.js'
+import type { TurnTime } from '../../../turn-time.js'
+import type { Archiver } from '../archiver.js'
+import type { Slice } from '../chunks.js'
+import type { Losses } from '../losses.js'
+import { rangesOf, union, within, without, type Range } from '../ranges.js'
+import type { PolicyTable } from '../rules.js'
+import { importPart, slicesOf, type ImportNeeds, type Part } from './parts.js'
+import { noOffer, Sources, type SourcesNeeds } from './sources.js'
+
+export interface CopierNeeds extends ImportNeeds, SourcesNeeds {
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'contacts' | 'disk' | 'newestLevel' | 'remote'>
+  readonly log: Pick<Log, 'base' | 'epochAt' | 'lastEpoch' | 'lastTimestamp' | 'lineage'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>
+  readonly policies: Pick<PolicyTable, 'isSettled' | 'purgedUpTo'>
+  readonly archiver: Pick<Archiver, 'capacity' | 'isBusy' | 'write'>
+  readonly losses: Pick<Losses, 'holes' | 'missing'>
+  readonly outbox: Pick<Outbox, 'report'>
+}
+
+const level = 3
+/** How long readers wait for other servers after a start or the loss of a neighbour. */
+const graceMs = 5_000
+const timeoutMs = 30_000
+const retryMs = 1_000
+const pollMs = 100
+/** Determines the pause after each part. */
+const bytesPerMs = 65_536
+/** Parts are written together, up to either limit. */
+const writeBytes = 4_194_304
+const writeParts = 32
+const maxOmitted = 1_024
+
+export class Copier implements TreeListener {
+  readonly #needs: CopierNeeds
+  readonly #sources: Sources
+  /** Ranges outside the lineage that any server is known to have had. */
+  #foreign: readonly Range[] = []
+  #offer = noOffer
+  /** The lacking ranges for which `#offer` is current. */
+  #surveyed: readonly Range[] = []
+  /** Counts the changes that outdate a survey. */
+  #changes = 0
+  #request: { readonly untilMs: number } | undefined
+  #nextRequestMs = 0
+  #graceUntilMs: number | undefined
+  /** Until this index is applied, the policies may be outdated and would expire the copies. */
+  #caughtUpAt: LogIndex = 0
+  #received: (readonly [Part, Slice[]])[] = []
+  #receivedBytes = 0
+  #progress: { entries: number; bytes: number } | undefined
+  #cache: { readonly key: readonly unknown[]; readonly lacking: Range[]; readonly news: Range[] } | undefined
+
+  constructor(needs: CopierNeeds) {
+    this.#needs = needs
+    this.#sources = new Sources(needs)
+  }
+
+  /** The lacking ranges that are on their way, or may be. */
+  get expected(): readonly Range[] {
+    const { lacking } = this.#view
+    if (lacking.length === 0 || this.#graceUntilMs !== 0) return lacking
+    const unknown = this.#sources.hasNeighbours ? without(lacking, this.#surveyed) : []
+    return [...unknown, ...this.#coming]
+  }
+
+  get status(): NonNullable<ServerStatus['history']> {
+    const { archive, archiver, losses } = this.#needs
+    const { bytes, count: messages } = archive.topics
+    const left = entriesIn(this.#coming)
+    const toCopy = left === 0 ? 0 : left / (left + (this.#progress?.entries ?? 0))
+    return {
+      bytes,
+      messages,
+      capacity: Math.floor(archiver.capacity),
+      toCopy,
+      missing: losses.missing.length,
+    }
+  }
+
+  parentFound({ link, answer }: ParentFound): void {
+    this.#caughtUpAt = lineageEnd(answer.rootLineage)
+    this.#attached(link, answer.speaks ?? 1)
+  }
+
+  becameRoot(): void {
+    this.#caughtUpAt = 0
+  }
+
+  childJoined({ child }: ChildJoined): void {
+    this.#attached(child.link, child.speaks)
+  }
+
+  linkGone(link: LinkId): void {
+    if (!this.#sources.remove(link)) return
+    if (this.#coming.length > 0) this.#graceUntilMs = this.#needs.time.nowMs + graceMs
+    this.#outdate()
+  }
+
+  /** @returns whether it is a message about history */
+  handle(link: LinkId, message: ServerMessage): boolean {
+    if (message.type !== 'HISTORY_NEWS') return this.#sources.handle(link, message)
+    this.#foreign = union(this.#foreign, message.foreign)
+    this.#outdate()
+    this.#sources.flood(message, link)
+    return true
+  }
+
+  /** Runs before delivery, so that waiting readers continue in the same turn. */
+  advance(): void {
+    const { time, options, policies, archiver, commit } = this.#needs
+    const hasPeers = options.remote !== undefined || options.contacts.length > 0
+    this.#graceUntilMs ??= hasPeers && this.#view.lacking.length > 0 ? time.nowMs + graceMs : 0
+    if (time.nowMs >= this.#graceUntilMs) this.#graceUntilMs = 0
+    if (commit.applied >= this.#caughtUpAt) this.#caughtUpAt = 0
+    if (time.nowMs >= (this.#request?.untilMs ?? Infinity)) this.#giveUp('a request timed out')
+    this.#sources.flush()
+    if (this.#view.news.length > 0 && policies.isSettled) {
+      this.#foreign = union(this.#foreign, this.#view.news)
+      this.#sources.flood({ type: 'HISTORY_NEWS', foreign: this.#foreign })
+    }
+    if (this.#isWriteDue && !archiver.isBusy) this.#write()
+    if (this.#hasRequest && time.nowMs >= this.#nextRequestMs) this.#ask()
+    this.#report()
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const { time, archiver } = this.#needs
+    if (this.#isWriteDue && !archiver.isBusy) return time.nowMs
+    const askMs = this.#hasRequest ? Math.max(time.nowMs, this.#nextRequestMs) : Infinity
+    const nextMs = Math.min(askMs, this.#request?.untilMs ?? Infinity, this.#graceUntilMs || Infinity)
+    return nextMs === Infinity ? undefined : nextMs
+  }
+
+  /** `news`: foreign ranges of this server that the others do not know of. */
+  get #view(): { readonly lacking: Range[]; readonly news: Range[] } {
+    const { archive, log, losses } = this.#needs
+    const key = [archive.coverage, this.#foreign, log.base, log.lastEpoch]
+    if (this.#cache?.key.every((value, k) => value === key[k]) === true) return this.#cache
+    const ours = rangesOf(log.lineage, 0, Infinity)
+    const lacking = [...losses.holes, ...without(this.#foreign, [...ours, ...archive.coverage])]
+    this.#surveyed = within(this.#surveyed, lacking)
+    this.#cache = { key, lacking, news: without(archive.coverage, [...ours, ...this.#foreign]) }
+    return this.#cache
+  }
+
+  get #coming(): Range[] {
+    return within(this.#view.lacking, [...this.#offer.disk, ...this.#offer.memory, ...this.#receivedRanges])
+  }
+
+  get #receivedRanges(): Range[] {
+    return this.#received.map(([{ range }]) => range)
+  }
+
+  get #toFetch(): Range[] {
+    return without(this.#coming, this.#receivedRanges)
+  }
+
+  get #isWriteDue(): boolean {
+    const { length } = this.#received
+    return (
+      length > 0 && (length >= writeParts || this.#receivedBytes >= writeBytes || this.#toFetch.length === 0)
+    )
+  }
+
+  get #isSurveyDue(): boolean {
+    return without(this.#view.lacking, this.#surveyed).length > 0
+  }
+
+  /** Nothing is fetched during a write, which leaves the log's own archiving its turn. */
+  get #hasRequest(): boolean {
+    if (this.#request !== undefined || this.#view.lacking.length === 0) return false
+    return (
+      this.#isSurveyDue || (!this.#needs.archiver.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
+    )
+  }
+
+  #attached(link: LinkId, speaks: number): void {
+    const { options, links, log } = this.#needs
+    if (Math.min(speaks, options.newestLevel ?? level) < level) return
+    this.#sources.add(link)
+    this.#outdate()
+    if (log.base > 0 || this.#foreign.length > 0)
+      links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign })
+  }
+
+  #outdate(): void {
+    this.#surveyed = []
+    this.#changes++
+  }
+
+  #ask(): void {
+    const { time, snapshotInstall } = this.#needs
+    if (this.#isSurveyDue) return this.#survey()
+    if (this.#caughtUpAt > 0 || snapshotInstall.isWaiting) this.#nextRequestMs = time.nowMs + pollMs
+    else this.#fetch()
+  }
+
+  #survey(): void {
+    const [{ lacking }, changes] = [this.#view, this.#changes]
+    const request = (this.#request = { untilMs: this.#needs.time.nowMs + timeoutMs })
+    this.#sources.survey((offer) => {
+      if (this.#request !== request) return
+      this.#request = undefined
+      this.#offer = offer
+      if (changes === this.#changes) this.#surveyed = lacking
+    })
+  }
+
+  #fetch(): void {
+    const { time } = this.#needs
+    const [wanted, { disk }] = [this.#toFetch, this.#offer]
+    const onDisk = within(wanted, disk)
+    const range = [...onDisk, ...without(wanted, disk)].reduce((a, b) => (b.to > a.to ? b : a))
+    const request = (this.#request = { untilMs: time.nowMs + timeoutMs })
+    this.#sources.fetch({ range, disk: onDisk.includes(range), omit: this.#evictedIn(range) }, (part) => {
+      if (this.#request !== request) return
+      this.#request = undefined
+      const bytes = part?.messages?.length ?? 0
+      this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : Math.ceil(bytes / bytesPerMs))
+      if (part === undefined) return this.#outdate()
+      const slices = slicesOf(part, range)
+      if (slices === undefined) return this.#giveUp('a server sent invalid data')
+      this.#received.push([part, slices])
+      this.#receivedBytes += bytes
+    })
+  }
+
+  /** Near its capacity, a server skips the topics of which it has already evicted newer messages. */
+  #evictedIn({ epoch, to, toTimestamp }: Range): string[] {
+    const { archive, archiver, log } = this.#needs
+    if (archive.topics.bytes < 0.9 * archiver.capacity) return []
+    const index = log.epochAt(to) === epoch ? to : 0
+    return [...archive.topics.withRemovals]
+      .filter((row) => row.removedTimestamp >= toTimestamp && row.removedIndex >= index)
+      .sort((a, b) => b.bytes - a.bytes)
+      .slice(0, maxOmitted)
+      .map(({ topic }) => topic)
+  }
+
+  /** Until the tree changes. */
+  #giveUp(why: string): void {
+    this.#needs.outbox.report({ event: 'warning', info: `cannot copy history: ${why}` })
+    this.#request = undefined
+    this.#offer = noOffer
+    this.#surveyed = this.#view.lacking
+  }
+
+  #write(): void {
+    const { archive, archiver } = this.#needs
+    for (const [part, slices] of this.#received)
+      if (within([part.range], archive.coverage).length === 0) importPart(this.#needs, part, slices)
+    if (this.#progress !== undefined) {
+      this.#progress.entries += entriesIn(this.#receivedRanges)
+      this.#progress.bytes += this.#receivedBytes
+    }
+    this.#received = []
+    this.#receivedBytes = 0
+    archiver.write()
+  }
+
+  #report(): void {
+    const { outbox, losses } = this.#needs
+    if (this.#progress === undefined) {
+      const entries = this.#view.lacking.length === 0 ? 0 : entriesIn(this.#coming)
+      if (entries === 0) return
+      this.#progress = { entries: 0, bytes: 0 }
+      outbox.report({ event: 'copying-history', entries })
+    } else if (this.expected.length === 0) {
+      outbox.report({ event: 'history-copied', bytes: this.#progress.bytes, missing: losses.missing.length })
+      this.#progress = undefined
+    }
+  }
+}
+
+const entriesIn = (ranges: readonly Range[]): number =>
+  ranges.reduce((sum, { from, to }) => sum + to - from, 0)

@@ -1,0 +1,137 @@
+/** Exports a bounded part of an archived range, and imports it elsewhere. */
+import { MalformedBytes, type ServerMessageOf } from '@jwp/protocol'
+import type { Log } from '../../../replication/log/log.js'
+import { DamagedChunk, type Archive } from '../archive.js'
+import { cut, decodeSlices, encodeSlices, inChunks, lastOf, type Slice } from '../chunks.js'
+import { later, origin, type Position } from '../forgotten.js'
+import { within, type Range } from '../ranges.js'
+import type { PolicyTable } from '../rules.js'
+import type { Chunk, HistoryStore } from '../store.js'
+
+export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
+
+/** A part has whole batches: as many as fit these limits, and at least one. */
+const maxBytes = 262_144
+const maxChunks = 1_024
+/** Slices are encoded with 32-bit offsets. */
+const maxSpan = 2 ** 31
+/** Beyond this many topics, losses are reported for all topics together. */
+const maxMarks = 16_384
+
+/** The newest part of the range; undefined if its end is not covered, or damaged. */
+export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<string>): Part | undefined {
+  let range = within(archive.coverage, [wanted]).at(-1)
+  if (range?.to !== wanted.to) return undefined
+  const taken: Chunk[] = []
+  let [bytes, rows, rest] = [0, 0, range]
+  for (const chunks of batchesBackwards(archive.store, range)) {
+    const { from, firstTimestamp } = chunks[0]!.batch
+    const kept = chunks.filter(({ topic }) => !omit.has(topic))
+    const isFirst = rows === 0
+    bytes += kept.reduce((sum, { length }) => sum + length, 0)
+    rows += chunks.length
+    if (!isFirst && (bytes > maxBytes || rows > maxChunks || range.to - from > maxSpan)) {
+      range = rest
+      break
+    }
+    taken.push(...kept)
+    rest = { ...range, from, fromTimestamp: firstTimestamp - 1 }
+  }
+  try {
+    const { from, to } = range
+    const slices = taken
+      .flatMap((chunk) => archive.read(chunk))
+      .filter((slice) => slice.index <= to && lastOf(slice) > from)
+      .map((it) => cut(it, Math.max(0, from + 1 - it.index), Math.min(it.run.count, to + 1 - it.index)))
+      .sort((a, b) => a.index - b.index)
+    if (slices.length === 0) return lossesIn(archive, range)
+    const fromTimestamp = Math.min(range.fromTimestamp, slices[0]!.run.firstTimestamp - 1)
+    const toTimestamp = Math.max(range.toTimestamp, slices.at(-1)!.run.lastTimestamp)
+    return { ...lossesIn(archive, { ...range, fromTimestamp, toTimestamp }), messages: encodeSlices(slices) }
+  } catch (error) {
+    if (error instanceof DamagedChunk) return undefined
+    throw error
+  }
+}
+
+function* batchesBackwards(store: HistoryStore, { epoch, from, to }: Range): Generator<Chunk[]> {
+  const [next] = store.ofEpoch(epoch, to)
+  let chunks: Chunk[] = []
+  for (const chunk of store.ofEpoch(epoch, next && next.batch.from < to ? next.batch.to : to, true)) {
+    if (chunk.batch.to <= from) break
+    if (chunks.length > 0 && chunks[0]!.batch.to !== chunk.batch.to) {
+      yield chunks
+      chunks = []
+    }
+    chunks.push(chunk)
+  }
+  if (chunks.length > 0) yield chunks
+}
+
+/** Read together with the messages, since the source keeps evicting during a copy. */
+function lossesIn(archive: Archive, range: Range): Part {
+  const removed: [string, Position][] = []
+  let others = origin
+  for (const { topic, removedIndex: index, removedTimestamp: timestamp } of archive.topics.withRemovals)
+    if (timestamp <= range.fromTimestamp) continue
+    else if (removed.length < maxMarks) removed.push([topic, { index, timestamp }])
+    else others = later(others, { index, timestamp })
+  const { rows } = archive.forgotten
+  return {
+    range,
+    removed,
+    forgotten: [['', origin] as const, ...rows].map(([policy, at]) => [policy, later(at, others)]),
+    untracked: Math.max(archive.untracked, others.timestamp),
+    skips: archive.skips
+      .filter(([epoch, index]) => epoch === range.epoch && index > range.from && index <= range.to)
+      .map(([, index, publisher, from, to]) => ({ index, publisher, from, to })),
+    ages: archive.ages.marks,
+  }
+}
+
+/** The part's messages; undefined unless it is a valid answer to a request for `wanted`. */
+export function slicesOf({ range, messages }: Part, wanted: Range): Slice[] | undefined {
+  const { epoch, from, to } = range
+  if (epoch !== wanted.epoch || to !== wanted.to || from < wanted.from || from >= to) return undefined
+  try {
+    const slices = messages === undefined ? [] : decodeSlices(messages)
+    const isValid = ({ run, index }: Slice, k: number): boolean =>
+      run.kind === 'activity' &&
+      run.epoch === epoch &&
+      Number.isSafeInteger(index) &&
+      index > (k === 0 ? from : lastOf(slices[k - 1]!)) &&
+      index + run.count - 1 <= to &&
+      run.firstTimestamp > (slices[k - 1]?.run.lastTimestamp ?? range.fromTimestamp) &&
+      run.lastTimestamp <= range.toTimestamp
+    return slices.every(isValid) ? slices : undefined
+  } catch (error) {
+    if (error instanceof MalformedBytes || error instanceof RangeError) return undefined
+    throw error
+  }
+}
+
+export interface ImportNeeds {
+  readonly archive: Archive
+  readonly log: Pick<Log, 'epochAt' | 'lastTimestamp'>
+  readonly policies: Pick<PolicyTable, 'purgedUpTo'>
+}
+
+/** Stages a part whose range is not covered. */
+export function importPart({ archive, log, policies }: ImportNeeds, part: Part, slices: Slice[]): void {
+  const { epoch, to, toTimestamp } = part.range
+  const kept = slices.flatMap((slice) => {
+    const purged = Math.max(0, policies.purgedUpTo(slice.run.topic) + 1 - slice.run.firstTimestamp)
+    return purged < slice.run.count ? [cut(slice, purged)] : []
+  })
+  archive.add(part.range, [...inChunks(kept).values()].flat())
+  const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
+  for (const [topic, { index, timestamp }] of part.removed)
+    archive.topics.markRemoved(topic, {
+      index: Math.min(index, end.index),
+      timestamp: Math.min(timestamp, end.timestamp),
+    })
+  archive.forgotten.merge(part.forgotten, end)
+  archive.untracked = Math.max(archive.untracked, Math.min(part.untracked, toTimestamp))
+  archive.addSkips(part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]))
+  archive.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))
+}

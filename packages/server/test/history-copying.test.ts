@@ -1,0 +1,171 @@
+/** Copying between the histories of a chain of servers, whose logs have dropped the same entries. */
+import { asEpoch, asLinkId, asPublisherId, fromWire, LogRun, toWire, type ServerMessage } from '@jwp/protocol'
+import { defaultLimits, type ServerEffect } from '@jwp/server/core'
+import test from 'ava'
+import { inChunks } from '#dist/core/broker/history/chunks.js'
+import { createHistory } from '#dist/core/broker/history/create-history.js'
+import { MemoryHistoryStore } from '#dist/core/broker/history/memory-store.js'
+import type { Range } from '#dist/core/broker/history/ranges.js'
+
+const [ours, theirs] = [asEpoch('1.a'), asEpoch('2.b')]
+const base = 100
+const rangeOf = (from: number, to: number, epoch = ours): Range => ({
+  epoch,
+  from,
+  to,
+  fromTimestamp: from,
+  toTimestamp: to,
+})
+
+function createNetwork() {
+  const time = { nowMs: 1 }
+  const inFlight: { from: number; to: number; message: ServerMessage }[] = []
+  const sent: typeof inFlight = []
+  const servers: ReturnType<typeof createHistory>[] = []
+
+  /** A link's id is the number of the server at its other end. */
+  function add(medium: 'disk' | 'memory') {
+    const from: number = servers.length
+    const store = new MemoryHistoryStore()
+    const policies = { isSettled: true, purged: 0, all: () => [], purgedUpTo: (): number => policies.purged }
+    const past = createHistory({
+      time,
+      policies,
+      options: {
+        limits: defaultLimits,
+        contacts: [],
+        disk: medium === 'disk' ? { history: store } : undefined,
+      },
+      log: { base, lineage: [[ours, base]], lastTimestamp: base, at: () => undefined, epochAt: () => ours },
+      commit: { applied: base },
+      snapshotInstall: { isWaiting: false },
+      links: {
+        get: () => undefined,
+        send: (to: number, message: ServerMessage) => inFlight.push({ from, to, message }),
+      },
+      outbox: {
+        report: () => undefined,
+        push(effect: ServerEffect) {
+          if (effect.type === 'store-history') store.write(effect.write)
+          past.archive.written()
+        },
+      },
+    } as never)
+    /** In batches of ten messages, whose timestamps equal their indexes. */
+    const fill = (after: number, upTo: number, epoch = ours): void => {
+      for (let at = after; at < upTo; at += 10) {
+        const slices = Array.from({ length: 10 }, (_, k) => {
+          const n = at + k + 1
+          const entry = { kind: 'activity', publisher: asPublisherId('p'), n, topic: `t/${n % 2}` } as const
+          return { run: LogRun.of({ ...entry, body: new Uint8Array(10_000), epoch, timestamp: n }), index: n }
+        })
+        past.archive.add(rangeOf(at, at + 10, epoch), [...inChunks(slices).values()].flat())
+      }
+      past.archiver.write()
+    }
+    const server = { ...past, store, policies, fill }
+    servers.push(server)
+    return server
+  }
+
+  const join = (a: number, b: number, speaks = 3): void => {
+    servers[a]!.copier.childJoined({ child: { link: b, speaks } } as never)
+    servers[b]!.copier.childJoined({ child: { link: a, speaks } } as never)
+  }
+
+  const run = (change = (message: ServerMessage) => message): void => {
+    for (let step = 0; step < 500; step++, time.nowMs += 10) {
+      for (const { from, to, message } of inFlight.splice(0)) {
+        sent.push({ from, to, message })
+        servers[to]!.copier.handle(asLinkId(from), fromWire(toWire(change(message))) as ServerMessage)
+      }
+      for (const { copier } of servers) copier.advance()
+    }
+  }
+  return { add, join, run, sent }
+}
+
+test('a server copies from a distant disk rather than from nearby memory, and is then silent', (t) => {
+  const { add, join, run, sent } = createNetwork()
+  const [disk, memory, fresh] = [add('disk'), add('memory'), add('disk')]
+  disk.fill(0, base)
+  memory.archive.add(rangeOf(0, base), [])
+  memory.archiver.write()
+  join(0, 1)
+  join(1, 2)
+  t.like(fresh.losses.readable([0, base]), [0, 0])
+  run()
+  t.deepEqual(fresh.archive.coverage, [rangeOf(0, base)])
+  t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
+  sent.length = 0
+  run()
+  t.deepEqual(sent, [])
+  t.is(fresh.copier.nextDeadlineMs(), undefined)
+})
+
+test('removal marks travel with the range, and purged messages do not', (t) => {
+  const { add, join, run } = createNetwork()
+  const [source, fresh] = [add('memory'), add('memory')]
+  source.fill(0, base)
+  source.archive.topics.markRemoved('busy', { index: 35, timestamp: 35 })
+  source.archive.forgotten.advance(undefined, { index: 500, timestamp: 500 })
+  source.archive.addSkips([[ours, 7, asPublisherId('q'), 1, 4]])
+  fresh.policies.purged = 15
+  join(0, 1)
+  run()
+  t.is(fresh.archive.topics.count, base - 15)
+  t.like(fresh.archive.topics.all.get('busy'), { removedIndex: 35, removedTimestamp: 35 })
+  t.deepEqual(fresh.archive.forgotten.rows, [['', { index: base, timestamp: base }]])
+  t.is(fresh.losses.skippedIn([0, base]), 4)
+})
+
+test('what the source finds damaged is a gap until a server with it joins', (t) => {
+  const { add, join, run } = createNetwork()
+  const [source, fresh, other] = [add('disk'), add('disk'), add('disk')]
+  source.fill(0, base)
+  other.fill(0, base)
+  const read = source.store.read.bind(source.store)
+  source.store.read = (chunk) => (chunk.batch.to === 50 ? 'damaged' : read(chunk))
+  join(0, 1)
+  run()
+  t.deepEqual(fresh.losses.missing, [rangeOf(40, 50)])
+  join(1, 2)
+  run()
+  for (const { copier } of [source, fresh]) t.like(copier.status, { messages: base, missing: 0 })
+})
+
+test("the other side's ranges spread once its policies have settled", (t) => {
+  const { add, join, run } = createNetwork()
+  const [senior, junior] = [add('disk'), add('disk')]
+  for (const server of [senior, junior]) server.fill(0, base)
+  junior.fill(60, 90, theirs)
+  junior.policies.isSettled = false
+  join(0, 1)
+  run()
+  t.is(senior.archive.topics.count, base)
+  junior.policies.isSettled = true
+  run()
+  t.deepEqual(senior.archive.coverage, [rangeOf(0, base), rangeOf(60, 90, theirs)])
+  t.is(senior.archive.topics.count, base + 30)
+})
+
+test('an invalid part is not stored, and nobody waits for it', (t) => {
+  const { add, join, run } = createNetwork()
+  const [source, fresh] = [add('disk'), add('disk')]
+  source.fill(0, base)
+  join(0, 1)
+  run((it) =>
+    it.type === 'HISTORY_PART' ? { ...it, part: { ...it.part!, messages: new Uint8Array(5) } } : it,
+  )
+  t.like(fresh.copier.status, { messages: 0, toCopy: 0, missing: 1 })
+})
+
+test('a neighbour below level 3 is sent nothing', (t) => {
+  const { add, join, run, sent } = createNetwork()
+  const [old, fresh] = [add('disk'), add('disk')]
+  old.fill(0, base)
+  join(0, 1, 2)
+  run()
+  t.deepEqual(sent, [])
+  t.is(fresh.copier.status.missing, 1)
+})

@@ -1,0 +1,90 @@
+/** A new server copies the history, survives a crash and damage to its files, and serves it alone. */
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { connect } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test from 'ava'
+import { LineClient } from '../support/line-client.js'
+import { RealNetwork } from '../support/real-network.js'
+
+const count = 4_000
+
+test('a new server copies the history through a diskless one, repairs it, and serves it alone', async (t) => {
+  const network = new RealNetwork(t)
+  const small = ['--retention-bytes', '1048576']
+  const start = (letter: string, parent?: string) =>
+    network.startServer(letter, parent, [...small, '--data', join(network.folder, letter)])
+  const until = (what: string, holds: () => boolean | Promise<boolean>) =>
+    eventually(what, async () => ((await holds()) ? true : undefined))
+  const copied = () =>
+    until('c has copied', () => /copied \d+ bytes of history/.test(network.server('c').printed()))
+  const segments = (): string[] => {
+    const folder = join(network.folder, 'c', 'history')
+    return readdirSync(folder).flatMap((name) => (name.endsWith('.segment') ? [join(folder, name)] : []))
+  }
+  /** Pages backwards through the whole history at c, and repeats pages that are still being copied. */
+  const readAll = async (): Promise<number[]> => {
+    const client = new LineClient(t, network.server('c').port)
+    await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'history'] })
+    const numbers: number[] = []
+    for (let before: unknown, more = true; more;) {
+      client.say({ command: 'HISTORY', id: 1, filters: ['chat/#'], limit: 200, before })
+      const end = await client.take('HISTORY_END')
+      const page = client.lines
+        .splice(0)
+        .flatMap(({ activity }) => (activity ? [(activity as { k: number }).k] : []))
+      if (end['gap'] === 'catching-up') continue
+      t.is(end['gap'], undefined)
+      numbers.unshift(...page)
+      ;[before, more] = [end['before'], end['more'] === true]
+    }
+    return numbers
+  }
+  const all = Array.from({ length: count }, (_, k) => k)
+
+  await network.startClock()
+  const { port } = await start('a')
+  t.is(
+    await network.start('set', 0, ['retention', 'set', 'chat/#', '--age', '1d', '-rp', String(port)]).ended,
+    0,
+  )
+  const writer = await connect({ servers: [`localhost:${port}`] })
+  t.teardown(() => writer.close({ now: true }))
+  const text = 'x'.repeat(8_000)
+  for (let at = 0; at < count; at += 100)
+    await Promise.all(
+      all.slice(at, at + 100).map((k) => writer.send({ k, text }, { topic: `chat/${k % 7}` })),
+    )
+  await writer.close()
+  await until('a has archived', async () => (await network.status('a'))!.history!.messages > count - 200)
+
+  // b can hold only a part, so c's copy must come from a's disk.
+  await network.startServer('b', 'a', [...small, '--history-bytes', '2097152'])
+  await until('b has copied', () => network.server('b').printed().includes('bytes of history'))
+  const [, copiedByB] = /copied (\d+) bytes/.exec(network.server('b').printed())!
+  t.true(Number(copiedByB) < (count * text.length) / 2)
+
+  await start('c', 'b')
+  await until('c has begun', async () => (await network.status('c'))!.history!.bytes > 0)
+  await network.kill('c')
+  await start('c', 'b')
+  t.deepEqual(await readAll(), all)
+
+  await network.kill('c')
+  const bytes = readFileSync(segments()[0]!)
+  bytes[bytes.length >> 1]! ^= 1
+  writeFileSync(segments()[0]!, bytes)
+  await start('c', 'b')
+  t.deepEqual(await readAll(), all)
+  await copied()
+
+  await network.kill('c')
+  rmSync(segments()[0]!)
+  await start('c', 'b')
+  await copied()
+
+  await network.kill('a', 'b')
+  await network.untilShape('c')
+  t.deepEqual(await readAll(), all)
+  t.like((await network.status('c'))!.history, { toCopy: 0, missing: 0 })
+})
