@@ -3,7 +3,7 @@
  * that position may have missed something.
  */
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
-import type { PolicyTable } from './rules.js'
+import type { Policies } from '../retention/policies.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -25,7 +25,7 @@ const byDefault = ''
 export class Forgotten {
   readonly #positions = new Map<string, Position>()
 
-  constructor(private readonly policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>) {}
+  constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
 
   get rows(): ForgottenRows {
     return [...this.#positions]
