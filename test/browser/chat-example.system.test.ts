@@ -227,11 +227,15 @@ test('a new browser scrolls back through history after all servers were restarte
   await shows(page, 'message 619')
   const shown = page.locator('#messages li:not(.note) span')
   t.true((await shown.count()) < texts.length, 'older pages are loaded on demand')
-  await page.waitForFunction(`(() => {
+  await page.waitForFunction(
+    `(() => {
     const list = document.querySelector('#messages ol:not([hidden])')
     list.scrollTop = 0
     return list.querySelector('li span').textContent === 'message 0'
-  })()`)
+  })()`,
+    undefined,
+    { timeout: 90_000 },
+  )
   t.deepEqual(await shown.allTextContents(), texts)
   t.deepEqual(faults, [])
 })

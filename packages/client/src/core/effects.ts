@@ -5,6 +5,7 @@ import type {
   ClientCommand,
   Endpoint,
   Epoch,
+  HistoryGap,
   LogIndex,
   NotPublishedReason,
   PastMark,
@@ -12,7 +13,6 @@ import type {
   Timestamp,
   RefusalCode,
 } from '@jwp/protocol'
-import type { HistoryOutcome } from './history-pages.js'
 import type { Ticket } from './inputs.js'
 
 /** One activity, as every client of the network sees it, in the order in which every client sees it. */
@@ -42,6 +42,17 @@ export interface LogPlace {
   readonly index: LogIndex
   readonly timestamp: Timestamp
 }
+
+export type HistoryOutcome =
+  | {
+      readonly messages: readonly Broadcast[]
+      readonly before: string
+      readonly after: string
+      readonly more: boolean
+      readonly gap: HistoryGap | undefined
+    }
+  /** `code` undefined: the connection has ended. */
+  | { readonly info: string; readonly code: RefusalCode | undefined }
 
 export type ClientEffect =
   /** Open a connection. Answered by `connected` or `connect-failed`, unless `disconnect` comes first. */

@@ -1,22 +1,10 @@
 /** Requests for pages of history. They bypass the stream, and are repeated at the next server after a failover. */
-import type { ClientCommand, HistoryGap, PublisherId, RefusalCode } from '@jwp/protocol'
-import type { Broadcast } from './effects.js'
+import type { PublisherId, RefusalCode } from '@jwp/protocol'
+import type { Broadcast, HistoryOutcome } from './effects.js'
+import type { HistoryRequest } from './inputs.js'
 import type { Outbox } from './outbox.js'
 import { refusalCodeOf } from './refusal-code.js'
 import { broadcastOf, infoOf, type Fields } from './server-lines.js'
-
-export type HistoryRequest = Omit<Extract<ClientCommand, { command: 'HISTORY' }>, 'command'>
-
-export type HistoryOutcome =
-  | {
-      readonly messages: readonly Broadcast[]
-      readonly before: string
-      readonly after: string
-      readonly more: boolean
-      readonly gap: HistoryGap | undefined
-    }
-  /** `code` undefined: the connection has ended. */
-  | { readonly info: string; readonly code: RefusalCode | undefined }
 
 export interface HistoryPagesNeeds {
   readonly outbox: Pick<Outbox, 'push' | 'send'>

@@ -1,9 +1,10 @@
 /** Every fact that can change a client's core. */
-import type { Activity, Epoch, LinePosition, LogIndex, ReplayStart } from '@jwp/protocol'
-import type { HistoryRequest } from './history-pages.js'
+import type { Activity, ClientCommand, Epoch, LinePosition, LogIndex, ReplayStart } from '@jwp/protocol'
 
 /** The caller's own number for one message, which later effects name. Later ones are higher. */
 export type Ticket = number
+
+export type HistoryRequest = Omit<Extract<ClientCommand, { command: 'HISTORY' }>, 'command'>
 
 export type ClientInput =
   | { readonly type: 'start' }
