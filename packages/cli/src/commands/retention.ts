@@ -29,15 +29,17 @@ export default operatorCommand({
     filter: argument({ description: 'Topic filter, such as chat/#, or $broadcast' }),
   },
   options: {
-    age: { flag: 'age', kind: duration, help: 'Delete messages older than this' },
+    age: { flag: 'age', kind: duration, otherwise: 'unlimited', help: 'Delete messages older than this' },
     messages: {
       flag: 'messages',
       kind: count('messages'),
+      otherwise: 'unlimited',
       help: 'Keep at most this many messages per topic',
     },
     bytes: {
       flag: 'bytes',
       kind: size,
+      otherwise: 'unlimited',
       help: 'Keep at most this much for all topics of the policy together',
     },
     as: operatorOptions.as,
