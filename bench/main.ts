@@ -9,6 +9,7 @@ import { runAnnouncements } from './announcements.js'
 import { measureFailover } from './clock-failover.js'
 import { runGrowth } from './growth.js'
 import { measureHealing } from './healing.js'
+import { runHistory } from './history/index.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measurePlayground } from './playground.js'
@@ -30,6 +31,7 @@ const usage = `${peersUsage}
 npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with their spread (--rounds: 5)
 npm run bench -- ${Object.keys(benches).join('|')} …
 npm run bench -- growth|announcements [options]    networks in the simulator
+npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
 ${soakUsage}`
 
 const argv = process.argv.slice(2)
@@ -44,6 +46,10 @@ if (argv[0] === 'growth') {
 }
 if (argv[0] === 'announcements') {
   runAnnouncements(argv.slice(1))
+  process.exit(0)
+}
+if (argv[0] === 'history') {
+  await runHistory(argv.slice(1))
   process.exit(0)
 }
 if (argv[0] === 'soak') process.exit(await runSoak(argv.slice(1)))

@@ -1,0 +1,63 @@
+/** A minimal client for line protocols, which counts lines without parsing them. */
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+
+export class LineClient {
+  lines = 0
+  /** Set it to have each line decoded. */
+  onLine: ((line: string) => void) | undefined
+  #rest = ''
+  #goal: { readonly lines: number; readonly reached: () => void } | undefined
+
+  private constructor(readonly socket: Socket) {
+    socket.on('error', () => undefined)
+    socket.on('data', (bytes: Buffer) => {
+      for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) this.lines++
+      if (this.onLine !== undefined) {
+        const lines = (this.#rest + bytes.toString('latin1')).split('\n')
+        this.#rest = lines.pop()!
+        for (const line of lines) this.onLine?.(line)
+      }
+      if (this.lines >= (this.#goal?.lines ?? Infinity)) this.#goal!.reached()
+    })
+  }
+
+  static async open(port: number): Promise<LineClient> {
+    const socket = connect({ port, host: '127.0.0.1', noDelay: true })
+    await once(socket, 'connect')
+    return new LineClient(socket)
+  }
+
+  static async toJwp(port: number, features: readonly string[] = []): Promise<LineClient> {
+    const client = await LineClient.open(port)
+    const login = {
+      command: 'LOGIN',
+      username: 'anonymous',
+      features: ['topics', ...features],
+      broadcasts: false,
+    }
+    await client.ask(JSON.stringify(login), 'LOGIN_SUCCESS')
+    return client
+  }
+
+  /** Sends a line, and resolves with the first line that contains `answer`. */
+  ask(line: string, answer: string): Promise<string> {
+    this.socket.write(`${line}\r\n`)
+    return new Promise((resolve) => {
+      this.onLine = (received) => {
+        if (!received.includes(answer)) return
+        this.onLine = undefined
+        resolve(received)
+      }
+    })
+  }
+
+  async write(text: string): Promise<void> {
+    if (!this.socket.write(text)) await once(this.socket, 'drain')
+  }
+
+  /** Resolves when this many further lines have arrived. */
+  receive(count: number): Promise<void> {
+    return new Promise((reached) => (this.#goal = { lines: this.lines + count, reached }))
+  }
+}
