@@ -1,14 +1,15 @@
-/** The part of a subscriber's backlog that has left the log, as the history has it in this turn. */
+/** The part of a subscriber's backlog that has left the log. */
 import type { LogIndex } from '@jwp/protocol'
 import type { Log } from '../../replication/log/log.js'
 import type { History } from '../history/history.js'
 import { countIn, type Interval, type Losses } from '../history/losses.js'
+import { OpenScan } from '../history/open-scan.js'
 import { unbounded, type Found } from '../history/scan.js'
 import { countBacklog } from '../presence/backlog.js'
 
 export interface ArchivedBacklogNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base'>
-  readonly history: Pick<History, 'inLogOrder' | 'select'>
+  readonly history: Pick<History, 'inLogOrder' | 'revision' | 'select'>
   readonly losses: Pick<Losses, 'after' | 'readable' | 'skippedIn'>
 }
 
@@ -21,15 +22,14 @@ export interface Subscriber {
 }
 
 /** Scan steps without a message, after which `next` reports its progress. */
-const maxIdleSteps = 512
+const maxIdleSteps = 32
 
 export class ArchivedBacklog {
   readonly #needs: ArchivedBacklogNeeds
   readonly #away: readonly Interval[]
   readonly #lost: readonly Interval[]
   readonly #lostDurable: readonly Interval[]
-  readonly #scan: Iterator<Found>
-  #found: Found | undefined
+  readonly #scan: OpenScan
   /** What follows this index is still being copied from another server, or is in the log. */
   readonly end: LogIndex
 
@@ -53,7 +53,13 @@ export class ArchivedBacklog {
         ? []
         : losses.after(after, history.select({ filters: durable, broadcasts: false, obeysPolicies: false }))
     const bounds = { afterIndex: after, beforeIndex: this.end + 1 }
-    this.#scan = history.inLogOrder({ ...unbounded, ...bounds, selection, isBackward: false })
+    const scan = history.inLogOrder({ ...unbounded, ...bounds, selection, isBackward: false })
+    this.#scan = new OpenScan(`${history.revision} ${filters.join('\n')}`, scan)
+  }
+
+  /** Whether it can be read on in a later turn, with these filters. */
+  isValid(filters: readonly string[], cursor: LogIndex): boolean {
+    return cursor < this.end && this.#scan.key === `${this.#needs.history.revision} ${filters.join('\n')}`
   }
 
   /** Nothing is missing after this index. */
@@ -63,17 +69,12 @@ export class ArchivedBacklog {
 
   /** The next messages after `cursor`, or a position before which there are none. Undefined: try again next turn. */
   next(cursor: LogIndex): Found | undefined {
-    for (let steps = 0; cursor < this.end; steps++) {
-      const { run, index = 0 } = this.#found ?? {}
-      if (run !== undefined && index + run.count - 1 > cursor) {
-        const from = Math.max(0, cursor + 1 - index)
-        return { run: run.slice(from), index: index + from, timestamp: run.firstTimestamp + from }
-      }
-      if (index > cursor + 1 && (index > this.end || steps >= maxIdleSteps)) return this.#found
-      this.#found = this.#scan.next().value as Found | undefined
-      if (this.#found === undefined) break
+    let found = this.#scan.after(cursor)
+    for (let steps = 0; steps < maxIdleSteps; steps++) {
+      if (found === undefined || found.run !== undefined || found.index > this.end) break
+      found = this.#scan.after(found.index - 1)
     }
-    return undefined
+    return found
   }
 
   /** An upper bound for the subscriber's lost messages in (`after`, `upTo`]: it counts those of all topics. */

@@ -15,17 +15,19 @@ import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { History } from '../history/history.js'
-import { countIn, type Losses } from '../history/losses.js'
+import { countIn, type Interval, type Losses } from '../history/losses.js'
+import { OpenScan } from '../history/open-scan.js'
 import { unbounded } from '../history/scan.js'
 import type { Selection } from '../history/selection.js'
 import type { Retained } from '../subscriptions/retained.js'
 import { PastLog } from './past-log.js'
 import { RetainedReader } from './retained-reader.js'
 import type { StreamFormat } from './stream.js'
+import type { MessageBatch } from './stream-event.js'
 
 export interface ReplayNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base'>
-  readonly history: Pick<History, 'inLogOrder' | 'select'>
+  readonly history: Pick<History, 'inLogOrder' | 'revision' | 'select'>
   readonly losses: Pick<Losses, 'after' | 'isIncomplete' | 'readable' | 'skippedIn'>
   readonly retained: ConstructorParameters<typeof RetainedReader>[0] & Pick<Retained, 'of'>
   readonly readingRights: Pick<ReadingRights, 'mayReadPast'>
@@ -54,8 +56,9 @@ export interface Room {
   bytes: number
 }
 
-/** Cost of one scan step, or of looking at a retained message. */
+/** Cost of looking at a run or a retained message, and of a scan step, which may read a chunk. */
 const lookBytes = 128
+const stepBytes = 2_048
 
 export class Replay {
   readonly #needs: ReplayNeeds
@@ -78,6 +81,10 @@ export class Replay {
   /** Per topic, the index of the newest replayed message that was published as retained. */
   readonly #replayed = new Map<string, LogIndex>()
   #retained: RetainedReader | undefined
+  #reading:
+    { readonly scan: OpenScan; readonly end: LogIndex; readonly lost: readonly Interval[] } | undefined
+  /** Delivered together at the end of `advance`. */
+  readonly #events: MessageBatch[] = []
 
   /** @param end the last index to replay */
   constructor(
@@ -105,6 +112,7 @@ export class Replay {
   without(filters: readonly string[]): void {
     this.#filters = this.#filters.filter((filter) => !filters.includes(filter))
     this.#retained?.narrowTo(this.#filters)
+    this.#reading = undefined
   }
 
   /**
@@ -114,7 +122,9 @@ export class Replay {
   advance(room: Room, position: LogIndex): boolean {
     const { id, broadcasts } = this.#request
     this.isWaiting = false
-    if ((broadcasts || this.#filters.length > 0) && !this.#advance(room, position)) return false
+    const isDone = !(broadcasts || this.#filters.length > 0) || this.#advance(room, position)
+    if (this.#events.length > 0) this.#needs.outbox.deliver([this.#client], this.#events.splice(0))
+    if (!isDone) return false
     const about = {
       ...(id === undefined ? {} : { id }),
       ...(this.#missed > 0 ? { missed: this.#missed } : {}),
@@ -125,7 +135,7 @@ export class Replay {
 
   #advance(room: Room, position: LogIndex): boolean {
     if (this.#toFind > 0) this.#lookBack(room, this.#select())
-    if (this.#toFind === 0 && this.#cursor < this.past.end) this.#readOn(room, this.#select())
+    if (this.#toFind === 0 && this.#cursor < this.past.end) this.#readOn(room)
     if (this.#toFind > 0 || this.#cursor < this.past.end) return false
     return this.#sendRetained(room, Math.max(position, this.#needs.log.base))
   }
@@ -152,7 +162,7 @@ export class Replay {
     const [afterIndex] = losses.readable([0, start], true)
     const query = { ...unbounded, selection, isBackward: true, afterIndex, beforeIndex: start + 1 }
     for (const { run, index } of this.past.scan(query)) {
-      room.bytes -= lookBytes
+      room.bytes -= run === undefined ? stepBytes : lookBytes
       const isMatch = run !== undefined && this.#mayRead(run.topic, index)
       const count = isMatch ? Math.min(run.count, this.#toFind) : 0
       this.#toFind -= count
@@ -170,36 +180,52 @@ export class Replay {
     this.#toFind = 0
   }
 
-  #readOn(room: Room, selection: Selection): void {
-    const { log, losses } = this.#needs
+  #readOn(room: Room): void {
+    const { log, losses, history } = this.#needs
     const start = this.#cursor
-    const [, end] = losses.readable([start, this.past.end])
-    const lost = [...losses.after(start, selection), ...this.past.lost]
+    if (this.#reading?.scan.key !== history.revision) this.#reading = this.#open()
+    const { scan, end, lost } = this.#reading
+    while (room.bytes > 0 && this.#lines > 0) {
+      const found = scan.after(this.#cursor)
+      if (found === undefined) {
+        this.#reading = undefined
+        break
+      }
+      const { run, index } = found
+      room.bytes -= run === undefined ? stepBytes : lookBytes
+      this.#cursor = index - 1
+      if (run === undefined) continue
+      const part = run.slice(0, Math.min(run.endWithin(0, Math.max(1, room.bytes)), this.#lines))
+      this.#cursor += part.count
+      if (!this.#mayRead(run.topic, index)) continue
+      this.#write(part, index, 'replayed')
+      if (part.retain !== undefined) this.#replayed.set(part.topic!, this.#cursor)
+      room.bytes -= part.byteLength
+    }
+    const read = [Math.max(start, this.#reportedUpTo), this.#cursor] as const
+    this.#missed += countIn([...lost, ...this.past.lost], read, (from, to) => log.activitiesBetween(from, to))
+    if (start < log.base) this.#missed += losses.skippedIn([start, Math.min(log.base, this.#cursor)])
+    this.isWaiting = this.#reading === undefined && this.#cursor === end && end < this.past.end
+  }
+
+  #open(): { scan: OpenScan; end: LogIndex; lost: readonly Interval[] } {
+    const { history, losses } = this.#needs
+    const [selection, afterIndex] = [this.#select(), this.#cursor]
+    const [, end] = losses.readable([afterIndex, this.past.end])
     const afterTimestamp = Math.max(0, (this.#request.since ?? 0) - 1)
     const query = {
       ...unbounded,
       selection,
       isBackward: false,
-      afterIndex: start,
+      afterIndex,
       beforeIndex: end + 1,
       afterTimestamp,
     }
-    for (const { run, index } of this.past.scan(query)) {
-      room.bytes -= lookBytes
-      this.#cursor = Math.max(this.#cursor, index - 1)
-      if (this.#lines === 0 || (room.bytes <= 0 && this.#cursor > start)) break
-      if (run === undefined || !this.#mayRead(run.topic, index)) continue
-      const part = run.slice(0, Math.min(run.endWithin(0, Math.max(1, room.bytes)), this.#lines))
-      this.#cursor += part.count
-      this.#write(part, index, 'replayed')
-      if (part.retain !== undefined) this.#replayed.set(part.topic!, this.#cursor)
-      room.bytes -= part.byteLength
-      if (part.count < run.count) break
+    return {
+      scan: new OpenScan(history.revision, this.past.scan(query)),
+      end,
+      lost: losses.after(afterIndex, selection),
     }
-    const read = [Math.max(start, this.#reportedUpTo), this.#cursor] as const
-    this.#missed += countIn(lost, read, (from, to) => log.activitiesBetween(from, to))
-    if (start < log.base) this.#missed += losses.skippedIn([start, Math.min(log.base, this.#cursor)])
-    this.isWaiting = this.#cursor === end && end < this.past.end
   }
 
   /** @returns whether all have been sent */
@@ -224,9 +250,8 @@ export class Replay {
   }
 
   #write(run: LogRun, first: LogIndex, past: PastMark): void {
-    const { outbox, clientWindows } = this.#needs
-    outbox.deliver([this.#client], [{ run, first, format: this.#format, past }])
-    clientWindows.sent([this.#client], run.count)
+    this.#events.push({ run, first, format: this.#format, past })
+    this.#needs.clientWindows.sent([this.#client], run.count)
   }
 
   #mayRead(topic: string | undefined, index: LogIndex): boolean {

@@ -11,9 +11,9 @@ import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'
 import type { Streams } from './streams.js'
 
 /** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
-const turnBytes = 4_194_304
+const turnBytes = 1_048_576
 /** Budget per client in the round robin. */
-const clientBytes = 262_144
+const clientBytes = 65_536
 
 export interface ReplaysNeeds extends ReplayNeeds {
   readonly streams: Pick<Streams, 'hold' | 'isBlocked' | 'position' | 'release'>

@@ -33,11 +33,12 @@ export interface StreamReaderNeeds extends ArchivedBacklogNeeds {
  */
 const passedRunBytes = 64
 /** Read from the history per stream and turn. Higher: faster backlogs, and slower live delivery beside them. */
-const archiveBytes = 262_144
+const archiveBytes = 65_536
 
 export class StreamReader {
   readonly #needs: StreamReaderNeeds
 
+  readonly #backlogs = new WeakMap<Stream, ArchivedBacklog>()
   /** The backlog section at the cursor; undefined: the current filters apply. */
   #section: OwedSection | undefined
 
@@ -57,6 +58,7 @@ export class StreamReader {
     if (stream.cursor < log.base) {
       const canContinue = this.#readArchive(stream)
       if (stream.cursor < log.base) return canContinue
+      this.#backlogs.delete(stream)
       // Presence changes are not archived, so resend the list.
       if (stream.presenceAfter !== undefined) control.sendOnline(stream)
     }
@@ -112,7 +114,9 @@ export class StreamReader {
       durable: owed?.durable.map(([filter]) => filter) ?? [],
       away: owed?.awayRanges ?? stream.skippedRanges,
     }
-    const backlog = new ArchivedBacklog(this.#needs, subscriber, stream.cursor)
+    let backlog = this.#backlogs.get(stream)
+    if (backlog?.isValid(subscriber.filters, stream.cursor) !== true)
+      this.#backlogs.set(stream, (backlog = new ArchivedBacklog(this.#needs, subscriber, stream.cursor)))
     readingRights.begin(true)
     let buffer = new EventBuffer()
     let bytes = 0

@@ -30,6 +30,8 @@ export class Archive {
   readonly ages = new MessageAges()
   /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
   untracked: Timestamp = 0
+  /** Changes whenever the chunks or the coverage do. */
+  revision = 0
   /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
   #coverage: readonly Range[] = []
   #skips: readonly Skip[] = []
@@ -123,6 +125,7 @@ export class Archive {
     const range = { epoch, from, to, fromTimestamp: firstTimestamp - 1, toTimestamp: lastTimestamp }
     this.#coverage = without(this.#coverage, [range])
     this.#staged ??= this.#stage
+    this.revision++
     this.onDamaged(range)
     return true
   }
@@ -132,12 +135,16 @@ export class Archive {
     const { add, remove, ranges } = this.#stage
     this.#staged = undefined
     this.#writing = ranges
+    if (add.length + remove.length > 0) this.revision++
     const state = { ...this.state, coverage: union(this.#coverage, ranges) }
     return { remove, add, topics: this.topics.takeChanges(), state }
   }
 
   written(): void {
-    if (this.#writing?.length) this.#coverage = union(this.#coverage, this.#writing)
+    if (this.#writing?.length) {
+      this.#coverage = union(this.#coverage, this.#writing)
+      this.revision++
+    }
     this.#writing = undefined
   }
 

@@ -16,8 +16,8 @@ export interface HistoryNeeds {
   readonly options: Pick<ServerOptions, 'limits'>
   readonly log: Pick<Log, 'base' | 'epochAt' | 'lineage' | 'lineageUpTo'>
   readonly archive: Archive
-  readonly logTopics: Pick<LogTopics, 'all' | 'scan' | 'timestampBehind' | 'totalsOf'>
-  readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo'>
+  readonly logTopics: Pick<LogTopics, 'all' | 'revision' | 'scan' | 'timestampBehind' | 'totalsOf'>
+  readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo' | 'version'>
 }
 
 export interface Wanted {
@@ -37,6 +37,12 @@ export class History {
 
   constructor(needs: HistoryNeeds) {
     this.#needs = needs
+  }
+
+  /** A scan stays valid as long as this is unchanged. */
+  get revision(): string {
+    const { archive, logTopics, policies, log } = this.#needs
+    return `${archive.revision} ${logTopics.revision} ${policies.version} ${log.base}`
   }
 
   select({ filters, broadcasts, obeysPolicies, mayRead }: Wanted): Selection {

@@ -27,6 +27,8 @@ class Page {
 const pageRuns = 1_024
 
 export class LogTopics implements LogProjection {
+  /** Changes when entries are removed, which invalidates scans. */
+  revision = 0
   #pages: Page[] = []
   readonly #totals = new Map<string, TopicTotals>()
 
@@ -80,6 +82,7 @@ export class LogTopics implements LogProjection {
   }
 
   restart(): void {
+    this.revision++
     this.#pages = []
     this.#totals.clear()
   }
@@ -146,6 +149,7 @@ export class LogTopics implements LogProjection {
   /** Removes up to `count` messages from a run. @returns whether none are left */
   #shorten({ topics, counts, sizes }: Page, k: number, count: number): boolean {
     if (count <= 0) return false
+    this.revision++
     const totals = topics[k]!
     const removed = Math.min(count, counts[k]!)
     const size = Math.round((sizes[k]! * removed) / counts[k]!)

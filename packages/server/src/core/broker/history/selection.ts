@@ -1,4 +1,4 @@
-/** The messages that a reader asks for. Answers are cached, so make a new one in each turn. */
+/** The messages that a reader asks for. Answers are cached. */
 import type { Timestamp } from '@jwp/protocol'
 import { TopicTree } from '../topic-tree.js'
 
