@@ -98,6 +98,7 @@ function healed(world: World, judge: Judge): RunResult {
     judge.expectCalm()
     world.advance(calmMs)
   }
+  if (isSteady) readHistory(world)
   // Silent sessions are kept by an entry now and then: one of those may be on its way just now.
   if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10)
   judge.judgeEnd()
@@ -108,6 +109,14 @@ function healed(world: World, judge: Judge): RunResult {
     healedInMs,
     elapsedMs: world.elapsedMs,
   }
+}
+
+function readHistory(world: World): void {
+  const reader = world.historyReader
+  if (reader === undefined) return
+  reader.readEverywhere()
+  world.advanceUntil(() => reader.open === 0, world.plan.healWithinMs)
+  world.advance(steadyMs)
 }
 
 /** Presence is settled: no server says anything more about it. */

@@ -25,6 +25,7 @@ import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
 import { Disk, type DiskPace } from './processes/disk.js'
 import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
+import { HistoryReader } from './processes/history-reader.js'
 import { LibraryClient } from './processes/library-client.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
@@ -73,6 +74,7 @@ export class World implements FaultScene {
   /** Those that read topics. */
   readonly roomClients: RoomClient[] = []
   readonly eventSources: EventSourceClient[] = []
+  readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
   readonly members: MemberClient[] = []
   /** Those of another version, by the name of the server in whose place each is or was. */
@@ -142,6 +144,7 @@ export class World implements FaultScene {
     }
     this.#startEventSource(plan.rooms?.eventSource)
     this.#startMembers(plan.members)
+    if (plan.readsHistory === true) this.historyReader = new HistoryReader(this.#parts, () => this.alive())
     for (const fault of plan.faults) {
       if (fault.atMs < plan.harmMs) this.queue.after(fault.atMs, () => strikeFault(this, fault))
     }
@@ -181,6 +184,7 @@ export class World implements FaultScene {
     for (const client of [...this.clients, ...this.topicClients, ...this.roomClients, ...this.members])
       client.stopPublishing()
     for (const client of [...this.users, ...this.eventSources]) client.settle()
+    this.historyReader?.stop()
   }
 
   #startEventSource(plan: RoomsPlan['eventSource']): void {

@@ -27,6 +27,12 @@ test('nor do tokens that expire, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'tokens')
 })
 
+test('history is complete or reports a gap, seeds 1 to 25', (t) => {
+  const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'history').history)
+  t.true(runs.some(({ archived }) => archived > 0))
+  t.true(runs.some(({ quiet }) => quiet > 0))
+})
+
 test('a world without faults is whole at once and shows all clients one order', (t) => {
   let moves = 0
   let byTopic = 0

@@ -494,8 +494,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'of what was said before the first is left out',
     file: 'server/dist/core/broker/delivery/replay.js',
-    from: 'this.#after = this.#cursor = Math.min(end, after ?? end);',
-    to: 'this.#after = this.#cursor = Math.min(end, (after ?? end) + 1);',
+    from: 'this.#after = this.#cursor = Math.min(end, request.after ?? end);',
+    to: 'this.#after = this.#cursor = Math.min(end, (request.after ?? end) + 1);',
     in: 'processes',
   },
   {
@@ -508,8 +508,8 @@ export const mutants: readonly Mutant[] = [
   {
     title: 'what is retained is not sent if something was replayed',
     file: 'server/dist/core/broker/delivery/replay.js',
-    from: 'return index > this.#after && ',
-    to: 'return ',
+    from: '(index > this.#after && index <= ',
+    to: '(index <= ',
     in: 'processes',
   },
   {
@@ -623,5 +623,26 @@ export const mutants: readonly Mutant[] = [
     from: 'timedByTraffic: [sequencer, receipts,',
     to: 'timedByTraffic: [sequencer,',
     in: 'processes',
+  },
+  {
+    title: 'history returns purged messages',
+    file: 'server/dist/core/broker/history/history.js',
+    from: 'Math.max(purged, this.#beyondPolicy(topic))',
+    to: 'this.#beyondPolicy(topic)',
+    in: 'history',
+  },
+  {
+    title: 'a page that lacks messages reports no gap',
+    file: 'server/dist/core/broker/history/pages.js',
+    from: 'isStale || losses.isIncomplete(selection, after, before)',
+    to: 'isStale',
+    in: 'history',
+  },
+  {
+    title: 'a flood evicts quiet topics',
+    file: 'server/dist/core/broker/history/rules.js',
+    from: 'newer.bytes < retentionBytes * defaultShare',
+    to: 'false',
+    in: 'history',
   },
 ]

@@ -1,6 +1,8 @@
 /** Plays the commands of a transcript in a small world and returns what was told. */
+import { Random, type ServerCommand } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
 import { Judge, whyNotConverged, World, type WorldPlan } from '@jwp/simulator/world'
+import { Dialler } from '#dist/world/processes/dialler.js'
 import { LineSocket } from '#dist/world/processes/line-socket.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
 import { listOf, parseTree, type Command } from './story-script.js'
@@ -114,6 +116,12 @@ class Stage {
         return this.#ask(third, first, 'REGISTER', 'right')
       case 'login':
         return this.#ask(third, first, 'LOGIN', /"(.*)"/.exec(rest)?.[1] ?? '')
+      case 'purge': {
+        const change = { does: 'purge', filter: first, by: 'operator' } as const
+        return this.#server(third).receive({ type: 'change-retention', request: 0, change })
+      }
+      case 'history':
+        return this.#readHistory(first, third)
       case 'stall':
         this.#drain = world.stall(first)
         return
@@ -194,6 +202,29 @@ class Stage {
         return socket
       },
       failed: (why) => this.#teller.say(username, `cannot connect: ${why}`),
+    })
+  }
+
+  #readHistory(filter: string, at: string): void {
+    const { host, port } = this.#world.addressOf(at)
+    const { queue, network, platform } = this.#world
+    const dialler = new Dialler({ queue, network, platform, random: new Random(1) }, 'reader')
+    const say = (text: string): void => this.#teller.say('reader', text)
+    dialler.dial(`${host}:${port}`, {
+      opened: () =>
+        dialler.send({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'history'] }),
+      line: (text) => {
+        const said = JSON.parse(text) as ServerCommand
+        if (said.command === 'LOGIN_SUCCESS') dialler.send({ command: 'HISTORY', id: 1, filters: [filter] })
+        else if (said.command === 'ACTIVITY_BROADCAST')
+          say(`reads ${JSON.stringify(said.activity)} on ${said.topic}`)
+        else if (said.command === 'HISTORY_END') {
+          say(`is at the end of the page, gap: ${said.gap ?? 'none'}`)
+          dialler.close()
+        }
+      },
+      closed: () => say('loses its connection'),
+      failed: (info) => say(`cannot connect: ${info}`),
     })
   }
 

@@ -11,6 +11,8 @@
  *   say      x "hello"
  *   register ann at b                 as a user of that name would, and hangs up; the secret is "right"
  *   login    ann at e with "right"    so does this
+ *   purge    team/# at b              an operator purges these topics
+ *   history  team/# at b              an anonymous client reads the newest page
  *   stall    b                        its links to other servers are full: the log waits, short messages pass
  *   unstall                           they are empty again
  *   crash    b                        SIGKILL ("crash b, d": both at once; "crash clock")

@@ -21,6 +21,7 @@ const faultMixes: readonly FaultMix[] = [
   'last-words',
   'disk',
   'far',
+  'history',
   'all',
 ]
 

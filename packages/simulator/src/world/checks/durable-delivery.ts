@@ -7,10 +7,12 @@
  */
 import type { ClientCommand, LogIndex, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
+import { quietTopic } from '../plan/with-history.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import { LibraryClient } from '../processes/library-client.js'
 import { VisitClient } from '../processes/visit-client.js'
 import { Checker } from './checker.js'
+import { purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { recipientOf } from './presence-model.js'
 import { takes } from './takes.js'
@@ -99,8 +101,9 @@ export class DurableDelivery extends Checker implements Observer {
   /**
    * To be called when the world is whole, with the log that all servers have.
    * @param isOneHistory nothing that was applied anywhere was ever cut, or lost
+   * @param isIntact no server has lacked any history, so no gap excuses a loss on the quiet topic
    */
-  judge({ entries, indexByKey }: ShadowLog, isOneHistory: boolean): void {
+  judge({ entries, indexByKey }: ShadowLog, isOneHistory: boolean, isIntact: boolean): void {
     for (const [name, { spans, got, gotByAll, programs, missedUpTo }] of this.#devices) {
       const shown = name.replace('\n', '/')
       if (isOneHistory) this.#judgeStrangers(shown, spans, got)
@@ -119,12 +122,14 @@ export class DurableDelivery extends Checker implements Observer {
         // Unsubscribing discards what a loop has not handled.
         if (over !== undefined && loops.length > 0) continue
         const last = over?.index ?? entries.length
-        for (let index = Math.max(told.index, missedUpTo) + 1; index <= last; index++) {
-          const { key, isActivity, topic } = entries[index - 1]!
+        const excusedUpTo = isIntact && filter === quietTopic ? 0 : missedUpTo
+        for (let index = Math.max(told.index, excusedUpTo) + 1; index <= last; index++) {
+          const { key, isActivity, topic, timestamp } = entries[index - 1]!
           if (!isActivity || topic === undefined || !takes(filter, topic)) continue
           if (indexByKey.get(key) !== index) continue
           this.judged++
           if (gotByAll.has(key) || loops.some(({ handled }) => handled.has(`${filter} ${key}`))) continue
+          if (timestamp <= purgedUpTo(entries, topic)) continue
           this.accuse(
             'a device gets what it has subscribed to for good',
             `${shown} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${told.index}`,

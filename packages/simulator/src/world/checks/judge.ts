@@ -22,6 +22,7 @@ import { ForeignVersions } from './foreign-versions.js'
 import { DurabilityWitnesses } from './durability-witnesses.js'
 import { HeardPeers } from './heard-peers.js'
 import { KeptDeadlines } from './kept-deadlines.js'
+import { HistoryPages } from './history-pages.js'
 import { Holders } from './holders.js'
 import { Letters } from './letters.js'
 import { Levels } from './levels.js'
@@ -96,6 +97,8 @@ export interface Verdict {
   readonly refused: number
   /** Messages of the past that late readers had to get. */
   readonly past: { readonly replayed: number; readonly retained: number }
+  /** Messages that pages of history had to hold. */
+  readonly history: Readonly<HistoryPages['judged']>
   /** Servers that came to a newer level, and old ones that were refused for theirs. */
   readonly levels: { readonly raised: number; readonly refused: number }
   /** Users who were sent to another server, and must not be reported as gone. */
@@ -154,6 +157,7 @@ export class Judge {
   readonly #foreign = new ForeignVersions(this.#run)
   readonly #topics = new TopicDelivery(this.#run)
   readonly #durable = new DurableDelivery(this.#run)
+  readonly #history = new HistoryPages(this.#run)
   #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
     this.#topics,
@@ -183,6 +187,7 @@ export class Judge {
     this.#untakeable,
     this.#foreign,
     this.#levels,
+    this.#history,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
     new HeardPeers(this.#run),
@@ -246,7 +251,8 @@ export class Judge {
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)
-    this.#durable.judge(log, hasOneHistory)
+    this.#durable.judge(log, hasOneHistory, this.#history.isIntact)
+    this.#history.judge(log)
     this.#untakeable.judge()
     this.#toldPlaces.judge(log)
     this.#traced.judge(log)
@@ -292,6 +298,7 @@ export class Judge {
       changedAccounts: this.#changedAccounts.judged,
       rights: { allowed: this.#readingRights.allowed, forbidden: this.#readingRights.forbidden },
       letters: this.#letters.judged,
+      history: this.#history.judged,
       levels: { raised: this.#levels.raised, refused: this.#levels.refused },
       refused: this.#refusals.judged,
       past: { replayed: this.#past.replayed, retained: this.#past.retained },

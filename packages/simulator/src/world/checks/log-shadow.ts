@@ -93,6 +93,10 @@ export class LogShadow implements Observer {
     return this.#written.get(`${epochAt(lineage, index)} ${index}`)?.key
   }
 
+  writtenAt(epoch: string, index: number): ShadowEntry | undefined {
+    return this.#written.get(`${epoch} ${index}`)
+  }
+
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
     const log = this.of(server)
     const { entries } = log

@@ -5,9 +5,11 @@
 import type { ClientId, LinePosition, LogIndex, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
+import { isRoom } from '../processes/room-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 import { entryKey, skippedKeys } from './log-shadow.js'
+import { takes } from './takes.js'
 
 interface ToldGap {
   readonly server: ServerProcess
@@ -80,11 +82,14 @@ export class Missed extends Checker implements Observer {
       const count = entries.filter((entry) => entry.isActivity).length
       // What a server passes over for others is counted by the server that dropped it. What went by while a user was
       // away is not missed.
-      const isWrong = this.#mayHaveBeenAway(gap.host) ? gap.missed > count : gap.missed !== count
+      const least = this.#mayHaveBeenAway(gap.host)
+        ? 0
+        : entries.filter(({ isActivity, topic }) => isActivity && this.#takes(gap.host, topic)).length
+      const isWrong = gap.missed > count || gap.missed < least
       if (entries.every((entry) => entry.skips.length === 0) && isWrong)
         this.accuse(
           'a gap tells how much it held',
-          `${server.id} tells of ${gap.missed} in ${gap.from} to ${gap.to}, there were ${count}`,
+          `${server.id} tells of ${gap.missed} in ${gap.from} to ${gap.to}, there were ${count}, ${least} for its client`,
         )
       gap.keys = entries.flatMap((entry, k) => [entry.key, ...skippedKeys(log, gap.from + k)])
     }
@@ -116,6 +121,15 @@ export class Missed extends Checker implements Observer {
     const untakeable = this.#untakeable.get(client) ?? new Set<string>()
     this.#untakeable.set(client, untakeable)
     untakeable.add(entryKey(publisher, n))
+  }
+
+  /** A gap need not count other topics. Filters that change may not be the ones that the server knows. */
+  #takes(host: string, topic: string | undefined): boolean {
+    const { clients, topicClients, roomClients, plan } = this.world
+    if (roomClients.some(({ options }) => options.name === host)) return isRoom(topic)
+    if (topic === undefined) return [...clients, ...topicClients].some((client) => client.host === host)
+    const topics = plan.clients.find(({ name }) => name === host)?.topics
+    return topics?.changes.length === 0 && topics.subscribe.some((filter) => takes(filter, topic))
   }
 
   /** Also those that broke the connection while they were held. */

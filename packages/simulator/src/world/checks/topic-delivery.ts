@@ -68,9 +68,9 @@ export class TopicDelivery extends Checker implements Observer {
     else if (command.command === 'UNSUBSCRIBED')
       for (const filter of command.filters)
         end(record, filter, { epoch: command.epoch, index: command.index })
-    else if (command.command === 'GAP') {
+    else if (command.command === 'GAP' && command.missed > 0) {
       record.missedUpTo = Math.max(record.missedUpTo, command.to)
-      for (let index = command.from; command.missed > 0 && index <= command.to; index++)
+      for (let index = command.from; index <= command.to; index++)
         record.missed.add(this.run.shadow.keyAt(command.lineage, index))
     } else if (command.command === 'ACTIVITY_BROADCAST') {
       const { topic, publisher, n } = command

@@ -41,6 +41,7 @@ const draws = {
   // Not a fault: it makes every world one with users who come and go (draw-users.ts).
   visits: () => [],
   tokens: () => [],
+  history: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],
 } satisfies Record<string, (random: Random, ground: FaultGround) => readonly Fault[]>

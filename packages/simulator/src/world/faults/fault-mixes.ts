@@ -10,7 +10,8 @@ import {
   type FaultFamily,
 } from './draw-faults.js'
 
-export type FaultMix = 'none' | 'processes' | 'people' | 'tokens' | 'last-words' | 'disk' | 'far' | 'all'
+export type FaultMix =
+  'none' | 'processes' | 'people' | 'tokens' | 'last-words' | 'disk' | 'far' | 'history' | 'all'
 
 export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
@@ -27,6 +28,8 @@ export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   disk: diskFaults,
   /** As `processes`, in a network that parts, over lines of which some are a second long and lose packets. */
   far: farFaults,
+  /** As `processes`, with partitions and power loss, while a flood, policies, purges and damage change the history. */
+  history: [...processFaults, 'partition', 'blackout', 'history'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */
   all: allFaults,
 }

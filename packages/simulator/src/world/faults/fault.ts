@@ -17,6 +17,7 @@ import type { TwinFault } from './twin-fault.js'
 import type { ClientCrashFault } from './client-crash-fault.js'
 import type { DrainFault } from './drain-fault.js'
 import type { FlapFault } from './flap-fault.js'
+import type { HistoryFault } from './history-fault.js'
 import type { JumpFault } from './jump-fault.js'
 import type { LastWordsFault } from './last-words-fault.js'
 import type { LinkResetFault } from './link-reset-fault.js'
@@ -47,5 +48,6 @@ export type Fault =
   | RushFault
   | LinkResetFault
   | UpgradeFault
+  | HistoryFault
 
 export type FaultKind = Fault['kind']

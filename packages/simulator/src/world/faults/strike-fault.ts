@@ -10,6 +10,7 @@ import type { Fault, FaultKind } from './fault.js'
 import type { FaultScene } from './fault-scene.js'
 import { strikeFlap } from './flap-fault.js'
 import { describeForeign, strikeForeign } from './foreign-fault.js'
+import { describeHistory, strikeHistory } from './history-fault.js'
 import { describeJump, strikeJump } from './jump-fault.js'
 import { strikeLastWords } from './last-words-fault.js'
 import { strikeLeave } from './leave-fault.js'
@@ -67,6 +68,9 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   twin: [strikeTwin, (f) => `another program shows the session of ${f.client} at ${f.servers[0]}`],
   rush: [strikeRush, describeRush],
   'link-reset': [strikeLinkReset, (f) => `the link from ${wordsOf(f.target)} to its parent breaks`],
+  retention: [strikeHistory, describeHistory],
+  hide: [strikeHistory, describeHistory],
+  damage: [strikeHistory, describeHistory],
   install: [strikeUpgrade, describeUpgrade],
   'raise-level': [strikeUpgrade, describeUpgrade],
   'old-newcomer': [strikeUpgrade, describeUpgrade],

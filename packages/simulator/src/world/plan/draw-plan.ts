@@ -27,6 +27,7 @@ import {
 } from './draw-rooms.js'
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
+import { withHistory } from './with-history.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
@@ -47,9 +48,14 @@ const usualShareWithUsers = 0.25
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
   const random = new Random(Math.imul(seed, 0x9e3779b1) ^ 0x5eed)
   // Small worlds find most mistakes and run fastest; big ones find the rest.
-  const serverCount = random.chance(0.7) ? 2 + random.below(6) : 2 + random.below(14)
+  const isAboutHistory = families.includes('history')
+  const serverCount = isAboutHistory
+    ? 2 + random.below(4)
+    : random.chance(0.7)
+      ? 2 + random.below(6)
+      : 2 + random.below(14)
   // Where the power may fail, the run is about disks.
-  const isAboutDisks = families.includes('blackout') && !families.includes('partition')
+  const isAboutDisks = isAboutHistory || (families.includes('blackout') && !families.includes('partition'))
   const disks = isAboutDisks
     ? random.pick(['none', 'some', 'all', 'all', 'all', 'all'] as const)
     : random.pick(['none', 'none', 'none', 'some', 'all'] as const)
@@ -57,11 +63,15 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   // Not where time is all that goes wrong: with the network, all machines have calendars of their own.
   const calendars = families.includes('partition') && drawsCalendars(seed)
   const clients = drawClients(random, servers)
-  const balanced = drawBusyServers(seed, servers)
-  const partitions = random.chance(0.7) ? 'brief' : random.chance(0.9) ? 'any' : 'long'
+  const balanced = isAboutHistory ? [] : drawBusyServers(seed, servers)
+  const partitions = random.chance(isAboutHistory ? 0.5 : 0.7)
+    ? 'brief'
+    : random.chance(isAboutHistory ? 0.7 : 0.9)
+      ? 'any'
+      : 'long'
   const harmMs = partitions === 'long' ? 20_000 + random.below(3) * 5_000 : 5_000 + random.below(4) * 1_000
   const isFar = families.includes('far')
-  const forgets = !isFar && partitions === 'brief' && drawForgetting(seed)
+  const forgets = !isFar && !isAboutHistory && partitions === 'brief' && drawForgetting(seed)
   const people = drawUsers(seed, servers, families.includes('visits') ? 1 : usualShareWithUsers, harmMs - 500)
   const members = families.includes('visits') && !forgets ? drawMembers(seed, servers, harmMs) : undefined
   // What users are owed is judged by all activities of the log.
@@ -69,7 +79,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   const named = drawWindows(seed, drawNames(seed, [...clients, ...balanced]))
   const ground: FaultGround = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
   const longLines = forgets || families.length === 0 ? [] : drawLongActivities(seed, named, ground)
-  const upgraded = families.includes('restart') ? drawUpgraded(seed, servers) : []
+  const upgraded = families.includes('restart') && !isAboutHistory ? drawUpgraded(seed, servers) : []
   // With members the level rises as soon as it can, and from then on old software does not open the folders.
   const mayGoBack = members === undefined
   const rushes = forgets || families.length === 0 ? noRushes : drawRush(seed, ground, families)
@@ -142,6 +152,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
     harmMs: forgets ? harmMs + 2 * sessionLifetimeMs : harmMs,
     healWithinMs: isFar ? 120_000 : 30_000,
   }
+  if (isAboutHistory) return withHistory(plan, ground)
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

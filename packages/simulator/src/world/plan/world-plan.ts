@@ -157,6 +157,8 @@ export interface WorldPlan {
   readonly members?: MembersPlan
   /** Servers use external authentication, and named library clients have tokens. Default false. */
   readonly hasTokens?: boolean
+  /** A client pages through the history. Default false. */
+  readonly readsHistory?: boolean
   readonly faults: readonly Fault[]
   readonly network: NetworkShape
   readonly maxChildren: number

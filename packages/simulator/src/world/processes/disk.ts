@@ -9,12 +9,14 @@ import {
   applyChange,
   MemoryLogStore,
   nothingStored,
+  type HistoryWrite,
   type ServerOptions,
   type StoreChange,
   type StoredBase,
   type StoredState,
 } from '@jwp/server/core'
 import type { EventQueue } from '../event-queue.js'
+import { HistoryDisk } from './history-disk.js'
 
 /** One write takes so long, in milliseconds. */
 export type DiskPace = readonly [number, number]
@@ -26,10 +28,14 @@ const changesPerCheckpoint = 3
 
 export interface DiskEvents {
   stored(number: number): void
+  historyStored?(): void
   failed(info: string): void
 }
 
 export class Disk {
+  readonly history = new HistoryDisk()
+  #historyUnderWay: HistoryWrite | undefined
+  #historyWrites = 0
   readonly #queue: EventQueue
   readonly #random: Random
   readonly #pace: DiskPace
@@ -80,7 +86,12 @@ export class Disk {
     const state = this.open(events)
     this.#log = new MemoryLogStore(state?.base.index, state?.runs)
     this.#journal = []
-    return { log: this.#log, logCache, ...(state && { restored: { ...state, runs: [] } }) }
+    return {
+      log: this.#log,
+      logCache,
+      history: this.history,
+      ...(state && { restored: { ...state, runs: [] } }),
+    }
   }
 
   write(change: StoreChange): void {
@@ -94,9 +105,24 @@ export class Disk {
     })
   }
 
+  /** Independent of the journal. Writes take turns at being faster and slower than any of its changes. */
+  writeHistory(write: HistoryWrite): void {
+    if (this.#historyUnderWay !== undefined) throw new Error('two writes of the history at once')
+    const life = this.#life
+    if (!this.#isFull) this.#historyUnderWay = write
+    this.#queue.after(this.#historyWrites++ % 2 === 0 ? this.#pace[0] : 2 * this.#pace[1], () => {
+      if (life !== this.#life) return
+      if (this.#isFull) return this.#events?.failed('no space left on the disk')
+      this.#historyUnderWay = undefined
+      this.history.write(write)
+      this.#events?.historyStored?.()
+    })
+  }
+
   /** From now on nothing can be written, whatever is under way. */
   fill(): void {
     this.#isFull = true
+    this.#historyUnderWay = undefined
     this.#underWay = []
   }
 
@@ -106,6 +132,9 @@ export class Disk {
     const written = inOrder ? this.#underWay.length : this.#random.below(this.#underWay.length + 1)
     for (const change of this.#underWay.slice(0, written)) this.#content.apply(change)
     this.#underWay = []
+    if (this.#historyUnderWay !== undefined && (inOrder || this.#random.chance(0.5)))
+      this.history.write(this.#historyUnderWay)
+    this.#historyUnderWay = undefined
     this.#events = undefined
   }
 

@@ -138,6 +138,7 @@ export class ServerProcess implements Listener {
     this.id = serverId(options.address.name, incarnation)
     const disk = options.disk?.openForCore({
       stored: (number) => this.receive({ type: 'stored', number }),
+      historyStored: () => this.receive({ type: 'history-stored' }),
       failed: (info) => this.receive({ type: 'store-failed', info }),
     })
     this.core = new ServerCore({ ...options, self: options.address, incarnation, disk }, this.#platform)
@@ -403,6 +404,8 @@ export class ServerProcess implements Listener {
         return
       case 'store':
         return this.options.disk?.write(effect.change)
+      case 'store-history':
+        return this.options.disk?.writeHistory(effect.write)
       case 'report':
         return observers.serverReports(this, effect.event)
       case 'stop':

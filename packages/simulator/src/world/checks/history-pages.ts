@@ -1,0 +1,151 @@
+/**
+ * Pages of history hold published, readable messages, each once and in order, and no purged one. A page without a gap
+ * lacks nothing that retention must keep. A flood costs a quiet topic nothing, and after healing all servers agree.
+ */
+import type { Inspection } from '@jwp/server/core'
+import { secretTopic } from '../faults/history-fault.js'
+import type { Observer } from '../observers.js'
+import { quietTopic } from '../plan/with-history.js'
+import type { ClientProcess } from '../processes/client-process.js'
+import type { HistoryReader, Page, Walk } from '../processes/history-reader.js'
+import { isRoom } from '../processes/room-client.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { Checker, isOneHistory } from './checker.js'
+import { limitsFrom, purgedUpTo } from './kept-messages.js'
+import { entryKey, type ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
+import { takes } from './takes.js'
+
+/** So many of a topic's newest messages fit into its share of the smallest log. */
+const quietCount = 3
+
+const keysOf = (pages: readonly Page[]): string[] =>
+  pages.flatMap(({ messages }) => messages.map(({ publisher, n }) => entryKey(publisher!, n!)))
+
+export class HistoryPages extends Checker implements Observer {
+  readonly watchesTopics = true
+  readonly #publishedMs = new Map<string, number>()
+  readonly #ends = new Map<object, number>()
+  #hasSnapshot = false
+  /** Messages that pages had to hold: all, those that had left the log in the end, and those of the quiet topic. */
+  readonly judged = { due: 0, archived: 0, quiet: 0 }
+
+  /** No server has ever lacked a range of the history. */
+  get isIntact(): boolean {
+    const isDamaged = this.world.plan.faults.some(({ kind }) => kind === 'damage')
+    return isOneHistory(this.run) && !isDamaged && !this.#hasSnapshot
+  }
+
+  clientPublished({ publisher }: ClientProcess, n: number): void {
+    if (this.world.historyReader !== undefined && publisher !== undefined)
+      this.#publishedMs.set(entryKey(publisher, n), this.world.queue.nowMs)
+  }
+
+  serverTurnEnded(server: ServerProcess, { base, lastIndex }: Inspection): void {
+    const holder = server.options.disk ?? server
+    if (base > (this.#ends.get(holder) ?? 0)) this.#hasSnapshot = true
+    this.#ends.set(holder, lastIndex)
+  }
+
+  judge(log: ShadowLog): void {
+    const reader = this.world.historyReader
+    if (reader === undefined) return
+    for (const walk of reader.walks) {
+      // A merge gives messages new timestamps, so a walk across it may meet them again.
+      const isStable = walk.at !== undefined || isOneHistory(this.run)
+      for (const page of walk.pages) this.#judgePage(walk, page, isStable ? log : undefined)
+      if (isStable) this.#judgeWalk(walk, log)
+    }
+    this.#judgeAgreement(reader, log)
+  }
+
+  #judgePage({ filter }: Walk, { server, applied, messages }: Page, log: ShadowLog | undefined): void {
+    const rules = log?.entries.slice(0, applied).filter(({ isActivity }) => !isActivity) ?? []
+    const isHidden = rules.some(
+      ({ kind, body }) => kind === 'access' && (jsonOf(body) as { filter: string }).filter === secretTopic,
+    )
+    for (const { publisher, n, epoch, index, timestamp, topic } of messages) {
+      const key = entryKey(publisher!, n!)
+      const what = `${server.id} returned ${key} of ${topic} for ${filter}`
+      const entry = this.run.shadow.writtenAt(epoch!, index!)
+      if (
+        entry?.key !== key ||
+        entry.timestamp !== timestamp ||
+        entry.topic !== topic ||
+        !takes(filter, topic)
+      )
+        this.accuse('history holds what was published', what)
+      else if (isHidden && topic === secretTopic) this.accuse('ACLs are enforced on history', what)
+      else if (timestamp <= purgedUpTo(rules, topic!)) this.accuse('purged messages are gone', what)
+    }
+  }
+
+  #judgeWalk({ filter, isBackward, pages, at }: Walk, log: ShadowLog): void {
+    const name = `${filter} ${isBackward ? 'backwards' : 'forwards'}`
+    const times = (isBackward ? pages.toReversed() : pages).flatMap(({ messages }) =>
+      messages.map(({ timestamp }) => timestamp!),
+    )
+    if (times.some((time, k) => time < (times[k - 1] ?? 0)))
+      this.accuse('history is in timestamp order', name)
+    const had = new Set<string>()
+    for (const key of keysOf(pages)) {
+      if (had.has(key) && !this.run.shadow.loggedAgain.has(key))
+        this.accuse('history has each message once', `${name} at ${at?.id ?? 'several servers'}: ${key}`)
+      had.add(key)
+    }
+    if (at !== undefined && pages.at(-1)?.end.more !== false)
+      this.accuse('history is readable after healing', `${name} at ${at.id}`)
+    let from = isBackward ? Infinity : 0
+    for (const page of pages) {
+      const { server, messages, end, atMs } = page
+      const to = end.more ? messages.at(isBackward ? 0 : -1)!.timestamp! : isBackward ? 0 : Infinity
+      const [low, high] = isBackward ? [to, from] : [from, to]
+      from = to
+      if (end.gap !== undefined) continue
+      for (const [k, { key, topic, timestamp }] of log.entries
+        .slice(0, pages[isBackward ? 0 : pages.indexOf(page)]!.applied)
+        .entries()) {
+        if (timestamp <= low || timestamp >= high || !takes(filter, topic)) continue
+        if (!had.has(key) && !this.#isKept(log, k + 1, atMs)) continue
+        this.judged.due++
+        if (k < log.dropped) this.judged.archived++
+        if (!had.has(key))
+          return this.accuse(
+            'history is never silently short',
+            `${name} at ${server.id} lacks ${key} of ${topic} at ${k + 1}`,
+          )
+      }
+    }
+  }
+
+  #isKept({ entries }: ShadowLog, index: number, atMs: number): boolean {
+    const { key, topic = '', timestamp } = entries[index - 1]!
+    if (topic === secretTopic || isRoom(topic) || timestamp <= purgedUpTo(entries, topic)) return false
+    // The other side of a partition may have had stricter policies.
+    const since = isOneHistory(this.run) ? index : 0
+    const { ageMs, messages } = limitsFrom(entries, since, topic, this.world.plan.limits!.retentionMs!)
+    if (atMs - (this.#publishedMs.get(key) ?? 0) >= ageMs) return false
+    if (messages === Infinity) return true
+    return since > 0 && entries.slice(index).filter((entry) => entry.topic === topic).length < messages
+  }
+
+  #judgeAgreement({ walks, retained }: HistoryReader, log: ShadowLog): void {
+    const servers = this.world.alive()
+    const agree = (what: string, of: (server: ServerProcess) => unknown): void => {
+      const views = servers.map((server) => JSON.stringify(of(server) ?? `no answer from ${server.id}`))
+      if (new Set(views).size > 1) this.accuse(`all servers agree on ${what}`, views.join(' '))
+    }
+    agree('policies', ({ core }) => core.inspect().retention().policies)
+    agree('retained messages', (server) => retained.get(server))
+    const quietAt = (server: ServerProcess): string[] =>
+      keysOf(walks.find(({ at, filter }) => at === server && filter === quietTopic)?.pages ?? [])
+    if (this.world.plan.limits!.retentionMs! < this.world.elapsedMs || !this.isIntact) return
+    const newest = log.entries.filter(({ topic }) => topic === quietTopic).slice(-quietCount)
+    for (const server of servers)
+      for (const { key } of newest) {
+        this.judged.quiet++
+        if (!quietAt(server).includes(key))
+          this.accuse('a flood does not evict a quiet topic', `${server.id} lacks ${key}`)
+      }
+  }
+}

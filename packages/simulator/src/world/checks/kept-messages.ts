@@ -1,0 +1,36 @@
+/** What retention must keep, worked out from a log. Where rules overlap or change, the strictest one counts. */
+import type { PolicyBody, PurgeBody } from '@jwp/protocol'
+import type { ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
+import { takes } from './takes.js'
+
+type Entries = ShadowLog['entries']
+
+/** The timestamp up to which these entries purge the topic. */
+export function purgedUpTo(entries: Entries, topic: string): number {
+  const purges = entries.filter(({ kind }) => kind === 'purge').map(({ body }) => jsonOf(body) as PurgeBody)
+  return Math.max(0, ...purges.filter(({ filter }) => takes(filter, topic)).map(({ before }) => before))
+}
+
+/** The strictest limits of the topic from this index on. */
+export function limitsFrom(entries: Entries, index: number, topic: string, retentionMs: number) {
+  const policies = new Map<string, PolicyBody['limits']>()
+  let [ageMs, messages] = [Infinity, Infinity]
+  const tighten = (): void => {
+    if (policies.size === 0) ageMs = Math.min(ageMs, retentionMs)
+    for (const limits of policies.values()) {
+      ageMs = Math.min(ageMs, limits.ageMs ?? Infinity)
+      messages = Math.min(messages, limits.messages ?? Infinity)
+    }
+  }
+  for (const [k, { kind, body }] of entries.entries()) {
+    if (kind !== 'policy') continue
+    const { filter, limits } = jsonOf(body) as PolicyBody
+    if (!takes(filter, topic)) continue
+    if (k >= index) tighten()
+    if (Object.keys(limits).length === 0) policies.delete(filter)
+    else policies.set(filter, limits)
+  }
+  tighten()
+  return { ageMs, messages }
+}

@@ -1,0 +1,64 @@
+/** An operator changes what the history keeps or who may read it, or a disk damages it. */
+import { Random } from '@jwp/protocol'
+import type { ServerInput } from '@jwp/server/core'
+import type { FaultGround, FaultScene } from './fault-scene.js'
+import { drawTarget, wordsOf, type Target } from './target.js'
+
+type Change = Extract<ServerInput, { type: 'change-retention' }>['change']
+
+export type HistoryFault = { readonly atMs: number; readonly target: Target } & (
+  | { readonly kind: 'retention'; readonly change: Change }
+  | { readonly kind: 'hide' }
+  /** `isScrubbed`: the store reports the damage before a reader meets it. */
+  | { readonly kind: 'damage'; readonly share: number; readonly isScrubbed: boolean }
+)
+
+/** The fault `hide` denies it to all readers. */
+export const secretTopic = 'secret'
+
+const filters = ['team/#', 'team/red', 'flood/+']
+const limits = [{ ageMs: 2_000 }, { ageMs: 600_000 }, { messages: 5 }, { messages: 10_000 }, { bytes: 8_000 }]
+
+export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {
+  const names = servers.map(({ name }) => name)
+  const some = <Fields>(most: number, draw: () => Fields) =>
+    Array.from({ length: random.below(most + 1) }, () => ({
+      atMs: Math.floor(random.between(fromMs, toMs)),
+      target: drawTarget(random, names),
+      ...draw(),
+    }))
+  const drawChange = (): Change => {
+    const does = random.pick(['set', 'set', 'set', 'remove', 'purge'] as const)
+    const about = { filter: random.pick(filters), by: 'operator' }
+    return does === 'set' ? { ...about, does, limits: random.pick(limits) } : { ...about, does }
+  }
+  return [
+    ...some(8, () => ({ kind: 'retention', change: drawChange() }) as const),
+    ...some(1, () => ({ kind: 'hide' }) as const),
+    ...some(
+      random.pick([0, 2]),
+      () => ({ kind: 'damage', share: random.pick([0.1, 1]), isScrubbed: random.chance(0.5) }) as const,
+    ),
+  ]
+}
+
+export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
+  const server = scene.find(fault.target)
+  if (fault.kind === 'retention')
+    server?.receive({ type: 'change-retention', request: 0, change: fault.change })
+  else if (fault.kind === 'hide') {
+    const change = { who: 'everyone', may: 'subscribe', filter: secretTopic, verdict: 'deny' } as const
+    server?.receive({ type: 'change-access', request: 0, change })
+  } else {
+    const chunks = server?.options.disk?.history.damage(new Random(fault.atMs), fault.share) ?? []
+    if (fault.isScrubbed) server?.receive({ type: 'history-damaged', chunks })
+  }
+}
+
+export function describeHistory(fault: HistoryFault): string {
+  const at = wordsOf(fault.target)
+  if (fault.kind === 'hide') return `deny reading ${secretTopic} at ${at}`
+  if (fault.kind === 'damage') return `damage ${100 * fault.share}% of the history of ${at}`
+  const { change } = fault
+  return `retention: ${change.does} ${change.filter} ${'limits' in change ? `${JSON.stringify(change.limits)} ` : ''}at ${at}`
+}

@@ -1,0 +1,55 @@
+/** The same run with a short log, a flood beside quiet topics, a durable device, and a reader of the history. */
+import { Random } from '@jwp/protocol'
+import type { FaultGround } from '../faults/fault-scene.js'
+import { drawHistoryFaults, secretTopic } from '../faults/history-fault.js'
+import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
+
+/** No policy or purge matches it. */
+export const quietTopic = 'quiet'
+
+export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
+  const { seed, harmMs } = plan
+  const random = new Random(seed ^ 0x415707)
+  const names = plan.servers.map(({ name }) => name)
+  const anywhere = (): string[] => [...new Set([random.pick(names), ...names])]
+  const publisher = (name: string, publishEveryMs: number, publishTo: string[]): ClientPlan => ({
+    name,
+    program: 'library',
+    servers: anywhere(),
+    startAtMs: 300,
+    ackLevel: 'logged',
+    publishEveryMs,
+    topics: { subscribe: [], publishTo, changes: [] },
+  })
+  const visit = { program: random.pick(['careful', 'library'] as const), ends: 'logout' } as const
+  const device: UserPlan = {
+    name: 'visitor0-phone',
+    device: { of: 'visitor0', name: 'phone' },
+    durable: { filters: random.pick([[quietTopic], [quietTopic, 'team/#']]) },
+    visits: [
+      { ...visit, servers: anywhere(), startAtMs: 300, staysMs: 1_000 },
+      { ...visit, servers: anywhere(), startAtMs: harmMs - 300 },
+    ],
+  }
+  return {
+    ...plan,
+    readsHistory: true,
+    clients: [
+      ...plan.clients.filter(({ topics }) => topics === undefined),
+      publisher('flood', 15, ['flood/a', 'flood/b']),
+      publisher('team', 150, ['team/red', 'team/blue', secretTopic]),
+      publisher('quiet', harmMs / 6, [quietTopic]),
+    ],
+    users: [device],
+    faults: [...plan.faults, ...drawHistoryFaults(random, ground)].sort((a, b) => a.atMs - b.atMs),
+    limits: {
+      ...plan.limits,
+      level: 'newest',
+      offline: 'missed',
+      backlogMs: 600_000,
+      retentionMs: random.pick([3_000, 600_000, 600_000]),
+      retentionBytes: random.pick([32_000, 64_000]),
+      historyBytes: random.pick([60_000, 1_000_000]),
+    },
+  }
+}

@@ -1,0 +1,119 @@
+/** Pages through the history, with a new connection for each page. */
+import { anonymous, type ServerCommand } from '@jwp/protocol'
+import type { Surroundings } from '../surroundings.js'
+import { Dialler } from './dialler.js'
+import type { ServerProcess } from './server-process.js'
+
+type Said<Name> = Extract<ServerCommand, { command: Name }>
+
+export interface Page {
+  readonly server: ServerProcess
+  /** The server's applied index before the request. */
+  readonly applied: number
+  readonly atMs: number
+  readonly messages: readonly Said<'ACTIVITY_BROADCAST'>[]
+  readonly end: Said<'HISTORY_END'>
+}
+
+export interface Walk {
+  readonly filter: string
+  readonly isBackward: boolean
+  readonly limit: number
+  /** Set for the walks after healing, which stay at one server. */
+  readonly at?: ServerProcess
+  readonly pages: Page[]
+}
+
+const filters = ['#', 'quiet', 'team/#', 'team/red', 'flood/+']
+const timeoutMs = 5_000
+const maxPages = 12
+
+export class HistoryReader {
+  readonly walks: Walk[] = []
+  /** Each server's retained messages after healing. */
+  readonly retained = new Map<ServerProcess, string[]>()
+  /** Connections in use. */
+  open = 0
+  #isStopped = false
+
+  constructor(
+    private readonly parts: Surroundings,
+    private readonly alive: () => readonly ServerProcess[],
+  ) {
+    parts.queue.after(1_000, () => this.#walkAround())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  readEverywhere(): void {
+    for (const at of this.alive()) {
+      for (const [k, filter] of filters.entries())
+        this.#walk({ filter, isBackward: k % 2 === 0, limit: 200, at, pages: [] })
+      this.#ask(at, { command: 'SUBSCRIBE', filters: ['#'] }, 'REPLAYED', (messages, end) => {
+        if (end !== undefined)
+          this.retained.set(at, messages.map(({ publisher, n }) => `${publisher}:${n}`).sort())
+      })
+    }
+  }
+
+  #walkAround(): void {
+    if (this.#isStopped) return
+    const { random, queue } = this.parts
+    const [filter, isBackward, limit] = [random.pick(filters), random.chance(0.5), random.pick([2, 15, 100])]
+    this.#walk({ filter, isBackward, limit, pages: [] })
+    queue.after(random.between(200, 800), () => this.#walkAround())
+  }
+
+  #walk(walk: Walk): void {
+    const { filter, isBackward, limit, at, pages } = walk
+    if (pages.length === 0) this.walks.push(walk)
+    if (at === undefined && (this.#isStopped || pages.length >= maxPages || this.alive().length === 0)) return
+    const server = at ?? this.parts.random.pick(this.alive())
+    const { applied } = server.core.inspect()
+    const last = pages.at(-1)?.end
+    const bound = isBackward ? { before: last?.before } : { after: last?.after ?? 0 }
+    const request = { command: 'HISTORY', id: 1, filters: [filter], limit, ...bound }
+    this.#ask(server, request, 'HISTORY_END', (messages, end) => {
+      if (end?.command !== 'HISTORY_END') return
+      pages.push({ server, applied, atMs: this.parts.queue.nowMs, messages, end })
+      if (end.more) this.#walk(walk)
+    })
+  }
+
+  /** `done` gets no `end` if the request failed. */
+  #ask(
+    { options: { address } }: ServerProcess,
+    request: object,
+    until: 'HISTORY_END' | 'REPLAYED',
+    done: (messages: Page['messages'], end?: ServerCommand) => void,
+  ): void {
+    const dialler = new Dialler(this.parts, 'historian')
+    const messages: Said<'ACTIVITY_BROADCAST'>[] = []
+    let isOver = false
+    const finish = (end?: ServerCommand): void => {
+      if (isOver) return
+      isOver = true
+      dialler.close()
+      done(messages, end)
+      this.open--
+    }
+    this.open++
+    this.parts.queue.after(timeoutMs, finish)
+    const features = ['resume', 'topics', 'history']
+    dialler.dial(`${address.host}:${address.port}`, {
+      opened: () => dialler.send({ command: 'LOGIN', username: anonymous, features, broadcasts: false }),
+      line: (text) => {
+        const said = JSON.parse(text) as ServerCommand
+        if (said.command === 'LOGIN_SUCCESS') dialler.send(request)
+        else if (said.command === until || (said.command === 'SUBSCRIBED' && said.replay !== true))
+          finish(said)
+        else if (said.command === 'ACTIVITY_BROADCAST' && (said.history ?? said.retained) === true)
+          messages.push(said)
+      },
+      closed: finish,
+      failed: () => finish(),
+    })
+  }
+}
