@@ -27,8 +27,8 @@ import { writeAtOnce } from './write-at-once.js'
 import { WriteUtfSplitter } from './write-utf-splitter.js'
 
 export interface LineConnectionOptions {
-  /** How the other end frames what it sends; what we send is plain lines in both dialects. */
-  readonly dialect: 'lines' | 'write-utf'
+  /** How the other end frames what it sends; what we send is plain lines in the first two. */
+  readonly dialect: 'lines' | 'write-utf' | 'mqtt'
   /** Longest line taken in, in bytes. Each connection may hold one such line. Default: 1 MiB. */
   readonly maxLineBytes?: number
   /**
@@ -86,6 +86,8 @@ export class LineConnection implements TurnReader {
    * what it was, or its end if it was too long; undefined if there is nothing to be read behind it.
    */
   onGarbled: ((info: string, line: Buffer | undefined) => void) | undefined
+  /** Instead of all of these, for a protocol without lines. */
+  onBytes: ((bytes: Buffer) => void) | undefined
   /** They have said that they will send no more. `onClosed` follows soon. */
   onEnded: (() => void) | undefined
   /**
@@ -98,7 +100,7 @@ export class LineConnection implements TurnReader {
   /** More waits to be sent than the high-water mark; write nothing long before `onDrained`. */
   onBlocked: (() => void) | undefined
   onDrained: (() => void) | undefined
-  readonly dialect: 'lines' | 'write-utf'
+  readonly dialect: LineConnectionOptions['dialect']
   readonly remoteHost: string
   /** By which address of this machine it has reached us. */
   readonly reachedAt: string
@@ -285,6 +287,7 @@ export class LineConnection implements TurnReader {
 
   /** What it begins with is handed over at once if it can be, and the rest waits for the next step; else it is split. */
   #handChunk(chunk: Buffer): void {
+    if (this.onBytes !== undefined) return this.onBytes(chunk)
     if (this.onActivityLines === undefined || this.#lineSplitter === undefined)
       return this.#take(this.#splitter.push(chunk))
     if (!this.#lineSplitter.isBetweenLines) {

@@ -27,6 +27,7 @@ import type { RetainMark } from './retained.js'
  * - `policy`: body is the JSON of a `PolicyBody`: a retention policy is set or removed.
  * - `purge`: body is the JSON of a `PurgeBody`: matching messages up to a timestamp are deleted.
  * - `retained`: a retained message, or its removal, from the other side of a long partition. It is not delivered.
+ * - `session`: body is the JSON of a list of operations on persistent sessions.
  * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
  */
 export type EntryKind =
@@ -50,6 +51,7 @@ export type EntryKind =
   | 'policy'
   | 'purge'
   | 'retained'
+  | 'session'
 
 /** The order fixes the numbers on the wire: append only. A new one begins with a new level (`levels.ts`). */
 export const entryKinds: readonly EntryKind[] = [
@@ -73,6 +75,7 @@ export const entryKinds: readonly EntryKind[] = [
   'policy',
   'purge',
   'retained',
+  'session',
 ]
 
 /** An entry on its way up: its identity is (publisher, n), and the log holds every publisher's n without gaps. */

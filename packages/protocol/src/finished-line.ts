@@ -13,6 +13,15 @@ const opening = Uint8Array.from('{"command":"ACTIVITY_BROADCAST","activity":{', 
   letter.charCodeAt(0),
 )
 const comma = 0x2c
+/** Where `"activity":{` begins, or `"meta":{` before it (`message-record.ts`). */
+export const firstMemberAt = opening.length - '"activity":{'.length
+
+/** Messages published as activities have none. */
+export const hasMeta = (bytes: Uint8Array, start = 0): boolean => bytes[start + firstMemberAt + 1] === 0x6d
+
+/** Where the activity's members begin. */
+export const membersAt = (line: Uint8Array): number =>
+  hasMeta(line) ? line.indexOf(0x7d) + 2 + opening.length - firstMemberAt : opening.length
 
 /** What a server adds for readers with `resume`, at most: names of servers and publishers are bounded on the wire. */
 export const maxPlaceBytes = 8_192
@@ -38,8 +47,9 @@ export function activityOfLine(
   mostBytes: number,
   { decodeUtf8 }: Pick<Platform, 'decodeUtf8'>,
 ): string {
-  const text = decodeUtf8(line.subarray(opening.length - 1, opening.length - 1 + mostBytes))
-  return line.length - opening.length < mostBytes ? text.replace(/\}\n$/, '') : `${text}…`
+  const from = membersAt(line)
+  const text = decodeUtf8(line.subarray(from - 1, from - 1 + mostBytes))
+  return line.length - from < mostBytes ? text.replace(/\}\n$/, '') : `${text}…`
 }
 
 /** @param members from `readClientLine`; @param ending from `endingFor` */

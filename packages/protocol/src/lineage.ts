@@ -62,6 +62,8 @@ export function restoredTerm(number: number, made: string, unique: string): Epoc
   return asEpoch(`${number}.#${made}#${unique}`)
 }
 
+export const isRestoredTerm = (epoch: Epoch): boolean => /^\d+\.#/.test(epoch)
+
 /**
  * One of these logs was restored from a backup, and the other has entries that came after it: they never become one.
  * @returns when the backup was made; undefined: nothing is between them

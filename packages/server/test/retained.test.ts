@@ -23,7 +23,7 @@ const platform = { decodeUtf8: text, encodeUtf8: bytes }
 const newClears = (): RetainedClears => new RetainedClears({ networkLevel: { inLog: 3 } })
 
 const newTable = (purges = new Purges({ platform }), clears = newClears()): Retained =>
-  new Retained({ platform, purges, clears })
+  new Retained({ persistent: { voids: new Set() }, platform, purges, clears })
 
 interface Said {
   readonly topic: string

@@ -1,9 +1,9 @@
 /**
  * The protocol of a new connection, recognized by its first bytes: net-ipc opens with `IPC`, HTTP with a whole method
  * and a space, everything else is a client with JSON lines. A first byte that no line of text begins with is the high
- * byte of a length: the client writes with `writeUTF`.
+ * byte of a length: the client writes with `writeUTF`, unless it is MQTT's CONNECT.
  */
-export type Dialect = 'net-ipc' | 'http' | 'lines' | 'write-utf'
+export type Dialect = 'net-ipc' | 'http' | 'lines' | 'write-utf' | 'mqtt'
 
 const magic = [
   'IPC',
@@ -18,6 +18,12 @@ export const firstBytesNeeded = Math.max(...magic.map((word) => word.length))
 export function dialectOf(first: Uint8Array): Dialect | undefined {
   const head = first[0]
   if (head === undefined) return undefined
+  if (head === 0x10) {
+    // In CONNECT a zero follows the variable length. Modified UTF-8 never contains one.
+    const lengthEnd = first.subarray(1, 5).findIndex((byte) => byte < 0x80)
+    const next = lengthEnd === -1 ? first[4] : first[lengthEnd + 2]
+    return next === undefined ? undefined : next === 0 || lengthEnd === -1 ? 'mqtt' : 'write-utf'
+  }
   if (head < 0x20 && !isWhiteSpace(head)) return 'write-utf'
   const text = String.fromCharCode(...first.subarray(0, firstBytesNeeded))
   for (const word of magic) {

@@ -26,6 +26,7 @@ export function refuseSocket(
   dialect: Exclude<Dialect, 'net-ipc'>,
   { command, status, info, code = 'malformed' }: Refusal,
 ): void {
+  if (dialect === 'mqtt') return sayAndEnd(socket, connack(socket, status.startsWith('503')))
   if (dialect !== 'http') return sayAndEnd(socket, commandLine({ command, info, code }))
   const body = `${info}\n`
   const head = [
@@ -46,6 +47,14 @@ export function refuseSocket(
  */
 export function noTlsHere(socket: Socket): void {
   sayAndEnd(socket, tlsAlert)
+}
+
+/** "Server unavailable" or "not authorized", in the version of the CONNECT that is waiting in the socket. */
+function connack(socket: Socket, isTemporary: boolean): Buffer {
+  const isVersion5 = (socket.read() as Buffer | null)?.subarray(0, 12).includes('MQTT\x05') === true
+  return isVersion5
+    ? Buffer.of(0x20, 3, 0, isTemporary ? 0x88 : 0x87, 0)
+    : Buffer.of(0x20, 2, 0, isTemporary ? 3 : 5)
 }
 
 function sayAndEnd(socket: Socket, words: string | Buffer): void {

@@ -1,4 +1,5 @@
 /** One TCP port for three protocols: looks at a connection's first bytes, puts them back, and hands it over. */
+import { once } from 'node:events'
 import {
   createServer as createHttpServer,
   type IncomingMessage,
@@ -15,7 +16,7 @@ import {
   type TlsIdentity,
   TurnShare,
 } from '@jwp/lines'
-import { maxTokenBytes, type RefusalCode } from '@jwp/protocol'
+import { maxFinishedLineBytes, maxTokenBytes, type RefusalCode } from '@jwp/protocol'
 import { acceptLink } from './accept-link.js'
 import type { AddressRanges } from './address-ranges.js'
 import type { AdmissionLimits } from './admission.js'
@@ -30,7 +31,7 @@ import { ignoreError, refuseSocket } from './refuse-socket.js'
 import type { HandshakeLimits } from './tls-handshakes.js'
 import { SharedTextFrame } from './web-socket-frame.js'
 import { WebSocketFraming } from './web-socket-framing.js'
-import { answerHandshake, asksForWebSocket } from './web-socket-handshake.js'
+import { answerHandshake, asksForWebSocket, mqttSubprotocolOf } from './web-socket-handshake.js'
 import { pingOften } from './web-socket-pings.js'
 
 export interface SharedPortHandlers {
@@ -41,6 +42,8 @@ export interface SharedPortHandlers {
    * @param isProxied it has come through a proxy, so it may be unable to reach the servers' own addresses
    */
   onLines(connection: LineConnection, isProxied: boolean): void
+  /** An MQTT client has connected: set `onBytes`. Absent: MQTT is not recognised. */
+  onMqtt?(connection: LineConnection): void
   /**
    * A process has connected that may not be one of ours: it shows no certificate of the network, or speaks no TLS. Tell it
    * in words that it understands; the link is closed afterwards.
@@ -64,6 +67,8 @@ export interface SharedPortOptions {
   readonly host?: string | undefined
   /** 0: any free port. */
   readonly port: number
+  /** A further port that serves the same. */
+  readonly secondPort?: number | undefined
   /** A forwarded port that leads here. Requests that name any other port than these two have passed a proxy. */
   readonly advertisedPort?: number | undefined
   /** A connection that says nothing for so long is closed, in milliseconds. Raise: idle peers hold sockets longer. */
@@ -105,7 +110,7 @@ const socketOptions = {
 }
 
 export class SharedPort {
-  readonly #server: Server
+  readonly #servers: Server[] = []
   readonly #http: HttpServer
   readonly #handlers: SharedPortHandlers
   readonly #options: SharedPortOptions
@@ -116,6 +121,7 @@ export class SharedPort {
   readonly #turns = new TurnShare()
   /** For all clients with a WebSocket. */
   readonly #textFrame = new SharedTextFrame()
+  readonly #binaryFrame = new SharedTextFrame('binary')
 
   private constructor(options: SharedPortOptions, handlers: SharedPortHandlers) {
     this.#options = options
@@ -157,9 +163,6 @@ export class SharedPort {
     )
     // It never listens itself, and only this makes it enforce its timeouts.
     this.#http.emit('listening')
-    this.#server = createServer(socketOptions, (socket) => {
-      this.#meet(socket)
-    })
   }
 
   /**
@@ -167,24 +170,26 @@ export class SharedPort {
    */
   static async listen(options: SharedPortOptions, handlers: SharedPortHandlers): Promise<SharedPort> {
     const shared = new SharedPort(options, handlers)
-    const server = shared.#server
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen(
-        { port: options.port, ...(options.host === undefined ? {} : { host: options.host }) },
-        () => {
-          server.off('error', reject)
-          resolve()
-        },
-      )
-    })
-    // Later errors (too many open files) concern single connections, not the port.
-    server.on('error', () => undefined)
+    try {
+      await shared.#listen(options.port)
+      if (options.secondPort !== undefined) await shared.#listen(options.secondPort)
+    } catch (error) {
+      shared.close()
+      throw error
+    }
     return shared
   }
 
+  async #listen(port: number): Promise<void> {
+    const { host } = this.#options
+    const server = createServer(socketOptions, (socket) => this.#meet(socket))
+    await once(server.listen({ port, ...(host === undefined ? {} : { host }) }), 'listening')
+    // Later errors (too many open files) concern single connections, not the port.
+    this.#servers.push(server.on('error', () => undefined))
+  }
+
   get port(): number {
-    return (this.#server.address() as AddressInfo).port
+    return (this.#servers[0]!.address() as AddressInfo).port
   }
 
   get connectionCount(): number {
@@ -216,19 +221,19 @@ export class SharedPort {
 
   /** Stops listening; open connections live on. */
   stopListening(): void {
-    this.#server.close()
+    for (const server of this.#servers) server.close()
   }
 
   /** Stops listening and ends every connection. */
   close(): void {
-    this.#server.close()
+    this.stopListening()
     this.#http.close()
     for (const socket of this.#sockets) socket.destroy()
   }
 
   /** Stops listening and gives the connections this long to say their last words, in milliseconds. */
   async drain(limitMs: number): Promise<void> {
-    this.#server.close()
+    this.stopListening()
     this.#http.closeIdleConnections()
     this.#detection.closeUndecided()
     if (this.#sockets.size > 0) {
@@ -292,10 +297,14 @@ export class SharedPort {
         this.#http.emit('connection', new HttpGate(socket, this.#turns, this.#reportError))
         socket.resume()
         return
+      case 'mqtt':
       case 'lines':
       case 'write-utf': {
         const refusal = this.#admission.whyNoClient(socket)
-        if (refusal === undefined) this.#takeClient(socket, { dialect })
+        if (refusal === undefined)
+          this.#takeClient(socket, {
+            dialect: dialect === 'mqtt' && !this.#handlers.onMqtt ? 'write-utf' : dialect,
+          })
         else refuseSocket(socket, dialect, refusal)
       }
     }
@@ -312,9 +321,12 @@ export class SharedPort {
       ...options,
       turns: this.#turns,
       onError: this.#reportError,
+      // MQTT has no half-open state, and a will must not wait.
+      ...(options.dialect === 'mqtt' && { halfOpenMs: 0 }),
       ...(maxLineBytes === undefined ? {} : { maxLineBytes }),
     })
-    this.#handlers.onLines(connection, isProxied || hasOrigin(socket))
+    if (options.dialect === 'mqtt') this.#handlers.onMqtt!(connection)
+    else this.#handlers.onLines(connection, isProxied || hasOrigin(socket))
     socket.resume()
   }
 
@@ -322,7 +334,8 @@ export class SharedPort {
   #upgrade(request: IncomingMessage, socket: Socket): void {
     socket.on('error', ignoreError)
     if (socket.destroyed) return
-    const answer = answerHandshake(request)
+    const mqtt = this.#handlers.onMqtt && mqttSubprotocolOf(request)
+    const answer = answerHandshake(request, mqtt)
     const info = typeof answer === 'string' ? this.#handlers.whyNoWebSocket?.(request) : undefined
     const refusal =
       typeof answer !== 'string'
@@ -333,10 +346,13 @@ export class SharedPort {
     if (refusal !== undefined) return refuseSocket(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
     socket.write(answer as string)
     pingOften(socket, this.#options.pingEveryMs)
-    const framing = new WebSocketFraming(socket, this.#textFrame, this.#options.maxLineBytes)
+    const framing =
+      mqtt === undefined
+        ? new WebSocketFraming(socket, this.#textFrame, this.#options.maxLineBytes)
+        : new WebSocketFraming(socket, this.#binaryFrame, maxFinishedLineBytes)
     this.#takeClient(
       socket,
-      { dialect: 'lines', framing },
+      { dialect: mqtt === undefined ? 'lines' : 'mqtt', framing },
       hasPassedProxy(request, [socket.localPort, this.#options.advertisedPort]),
     )
   }

@@ -1,7 +1,7 @@
 /** Frames of a WebSocket as a server sends them (RFC 6455): whole messages, without a mask. */
 
 /** What a frame holds. */
-export const opcodes = { text: 0x1, close: 0x8, ping: 0x9, pong: 0xa } as const
+export const opcodes = { text: 0x1, binary: 0x2, close: 0x8, ping: 0x9, pong: 0xa } as const
 
 /** The frame as one buffer, so that one write sends it. */
 export function frameOf(what: keyof typeof opcodes, payload: Uint8Array): Buffer {
@@ -29,11 +29,13 @@ export class SharedTextFrame {
   #lines: Uint8Array | undefined
   #frame: Buffer | undefined
 
+  constructor(readonly kind: 'text' | 'binary' = 'text') {}
+
   of(lines: Uint8Array): Buffer {
     if (lines === this.#lines) return this.#frame!
     if (this.#lines === undefined) setImmediate(this.#forget)
     this.#lines = lines
-    return (this.#frame = frameOf('text', lines))
+    return (this.#frame = frameOf(this.kind, lines))
   }
 
   readonly #forget = (): void => {

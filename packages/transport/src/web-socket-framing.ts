@@ -36,7 +36,10 @@ export class WebSocketFraming implements LineFraming {
     this.#receiver = makeReceiver(longestLineBytes + 2, {
       onMessage: (data, isBinary) => {
         if (this.#flaw !== undefined) return
-        if (isBinary) this.#give(closeCodes.binary, 'binary frames are not supported: use text frames')
+        if (frames.kind === 'binary') {
+          if (isBinary) this.#messages.push(data)
+          else this.#give(closeCodes.binary, 'text frames are not supported: use binary frames')
+        } else if (isBinary) this.#give(closeCodes.binary, 'binary frames are not supported: use text frames')
         else if (!isUtf8(data)) this.#give(closeCodes.notUtf8, `${jsonError}: not UTF-8`)
         else if (data.length > 0) this.#messages.push(data)
       },
@@ -70,6 +73,7 @@ export class WebSocketFraming implements LineFraming {
     const messages = this.#messages
     if (messages.length === 0) return undefined
     this.#messages = []
+    if (this.#frames.kind === 'binary') return Buffer.concat(messages)
     const last = messages.at(-1)!
     if (messages.length === 1 && last.at(-1) === lineFeed) return last
     return Buffer.concat(

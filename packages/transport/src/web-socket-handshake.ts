@@ -19,18 +19,27 @@ export const asksForWebSocket = ({ headers, method, httpVersion }: IncomingMessa
 const hasToken = (list: string | undefined, token: string): boolean =>
   list?.split(',').some((each) => each.trim().toLowerCase() === token) === true
 
+const offeredBy = ({ headers }: IncomingMessage): string[] | undefined =>
+  headers['sec-websocket-protocol']?.split(',').map((name) => name.trim())
+
+/** Undefined: the client does not offer MQTT. */
+export const mqttSubprotocolOf = (request: IncomingMessage): string | undefined =>
+  offeredBy(request)?.find((name) => name === 'mqtt' || name === 'mqttv3.1')
+
 /** The answer's head, or why there is no WebSocket. */
-export function answerHandshake({ headers, url = '/' }: IncomingMessage): string | HttpRefusal {
+export function answerHandshake(request: IncomingMessage, chosen = subprotocol): string | HttpRefusal {
+  const { headers, url = '/' } = request
+  const path = url.split('?', 1)[0]
   const key = headers['sec-websocket-key'] ?? ''
-  if (url.split('?', 1)[0] !== '/')
+  if (path !== '/' && (path !== '/mqtt' || chosen === subprotocol))
     return { status: '404 Not Found', info: 'the WebSocket endpoint is at the path /' }
   if (headers['sec-websocket-version'] !== '13')
     return { status: '426 Upgrade Required', info: 'only WebSocket version 13 is supported' }
   if (!/^[+/\dA-Za-z]{22}==$/.test(key))
     return { status: '400 Bad Request', info: 'Sec-WebSocket-Key must be 16 bytes in base64' }
-  const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim())
+  const offered = offeredBy(request)
   // Tools for people (websocat) offer none.
-  if (offered?.includes(subprotocol) === false)
+  if (offered?.includes(chosen) === false)
     return { status: '400 Bad Request', info: `only the subprotocol ${subprotocol} is supported` }
   return [
     'HTTP/1.1 101 Switching Protocols',
@@ -39,7 +48,7 @@ export function answerHandshake({ headers, url = '/' }: IncomingMessage): string
     `Sec-WebSocket-Accept: ${createHash('sha1')
       .update(key + standardSuffix)
       .digest('base64')}`,
-    ...(offered === undefined ? [] : [`Sec-WebSocket-Protocol: ${subprotocol}`]),
+    ...(offered === undefined ? [] : [`Sec-WebSocket-Protocol: ${chosen}`]),
     '\r\n',
   ].join('\r\n')
 }

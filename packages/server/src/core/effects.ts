@@ -12,7 +12,8 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import type { AccountQuestion } from './broker/accounts/account-answer.js'
-import type { StreamEvent } from './broker/delivery/stream-event.js'
+import type { ServerPacket } from './protocols/mqtt/packets.js'
+import type { MessageBatch, StreamEvent } from './broker/delivery/stream-event.js'
 import type { HistoryWrite } from './broker/history/store.js'
 import type { StoreChange } from './replication/storage/store-change.js'
 import type { TraceWord } from './broker/monitoring/passage.js'
@@ -67,6 +68,19 @@ export type ServerEffect =
    */
   | { readonly type: 'pause-client'; readonly client: ClientId }
   | { readonly type: 'resume-client'; readonly client: ClientId }
+
+  /** Encode and write these packets. */
+  | { readonly type: 'mqtt-send'; readonly client: ClientId; readonly packets: readonly ServerPacket[] }
+  /**
+   * Write these messages (`storedMessagesOf`) at QoS 0 without the retain flag, leaving out those that have expired at
+   * `unixMs`. Build one buffer per protocol version.
+   */
+  | {
+      readonly type: 'mqtt-deliver'
+      readonly clients: readonly ClientId[]
+      readonly batches: readonly MessageBatch[]
+      readonly unixMs: number
+    }
 
   // Operators
   /**

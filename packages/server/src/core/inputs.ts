@@ -19,6 +19,7 @@ import type { Command } from './broker/commands.js'
 import type { Chunk } from './broker/history/store.js'
 import type { Decoded } from './broker/invalid-command.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
+import type { ClientPacket } from './protocols/mqtt/packets.js'
 import type { LiveLimits } from './live-limits.js'
 
 export type ServerInput =
@@ -73,7 +74,7 @@ export type ServerInput =
 
   // Clients
   /**
-   * A JSON-lines client has connected. `freshToken` is 128 random bits in hex, for a new session. The `write-utf`
+   * A client has connected. `freshToken` is 128 random bits in hex, for a new session. The `write-utf`
    * dialect sends numbers as strings.
    */
   | {
@@ -87,7 +88,7 @@ export type ServerInput =
       /** The local address that the client connected to, if known. */
       readonly reachedAt?: string
       readonly freshToken: SessionToken
-      readonly dialect: 'lines' | 'write-utf'
+      readonly dialect: 'lines' | 'write-utf' | 'mqtt'
       /** Publish-only: it receives no messages, and its user does not count as online. */
       readonly isVisitor?: boolean
       /** It cannot follow a redirect, so it is never moved for balance. */
@@ -97,6 +98,8 @@ export type ServerInput =
   | { readonly type: 'record-publisher'; readonly publisher: PublisherId }
   /** One line from `readClientLine`, including ACTIVITY_MESSAGE. An activity given only in `value` is serialised. */
   | ({ readonly type: 'client-line'; readonly client: ClientId } & ClientLine)
+  /** All complete packets of one read. */
+  | { readonly type: 'mqtt-packets'; readonly client: ClientId; readonly packets: readonly ClientPacket[] }
   /** From an adapter that decodes in the shell. */
   | { readonly type: 'client-command'; readonly client: ClientId; readonly command: Decoded<Command> }
   /** A batch from `readActivityLines`; equivalent to one `client-line` each. */

@@ -3,6 +3,7 @@ import type { Platform, ServerStatus } from '@jwp/protocol'
 import { createBroker } from './broker/create-broker.js'
 import { LimitsInForce } from './live-limits.js'
 import type { ServerOptions } from './options.js'
+import { Mqtt } from './protocols/mqtt/mqtt.js'
 import { createReplication } from './replication/create-replication.js'
 import type { ReplicationHost } from './replication/host.js'
 import { createShared, type Shared } from './shared.js'
@@ -26,12 +27,14 @@ export function createLayers(given: ServerOptions, platform: Platform) {
   Object.assign(host, broker.host)
 
   const parts = { ...shared, ...replication.services, ...replication.internals, ...broker.parts }
+  const mqtt = (shared.outbox.adapter = new Mqtt(parts))
   const turn = new Turn({
     ...parts,
+    adapter: mqtt,
     housekeeping: broker.housekeeping,
-    timed: [...replication.timed, ...broker.timed],
-    timedByTraffic: [...replication.timedByTraffic, ...broker.timedByTraffic],
+    timed: [...replication.timed, ...broker.timed, mqtt],
+    timedByTraffic: [...replication.timedByTraffic, ...broker.timedByTraffic, mqtt],
   })
   parts.persistence.restore(restored)
-  return { ...parts, host, turn, start: new Start({ ...parts, turn }), limitsInForce }
+  return { ...parts, mqtt, host, turn, start: new Start({ ...parts, turn }), limitsInForce }
 }

@@ -8,6 +8,7 @@ import {
   type ServerMessage,
   type Refusal,
 } from '@jwp/protocol'
+import type { Adapter } from './broker/adapter.js'
 import type { StreamEvent } from './broker/delivery/stream-event.js'
 import type { ServerEffect, ServerEvent } from './effects.js'
 
@@ -16,6 +17,8 @@ type RefusalCommand = Extract<ServerCommand, { command: `${string}_FAIL${string}
 type CodedCommand = Exclude<ServerCommand, RefusalCommand> | (RefusalCommand & Refusal)
 
 export class Outbox {
+  /** Gets the output for its own clients. */
+  adapter: Adapter | undefined
   #effects: ServerEffect[] = []
   readonly #onReport: (event: ServerEvent) => void
 
@@ -36,16 +39,21 @@ export class Outbox {
     this.#effects.push({ type: 'dial', link, address })
   }
 
-  sendToClient(client: ClientId, command: CodedCommand): void {
-    this.#effects.push({
-      type: 'send-to-client',
-      client,
-      command: 'info' in command ? withVisibleInfo(command) : command,
-    })
+  sendToClient(client: ClientId, given: CodedCommand): void {
+    const command = 'info' in given ? withVisibleInfo(given) : given
+    if (this.adapter?.owns(client) === true) this.adapter.command(client, command)
+    else this.#effects.push({ type: 'send-to-client', client, command })
   }
 
-  deliver(clients: readonly ClientId[], events: readonly StreamEvent[]): void {
-    this.#effects.push({ type: 'deliver', clients, events })
+  deliver(all: readonly ClientId[], events: readonly StreamEvent[]): void {
+    const { adapter } = this
+    const clients = adapter === undefined || adapter.count === 0 ? all : all.filter((id) => !adapter.owns(id))
+    if (clients.length > 0) this.#effects.push({ type: 'deliver', clients, events })
+    if (clients.length < all.length)
+      adapter!.deliver(
+        all.filter((id) => adapter!.owns(id)),
+        events,
+      )
   }
 
   report(event: ServerEvent): void {

@@ -165,7 +165,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'client-opened':
         if (components.role.isLeaving)
           return components.outbox.push({ type: 'close-client', client: input.client })
-        return this.#jsonLines.opened(input)
+        return input.dialect === 'mqtt' ? components.mqtt.opened(input) : this.#jsonLines.opened(input)
+      case 'mqtt-packets':
+        return components.mqtt.packets(input)
       case 'client-line':
         return this.#jsonLines.line(input)
       case 'client-command':
@@ -184,6 +186,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.streams.blocked(input.client)
       case 'client-drained':
         components.streams.drained(input.client)
+        components.mqtt.drained(input.client)
         components.clients.drained(input.client)
         return components.serverList.drained(input.client)
       case 'secret-hashed':
@@ -234,6 +237,7 @@ function noteInput(news: TurnChanges, input: ServerInput): void {
     case 'link-message':
       return noteMessage(news, input.message)
     case 'client-activities':
+    case 'mqtt-packets':
     case 'clock-granted':
       return news.noteTraffic()
     default:

@@ -7,6 +7,7 @@ import type { Acknowledgements } from './broker/publishing/acknowledgements.js'
 import type { CatchingUp } from './broker/sessions/catching-up.js'
 import type { FanOut } from './broker/delivery/fan-out.js'
 import type { Backpressure } from './broker/publishing/backpressure.js'
+import type { SessionJournal } from './broker/persistent/session-journal.js'
 import type { Commit } from './replication/log/commit.js'
 import type { Downlink } from './replication/log/downlink.js'
 import type { LogIntake } from './replication/log/log-intake.js'
@@ -60,6 +61,8 @@ export interface TurnNeeds {
   readonly acknowledgements: Pick<Acknowledgements, 'flush'>
   readonly backpressure: Pick<Backpressure, 'flush'>
   readonly catchingUp: Pick<CatchingUp, 'advance' | 'isWaiting'>
+  readonly sessionJournal: Pick<SessionJournal, 'flush' | 'hasPending'>
+  readonly adapter: { flush(): void; readonly hasMore: boolean }
   readonly tracing: Pick<Tracing, 'look'>
 }
 
@@ -117,6 +120,7 @@ export class Turn {
   end(): void {
     const { time, news, timed, timedByTraffic, retention, housekeeping, catchingUp } = this.#needs
     const { membership, acknowledgements, persistence, leaving } = this.#needs
+    this.#needs.sessionJournal.flush()
     let isFull = news.has
     if (!isFull && retention.isDue) {
       // Periodic checks have no deadlines of their own, and run here.
@@ -175,6 +179,7 @@ export class Turn {
     // Clients get deliveries first, then the acknowledgements of their own messages.
     fanOut.flush()
     acknowledgements.flush()
+    this.#needs.adapter.flush()
     tracing.look()
     // Paused clients may continue now that entries have left the queue.
     backpressure.flush()
@@ -186,6 +191,9 @@ export class Turn {
     return (
       // Applying an entry or closing a client may have published too late for this turn.
       queue.hasPublished ||
+      this.#needs.sessionJournal.hasPending ||
+      // An adapter has started or resumed a stream.
+      this.#needs.adapter.hasMore ||
       downlink.hasMore ||
       fanOut.hasMore ||
       sequencer.hasMore ||

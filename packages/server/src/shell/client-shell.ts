@@ -50,7 +50,7 @@ export class ClientShell {
     return bytes
   }
 
-  opened(connection: ClientConnection, { isVisitor = false, isPinned = false } = {}): void {
+  opened(connection: ClientConnection, { isVisitor = false, isPinned = false } = {}): ClientId {
     const client = asClientId(this.#next++)
     this.#connections.set(client, connection)
     connection.keepAlive(this.#silenceMs)
@@ -97,6 +97,17 @@ export class ClientShell {
       isVisitor,
       isPinned,
     })
+    return client
+  }
+
+  connectionOf(client: ClientId): ClientConnection | undefined {
+    return this.#connections.get(client)
+  }
+
+  /** An adapter has passed one of this client's messages to the core. */
+  took(client: ClientId): void {
+    this.counters.linesIn++
+    if (this.#maxRate !== undefined) this.#readers.get(client)?.took()
   }
 
   /** Where the client is; undefined: it is gone. */

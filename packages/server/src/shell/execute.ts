@@ -9,12 +9,14 @@ import type { ServerStarter } from './growth/server-starter.js'
 import type { LinkShell } from './link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
 import type { TraceRoute } from './operator/trace-route.js'
+import type { MqttClients } from './protocols/mqtt/mqtt-clients.js'
 import type { SecretHashing } from './secret-hashing.js'
 
 /** What executes the effects. */
 export interface EffectHandlers {
   readonly links: LinkShell
   readonly clients: ClientShell
+  readonly mqtt: MqttClients
   readonly clock: ClockLine
   readonly hashing: SecretHashing
   readonly accounts: ExternalAccounts
@@ -45,6 +47,10 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
       return by.clients.close(effect)
     case 'deliver':
       return by.clients.deliver(effect)
+    case 'mqtt-send':
+      return by.mqtt.send(effect)
+    case 'mqtt-deliver':
+      return by.mqtt.deliver(effect)
     case 'pause-client':
       return by.clients.pause(effect)
     case 'resume-client':

@@ -43,10 +43,21 @@ export async function listen(
   }
   try {
     return await SharedPort.listen(
-      { port: listenPort, advertisedPort: options.advertisedPort, host: bindHost, tls, admission, proxies },
+      {
+        port: listenPort,
+        secondPort: options.mqttPort,
+        advertisedPort: options.advertisedPort,
+        host: bindHost,
+        tls,
+        admission,
+        proxies,
+      },
       handlers,
     )
   } catch (error) {
+    const { port, message } = error as Error & { port?: number }
+    if (port !== undefined && port === options.mqttPort)
+      throw new CannotStart('cannot-listen', `cannot listen on --mqtt-port ${port}: ${message}`)
     throw cannotListen(listenPort, error)
   }
 }

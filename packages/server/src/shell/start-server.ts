@@ -28,6 +28,7 @@ import { LinkShell } from './link-shell.js'
 import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
 import { openData } from './open-data.js'
+import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
 import { addressOfRemote } from './remote-address.js'
 import type { Renewal } from './renewal.js'
 import { SecretHashing } from './secret-hashing.js'
@@ -101,6 +102,7 @@ const lastWordsMs = 500
 class ServerShell implements RunningServer {
   readonly #options: ServerProcessOptions
   readonly #clients: ClientShell
+  readonly #mqtt: MqttClients
   readonly #links: LinkShell
   readonly #clock: ClockLine
   readonly #hashing: SecretHashing
@@ -135,6 +137,11 @@ class ServerShell implements RunningServer {
       options.maxRate,
       settingsFrom(serverOptions, options).clientSilenceMs,
       rangesFrom('--trusted-address', options.trustedAddresses),
+    )
+    this.#mqtt = new MqttClients(
+      this.#clients,
+      handle,
+      settingsFrom(serverOptions, options).mqttMaxPacketBytes,
     )
     const identity = dialIdentityOf(options)
     this.#machine = new MachineWatch(options.data?.path)
@@ -185,6 +192,10 @@ class ServerShell implements RunningServer {
         onLines: (connection, isProxied) => {
           this.#machine.clientCame(connection.remoteHost)
           this.#clients.opened(connection, { isPinned: isProxied })
+        },
+        onMqtt: (connection) => {
+          this.#machine.clientCame(connection.remoteHost)
+          this.#mqtt.opened(connection)
         },
         onFull: (info) => {
           this.#log.warn(info)
@@ -302,6 +313,7 @@ class ServerShell implements RunningServer {
     const handlers: EffectHandlers = {
       links: this.#links,
       clients: this.#clients,
+      mqtt: this.#mqtt,
       clock: this.#clock,
       hashing: this.#hashing,
       accounts: this.#accounts,

@@ -17,5 +17,5 @@ export function emptyHistory(log: { readonly base: LogIndex }) {
     readable: (interval) => interval,
     skippedIn: () => 0,
   }
-  return { history, losses, policies: { purgedUpTo: () => 0 } }
+  return { history, losses, policies: { purgedUpTo: () => 0 }, persistent: { voids: new Set<LogIndex>() } }
 }

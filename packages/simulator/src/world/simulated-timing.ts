@@ -21,6 +21,7 @@ export const simulatedTiming: Timing = {
   syncEveryMs: 100,
   leaveWaitMs: 2_000,
   confirmEveryMs: 300,
+  willGraceMs: 10_000,
   rollCallAfterMs: 200,
   movedWithinMs: 2_000,
   decideWithinMs: 10_000,

@@ -43,6 +43,9 @@ import { Housekeeping } from './housekeeping.js'
 import { Tracing } from './monitoring/tracing.js'
 import { MessageCodec } from './message-codec.js'
 import { PeerMessages } from './peer-messages.js'
+import { PersistentSessions } from './persistent/persistent-sessions.js'
+import { SessionDeadlines } from './persistent/session-deadlines.js'
+import { SessionJournal } from './persistent/session-journal.js'
 import { Balance } from './placement/balance.js'
 import { Capacity } from './placement/capacity.js'
 import { Draining } from './placement/draining.js'
@@ -116,7 +119,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const purges = new Purges({ platform })
   const policies = new Policies({ platform, time, purges })
   const clears = new RetainedClears({ networkLevel })
-  const retained = new Retained({ platform, purges, clears })
+  const persistent = new PersistentSessions({ ...below, onConnected: (home) => sweep.heardOf(home) })
+  const retained = new Retained({ persistent, platform, purges, clears })
   const sessions: Sessions = new Sessions({
     ...below,
     get listeners() {
@@ -124,6 +128,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     },
   })
   const tables = {
+    persistent,
     amendments,
     auditTrail,
     directory,
@@ -182,7 +187,16 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const serverList = new ServerList({ ...base, streams })
   const takeovers = new Takeovers(base)
   const tracing = new Tracing({ ...base, streams, topicReaders, readingRights })
-  const sweep = new MembershipSweep({ ...base, tracker })
+  const sweep: MembershipSweep = new MembershipSweep({
+    ...base,
+    tracker,
+    presence: {
+      homes: () => new Set([...presence.homes(), ...persistent.homes()]),
+      isHome: (server) => presence.isHome(server) || persistent.isHome(server),
+    },
+  })
+  const sessionJournal = new SessionJournal(base)
+  const sessionDeadlines = new SessionDeadlines({ ...base, sessionJournal })
 
   // Placement
   const loads: Loads = new Loads({
@@ -293,8 +307,9 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     readFlow,
   })
   const users = new Users({ ...base, streams })
-  /** The tracker must read a client's offset before its stream is removed. */
+  /** The adapter and the tracker must read a client's offset before its stream is removed. */
   const sessionListeners: readonly SessionListener[] = [
+    { clientLeft: (client, departure) => outbox.adapter?.clientLeft(client, departure) },
     serverList,
     tracker,
     capacity,
@@ -345,14 +360,19 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       copier: past.copier,
     }),
     linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
-    shutdown: new Shutdown({ sessions, capacity, drainTargets, tracker, outbox }),
+    shutdown: new Shutdown({ sessionJournal, sessions, capacity, drainTargets, tracker, outbox }),
     treeListeners: { first: takeovers, beforeLog: sweep, afterLog: [loads, past.copier] },
     logFollower: tracing,
     // Clients learn of a truncation before the tables change under them. The tracker follows this server's own entries:
     // when a snapshot has a login and its end, it must know that the login was logged before it repeats it.
     projections: [
       streamCuts,
+      {
+        truncateTo: (end) => outbox.adapter?.truncateTo(end),
+        restart: ({ common }) => outbox.adapter?.truncateTo(common),
+      },
       sessions,
+      persistent,
       amendments,
       directory,
       auditTrail,
@@ -413,6 +433,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       past.archiver,
       past.copier,
       pages,
+      sessionDeadlines,
     ],
     /** Components whose deadlines a traffic-only turn can change. */
     timedByTraffic: [tracker, fanOut],
@@ -446,6 +467,10 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       catchingUp,
       eventsTopic,
       messageNumbers: numbers,
+      messageChecks,
+      codec: below.codec,
+      readingRights,
+      sessionJournal,
     },
   }
 }

@@ -44,7 +44,7 @@ interface Step<Row> {
 
 export abstract class KeyedTable<Row> implements TableProjection {
   readonly #stored: StoredTable<Row>
-  #rows = new Map<string, Row>()
+  readonly #rows = new Map<string, Row>()
   /** Undo steps within the retained log, oldest first. */
   #steps: Step<Row>[] = []
   #revision = 0
@@ -76,7 +76,7 @@ export abstract class KeyedTable<Row> implements TableProjection {
   truncateTo(end: LogIndex): void {
     const undone = this.#steps.splice(this.#stepsUpTo(end))
     if (undone.length > 0) this.#revision++
-    for (const { key, before } of undone.reverse()) write(this.#rows, key, before)
+    for (const { key, before } of undone.reverse()) this.#write(key, before)
   }
 
   settle(settled: LogIndex): void {
@@ -97,7 +97,8 @@ export abstract class KeyedTable<Row> implements TableProjection {
   }
 
   restart({ base }: Restart): void {
-    this.#rows = new Map(this.#stored.toRecords(base))
+    for (const key of [...this.#rows.keys()]) this.#write(key, undefined)
+    for (const [key, row] of this.#stored.toRecords(base)) this.#write(key, row)
     this.#steps = []
     this.#revision++
   }
@@ -105,8 +106,16 @@ export abstract class KeyedTable<Row> implements TableProjection {
   /** Records the effect of the entry at `index`. An undefined row deletes. */
   protected put(index: LogIndex, key: string, row: Row | undefined): void {
     this.#steps.push({ index, key, row, before: this.#rows.get(key) })
-    write(this.#rows, key, row)
+    this.#write(key, row)
     this.#revision++
+  }
+
+  /** Called for each change of a row, for tables that keep an index. */
+  protected written?(key: string, row: Row | undefined): void
+
+  #write(key: string, row: Row | undefined): void {
+    write(this.#rows, key, row)
+    this.written?.(key, row)
   }
 
   /** Infinity if there is none. */

@@ -1,6 +1,6 @@
 /** The stored form of a message: a body that holds its payload and its user. No other broker module knows the layout. */
 import * as stored from '@jwp/protocol'
-import type { ActivityLines, FinishedLines, Platform, RetainMark } from '@jwp/protocol'
+import type { ActivityLines, FinishedLines, MessageMeta, Platform, RetainMark } from '@jwp/protocol'
 
 /** A message ready for the log. */
 export interface StoredMessage {
@@ -23,6 +23,11 @@ export class MessageCodec {
   /** @param payload the members of a JSON object, without its braces */
   build(user: User, payload: Uint8Array): Uint8Array {
     return stored.finishLine(payload, this.#suffixOf(user))
+  }
+
+  /** For a payload of any bytes. Undefined: it is too large. */
+  buildRaw(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
+    return stored.buildRecord(payload, meta, this.#suffixOf(user), this.platform)
   }
 
   buildBatch(user: User, payloads: ActivityLines): FinishedLines {

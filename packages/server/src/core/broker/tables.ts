@@ -6,6 +6,7 @@ import { accountsTable } from './accounts/amendments.js'
 import { auditTable } from './accounts/audit-trail.js'
 import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
+import { sessionsTable } from './persistent/session-rows.js'
 import { oldestBacklog, type OldestBacklog } from './presence/oldest-backlog.js'
 import { presenceTable, type Presence } from './presence/presence.js'
 import {
@@ -31,6 +32,7 @@ const projections = [
   ['policies', policiesTable],
   ['purges', purgesTable],
   ['clears', clearsTable],
+  ['persistent', sessionsTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)

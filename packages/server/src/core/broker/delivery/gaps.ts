@@ -57,7 +57,7 @@ export class Gaps {
     if (missed > 0) this.sentCount += stream.clients.size
     this.activitiesMissed += missed * stream.clients.size
     for (const client of [...stream.clients]) {
-      if (stream.format === 'positioned') {
+      if (stream.format === 'positioned' || sessions.get(client)?.features.acceptsGaps === true) {
         outbox.sendToClient(client, { command: 'GAP', from, to, missed, lineage })
         continue
       }

@@ -16,6 +16,7 @@ import type { Readers, TopicReaders } from './topic-readers.js'
 
 export interface StreamReaderNeeds extends ArchivedBacklogNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'epochAt' | 'runFrom'>
+  readonly persistent: { readonly voids: ReadonlySet<LogIndex> }
   readonly policies: Pick<PolicyTable, 'purgedUpTo'>
   readonly streams: Pick<Streams, 'roomIn'>
   readonly writer: Pick<StreamWriter, 'write'>
@@ -170,8 +171,12 @@ export class StreamReader {
     }
     const count = Math.min(run.endWithin(0, maxBytes), room)
     const had = stream.had?.get(run.publisher) ?? 0
+    const isVoid = this.#needs.persistent.voids.has(first)
     const purged = first > stream.joinedAt ? 0 : policies.purgedUpTo(run.topic, stream.joinedAt)
-    const from = Math.min(count, Math.max(run.countUpTo(had), purged + 1 - run.firstTimestamp))
+    const from = Math.min(
+      count,
+      Math.max(run.countUpTo(had), purged + 1 - run.firstTimestamp, isVoid ? 1 : 0),
+    )
     stream.cursor += count
     if (from === count) return 0
     const part = run.slice(from, count)

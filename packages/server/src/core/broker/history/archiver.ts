@@ -146,7 +146,9 @@ export class Archiver implements LogProjection {
     let fromTimestamp: number | undefined
     for (const run of this.#needs.log.runsBetween(from + 1, to)) {
       fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
-      if (run.kind === 'activity') slices.push({ run, index: index + 1 })
+      const voided = this.#needs.persistent.voids.has(index + 1) ? 1 : 0
+      if (run.kind === 'activity' && run.count > voided)
+        slices.push({ run: run.slice(voided), index: index + 1 + voided })
       index += run.count
       bytes += run.byteLength
       if (index < to && bytes < maxBatchBytes && slices.length < maxBatchRuns) continue

@@ -22,7 +22,7 @@ export function createHistory(needs: Needs) {
   const archive = new Archive(options.disk?.history ?? new MemoryHistoryStore(), policies, ({ from, to }) =>
     outbox.report({ event: 'warning', info: `the history of log entries ${from + 1} to ${to} is damaged` }),
   )
-  const logTopics = new LogTopics(log)
+  const logTopics = new LogTopics(log, needs.persistent.voids)
   const base = { ...needs, archive, logTopics }
   const losses: Losses = new Losses({ ...base, expected: () => copier.expected })
   const archiver = new Archiver(base)

@@ -32,7 +32,10 @@ export class LogTopics implements LogProjection {
   #pages: Page[] = []
   readonly #totals = new Map<string, TopicTotals>()
 
-  constructor(private readonly log: Pick<Log, 'runFrom'>) {}
+  constructor(
+    private readonly log: Pick<Log, 'runFrom'>,
+    private readonly voids: ReadonlySet<LogIndex> = new Set(),
+  ) {}
 
   get all(): Iterable<TopicTotals> {
     return this.#totals.values()
@@ -43,7 +46,12 @@ export class LogTopics implements LogProjection {
     return this.#totals.get(topic) ?? { topic, count: 0, bytes: 0 }
   }
 
-  applyActivities({ topic = '', count, byteLength, firstTimestamp }: LogRun, first: LogIndex): void {
+  applyActivities(run: LogRun, first: LogIndex): void {
+    if (!this.voids.has(first)) this.#add(run, first)
+    else if (run.count > 1) this.#add(run.slice(1), first + 1)
+  }
+
+  #add({ topic = '', count, byteLength, firstTimestamp }: LogRun, first: LogIndex): void {
     let totals = this.#totals.get(topic)
     if (totals === undefined) this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0 }))
     let page = this.#pages[this.#pages.length - 1]

@@ -2,6 +2,7 @@
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { OldEntries } from '../../replication/host.js'
+import type { PersistentSessions } from '../persistent/persistent-sessions.js'
 import { backlogStart } from '../presence/backlog.js'
 import type { Presence } from '../presence/presence.js'
 import type { Policies } from '../retention/policies.js'
@@ -15,6 +16,7 @@ export type PolicyTable = Pick<Policies, 'all' | 'covering' | 'isSettled' | 'of'
 export interface RulesNeeds {
   readonly options: Pick<ServerOptions, 'limits'>
   readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo'>
+  readonly persistent: Pick<PersistentSessions, 'pending' | 'voids'>
   readonly presence: Pick<Presence, 'deliveredTo' | 'rows'>
 }
 
@@ -36,15 +38,17 @@ export class Rules {
     upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
-    const { presence, options } = needs
+    const { presence, persistent, options } = needs
+    const cursors = [...persistent.pending(upTo)]
     for (const [recipient, stored] of presence.rows()) {
       const row =
         stored.connections.length === 0 ? stored : { ...stored, cursor: presence.deliveredTo(recipient) }
       this.#oldestCursor = Math.min(this.#oldestCursor, backlogStart(row, options.limits.offline))
-      for (const [filter, cursor] of durableCursors(row)) {
-        this.#oldestCursor = Math.min(this.#oldestCursor, cursor)
-        if (cursor < (this.durable.get(filter) ?? upTo)) this.durable.set(filter, cursor)
-      }
+      cursors.push(...durableCursors(row))
+    }
+    for (const [filter, cursor] of cursors) {
+      this.#oldestCursor = Math.min(this.#oldestCursor, cursor)
+      if (cursor < (this.durable.get(filter) ?? upTo)) this.durable.set(filter, cursor)
     }
     for (const [filter, cursor] of this.durable) this.#durableTree.set(filter, cursor)
   }

@@ -10,6 +10,7 @@ export interface ShutdownNeeds {
   readonly sessions: Pick<Sessions, 'all' | 'count' | 'close'>
   readonly capacity: Pick<Capacity, 'close'>
   readonly drainTargets: Pick<DrainTargets, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
+  readonly sessionJournal: { readonly hasPending: boolean }
   readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
@@ -24,7 +25,7 @@ export class Shutdown {
 
   /** Some clients' final offsets are not published yet. */
   get isPublishing(): boolean {
-    return this.#needs.tracker.isAnyEnding
+    return this.#needs.tracker.isAnyEnding || this.#needs.sessionJournal.hasPending
   }
 
   begin(): void {

@@ -38,7 +38,8 @@ export interface MembershipSweepNeeds {
   readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'parentLink'>
   readonly children: Pick<Children, 'all'>
   readonly links: Pick<LinkTable, 'send'>
-  readonly presence: Pick<Presence, 'homes' | 'isHome'>
+  /** The servers that have users or sessions, by the log. */
+  readonly presence: Pick<Presence, 'isHome'> & { homes(): Iterable<PublisherId> }
   readonly tracker: Pick<PresenceTracker, 'count'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly log: Pick<Log, 'last'>

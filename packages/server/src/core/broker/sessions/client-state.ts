@@ -75,6 +75,8 @@ export const noFeatures = {
   confirmsDelivery: false,
   /** It confirms each durable subscription separately. */
   tracksCursors: false,
+  /** It is told of gaps without `confirmsDelivery`, rather than disconnected. */
+  acceptsGaps: false,
   usesTopics: false,
   readsHistory: false,
   wantsPresence: false,

@@ -32,6 +32,11 @@ export class ReadFlow implements SessionListener {
     return deciding.has(client) || tooFast.has(client) || subscribing.has(client) || notReading.has(client)
   }
 
+  /** Paused although the client reads what it is sent. */
+  isPausedByServer(client: ClientState): boolean {
+    return this.isPaused(client) && !this.#paused['not-reading'].has(client)
+  }
+
   countOf(reason: PauseReason): number {
     return this.#paused[reason].size
   }

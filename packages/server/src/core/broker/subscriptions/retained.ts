@@ -30,6 +30,7 @@ import { TopicTree } from '../topic-tree.js'
 
 export interface RetainedNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly persistent: { readonly voids: ReadonlySet<LogIndex> }
   readonly purges: Pick<Purges, 'upTo'>
   readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
 }
@@ -124,6 +125,11 @@ export class Retained implements TableProjection {
     return this.#rows.get(topic)
   }
 
+  /** In log order. */
+  matching(filter: string): RetainedRow[] {
+    return [...this.#tree.matching(filter)].sort((a, b) => a.index - b.index)
+  }
+
   mayMatch(filter: string): boolean {
     if (isExactFilter(filter)) return this.#rows.has(filter)
     return this.#tree.matching(filter).next().done !== true
@@ -151,7 +157,7 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (run.retain === undefined) return
-    for (let k = 0; k < run.count; k++)
+    for (let k = this.#needs.persistent.voids.has(first) ? 1 : 0; k < run.count; k++)
       this.#change(first + k, run.topic!, rowOf(run, k, first + k), run.firstTimestamp + k)
   }
 

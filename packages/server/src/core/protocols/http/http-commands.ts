@@ -13,7 +13,9 @@ export interface HttpLogin {
   readonly placedUpTo?: number | undefined
 }
 
-export const loginCommand = (login: HttpLogin): Decoded<Command> =>
+export const loginCommand = (
+  login: Omit<HttpLogin, 'credentials'> & { readonly credentials: Partial<HttpLogin['credentials']> },
+): Decoded<Command> =>
   attempt(
     ({ credentials, features, filters = [], resume, placedUpTo }): Command => ({
       type: 'login',

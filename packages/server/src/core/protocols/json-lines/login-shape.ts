@@ -50,6 +50,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     acceptsRefusals: names.includes('refusals'),
     wantsTickets: names.includes('tickets'),
     renewsLogin: names.includes('renewal'),
+    acceptsGaps: false,
     readsHistory: names.includes('history'),
     tracksCursors: names.includes('cursors'),
   }

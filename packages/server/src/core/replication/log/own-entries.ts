@@ -54,8 +54,9 @@ export class OwnEntries implements LogProjection {
     return n
   }
 
-  publishActivity({ body, topic, retain }: Pick<PendingEntry, 'body' | 'topic' | 'retain'>): void {
-    this.#publish({ kind: 'activity', body, topic, retain })
+  /** @returns the entry's number */
+  publishActivity({ body, topic, retain }: Pick<PendingEntry, 'body' | 'topic' | 'retain'>): number {
+    return this.#publish({ kind: 'activity', body, topic, retain })
   }
 
   /** Publishes a batch of activities. @param topics must cover all lines */

@@ -1,0 +1,167 @@
+/** The rows of persistent sessions, and the operations in a `session` entry that change them. */
+import {
+  count,
+  flag,
+  list,
+  maxFinishedLineBytes,
+  maxPositionTerms,
+  maxTopicBytes,
+  maybe,
+  oneOf,
+  pair,
+  publisherShape,
+  record,
+  text,
+  type Check,
+  type Epoch,
+  type LogIndex,
+  type LogPosition,
+  type PublisherId,
+  type Timestamp,
+} from '@jwp/protocol'
+
+export interface SessionRow {
+  readonly username: string
+  /** For operators; cut if long. */
+  readonly clientId: string
+  /** Identifies the latest connection. The highest stamp holds the session. */
+  readonly stamp: number
+  readonly home: PublisherId
+  /** The stamp of the connection that began the session. */
+  readonly createdBy: number
+  /** How long it outlives a connection. */
+  readonly expiryMs: number
+  /** Absent while connected. */
+  readonly endedAt?: Timestamp | undefined
+  /** The previous connection, until it has logged its final progress or its successor has logged any. */
+  readonly previous?: number | undefined
+  /** Receipts before this timestamp may also be on their way from a dead server. */
+  readonly resendsUntil?: Timestamp | undefined
+}
+
+export interface SubscriptionOptions {
+  readonly qos: number
+  /** Leave out the session's own messages. */
+  readonly noLocal?: boolean | undefined
+  readonly retainAsPublished?: boolean | undefined
+  readonly identifier?: number | undefined
+}
+
+export interface SubscriptionRow extends SubscriptionOptions {
+  /** It matches messages after this index. */
+  readonly after: LogIndex
+}
+
+/** A message that has a packet id. */
+export interface Assignment {
+  readonly id: number
+  readonly index: LogIndex
+  /** `received`: the client has it, and only the id remains to be released. */
+  readonly state: 'qos-1' | 'qos-2' | 'received'
+  /** The topic, if it was sent as a retained message. */
+  readonly retained?: string | undefined
+}
+
+/** Delivery to a session: a mark, and the exceptions beyond it. */
+export interface ProgressRow {
+  /** Everything up to here is acknowledged. */
+  readonly mark: LogIndex
+  readonly acknowledged: readonly LogIndex[]
+  readonly assigned: readonly Assignment[]
+}
+
+/** A packet id under which a message was received. */
+export interface ReceiptRow {
+  readonly hash: number
+  readonly stamp: number
+}
+
+export interface WillRow {
+  readonly topic: string
+  /** The stored message, as text. */
+  readonly body: string
+  readonly retain?: 'keep' | 'clear' | undefined
+  readonly delayMs: number
+  /** Absent while its connection lives. */
+  readonly dueAt?: Timestamp | undefined
+}
+
+/** Each names a session, and the connection that it comes from or is about. */
+export type Operation = { readonly key: string; readonly stamp: number } & (
+  | ({ readonly does: 'connect'; readonly isClean: boolean; readonly will?: WillRow | undefined } & Pick<
+      SessionRow,
+      'clientId' | 'expiryMs' | 'username'
+    >)
+  | ({ readonly does: 'subscribe'; readonly filter: string; readonly at: LogPosition } & SubscriptionOptions)
+  | { readonly does: 'unsubscribe'; readonly filter: string }
+  | { readonly does: 'release'; readonly id: number }
+  /** Its indexes are those of the log that ends at `at`. */
+  | ({ readonly does: 'progress'; readonly at: LogPosition } & ProgressRow)
+  | { readonly does: 'end'; readonly expiryMs: number; readonly keepsWill: boolean }
+  /** From the root: its server is gone. Void in any other term, since a server that was cut off thinks so of all. */
+  | { readonly does: 'lose'; readonly term: string }
+  | { readonly does: 'expire' }
+  /** The publishing server was declared gone, but lives. `key` is empty. */
+  | { readonly does: 'alive' }
+)
+
+export type OperationOf<Does extends Operation['does']> = Extract<Operation, { readonly does: Does }>
+
+const maxExceptions = 65_536
+const topic = text(maxTopicBytes)
+const position: Check<LogPosition> = list(pair(text(352) as Check<Epoch>, count), maxPositionTerms)
+const identity = { username: text(1_024), clientId: text(256), expiryMs: count }
+const options = { qos: count, noLocal: maybe(flag), retainAsPublished: maybe(flag), identifier: maybe(count) }
+const assignment = record({
+  id: count,
+  index: count,
+  state: oneOf<Assignment['state']>(['qos-1', 'qos-2', 'received']),
+  retained: maybe(topic),
+})
+const progress = {
+  mark: count,
+  acknowledged: list(count, maxExceptions),
+  assigned: list(assignment, maxExceptions),
+}
+
+export const sessionRowShape: Check<SessionRow> = record({
+  ...identity,
+  stamp: count,
+  home: publisherShape,
+  createdBy: count,
+  endedAt: maybe(count),
+  previous: maybe(count),
+  resendsUntil: maybe(count),
+})
+export const subscriptionRowShape: Check<SubscriptionRow> = record({ ...options, after: count })
+export const progressRowShape: Check<ProgressRow> = record(progress)
+export const receiptRowShape: Check<ReceiptRow> = record({ hash: count, stamp: count })
+export const willRowShape: Check<WillRow> = record({
+  topic,
+  body: text(maxFinishedLineBytes),
+  retain: maybe(oneOf<'keep' | 'clear'>(['keep', 'clear'])),
+  delayMs: count,
+  dueAt: maybe(count),
+})
+
+const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
+  connect: record({ ...identity, isClean: flag, will: maybe(willRowShape) }),
+  subscribe: record({ ...options, filter: topic, at: position }),
+  unsubscribe: record({ filter: topic }),
+  release: record({ id: count }),
+  progress: record({ ...progress, at: position }),
+  end: record({ expiryMs: count, keepsWill: flag }),
+  lose: record({ term: text(352) }),
+  expire: record({}),
+  alive: record({}),
+}
+const head = record({
+  key: text(64),
+  stamp: count,
+  does: oneOf(Object.keys(fieldsOf) as Operation['does'][]),
+})
+
+export const operationsShape: Check<Operation[]> = list((value, where) => {
+  const checked = head(value, where)
+  return { ...checked, ...fieldsOf[checked.does](value, where) } as Operation
+}, Infinity)

@@ -1,0 +1,130 @@
+/** The storage of persistent sessions: small rows under `SESSION/PART`, so that a change copies little. */
+import { count, type Check, type LogIndex } from '@jwp/protocol'
+import { KeyedTable, keyedTable } from '../keyed-table.js'
+import type { StoredTable } from '../projection.js'
+import * as rows from './rows.js'
+
+/** A part's name is one of these letters and a suffix. */
+interface Parts {
+  /** The session itself. */
+  readonly h: rows.SessionRow
+  readonly p: rows.ProgressRow
+  /** By filter. */
+  readonly s: rows.SubscriptionRow
+  /** By packet id: received, and not yet released. */
+  readonly i: rows.ReceiptRow
+  /** By packet id and hash: received right after a takeover. The value is the connection's stamp. */
+  readonly r: number
+  /** By the connection's stamp. */
+  readonly w: rows.WillRow
+  /** Under the empty session, by server: the index at which it was declared gone. */
+  readonly g: number
+}
+
+const shapes: { readonly [Part in keyof Parts]: Check<Parts[Part]> } = {
+  h: rows.sessionRowShape,
+  p: rows.progressRowShape,
+  s: rows.subscriptionRowShape,
+  i: rows.receiptRowShape,
+  r: count,
+  w: rows.willRowShape,
+  g: count,
+}
+
+export const sessionsTable: StoredTable = {
+  ...keyedTable<unknown>('sessions', (value) => value),
+  check: (value, key) => (shapes[key[key.indexOf('/') + 1] as keyof Parts] ?? count)(value, 'sessions'),
+}
+
+export abstract class SessionRows extends KeyedTable<unknown> {
+  /** Each session's parts, by name. */
+  readonly #parts = new Map<string, Map<string, unknown>>()
+  readonly #sessions = new Map<string, rows.SessionRow>()
+  readonly #perUser = new Map<string, number>()
+  readonly #connectedAt = new Map<string, number>()
+  /** Changes when a session connects or ends, or a will or a server's state changes. */
+  lifecycleRevision = 0
+
+  constructor() {
+    super(sessionsTable)
+  }
+
+  get sessions(): ReadonlyMap<string, rows.SessionRow> {
+    return this.#sessions
+  }
+
+  /** The number of connections by server. */
+  get connectedAt(): ReadonlyMap<string, number> {
+    return this.#connectedAt
+  }
+
+  countOf(username: string): number {
+    return this.#perUser.get(username) ?? 0
+  }
+
+  get<Part extends keyof Parts>(
+    key: string,
+    part: Part,
+    suffix: string | number = '',
+  ): Parts[Part] | undefined {
+    return this.#parts.get(key)?.get(`${part}${suffix}`) as Parts[Part] | undefined
+  }
+
+  all<Part extends keyof Parts>(key: string, part: Part): [suffix: string, Parts[Part]][] {
+    const found: [string, Parts[Part]][] = []
+    for (const [name, row] of this.#parts.get(key) ?? [])
+      if (name[0] === part) found.push([name.slice(1), row as Parts[Part]])
+    return found
+  }
+
+  /** The number of its rows. */
+  sizeOf(key: string): number {
+    return this.#parts.get(key)?.size ?? 0
+  }
+
+  /** Includes sessions of which only a will is left. */
+  keys(): Iterable<string> {
+    return this.#parts.keys()
+  }
+
+  protected set<Part extends keyof Parts>(
+    index: LogIndex,
+    key: string,
+    [part, suffix = '']: readonly [Part, (string | number)?],
+    row: Parts[Part] | undefined,
+  ): void {
+    if (row !== this.get(key, part, suffix)) this.put(index, `${key}/${part}${suffix}`, row)
+  }
+
+  protected deleteAll(index: LogIndex, key: string, ...parts: (keyof Parts)[]): void {
+    for (const part of parts)
+      for (const [suffix] of this.all(key, part)) this.set(index, key, [part, suffix], undefined)
+  }
+
+  protected override written(path: string, row: unknown): void {
+    const slash = path.indexOf('/')
+    const [key, name] = [path.slice(0, slash), path.slice(slash + 1)]
+    const parts = this.#parts.get(key) ?? this.#parts.set(key, new Map()).get(key)!
+    if (row === undefined) parts.delete(name)
+    else parts.set(name, row)
+    if (parts.size === 0) this.#parts.delete(key)
+    if ('hwg'.includes(name[0]!)) this.lifecycleRevision++
+    if (name !== 'h') return
+    this.#count(this.#sessions.get(key), -1)
+    this.#count(row as rows.SessionRow | undefined, 1)
+    if (row === undefined) this.#sessions.delete(key)
+    else this.#sessions.set(key, row as rows.SessionRow)
+  }
+
+  #count(row: rows.SessionRow | undefined, more: number): void {
+    if (row === undefined) return
+    add(this.#perUser, row.username, more)
+    if (row.endedAt === undefined) add(this.#connectedAt, row.home, more)
+  }
+}
+
+function add(counts: Map<string, number>, key: string, more: number): void {
+  const sum = (counts.get(key) ?? 0) + more
+  if (sum === 0) counts.delete(key)
+  else counts.set(key, sum)
+}

@@ -1,0 +1,124 @@
+/** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
+import { unixMsOfTimestamp } from '@jwp/protocol'
+import type { WillRow } from '../../broker/persistent/rows.js'
+import { noWait } from '../../broker/persistent/session-journal.js'
+import type { Member } from '../../broker/sessions/client-state.js'
+import type { MqttNeeds } from './needs.js'
+import { reasons, type Connect } from './packets.js'
+import { storedFrom, type Holder, type Rejection } from './receiving.js'
+import { hasOverflowed } from './session.js'
+
+/** How long a live server gets to log the previous connection's final progress. A dead one costs this delay. */
+const handoverMs = 500
+const maxShownId = 256
+
+export class Connecting implements Holder {
+  readonly key: string
+  readonly expiryMs: number
+  stamp = 0
+  will: WillRow | undefined
+  isPresent = false
+  /** While it waits for the previous holder. */
+  deadlineMs: number | undefined
+  #ticket = noWait
+  #step: 'logging' | 'handover' | 'wills' = 'logging'
+
+  constructor(
+    private readonly needs: MqttNeeds,
+    private readonly member: Member,
+    private readonly packet: Connect,
+    readonly clientId: string,
+  ) {
+    // A name's next owner has another account, and inherits no session.
+    this.key = needs.platform
+      .sha256Hex(JSON.stringify([member.username, member.account, clientId]))
+      .slice(-32)
+      .replaceAll('/', '_')
+    this.expiryMs = Math.min(1_000 * packet.sessionExpirySeconds, needs.options.limits.backlogMs)
+  }
+
+  get isPersistent(): boolean {
+    return this.expiryMs > 0
+  }
+
+  /** Its entry has been applied. */
+  get isLogged(): boolean {
+    return this.#step !== 'logging'
+  }
+
+  begin(): Rejection | undefined {
+    const { persistent, levelGate, options } = this.needs
+    const { maxSessions } = options.limits
+    const isFull =
+      persistent.sessions.size >= maxSessions || 2 * persistent.countOf(this.member.username) >= maxSessions
+    if (isFull && !persistent.sessions.has(this.key))
+      return { reason: reasons.quotaExceeded, info: 'too many MQTT sessions (--mqtt-max-sessions)' }
+    const info = levelGate.open('session')
+    return info === undefined ? this.#log(this.packet.cleanStart) : { reason: reasons.unavailable, info }
+  }
+
+  /** @returns true: CONNACK may leave */
+  advance(): boolean {
+    const { persistent, sessionJournal, time } = this.needs
+    if (this.#ticket.n > sessionJournal.committed) return false
+    const row = persistent.sessions.get(this.key)
+    if (row?.stamp !== this.stamp || row.endedAt !== undefined) {
+      // This server had not yet applied a connection with a higher stamp.
+      this.#log(this.packet.cleanStart)
+      return false
+    }
+    if (this.#step === 'wills') return true
+    this.#step = 'handover'
+    this.deadlineMs ??= time.nowMs + handoverMs
+    if (row.previous !== undefined && time.nowMs < this.deadlineMs) return false
+    this.deadlineMs = undefined
+    this.isPresent = row.createdBy !== this.stamp
+    const reliable = persistent.all(this.key, 's').flatMap(([filter, { qos }]) => (qos > 0 ? [filter] : []))
+    // Session Present = 0 reveals the loss.
+    if (hasOverflowed(this.needs, reliable, persistent.get(this.key, 'p')?.mark ?? Infinity)) this.#log(true)
+    else {
+      this.#step = 'wills'
+      // So that "offline" cannot overwrite what this connection publishes.
+      for (const [, will] of persistent.all(this.key, 'w'))
+        if (will.dueAt !== undefined) this.#ticket = sessionJournal.publishWill(will)
+    }
+    return this.#step === 'wills' && this.#ticket.n <= sessionJournal.committed
+  }
+
+  #log(isClean: boolean): Rejection | undefined {
+    const { persistent, sessionJournal, calendar, log, platform } = this.needs
+    const { key, member, expiryMs } = this
+    const nowMs = Math.max(Math.floor(calendar.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
+    // The low digits tell apart servers that take the same millisecond.
+    const unique = this.needs.random.below(1_024)
+    const stamp =
+      Math.max(
+        nowMs,
+        Math.floor(Math.max(persistent.sessions.get(key)?.stamp ?? 0, this.stamp) / 1_024) + 1,
+      ) *
+        1_024 +
+      unique
+    const { will } = this.packet
+    const stored = will && storedFrom(this.needs, member, will, { session: key, stamp })
+    if (stored !== undefined && 'reason' in stored) {
+      if (this.stamp === 0) return stored
+      this.will = undefined
+    } else if (stored !== undefined) {
+      const { body, retain } = stored
+      this.will = {
+        topic: will!.topic,
+        body: platform.decodeUtf8(body),
+        delayMs: 1_000 * will!.delaySeconds,
+        ...(retain && { retain }),
+      }
+    }
+    // An earlier attempt must not leave a will behind.
+    if (this.stamp !== 0)
+      sessionJournal.add({ does: 'end', key, stamp: this.stamp, expiryMs, keepsWill: false })
+    this.stamp = stamp
+    this.#step = 'logging'
+    const identity = { username: member.username, clientId: this.clientId.slice(0, maxShownId), expiryMs }
+    this.#ticket = sessionJournal.add({ does: 'connect', key, stamp, isClean, will: this.will, ...identity })
+    return undefined
+  }
+}

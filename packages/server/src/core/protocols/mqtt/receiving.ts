@@ -1,0 +1,96 @@
+/** Publishes a client's messages. PUBACK, PUBREC and PUBCOMP leave in order, each once the log has committed its cause. */
+import { whyNoTopic, type MessageMeta } from '@jwp/protocol'
+import { RefusedMessage } from '../../broker/invalid-command.js'
+import type { StoredMessage } from '../../broker/message-codec.js'
+import { noWait, type Ticket } from '../../broker/persistent/session-journal.js'
+import type { Member } from '../../broker/sessions/client-state.js'
+import { Fifo } from './fifo.js'
+import { hashOf, metaFor } from './messages.js'
+import { reasonFor, type MqttNeeds } from './needs.js'
+import { reasons, type ApplicationMessage, type ClientPacket, type ServerPacket } from './packets.js'
+
+export interface Holder {
+  readonly key: string
+  readonly stamp: number
+  readonly isPersistent: boolean
+}
+
+export interface Rejection {
+  readonly reason: number
+  readonly info: string
+}
+
+/** Checks a message or a will, and builds its stored form. */
+export function storedFrom(
+  { platform, codec, messageChecks }: MqttNeeds,
+  member: Member,
+  message: ApplicationMessage,
+  more: MessageMeta | undefined,
+): StoredMessage | Rejection {
+  const { topic, payload, retain } = message
+  const whyNot = whyNoTopic(topic)
+  if (whyNot !== undefined) return { reason: reasons.badTopic, info: whyNot }
+  const meta = metaFor(message, platform)
+  const body = codec.buildRaw(member, payload, more === undefined ? meta : { ...meta, ...more })
+  if (body === undefined) return { reason: reasons.quotaExceeded, info: 'the message is too large to store' }
+  const stored = {
+    body,
+    topic,
+    retain: retain ? (payload.length === 0 ? 'clear' : 'keep') : undefined,
+  } as const
+  try {
+    messageChecks.mustBeAllowed(member, stored)
+    return stored
+  } catch (error) {
+    if (!(error instanceof RefusedMessage)) throw error
+    return { reason: reasonFor(error.reason), info: error.message }
+  }
+}
+
+export class Receiving {
+  readonly replies = new Fifo<readonly [ServerPacket, Ticket]>()
+  /** The ids received at QoS 2 on this connection and not yet released. */
+  readonly #open = new Set<number>()
+
+  constructor(
+    private readonly needs: MqttNeeds,
+    private readonly holder: Holder,
+  ) {}
+
+  /** @param isNamed the message must name its session */
+  publish(
+    member: Member,
+    packet: Extract<ClientPacket, { type: 'publish' }>,
+    isNamed: boolean,
+  ): Rejection | undefined {
+    const { ownEntries, sessionJournal } = this.needs
+    const { key: session, stamp, isPersistent } = this.holder
+    const { id, qos } = packet
+    const type = qos === 1 ? 'puback' : 'pubrec'
+    if (qos === 2 && this.#open.has(id)) return void this.replies.push([{ type, id }, noWait])
+    const isJudged = qos === 2 && isPersistent
+    const meta = isJudged
+      ? { session, stamp, receipt: [id, hashOf(packet)] as const }
+      : isNamed
+        ? { session }
+        : undefined
+    const stored = storedFrom(this.needs, member, packet, meta)
+    if ('reason' in stored) {
+      // Version 3.1.1 gets a plain acknowledgement, since closing would make it resend for ever.
+      if (qos > 0) this.replies.push([{ type, id, reason: stored.reason }, noWait])
+      return stored
+    }
+    const ticket = isJudged ? sessionJournal.publishJudged(stored) : { n: ownEntries.publishActivity(stored) }
+    if (qos === 2) this.#open.add(id)
+    if (qos > 0) this.replies.push([{ type, id }, ticket])
+    return undefined
+  }
+
+  release(id: number): void {
+    const { key, stamp, isPersistent } = this.holder
+    this.#open.delete(id)
+    // Otherwise the client reuses the id, and the next server takes a new message for a repeat.
+    const ticket = isPersistent ? this.needs.sessionJournal.add({ does: 'release', key, stamp, id }) : noWait
+    this.replies.push([{ type: 'pubcomp', id }, ticket])
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * Delivery to one client: its queue, packet ids and window. A packet that lets the client forget something leaves only
+ * once the log has committed that fact.
+ */
+import type { LogIndex } from '@jwp/protocol'
+import type { Assignment, ProgressRow } from '../../broker/persistent/rows.js'
+import { noWait, type Ticket } from '../../broker/persistent/session-journal.js'
+import { Fifo } from './fifo.js'
+import { expirySecondsOf, type Stored } from './messages.js'
+import {
+  publishLength,
+  reasons,
+  type Acknowledgement,
+  type OutgoingPublish,
+  type ServerPacket,
+} from './packets.js'
+import type { Match } from './subscriptions.js'
+
+export interface SendingNeeds {
+  readonly receiveMaximum: number
+  readonly maximumPacketSize: number
+  /** Queues a packet behind the earlier ones. */
+  send(packet: ServerPacket, after: Ticket): void
+  /** Logs `progress` in this turn, if the session is persistent. */
+  logProgress(): Ticket
+  isCommitted(ticket: Ticket): boolean
+}
+
+export interface Delivery extends Match {
+  readonly message: Stored
+  /** Its place in the stream. 0: it has none, as a retained message, or after the log was truncated. */
+  index: LogIndex
+  readonly isRetainedCopy: boolean
+  id: number
+  state: 'queued' | Assignment['state'] | 'done'
+}
+
+/** Messages in flight, for clients that set no lower limit. Each QoS 2 message is in every progress entry. */
+const maxInFlight = 1_024
+const maxExactlyOnce = 128
+/** Sending stops this many messages after the oldest unacknowledged one, which bounds the exceptions. */
+const maxSpan = 4_096
+const maxId = 65_535
+
+export class Sending {
+  readonly #needs: SendingNeeds
+  readonly #queue = new Fifo<Delivery>()
+  /** From the oldest unacknowledged message on, in order. */
+  readonly #sent = new Fifo<Delivery>()
+  readonly #inFlight = new Map<number, Delivery>()
+  #exactlyOnce = 0
+  /** From the previous connection, until the stream brings them again. */
+  readonly #acknowledged: Set<LogIndex>
+  readonly #resumed = new Map<number, Assignment>()
+  readonly #resumedAt = new Map<LogIndex, Assignment>()
+  /** Released ids, which are free once that is committed. */
+  readonly #retired = new Map<number, Ticket>()
+  #lastId: number
+
+  /** @param seed differs between connections, so that a late acknowledgement matches no new message */
+  constructor(needs: SendingNeeds, { acknowledged, assigned }: Omit<ProgressRow, 'mark'>, seed: number) {
+    this.#needs = needs
+    this.#lastId = seed % maxId
+    this.#acknowledged = new Set(acknowledged)
+    for (const assignment of assigned) {
+      this.#resumed.set(assignment.id, assignment)
+      if (assignment.retained === undefined) this.#resumedAt.set(assignment.index, assignment)
+      if (assignment.state === 'received') this.#release(assignment, noWait)
+    }
+  }
+
+  get queued(): number {
+    return this.#queue.length
+  }
+
+  get inFlight(): number {
+    return this.#inFlight.size
+  }
+
+  /** Assignments of the previous connection whose messages have not come again. */
+  get resumed(): Iterable<Assignment> {
+    return this.#resumed.values()
+  }
+
+  /** @param id of the previous connection, for a retained message */
+  add(message: Stored, match: Match, isRetainedCopy = false, id = 0): void {
+    const index = isRetainedCopy ? 0 : message.index
+    const before = index === 0 ? this.#resumed.get(id) : this.#resumedAt.get(index)
+    if (this.#acknowledged.has(index) || before?.state === 'received') return
+    this.#resumedAt.delete(index)
+    const qos = before === undefined ? match.qos : before.state === 'qos-1' ? 1 : 2
+    const { retain, subscriptionIds } = match
+    this.#queue.push({
+      qos,
+      retain,
+      subscriptionIds,
+      message,
+      index,
+      isRetainedCopy,
+      id: before?.id ?? 0,
+      state: 'queued',
+    })
+  }
+
+  /** The stream has come this far, so earlier assignments that have not come again were purged or unsubscribed. */
+  reached(position: LogIndex): void {
+    for (const [index, assignment] of this.#resumedAt) {
+      if (index > position) continue
+      this.#resumedAt.delete(index)
+      if (assignment.state !== 'received') this.abandon(assignment)
+    }
+  }
+
+  /** Frees the id of a message that cannot be sent again. The client may have it. */
+  abandon(assignment: Assignment): void {
+    if (assignment.state === 'qos-2') this.#release(assignment, this.#needs.logProgress())
+    else this.#resumed.delete(assignment.id)
+  }
+
+  /** Sends what the window allows. */
+  pump(unixMs: number): void {
+    const { receiveMaximum, maximumPacketSize } = this.#needs
+    for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
+      const { message, qos, retain, subscriptionIds } = next
+      const dup = next.id !== 0
+      const isFull =
+        this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) || this.#sent.length >= maxSpan
+      if (qos > 0 && (isFull || (qos === 2 && this.#exactlyOnce >= maxExactlyOnce))) return
+      const id = qos === 0 || dup ? next.id : this.#freeId()
+      if (id === undefined) return
+      this.#queue.shift()
+      const left = expirySecondsOf(message, unixMs)
+      const { topic, payload, properties } = message
+      const expirySeconds = left === undefined ? undefined : Math.max(left, 1)
+      const packet: OutgoingPublish = {
+        type: 'publish',
+        id,
+        dup,
+        qos,
+        retain,
+        topic,
+        payload,
+        properties,
+        expirySeconds,
+        subscriptionIds,
+      }
+      const isTooLarge = maximumPacketSize < Infinity && publishLength(packet) > maximumPacketSize
+      if (isTooLarge || (!dup && (left ?? 1) <= 0)) {
+        if (dup) this.abandon(this.#resumed.get(id)!)
+        continue
+      }
+      if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')
+      // Otherwise the next server would send it under another id, as a new message.
+      this.#needs.send(packet, qos === 2 && !dup ? this.#needs.logProgress() : noWait)
+    }
+  }
+
+  /** Unknown ids are ignored: they may be from an earlier connection. */
+  acknowledged({ type, id, reason = 0 }: Acknowledgement): void {
+    const delivery = this.#inFlight.get(id)
+    const state = delivery?.state
+    if (type === 'pubrec' && reason < reasons.unspecified) {
+      // An id of the previous connection is answered once its message has been sent again.
+      if (delivery === undefined && this.#resumed.has(id)) return
+      if (state === 'qos-2') delivery!.state = 'received'
+      // Otherwise the client forgets the id, and the next server delivers the message again.
+      return this.#needs.send({ type: 'pubrel', id }, this.#needs.logProgress())
+    }
+    const expected = type === 'puback' ? 'qos-1' : type === 'pubrec' ? 'qos-2' : 'received'
+    if (state !== expected) return
+    delivery!.state = 'done'
+    this.#inFlight.delete(id)
+    while (this.#sent.first?.state === 'done') this.#sent.shift()
+    if (state === 'qos-1') return
+    this.#exactlyOnce--
+    if (delivery!.index > 0) this.#acknowledged.add(delivery!.index)
+    // Otherwise a repeated PUBREL could release a newer message under this id.
+    this.#retired.set(id, this.#needs.logProgress())
+  }
+
+  /**
+   * @param position up to where the stream has been read
+   * @param isFinal include QoS 1, which may otherwise repeat
+   */
+  progress(position: LogIndex, isFinal: boolean): ProgressRow {
+    let mark = position
+    for (const list of [this.#sent, this.#queue])
+      for (const { index, state, qos } of list) {
+        if (index === 0 || qos === 0 || state === 'done' || state === 'received') continue
+        mark = Math.min(mark, index - 1)
+        break
+      }
+    mark = Math.min(mark, this.#truncatedTo)
+    for (const index of this.#acknowledged) if (index <= mark) this.#acknowledged.delete(index)
+    const acknowledged = new Set(this.#acknowledged)
+    if (isFinal)
+      for (const { index, state } of this.#sent) if (state === 'done' && index > mark) acknowledged.add(index)
+    const assigned = [...this.#resumed.values()]
+    for (const { id, index, state, message, isRetainedCopy } of isFinal || this.#exactlyOnce > 0
+      ? this.#inFlight.values()
+      : []) {
+      if (state === 'qos-1' && !isFinal) continue
+      const place = isRetainedCopy ? { index: message.index, retained: message.topic } : { index }
+      assigned.push({ id, state: state as Assignment['state'], ...place })
+    }
+    return { mark, acknowledged: [...acknowledged], assigned }
+  }
+
+  /** Truncated messages get other indexes. Until they are acknowledged, the mark stays before them. */
+  truncateTo(end: LogIndex): void {
+    for (const delivery of [...this.#sent, ...this.#queue]) {
+      if (delivery.index <= end) continue
+      delivery.index = 0
+      if (delivery.qos > 0) this.#truncated.push([delivery, end])
+    }
+    for (const index of this.#acknowledged) if (index > end) this.#acknowledged.delete(index)
+    for (const [index, assignment] of this.#resumedAt) {
+      if (index <= end) continue
+      this.#resumedAt.delete(index)
+      if (assignment.state !== 'received') this.abandon(assignment)
+    }
+  }
+
+  #truncated: (readonly [Delivery, end: LogIndex])[] = []
+
+  get #truncatedTo(): LogIndex {
+    const isEmpty = this.#queue.length === 0
+    this.#truncated = this.#truncated.filter(([{ state }]) =>
+      state === 'queued' ? !isEmpty : state !== 'done',
+    )
+    return this.#truncated.reduce((lowest, [, end]) => Math.min(lowest, end), Infinity)
+  }
+
+  #track(delivery: Delivery, id: number, state: Assignment['state']): void {
+    delivery.id = id
+    delivery.state = state
+    this.#resumed.delete(id)
+    this.#inFlight.set(id, delivery)
+    if (state !== 'received') this.#sent.push(delivery)
+    if (state !== 'qos-1') this.#exactlyOnce++
+  }
+
+  #release({ id, index, retained }: Assignment, after: Ticket): void {
+    const place = retained === undefined ? index : 0
+    this.#track({ index: place, isRetainedCopy: false } as Delivery, id, 'received')
+    this.#needs.send({ type: 'pubrel', id }, after)
+  }
+
+  /** Undefined: all ids wait for the log. */
+  #freeId(): number | undefined {
+    for (const [id, ticket] of this.#retired) {
+      if (!this.#needs.isCommitted(ticket)) break
+      this.#retired.delete(id)
+    }
+    if (this.#retired.size + this.#resumed.size + this.#inFlight.size >= maxId) return undefined
+    do this.#lastId = (this.#lastId % maxId) + 1
+    while (
+      this.#inFlight.has(this.#lastId) ||
+      this.#resumed.has(this.#lastId) ||
+      this.#retired.has(this.#lastId)
+    )
+    return this.#lastId
+  }
+}

@@ -1,0 +1,241 @@
+/** An MQTT session while this server holds it: subscriptions, delivery and its logged progress. */
+import { LogRun, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { ArchivedBacklog } from '../../broker/delivery/archived-backlog.js'
+import type { MessageBatch } from '../../broker/delivery/stream-event.js'
+import type { Operation, SubscriptionOptions } from '../../broker/persistent/rows.js'
+import { noWait, type Ticket } from '../../broker/persistent/session-journal.js'
+import type { ClientState } from '../../broker/sessions/client-state.js'
+import { Fifo } from './fifo.js'
+import { storedMessagesOf } from './messages.js'
+import type { MqttNeeds } from './needs.js'
+import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
+import type { Holder } from './receiving.js'
+import { Sending } from './sending.js'
+import { Subscriptions } from './subscriptions.js'
+
+const maxFilters = 65_536
+/** The stream pauses while this many messages wait for the window. */
+const holdAt = 1_024
+/** Retained messages that may wait for one client. */
+const maxQueued = 1_000_000
+
+/** Whether messages that this stored session waits for are gone. */
+export function hasOverflowed(
+  needs: MqttNeeds,
+  filters: readonly string[],
+  after: LogIndex,
+  upTo = needs.log.base,
+): boolean {
+  if (after >= upTo || filters.length === 0) return false
+  return (
+    new ArchivedBacklog(needs, { filters, broadcasts: false, durable: [], away: [] }, after).missedIn(
+      after,
+      upTo,
+    ) > 0
+  )
+}
+
+export class Session {
+  readonly subscriptions = new Subscriptions()
+  readonly sending: Sending
+  /** In order; each waits for its ticket and for those before it. */
+  readonly outgoing = new Fifo<readonly [ServerPacket, Ticket]>()
+  /** Retained messages wait until the backlog from before their subscription has been queued. */
+  readonly #retained = new Fifo<{
+    readonly after: LogIndex
+    readonly row: RetainedRow
+    readonly options: SubscriptionOptions
+  }>()
+  /** QoS 0 messages up to here were published while the client was offline. */
+  #connectedAt: LogIndex
+  /** Its stream is paused. */
+  isHeld = false
+  #progressTicket = noWait
+  #logged: LogIndex
+  /** QoS 1 messages were acknowledged since progress was last logged. */
+  hasAdvanced = false
+
+  constructor(
+    private readonly needs: MqttNeeds,
+    private readonly client: ClientState,
+    private readonly holder: Holder,
+    { receiveMaximum = Infinity, maximumPacketSize = Infinity }: Connect,
+  ) {
+    const { persistent, commit, streams, topicReaders, sessionJournal, retained } = needs
+    const { key, stamp } = holder
+    const progress = persistent.get(key, 'p') ?? { mark: commit.applied, acknowledged: [], assigned: [] }
+    this.#connectedAt = commit.applied
+    this.#logged = progress.mark
+    for (const [filter, row] of persistent.all(key, 's')) this.subscriptions.set(filter, row)
+    this.sending = new Sending(
+      {
+        receiveMaximum,
+        maximumPacketSize,
+        send: (packet, after) => this.outgoing.push([packet, after]),
+        logProgress: () => this.logProgress(),
+        isCommitted: ({ n }) => n <= sessionJournal.committed,
+      },
+      progress,
+      stamp,
+    )
+    for (const assignment of [...this.sending.resumed]) {
+      if (assignment.retained === undefined) continue
+      const row = retained.of(assignment.retained)
+      if (row?.index === assignment.index) this.#queueRetained(row, { qos: 2 }, assignment.id)
+      else this.sending.abandon(assignment)
+    }
+    topicReaders.add(client.id, this.subscriptions.all.keys())
+    const after =
+      this.subscriptions.reliable().length === 0 ? commit.applied : Math.min(progress.mark, commit.applied)
+    streams.join(client.id, { format: 'plain', taken: 'topics', after, joinedAt: commit.applied })
+  }
+
+  /** Whether these messages can go out as the QoS 0 packets that all such subscribers share. */
+  takesShared(first: LogIndex): boolean {
+    const { subscriptions, sending, outgoing } = this
+    const isIdle = sending.queued + outgoing.length + this.#retained.length === 0
+    return isIdle && subscriptions.special === 0 && first > Math.max(subscriptions.newest, this.#connectedAt)
+  }
+
+  deliver(batch: MessageBatch): void {
+    for (const message of storedMessagesOf(batch, this.needs.platform)) {
+      this.#queueRetainedUpTo(message.index - 1)
+      const match = this.subscriptions.match(message, this.holder.key)
+      if (match !== undefined && (match.qos > 0 || message.index > this.#connectedAt))
+        this.sending.add(message, match)
+    }
+  }
+
+  subscribe({ id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>): void {
+    const { commit, topicReaders, readingRights, retained, sessionJournal } = this.needs
+    const { key, stamp, isPersistent } = this.holder
+    let ticket = noWait
+    const granted = asked.map(({ filter, retainHandling, ...options }): number => {
+      if (filter.startsWith('$share/')) return reasons.noSharedSubscriptions
+      // Nothing is published under other reserved names, but clients commonly ask for `$SYS/#`.
+      if (whyNoFilter(filter) !== undefined)
+        return whyNoFilter(filter.replace(/^\$/, '_')) === undefined ? options.qos : reasons.badFilter
+      if (!readingRights.mayUseFilter(this.client, filter)) return reasons.notAuthorized
+      const before = this.subscriptions.all.get(filter)
+      const isFull = this.sending.queued + this.#retained.length > maxQueued
+      if (isFull || (before === undefined && this.subscriptions.all.size >= maxFilters))
+        return reasons.quotaExceeded
+      this.subscriptions.set(filter, { ...options, after: before?.after ?? commit.applied })
+      topicReaders.add(this.client.id, [filter])
+      if (isPersistent)
+        ticket = sessionJournal.add({
+          does: 'subscribe',
+          key,
+          stamp,
+          filter,
+          ...options,
+          at: sessionJournal.positionAt(commit.applied),
+        })
+      if (retainHandling === 0 || (retainHandling === 1 && before === undefined))
+        for (const row of retained.matching(filter))
+          this.#retained.push({ after: commit.applied, row, options })
+      return options.qos
+    })
+    this.outgoing.push([{ type: 'suback', id, reasons: granted }, ticket])
+  }
+
+  unsubscribe({ id, filters }: Extract<ClientPacket, { type: 'unsubscribe' }>): void {
+    const { key, stamp, isPersistent } = this.holder
+    let ticket = noWait
+    const results = filters.map((filter) => {
+      if (!this.subscriptions.all.has(filter)) return reasons.noSubscriptionExisted
+      this.subscriptions.set(filter, undefined)
+      if (isPersistent) ticket = this.needs.sessionJournal.add({ does: 'unsubscribe', key, stamp, filter })
+      return reasons.success
+    })
+    this.needs.topicReaders.remove(this.client.id, filters)
+    this.outgoing.push([{ type: 'unsuback', id, reasons: results }, ticket])
+  }
+
+  /** @returns whether it must be called again after the next turn, even without input */
+  advance(): boolean {
+    const { streams, calendar } = this.needs
+    const { id } = this.client
+    const position = streams.position(id) ?? 0
+    this.#queueRetainedUpTo(position)
+    this.sending.reached(position)
+    if (!streams.isBlocked(id)) this.sending.pump(calendar.hybridMs)
+    const isHeld = this.sending.queued >= holdAt
+    if (isHeld && !this.isHeld) streams.hold(id)
+    if (!isHeld && this.isHeld) streams.release(id)
+    this.isHeld = isHeld
+    return (
+      this.#retained.length > 0 ||
+      position < this.#connectedAt ||
+      (this.sending.queued > 0 && this.sending.inFlight === 0)
+    )
+  }
+
+  /** Whether the logged mark trails the stream by messages, which the history keeps meanwhile. */
+  get isMarkStale(): boolean {
+    const { streams, log } = this.needs
+    const position = streams.position(this.client.id) ?? 0
+    return (
+      this.subscriptions.special > 0 &&
+      position > this.#logged &&
+      log.activitiesBetween(this.#logged, position) > 0
+    )
+  }
+
+  logProgress(): Ticket {
+    if (!this.holder.isPersistent || this.#progressTicket.n === Infinity) return this.#progressTicket
+    return (this.#progressTicket = this.needs.sessionJournal.add(() => this.#operation(false)))
+  }
+
+  /** Call before the client's stream is removed. */
+  end(): void {
+    const final = this.#operation(true)
+    if (final !== undefined && this.holder.isPersistent) this.needs.sessionJournal.add(final)
+  }
+
+  truncateTo(end: LogIndex): void {
+    this.#connectedAt = Math.min(this.#connectedAt, end)
+    this.#logged = Math.min(this.#logged, end)
+    this.subscriptions.truncateTo(end)
+    this.#queueRetainedUpTo(Infinity)
+    this.sending.truncateTo(end)
+  }
+
+  #operation(isFinal: boolean): Operation | undefined {
+    const { streams, sessionJournal, commit } = this.needs
+    const position = streams.position(this.client.id)
+    if (position === undefined) return undefined
+    const progress = this.sending.progress(position, isFinal)
+    this.#logged = progress.mark
+    this.hasAdvanced = false
+    const { key, stamp } = this.holder
+    return { does: 'progress', key, stamp, at: sessionJournal.positionAt(commit.applied), ...progress }
+  }
+
+  #queueRetainedUpTo(position: LogIndex): void {
+    while (this.#retained.length > 0 && this.#retained.first!.after <= position) {
+      const { row, options } = this.#retained.shift()!
+      if (this.needs.readingRights.mayReadPast(this.client.id, row.topic, row.index))
+        this.#queueRetained(row, options)
+    }
+  }
+
+  #queueRetained(
+    { line: body, index, ...row }: RetainedRow,
+    { qos, identifier }: SubscriptionOptions,
+    id = 0,
+  ): void {
+    const run = LogRun.of({ kind: 'activity', body, ...row })
+    const [message] = storedMessagesOf(
+      { run, first: index, format: 'plain', past: 'retained' },
+      this.needs.platform,
+    )
+    const subscriptionIds = identifier === undefined ? [] : [identifier]
+    this.sending.add(
+      message!,
+      { qos: Math.min(qos, message!.qos) as QoS, retain: true, subscriptionIds },
+      true,
+      id,
+    )
+  }
+}

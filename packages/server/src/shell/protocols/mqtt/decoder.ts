@@ -1,0 +1,261 @@
+/** Splits a client's bytes into packets, and decodes them. After a violation it ignores everything. */
+import { mqtt } from '@jwp/server/core'
+import { parser, type IConnectPacket, type ISubscribePacket, type Packet } from 'mqtt-packet'
+import {
+  forwarded,
+  malformed,
+  noProperties,
+  PacketReader,
+  property as p,
+  protocolError,
+  Violation,
+  type Properties,
+} from './packet-reader.js'
+
+export const topicAliasMaximum = 256
+
+const allowed = {
+  connect: [
+    ...[p.sessionExpiry, p.receiveMaximum, p.maximumPacketSize, p.topicAliasMaximum, p.user],
+    ...[
+      p.requestResponseInformation,
+      p.requestProblemInformation,
+      p.authenticationMethod,
+      p.authenticationData,
+    ],
+  ],
+  will: [...forwarded, p.messageExpiry, p.willDelay],
+  publish: [...forwarded, p.messageExpiry, p.topicAlias],
+  acknowledgement: [p.reasonString, p.user],
+  subscribe: [p.subscriptionId, p.user],
+  disconnect: [p.sessionExpiry, p.reasonString, p.user],
+}
+const acknowledgements = ['puback', 'pubrec', 'pubrel', 'pubcomp'] as const
+/** A CONNECT is read before its client has logged in. This leaves room for a token and a will of 64 KiB each. */
+const maxConnectBytes = 262_144
+
+export class Decoder {
+  /** 3 is MQTT 3.1, which is served like 3.1.1. */
+  version: 3 | 4 | 5 = 4
+  maximumPacketSize = Infinity
+  #isConnected = false
+  #isBroken = false
+  /** The start of a packet. */
+  #partial: Buffer | undefined
+  #partialLength = 0
+  #aliases: Map<number, string> | undefined
+
+  constructor(private readonly maxPacketBytes: number) {}
+
+  take(chunk: Buffer): mqtt.ClientPacket[] {
+    const packets: mqtt.ClientPacket[] = []
+    if (this.#isBroken) return packets
+    const bytes = this.#partial === undefined ? chunk : this.#append(chunk)
+    let at = 0
+    try {
+      for (let span = this.#spanAt(bytes, at); span !== undefined; span = this.#spanAt(bytes, at)) {
+        packets.push(this.#decode(bytes, at, ...span))
+        at = span[1]
+      }
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error
+      this.#isBroken = true
+      at = bytes.length
+      packets.push({ type: 'violation', reason: error.reason, info: error.message })
+    }
+    if (at > 0 || this.#partial === undefined) {
+      this.#partial = at === bytes.length ? undefined : Buffer.from(bytes.subarray(at))
+      this.#partialLength = bytes.length - at
+    }
+    return packets
+  }
+
+  /** The buffer grows with what has arrived, not with the length that a header claims. */
+  #append(chunk: Buffer): Buffer {
+    const length = this.#partialLength + chunk.length
+    if (length > this.#partial!.length) this.#partial = Buffer.concat([this.#partial!], 2 * length)
+    chunk.copy(this.#partial!, this.#partialLength)
+    this.#partialLength = length
+    return this.#partial!.subarray(0, length)
+  }
+
+  /** Where the packet's body begins and ends; undefined if it is incomplete. */
+  #spanAt(bytes: Buffer, at: number): [number, number] | undefined {
+    let length = 0
+    for (let k = 1; at + k < bytes.length; k++) {
+      if (k > 4) throw malformed('a length has more than four bytes')
+      const byte = bytes[at + k]!
+      length |= (byte & 0x7f) << (7 * (k - 1))
+      if (byte >= 0x80) continue
+      const limit = this.#isConnected ? this.maxPacketBytes : maxConnectBytes
+      if (k + 1 + length > limit)
+        throw new Violation(mqtt.reasons.tooLarge, `a packet has at most ${limit} bytes`)
+      return at + k + 1 + length <= bytes.length ? [at + k + 1, at + k + 1 + length] : undefined
+    }
+    return undefined
+  }
+
+  #decode(bytes: Buffer, at: number, from: number, end: number): mqtt.ClientPacket {
+    const [type, flags] = [bytes[at]! >> 4, bytes[at]! & 0x0f]
+    const reader = new PacketReader(bytes, from, end)
+    if (type === 3) return this.#publish(reader, flags)
+    if (flags !== (type === 6 || type === 8 || type === 10 ? 2 : 0)) throw malformed('reserved flags are set')
+    const packet = this.#control(type, reader, bytes.subarray(at, end))
+    reader.finish()
+    return packet
+  }
+
+  #control(type: number, reader: PacketReader, whole: Buffer): mqtt.ClientPacket {
+    if (type === 1) return this.#connect(reader, whole)
+    if (type === 8) return this.#subscribe(reader, whole)
+    if (type === 12) return { type: 'pingreq' }
+    if (type === 10) {
+      const id = reader.packetId()
+      this.#properties(reader, [p.user])
+      const filters = [reader.text()]
+      while (!reader.isAtEnd) filters.push(reader.text())
+      return { type: 'unsubscribe', id, filters }
+    }
+    const name = type === 14 ? 'disconnect' : acknowledgements[type - 4]
+    if (name === undefined) throw protocolError(`a client does not send packets of type ${type}`)
+    const id = name === 'disconnect' ? 0 : reader.packetId()
+    const reason = this.version < 5 || reader.isAtEnd ? 0 : reader.uint(1)
+    const ids = name === 'disconnect' ? allowed.disconnect : allowed.acknowledgement
+    const { numbers } = reader.isAtEnd ? noProperties : this.#properties(reader, ids)
+    return name === 'disconnect'
+      ? { type: name, reason, sessionExpirySeconds: numbers.get(p.sessionExpiry) }
+      : { type: name, id, reason }
+  }
+
+  #publish(reader: PacketReader, flags: number): mqtt.ClientPacket {
+    const qos = ((flags >> 1) & 3) as mqtt.QoS | 3
+    if (qos === 3 || (qos === 0 && flags >= 8)) throw malformed('invalid QoS or DUP flag')
+    const name = reader.text()
+    const id = qos === 0 ? 0 : reader.packetId()
+    const { numbers, forwarded: properties } = this.#properties(reader, allowed.publish)
+    const topic = topicFrom(this.#resolve(name, numbers.get(p.topicAlias)))
+    const expirySeconds = numbers.get(p.messageExpiry)
+    return {
+      type: 'publish',
+      id,
+      topic,
+      payload: reader.rest(),
+      qos,
+      retain: (flags & 1) === 1,
+      properties,
+      expirySeconds,
+    }
+  }
+
+  #resolve(name: string, alias: number | undefined): string {
+    if (alias === undefined) return name
+    if (alias === 0 || alias > topicAliasMaximum)
+      throw new Violation(mqtt.reasons.badTopicAlias, `a topic alias is from 1 to ${topicAliasMaximum}`)
+    // A longer topic is refused in any case, so its start stands for it.
+    if (name !== '')
+      (this.#aliases ??= new Map()).set(
+        alias,
+        name.length > 1_024 ? Buffer.from(name.slice(0, 1_024)).toString() : name,
+      )
+    return name === '' ? (this.#aliases?.get(alias) ?? '') : name
+  }
+
+  #connect(reader: PacketReader, whole: Buffer): mqtt.Connect {
+    if (this.#isConnected) throw protocolError('a second CONNECT')
+    const [name, version] = [reader.text(), reader.uint(1)]
+    if (name !== 'MQTT' && name !== 'MQIsdp') throw malformed('the protocol name is not MQTT')
+    if (version !== 3 && version !== 4 && version !== 5)
+      throw new Violation(mqtt.reasons.unsupportedVersion, 'unsupported version')
+    this.version = version
+    const {
+      clientId,
+      clean = false,
+      keepalive = 0,
+      username,
+      password,
+      will,
+    } = this.#parse(whole) as IConnectPacket
+    if (version < 5 && password !== undefined && username === undefined)
+      throw malformed('a password without a user name')
+    reader.uint(1)
+    reader.uint(2)
+    const { numbers } = this.#properties(reader, allowed.connect)
+    reader.text()
+    const ofWill = will === undefined ? noProperties : this.#properties(reader, allowed.will)
+    const willFields = will && { topic: topicFrom(reader.text()), payload: Buffer.from(reader.binary()) }
+    if ((will?.qos ?? 0) > 2) throw malformed('invalid will QoS')
+    if (username !== undefined) reader.text()
+    if (password !== undefined) reader.binary()
+    this.#isConnected = true
+    this.maximumPacketSize = numbers.get(p.maximumPacketSize) ?? Infinity
+    return {
+      type: 'connect',
+      version: version === 5 ? 5 : 4,
+      clientId,
+      cleanStart: clean,
+      sessionExpirySeconds: version === 5 ? (numbers.get(p.sessionExpiry) ?? 0) : clean ? 0 : Infinity,
+      keepAliveSeconds: keepalive,
+      username,
+      password: password?.toString(),
+      will: willFields && {
+        ...willFields,
+        qos: will.qos ?? 0,
+        retain: will.retain ?? false,
+        properties: ofWill.forwarded,
+        expirySeconds: ofWill.numbers.get(p.messageExpiry),
+        delaySeconds: ofWill.numbers.get(p.willDelay) ?? 0,
+      },
+      receiveMaximum: numbers.get(p.receiveMaximum),
+      maximumPacketSize: numbers.get(p.maximumPacketSize),
+      hasAuthenticationMethod: numbers.has(p.authenticationMethod),
+    }
+  }
+
+  #subscribe(reader: PacketReader, whole: Buffer): mqtt.ClientPacket {
+    const id = reader.packetId()
+    const identifier = this.#properties(reader, allowed.subscribe).numbers.get(p.subscriptionId)
+    do {
+      reader.text()
+      reader.uint(1)
+    } while (!reader.isAtEnd)
+    const subscriptions = (this.#parse(whole) as ISubscribePacket).subscriptions.map(
+      ({ topic, qos, nl, rap, rh = 0 }) => {
+        if (nl === true && topic.startsWith('$share/'))
+          throw protocolError('No Local on a shared subscription')
+        return {
+          ...{ filter: topic, qos, retainHandling: rh },
+          ...(nl === true && { noLocal: true }),
+          ...(rap === true && { retainAsPublished: true }),
+          ...(identifier !== undefined && { identifier }),
+        }
+      },
+    )
+    return { type: 'subscribe', id, subscriptions }
+  }
+
+  #properties(reader: PacketReader, ids: readonly number[]): Properties {
+    return this.version === 5 ? reader.properties(ids) : noProperties
+  }
+
+  #parse(whole: Buffer): Packet {
+    const result: { packet?: Packet; info?: string } = {}
+    try {
+      parser({ protocolVersion: this.version })
+        .on('packet', (packet) => (result.packet = packet))
+        .on('error', (error: Error) => (result.info = error.message))
+        .parse(whole)
+    } catch (error) {
+      result.info = (error as Error).message
+    }
+    if (result.info !== undefined || result.packet === undefined)
+      throw malformed(result.info ?? 'an incomplete packet')
+    return result.packet
+  }
+}
+
+function topicFrom(name: string): string {
+  if (name === '') throw protocolError('the topic is empty')
+  if (name.includes('+') || name.includes('#'))
+    throw new Violation(mqtt.reasons.badTopic, 'a topic has no wildcards')
+  return name
+}

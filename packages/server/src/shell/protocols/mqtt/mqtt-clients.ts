@@ -1,0 +1,78 @@
+/** Carries packets between the core and the sockets of MQTT clients. */
+import type { LineConnection } from '@jwp/lines'
+import type { ClientId } from '@jwp/protocol'
+import {
+  expirySecondsOf,
+  storedMessagesOf,
+  type mqtt,
+  type ServerEffectOf,
+  type ServerInput,
+} from '@jwp/server/core'
+import type { ClientShell } from '../../client-shell.js'
+import { nodePlatform } from '../../platform.js'
+import { Decoder } from './decoder.js'
+import { encodePackets } from './encoder.js'
+
+export class MqttClients {
+  readonly #decoders = new WeakMap<object, Decoder>()
+
+  constructor(
+    private readonly clients: Pick<ClientShell, 'connectionOf' | 'counters' | 'opened' | 'took'>,
+    private readonly handle: (input: ServerInput) => void,
+    private readonly maxPacketBytes: number,
+  ) {}
+
+  opened(connection: LineConnection): void {
+    const decoder = new Decoder(this.maxPacketBytes)
+    this.#decoders.set(connection, decoder)
+    const client = this.clients.opened(connection, { isPinned: true })
+    connection.onBytes = (bytes) => {
+      // Also without a complete packet: a long one may take longer than the keep-alive interval.
+      const packets = decoder.take(bytes)
+      this.handle({ type: 'mqtt-packets', client, packets })
+      for (const { type } of packets) if (type === 'publish') this.clients.took(client)
+    }
+    connection.onGarbled = () =>
+      this.handle({ type: 'client-garbled', client, info: 'an invalid WebSocket frame' })
+  }
+
+  send({ client, packets }: ServerEffectOf<'mqtt-send'>): void {
+    this.#write(client, (decoder) => encodePackets(packets, decoder, this.maxPacketBytes))
+  }
+
+  deliver({ clients, batches, unixMs }: ServerEffectOf<'mqtt-deliver'>): void {
+    const packets: mqtt.OutgoingPublish[] = []
+    for (const batch of batches)
+      for (const message of storedMessagesOf(batch, nodePlatform)) {
+        const { topic, payload, properties } = message
+        const expirySeconds = expirySecondsOf(message, unixMs)
+        if ((expirySeconds ?? 1) > 0)
+          packets.push({
+            type: 'publish',
+            id: 0,
+            dup: false,
+            qos: 0,
+            retain: false,
+            topic,
+            payload,
+            properties,
+            expirySeconds,
+            subscriptionIds: [],
+          })
+      }
+    const byVersion: (Buffer | undefined)[] = []
+    const encode = (decoder: Decoder): Buffer =>
+      (byVersion[decoder.version] ??= encodePackets(packets, decoder, this.maxPacketBytes))
+    for (const client of clients) this.#write(client, encode)
+  }
+
+  #write(client: ClientId, encode: (decoder: Decoder) => Buffer): void {
+    const connection = this.clients.connectionOf(client)
+    if (connection === undefined || !('write' in connection)) return
+    const bytes = encode(this.#decoders.get(connection)!)
+    if (bytes.length === 0) return
+    this.clients.counters.writes++
+    this.clients.counters.bytesOut += bytes.length
+    connection.write(bytes)
+  }
+}
