@@ -30,6 +30,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/topics.md',
       'docs/build/browser.md',
       'docs/build/http.md',
+      'docs/build/mqtt.md',
       'examples/README.md',
     ],
   },

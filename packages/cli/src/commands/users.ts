@@ -4,17 +4,18 @@ import { operatorCommand } from '../flags/operator-command.js'
 import { operatorOptions } from '../options/operator-options.js'
 
 export default operatorCommand({
-  summary: 'List online users; kick, ban or delete them; reset passwords.',
+  summary: 'List online users; add, kick, ban or delete them; reset passwords.',
   description:
     '"list" shows each connection\'s user, server, login time and address. "show" prints one user\'s details and backlog. Changes\ncan be made on any server and apply cluster-wide after their log index. "ban", "delete" and "passwd" log the user out with a\nreason. "kick" ends current sessions but allows new logins. A deleted name can be registered again.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
-  usage: 'users [list] | users show|kick|ban|unban|passwd|delete <name> [flags]',
+  usage: 'users [list] | users show|add|kick|ban|unban|passwd|delete <name> [flags]',
   examples: {
     'List online users': 'jwp users',
+    'Create an account with a random password': 'jwp users add sensor-1',
     'Ban a user': "jwp users ban aaron --reason 'ask us by mail'",
     'Reset a password': 'jwp users passwd aaron',
   },
   args: {
-    action: argument({ default: 'list', description: 'list, show, kick, ban, unban, passwd or delete' }),
+    action: argument({ default: 'list', description: 'list, show, add, kick, ban, unban, passwd or delete' }),
     name: argument({ description: 'User name' }),
   },
   options: {
@@ -30,7 +31,7 @@ export default operatorCommand({
       env: 'JWP_NEW_SECRET',
       file: 'new-secret-file',
       otherwise: 'generated and printed',
-      help: 'With passwd: the new password',
+      help: 'With add or passwd: the new password',
     },
     all: { flag: 'all', kind: toggle, help: 'With list: include offline users' },
     as: operatorOptions.as,

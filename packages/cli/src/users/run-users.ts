@@ -21,7 +21,7 @@ export interface UsersRequest extends AskedPlace {
   readonly json: boolean
 }
 
-const changes = ['kick', 'ban', 'unban', 'passwd', 'delete'] as const
+const changes = ['kick', 'ban', 'unban', 'passwd', 'delete', 'add'] as const
 type Change = (typeof changes)[number]
 
 /** @throws CliFailure */
@@ -64,7 +64,10 @@ async function show(name: string, asked: UsersRequest): Promise<void> {
 }
 
 async function make(does: Change, username: string, asked: UsersRequest): Promise<void> {
-  const secret = does === 'passwd' ? (asked.newSecret ?? randomBytes(12).toString('base64url')) : undefined
+  const secret =
+    does === 'passwd' || does === 'add'
+      ? (asked.newSecret ?? randomBytes(12).toString('base64url'))
+      : undefined
   const change = { username, does, secret, why: asked.reason, by: operatorName(asked.as) }
   const { index } = await asked.server.ask('/users', change)
   print(`done: applies after log index ${index}`)

@@ -13,6 +13,8 @@ import type { Persistence } from './replication/storage/persistence.js'
 import type { LinkTable } from './replication/tree/link-table.js'
 
 export interface FiguresNeeds {
+  readonly mqtt: { readonly count: number; readonly refused: number }
+  readonly persistent: { readonly sessions: { readonly size: number } }
   readonly streams: Pick<Streams, 'blockedCount'>
   readonly gaps: Pick<Gaps, 'sentCount' | 'activitiesMissed'>
   readonly readFlow: Pick<ReadFlow, 'countOf'>
@@ -34,6 +36,8 @@ export interface ServerFigures {
   readonly activitiesOut: number
   /** Clients whose sockets or windows are full: they read the log at their own pace. */
   readonly blockedClients: number
+  /** Local connections, sessions in the cluster, and messages dropped here. */
+  readonly mqtt: { readonly connections: number; readonly sessions: number; readonly refused: number }
   /** Publishers under backpressure, because the cluster cannot keep up. */
   readonly slowedPublishers: number
   /** Links to other servers whose send buffers are full. */
@@ -72,6 +76,11 @@ export function figuresOf(needs: FiguresNeeds): ServerFigures {
   return {
     activitiesIn: queue.activitiesPublished,
     activitiesOut: writer.activitiesWritten,
+    mqtt: {
+      connections: needs.mqtt.count,
+      sessions: needs.persistent.sessions.size,
+      refused: needs.mqtt.refused,
+    },
     blockedClients: streams.blockedCount,
     slowedPublishers: readFlow.countOf('too-fast'),
     blockedLinks,

@@ -105,7 +105,6 @@ export const ownServerOptions = defineOptions({
     min: 1,
     otherwise: 'MQTT clients use the port of -lp',
     env: 'JWP_MQTT_PORT',
-    group: groups.clients,
     ownOnly: true,
     help: 'A second port to listen on, for devices that expect 1883 or 8883',
   },

@@ -155,6 +155,17 @@ function describeLog({ gauge, counter }: Figures): void {
 
 function describeClients({ gauge, counter }: Figures): void {
   gauge('jwp_clients', 'Connected clients', ({ status }) => status.clients)
+  gauge('jwp_mqtt_clients', 'Connected MQTT clients', ({ figures }) => figures.mqtt.connections)
+  gauge(
+    'jwp_mqtt_sessions',
+    'MQTT sessions in the cluster, connected or offline',
+    ({ figures }) => figures.mqtt.sessions,
+  )
+  counter(
+    'jwp_mqtt_dropped_total',
+    'MQTT publishes dropped because of an ACL, a quota or their topic',
+    ({ figures }) => figures.mqtt.refused,
+  )
   gauge(
     'jwp_clients_limit',
     'Limit on logged-in clients (--max-clients); 0 means unlimited',

@@ -285,7 +285,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const eventsTopic: EventsTopic = new EventsTopic(base)
   const accessChanges = new AccessChanges(base)
   const retentionChanges = new RetentionChanges(base)
-  const accountChanges = new AccountChanges({ ...base, jobs })
+  const accountChanges = new AccountChanges({ ...base, jobs, registration })
   const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs })
   const clients = new Clients({
     ...base,

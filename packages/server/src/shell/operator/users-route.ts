@@ -50,11 +50,12 @@ function changeFrom({ username, does, secret, ...said }: Record<string, unknown>
     case 'unban':
     case 'delete':
       return { username, by, does }
+    case 'add':
     case 'passwd':
-      if (typeof secret !== 'string' || secret === '') throw new Error('passwd requires the new password')
+      if (typeof secret !== 'string' || secret === '') throw new Error(`${does} requires the new password`)
       if (utf8Length(secret) > maxSecretBytes) throw new Error(`a secret has at most ${maxSecretBytes} bytes`)
       return { username, by, does, secret }
     default:
-      throw new Error('the action must be one of ban, unban, kick, passwd, delete')
+      throw new Error('the action must be one of ban, unban, kick, passwd, delete, add')
   }
 }

@@ -129,8 +129,9 @@ export class HistoryPages extends Checker implements Observer {
     return since > 0 && entries.slice(index).filter((entry) => entry.topic === topic).length < messages
   }
 
-  #judgeAgreement({ walks, retained }: HistoryReader, log: ShadowLog): void {
-    const servers = this.world.alive()
+  #judgeAgreement(reader: HistoryReader, log: ShadowLog): void {
+    const { walks, retained } = reader
+    const servers = reader.serving()
     const agree = (what: string, of: (server: ServerProcess) => unknown): void => {
       const views = servers.map((server) => JSON.stringify(of(server) ?? `no answer from ${server.id}`))
       if (new Set(views).size > 1) this.accuse(`all servers agree on ${what}`, views.join(' '))

@@ -47,8 +47,13 @@ export class HistoryReader {
     this.#isStopped = true
   }
 
+  /** A draining server redirects its clients. */
+  serving(): ServerProcess[] {
+    return this.alive().filter(({ core }) => !core.drainProgress.isOn)
+  }
+
   readEverywhere(): void {
-    for (const at of this.alive()) {
+    for (const at of this.serving()) {
       for (const [k, filter] of filters.entries())
         this.#walk({ filter, isBackward: k % 2 === 0, limit: 200, at, pages: [] })
       this.#ask(at, { command: 'SUBSCRIBE', filters: ['#'] }, 'REPLAYED', (messages, end) => {

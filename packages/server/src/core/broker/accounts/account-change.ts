@@ -6,5 +6,5 @@ export type AccountChange = {
 } & (
   | { readonly does: 'ban' | 'kick'; readonly why?: string | undefined }
   | { readonly does: 'unban' | 'delete' }
-  | { readonly does: 'passwd'; readonly secret: string }
+  | { readonly does: 'add' | 'passwd'; readonly secret: string }
 )

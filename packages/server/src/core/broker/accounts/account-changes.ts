@@ -1,5 +1,6 @@
 /** Account changes by operators. Each is a log entry, and is answered once it is applied here. */
 import {
+  anonymous,
   banOf,
   maxKickedConnections,
   maxUsernameBytes,
@@ -18,6 +19,8 @@ import type { Amendments } from './amendments.js'
 import type { Directory } from './directory.js'
 import type { Presence } from '../presence/presence.js'
 import type { AccountChange } from './account-change.js'
+import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import type { Registration } from './registration.js'
 import type { Jobs } from './jobs.js'
 import { whyNoName, whyNoSecret } from './name-rules.js'
 import { keptElsewhere, outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
@@ -27,6 +30,8 @@ export interface AccountChangesNeeds {
   readonly directory: Pick<Directory, 'find'>
   readonly amendments: Pick<Amendments, 'rowOf'>
   readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
+  readonly persistent: Pick<PersistentSessions, 'sessions'>
+  readonly registration: Pick<Registration, 'enterAgain'>
   readonly levelGate: Pick<LevelGate, 'whyNot' | 'open'>
   readonly jobs: Pick<Jobs, 'hashSecret'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
@@ -45,12 +50,13 @@ export class AccountChanges {
   make(request: number, change: AccountChange): void {
     const { directory, levelGate } = this.#needs
     const { username } = change
+    if (change.does === 'add') return this.#add(request, username, change.secret)
     const user = directory.find(username) ?? this.#externalUser(username)
     const whyNot =
       levelGate.whyNot('account') ??
       (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
     if (whyNot !== undefined) this.#refuse(request, whyNot)
-    else if (change.does === 'passwd') this.#setSecret(request, user!, change)
+    else if ('secret' in change) this.#setSecret(request, user!, change)
     else this.#publish(request, user!, change.by, this.#actionOf(user!, change))
   }
 
@@ -58,6 +64,30 @@ export class AccountChanges {
   republish(change: AccountBody): void {
     const { ownEntries, platform } = this.#needs
     ownEntries.publish('account', platform.encodeUtf8(JSON.stringify(change)))
+  }
+
+  #add(request: number, username: string, secret: string): void {
+    const { options, directory, jobs, registration, outbox } = this.#needs
+    const taken = `${username} is already registered`
+    const badName =
+      utf8Length(username) > maxUsernameBytes
+        ? `has more than ${maxUsernameBytes} bytes`
+        : whyNoName(username)
+    if (options.outsideAccounts === true)
+      return this.#refuse(request, 'an external provider manages the accounts')
+    if (username === anonymous || directory.find(username) !== undefined) return this.#refuse(request, taken)
+    const whyNot = badName === undefined ? whyNoSecret(secret) : `${username} ${badName}`
+    if (whyNot !== undefined) return this.#refuse(request, whyNot)
+    jobs.hashSecret(secret, undefined, (result) => {
+      if (result.type !== 'secret-hashed')
+        return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
+      const { salt, verifier } = result
+      registration.enterAgain({ username, salt, verifier }, (index) => {
+        if (directory.find(username)?.verifier === verifier)
+          outbox.push({ type: 'answer-operator', request, index })
+        else this.#refuse(request, taken)
+      })
+    })
   }
 
   /** Any valid name may exist externally, so it can be banned before its first login. */
@@ -83,7 +113,7 @@ export class AccountChanges {
     }
   }
 
-  #actionOf(user: AccountOwner, change: Exclude<AccountChange, { does: 'passwd' }>): AccountDeed {
+  #actionOf(user: AccountOwner, change: Exclude<AccountChange, { secret: string }>): AccountDeed {
     const { username } = user
     const knows = this.#rowOf(user)?.ban?.knows ?? []
     switch (change.does) {
@@ -100,18 +130,22 @@ export class AccountChanges {
 
   /** Only current connections: if the entry is logged again later, it must not end newer ones. */
   #connectionsOf(username: string): Extract<AccountDeed, { does: 'kick' }>['connections'] {
-    const { presence } = this.#needs
+    const { presence, persistent } = this.#needs
+    const sessions = [...persistent.sessions.values()].filter(
+      (row) => row.username === username && row.endedAt === undefined,
+    )
     return presence
       .recipientsOf(username)
       .flatMap((recipient) => presence.row(recipient)?.connections ?? [])
       .map(([home, number]) => [home, number] as const)
+      .concat(sessions.map(({ home, stamp }) => [home, stamp] as const))
       .slice(0, maxKickedConnections)
   }
 
   #setSecret(
     request: number,
     user: AccountOwner,
-    { by, secret }: Extract<AccountChange, { does: 'passwd' }>,
+    { by, secret }: Extract<AccountChange, { secret: string }>,
   ): void {
     this.#needs.jobs.hashSecret(secret, undefined, (result) => {
       if (result.type !== 'secret-hashed')

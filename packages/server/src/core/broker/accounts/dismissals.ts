@@ -106,8 +106,10 @@ export class Dismissals implements LogProjection {
     const { self, sessions, tracker } = this.#needs
     const reason = why === undefined ? '' : `: ${why}`
     for (const [home, number] of connections) {
-      const id = home === self.publisher ? tracker.clientAt(number) : undefined
-      const client = id === undefined ? undefined : sessions.get(id)
+      if (home !== self.publisher) continue
+      const id = tracker.clientAt(number)
+      const client =
+        id === undefined ? [...sessions.all()].find(({ holds }) => holds?.stamp === number) : sessions.get(id)
       if (client?.member?.username === username)
         this.#end(client, refusal('kicked', `an operator has ended this session of ${username}${reason}`))
     }

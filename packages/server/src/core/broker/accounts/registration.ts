@@ -103,7 +103,7 @@ export class Registration implements LogProjection {
   /**
    * Republishes an account that the current log lacks, after server failures or a partition longer than the retention.
    */
-  enterAgain(account: RegisterBody, whenApplied?: () => void): void {
+  enterAgain(account: RegisterBody, whenApplied?: (index: number) => void): void {
     this.#publish(account, whenApplied)
   }
 
@@ -120,7 +120,7 @@ export class Registration implements LogProjection {
     provisional.dropKnown((username) => directory.find(username) !== undefined)
   }
 
-  #publish(account: RegisterBody, whenApplied?: () => void): void {
+  #publish(account: RegisterBody, whenApplied?: (index: number) => void): void {
     const { ownEntries, platform, amendments } = this.#needs
     const after = amendments.deletedOf(account.username)
     const body: RegisterBody = { ...account, ...(after.length === 0 ? {} : { after }) }

@@ -70,9 +70,10 @@ export class Users {
 
   *here(): Generator<UserSession> {
     const { sessions, streams } = this.#needs
-    for (const { id, member, openedMs, capabilities } of sessions.all()) {
-      if (member === undefined || member.username === anonymous || !capabilities.receivesMessages) continue
-      const { username, device } = member
+    for (const { id, member, openedMs, capabilities, holds } of sessions.all()) {
+      if (member === undefined || member.username === anonymous || !(capabilities.receivesMessages || holds))
+        continue
+      const { username, device = holds?.clientId } = member
       const behind = this.#countAfter(streams.writtenUpTo(id))
       yield { client: id, username, device, sinceMs: openedMs, behind }
     }

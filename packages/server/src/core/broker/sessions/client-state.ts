@@ -108,6 +108,8 @@ export interface ClientState {
   renewed?: Member | undefined
   features: ClientFeatures
   session: NumberedSession | undefined
+  /** The persistent session that it holds. */
+  holds?: { readonly clientId: string; readonly stamp: number } | undefined
   /** The client has half-closed the connection. */
   hasEnded: boolean
 }

@@ -220,6 +220,7 @@ export class Connection {
         expiryMs < 1_000 * packet.sessionExpirySeconds ? Math.floor(expiryMs / 1_000) : undefined,
     })
     this.client.heardMs = this.needs.time.nowMs
+    this.client.holds = connecting
     this.#receiving = new Receiving(this.needs, connecting)
     this.session = new Session(this.needs, this.client, connecting, packet)
     for (const early of this.#early.splice(0)) this.receive(early)

@@ -1,0 +1,140 @@
+/** The packet path against `mqtt-packet`, and against damaged input. */
+import test from 'ava'
+import { generate, parser, type IPublishPacket, type Packet } from 'mqtt-packet'
+import { buildRecord, endingFor, payloadOfRecord, Random } from '@jwp/protocol'
+import { mqtt } from '@jwp/server/core'
+import { Decoder } from '#dist/shell/protocols/mqtt/decoder.js'
+import { encodePackets } from '#dist/shell/protocols/mqtt/encoder.js'
+import { platform } from './support/make-core.js'
+
+const limit = 100_000
+const bytesOf = (random: Random, length: number) =>
+  Buffer.from(Array.from({ length }, () => random.below(256)))
+const connectIn = (protocolVersion: 4 | 5) =>
+  generate({
+    cmd: 'connect',
+    clientId: 'c',
+    protocolVersion,
+    username: 'u',
+    will: { topic: 'w', payload: Buffer.of(1) },
+  })
+
+function connected(version: 4 | 5): Decoder {
+  const decoder = new Decoder(limit)
+  decoder.take(connectIn(version))
+  return decoder
+}
+
+function publishFrom(random: Random, version: 4 | 5): IPublishPacket {
+  const qos = random.pick([0, 1, 2] as const)
+  const properties = { messageExpiryInterval: 9, contentType: 'é', userProperties: { a: ['1', '2'] } }
+  return {
+    ...{
+      cmd: 'publish',
+      qos,
+      dup: false,
+      retain: random.chance(0.5),
+      topic: random.pick(['a', 'é/𝄞', 'x'.repeat(200)]),
+    },
+    payload: bytesOf(random, random.pick([0, 1, 120, 17_000])),
+    ...(qos > 0 && { messageId: 1 + random.below(65_535) }),
+    ...(version === 5 && random.chance(0.5) && { properties }),
+  }
+}
+
+test('PUBLISH survives decoding in any pieces and encoding, as mqtt-packet reads it', (t) => {
+  const random = new Random(1)
+  for (let round = 0; round < 200; round++) {
+    const version = random.pick([4, 5] as const)
+    const sent = Array.from({ length: 3 }, () => publishFrom(random, version))
+    const bytes = Buffer.concat(sent.map((packet) => generate(packet, { protocolVersion: version })))
+    const decoder = connected(version)
+    const decoded: mqtt.ClientPacket[] = []
+    for (let at = 0; at < bytes.length;)
+      decoded.push(...decoder.take(bytes.subarray(at, (at += random.pick([1, 7, 9_000])))))
+    const outgoing = decoded.map(
+      (packet) => ({ ...packet, dup: false, subscriptionIds: [] }) as mqtt.OutgoingPublish,
+    )
+    const read = (all: Buffer) => {
+      const packets: Packet[] = []
+      parser({ protocolVersion: version })
+        .on('packet', (packet) => packets.push(packet))
+        .parse(all)
+      return packets
+    }
+    t.deepEqual(read(encodePackets(outgoing, decoder, limit)), read(bytes))
+  }
+})
+
+test('damaged input never throws, and nothing follows a violation', (t) => {
+  const random = new Random(2)
+  let violations = 0
+  for (let round = 0; round < 3_000; round++) {
+    const version = random.pick([4, 5] as const)
+    const packets: Packet[] = [
+      { cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 'a/#', qos: 1 }] },
+      { ...publishFrom(random, version), payload: 'x' },
+      { cmd: 'pubrel', messageId: 2 },
+      { cmd: 'unsubscribe', messageId: 3, unsubscriptions: ['a/#'] },
+    ]
+    const bytes = Buffer.concat([
+      connectIn(version),
+      ...packets.map((packet) => generate(packet, { protocolVersion: version })),
+    ])
+    bytes[random.below(bytes.length)] = random.below(256)
+    const decoder = new Decoder(limit)
+    const types = [...decoder.take(bytes), ...decoder.take(Buffer.of(0xc0, 0))].map(({ type }) => type)
+    if (!types.includes('violation')) continue
+    violations++
+    t.is(types.indexOf('violation'), types.length - 1)
+  }
+  t.true(violations > 500)
+})
+
+test("each violation has the specification's reason", (t) => {
+  const { malformed, protocolError, tooLarge, badTopic, badTopicAlias } = mqtt.reasons
+  const cases = [
+    ['30ffffffff01', malformed],
+    ['30ffff7f', tooLarge],
+    ['30040001ff00', malformed],
+    ['300400010000', malformed],
+    ['300400012300', badTopic],
+    ['3003000000', protocolError],
+    ['300700016103230000', badTopicAlias],
+    ['360600016100' + '0100', malformed],
+    [connectIn(5).toString('hex'), protocolError],
+  ] as const
+  for (const [hex, reason] of cases)
+    t.like(connected(5).take(Buffer.from(hex, 'hex'))[0], { type: 'violation', reason }, hex)
+})
+
+test('any payload is stored as a JSON line, and read back unchanged', (t) => {
+  const random = new Random(3)
+  const pieces = [
+    '{',
+    '}',
+    '"a"',
+    ':',
+    '1',
+    ',',
+    ' ',
+    '\n',
+    '\\',
+    'é',
+    '\u2028',
+    '"authenticated_user":"x"',
+    '{"a":1}',
+  ]
+  for (let round = 0; round < 3_000; round++) {
+    const text = Array.from({ length: random.below(6) }, () => random.pick(pieces)).join('')
+    const payload = random.pick([
+      Buffer.from(text),
+      Buffer.from(`{${text}}`),
+      bytesOf(random, random.below(9)),
+    ])
+    const line = buildRecord(payload, { qos: 1 }, endingFor('a"n', platform), platform)!
+    t.deepEqual(Buffer.from(payloadOfRecord(line, platform)), payload)
+    t.regex(platform.decodeUtf8(line), /^[^\n\u2028]*\n$/)
+    t.like(JSON.parse(platform.decodeUtf8(line)), { activity: { authenticated_user: 'a"n' } })
+  }
+})

@@ -1,0 +1,117 @@
+/** Unchanged MQTT clients behind HAProxy, while every original server is killed. */
+import { execFile, spawn } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { eventually, freePort } from '@jwp/transport'
+import test from 'ava'
+import { connect } from 'mqtt'
+import { RealNetwork } from '../support/real-network.js'
+
+const run = promisify(execFile)
+const jwp = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
+const until = (what: string, holds: () => boolean) => eventually(what, () => holds() || undefined)
+
+test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a')
+  for (const letter of ['b', 'c']) await network.startServer(letter, 'a')
+  await network.untilOneTree('a', 'b', 'c')
+  const operator = ['-rp', String(network.server('a').port), '--new-secret', 'horse battery']
+  await run(process.execPath, [jwp, 'users', 'add', 'fleet', ...operator], {
+    env: { ...process.env, JWP_RUNTIME_DIR: network.folder },
+  })
+
+  const port = await freePort()
+  const lines = [
+    'defaults',
+    'mode tcp',
+    'timeout connect 5s',
+    'timeout client 5m',
+    'timeout server 5m',
+    'listen mqtt',
+    `bind 127.0.0.1:${port}`,
+  ]
+  for (const letter of 'abcdef')
+    lines.push(`server ${letter} 127.0.0.1:${await network.portFor(letter)} check inter 200 fall 1 rise 1`)
+  writeFileSync(join(network.folder, 'haproxy.cfg'), `${lines.join('\n')}\n`)
+  const env = { PATH: `${process.env['PATH']}:/usr/sbin` }
+  const proxy = spawn('haproxy', ['-db', '-f', join(network.folder, 'haproxy.cfg')], { stdio: 'ignore', env })
+  t.teardown(() => void proxy.kill('SIGKILL'))
+
+  const open = async (clientId: string, protocolVersion: 4 | 5) => {
+    const client = connect({
+      ...{ host: '127.0.0.1', port, clientId, protocolVersion, username: 'fleet', password: 'horse battery' },
+      ...{ clean: false, reconnectPeriod: 100, reconnectOnConnackError: true, resubscribe: false },
+      properties: { sessionExpiryInterval: 600 },
+    })
+    client.on('error', () => undefined)
+    t.teardown(() => void client.end(true))
+    await until(`${clientId} is connected`, () => client.connected)
+    return client
+  }
+  // Three of each, so that every server has some.
+  const versions = [4, 5, 4] as const
+  const received = versions.map(() => new Map<string, number[]>())
+  for (const [k, version] of versions.entries()) {
+    const client = await open(`subscriber-${k}`, version)
+    client.on('message', (topic, payload) => {
+      received[k]!.set(topic, received[k]!.get(topic) ?? [])
+        .get(topic)!
+        .push(Number(payload.toString()))
+    })
+    await client.subscribeAsync('load/#', { qos: 2 })
+  }
+  const state = { isOver: false, acknowledged: 0 }
+  const sent = new Map<string, number>()
+  const publishing: Promise<void>[] = []
+  for (const qos of [1, 2] as const)
+    for (const [k, version] of versions.entries()) {
+      const [client, topic] = [await open(`publisher-${qos}-${k}`, version), `load/${qos}/${k}`]
+      const publish = async () => {
+        for (let n = 0; !state.isOver && n < 20_000; await setTimeout(20)) {
+          await Promise.all([1, 2, 3].map(() => client.publishAsync(topic, String(n++), { qos })))
+          sent.set(topic, n)
+          state.acknowledged += 3
+        }
+      }
+      publishing.push(publish())
+    }
+
+  const underLoad = (goal = state.acknowledged + 200) =>
+    until('more is published', () => state.acknowledged > goal)
+  const alive = new Set('abc')
+  for (const [victim, newcomer] of [
+    ['b', 'd'],
+    ['a', 'e'],
+    ['c', 'f'],
+  ] as const) {
+    await underLoad()
+    await network.kill(victim)
+    alive.delete(victim)
+    await network.untilOneTree(...alive)
+    await network.startServer(newcomer, [...alive][0])
+    await network.untilOneTree(...alive.add(newcomer))
+  }
+  await underLoad()
+  state.isOver = true
+  await Promise.all(publishing)
+
+  for (const topics of received)
+    for (const [topic, count] of sent) {
+      await until(`the end of ${topic}`, () => topics.get(topic)?.includes(count - 1) === true)
+      const numbers = topics.get(topic)!
+      const expected = Array.from({ length: count }, (_, n) => n)
+      t.deepEqual(topic.startsWith('load/2') ? numbers : [...new Set(numbers)], expected, topic)
+    }
+
+  const login = ['-h', '127.0.0.1', '-p', String(port), '-u', 'fleet', '-t', 'lamp', '-P']
+  await run('mosquitto_pub', [...login, 'horse battery', '-q', '2', '-r', '-m', 'ON'])
+  t.is((await run('mosquitto_sub', [...login, 'horse battery', '-V', '5', '-C', '1'])).stdout, 'ON\n')
+  await t.throwsAsync(run('mosquitto_pub', [...login, 'wrong', '-m', 'OFF']), {
+    message: /bad user name or password/i,
+  })
+})
