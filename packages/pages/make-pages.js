@@ -36,14 +36,28 @@ const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.jso
 const leftOut = new RegExp(
   `simulator/dist/world/(${[
     'faults/strike-fault',
-    'processes/(foreign-server|handling|provisioner|registration|user|wire-copy)',
+    'processes/(foreign-server|handling|history-reader|provisioner|registration|user|wire-copy)',
     'processes/(event-source|independent|member|plain|room|visit|visitor)-client',
   ].join('|')})\\.js$`,
 )
 
+/** Components that every server has, but that stay idle without clients of MQTT or of history pages. */
+const idle = {
+  'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
+  'server/dist/core/broker/history/pages': 'Pages',
+  'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
+  'simulator/dist/world/checks/history-pages': 'HistoryPages',
+}
+const idleMembers = `count = 0; judged = {}; owns() { return false }
+  clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {}`
+
 const withoutThem = {
   name: 'without-what-is-never-started',
   setup({ onLoad }) {
+    for (const [file, name] of Object.entries(idle))
+      onLoad({ filter: new RegExp(`${file}\\.js$`) }, () => ({
+        contents: `export class ${name} { ${idleMembers} }`,
+      }))
     onLoad({ filter: leftOut }, ({ path }) => {
       const names = [...readFileSync(path, 'utf8').matchAll(/^export (?:class|const|function\*?) (\w+)/gm)]
       return { contents: names.map(([, name]) => `export class ${name} {}`).join('\n') }

@@ -31,6 +31,7 @@ function createNetwork() {
     const past = createHistory({
       time,
       policies,
+      persistent: { voids: new Set(), pending: () => [] },
       options: {
         limits: defaultLimits,
         contacts: [],

@@ -301,7 +301,6 @@ export const sharedServerOptions = defineOptions({
     flag: 'mqtt-max-packet',
     kind: size,
     default: 1_048_576,
-    min: 1_024,
     max: 2_080_768,
     env: 'JWP_MQTT_MAX_PACKET',
     group: groups.clients,
