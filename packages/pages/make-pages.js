@@ -32,24 +32,28 @@ const pages = [
 /** Those on demand are fetched by who looks at a world of `jwp sim`; its servers are whole. */
 const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.json`, 'utf8'))
 
-/** Processes of a simulation that the playground never starts. */
+/** Processes of a simulation that the playground never starts, and code that only they would reach. */
 const leftOut = new RegExp(
-  `simulator/dist/world/(${[
+  `(?:message-record|monitoring/trace|persistent/rows)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
     'processes/(foreign-server|handling|history-reader|provisioner|registration|user|wire-copy)',
     'processes/(event-source|independent|member|plain|room|visit|visitor)-client',
   ].join('|')})\\.js$`,
 )
 
-/** Components that every server has, but that stay idle without clients of MQTT or of history pages. */
+/** Components that every server has, but that stay idle without MQTT clients, history pages and policies. */
 const idle = {
   'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
   'server/dist/core/broker/history/pages': 'Pages',
   'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
+  'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
+  'server/dist/core/broker/retention/retention-changes': 'RetentionChanges',
   'simulator/dist/world/checks/history-pages': 'HistoryPages',
 }
-const idleMembers = `count = 0; judged = {}; owns() { return false }
-  clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {}`
+const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
+  owns() { return false } isHome() { return false } homes() { return [] } pending() { return [] }
+  snapshotAt() { return {} } changesFor() { return {} }
+  clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {} keepPolicies() {} keepTombstones() {}`
 
 const withoutThem = {
   name: 'without-what-is-never-started',
