@@ -83,9 +83,9 @@ export class ChangedAccounts extends Checker implements Observer {
     const { platform } = this.world
     for (const other of this.run.witnesses.attached(server)) {
       const known = this.#known.get(other)
-      const owner = known?.model.find(username!)
+      const owner = known?.model.find(username)
       if (owner === undefined || platform.sha256Hex(`${owner.salt} ${secret}`) !== owner.verifier) continue
-      if (known!.sinceMs.get(username!)!.atMs < sinceMs)
+      if (known!.sinceMs.get(username)!.atMs < sinceMs)
         this.accuse(
           'the right secret is let in',
           `${server.id} denies ${username}, whose secret ${other.id} knew`,

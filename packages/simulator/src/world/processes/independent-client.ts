@@ -171,6 +171,8 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'REGISTER_FAILED':
       case 'PASSWD_SUCCESS':
       case 'PASSWD_FAILED':
+      case 'HISTORY_END':
+      case 'HISTORY_FAILED':
       case 'RENEW_SUCCESS':
       case 'RENEW_FAILED':
       case 'INVALID_MESSAGE':

@@ -377,6 +377,9 @@ export class ServerProcess implements Listener {
         observers.serverTells(this, effect.client, effect.command)
         this.#clients.get(effect.client)?.writeLine(jsonForOneLine(effect.command))
         return
+      case 'mqtt-send':
+      case 'mqtt-deliver':
+        throw new Error('the simulator has no MQTT clients')
       case 'close-client':
         this.#clients.get(effect.client)?.close()
         this.#clients.delete(effect.client)

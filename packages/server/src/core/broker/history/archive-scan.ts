@@ -33,11 +33,12 @@ export function* scanEpoch(
     beforeTimestamp: Math.min(query.beforeTimestamp, newest.lastTimestamp + 1),
   }
   if (bounded.afterTimestamp + 1 >= bounded.beforeTimestamp) return
-  if (topics === undefined) return yield* scanBatches(archive, epoch, bounded)
-  yield* merge(
-    topics.map(({ topic }) => scanChunks(archive, chunksOf(store, topic, epoch, bounded), bounded)),
-    query.isBackward,
-  )
+  if (topics === undefined) yield* scanBatches(archive, epoch, bounded)
+  else
+    yield* merge(
+      topics.map(({ topic }) => scanChunks(archive, chunksOf(store, topic, epoch, bounded), bounded)),
+      query.isBackward,
+    )
 }
 
 /** The first batch with messages at or after this timestamp. */

@@ -27,7 +27,8 @@ export interface SendingNeeds {
 }
 
 export interface Delivery extends Match {
-  readonly message: Stored
+  /** Without its payload once it is sent, so that a client that never acknowledges holds little memory. */
+  message: Stored
   /** Its place in the stream. 0: it has none, as a retained message, or after the log was truncated. */
   index: LogIndex
   readonly isRetainedCopy: boolean
@@ -41,6 +42,7 @@ const maxExactlyOnce = 128
 /** Sending stops this many messages after the oldest unacknowledged one, which bounds the exceptions. */
 const maxSpan = 4_096
 const maxId = 65_535
+const nothing = new Uint8Array(0)
 
 export class Sending {
   readonly #needs: SendingNeeds
@@ -56,6 +58,9 @@ export class Sending {
   /** Released ids, which are free once that is committed. */
   readonly #retired = new Map<number, Ticket>()
   #lastId: number
+  /** Unacknowledged messages that were truncated from the log, each with the index that the log was truncated to. */
+  #truncated: (readonly [Delivery, end: LogIndex])[] = []
+  queuedBytes = 0
 
   /** @param seed differs between connections, so that a late acknowledgement matches no new message */
   constructor(needs: SendingNeeds, { acknowledged, assigned }: Omit<ProgressRow, 'mark'>, seed: number) {
@@ -90,6 +95,7 @@ export class Sending {
     this.#resumedAt.delete(index)
     const qos = before === undefined ? match.qos : before.state === 'qos-1' ? 1 : 2
     const { retain, subscriptionIds } = match
+    this.queuedBytes += message.payload.length
     this.#queue.push({
       qos,
       retain,
@@ -129,6 +135,9 @@ export class Sending {
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return
       this.#queue.shift()
+      this.queuedBytes -= message.payload.length
+      if (qos > 0 && message.payload.length > 0)
+        next.message = { ...message, payload: nothing, properties: undefined }
       const left = expirySecondsOf(message, unixMs)
       const { topic, payload, properties } = message
       const expirySeconds = left === undefined ? undefined : Math.max(left, 1)
@@ -220,8 +229,6 @@ export class Sending {
       if (assignment.state !== 'received') this.abandon(assignment)
     }
   }
-
-  #truncated: (readonly [Delivery, end: LogIndex])[] = []
 
   get #truncatedTo(): LogIndex {
     const isEmpty = this.#queue.length === 0

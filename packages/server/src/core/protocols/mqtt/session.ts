@@ -14,8 +14,9 @@ import { Sending } from './sending.js'
 import { Subscriptions } from './subscriptions.js'
 
 const maxFilters = 65_536
-/** The stream pauses while this many messages wait for the window. */
+/** The stream pauses while this many messages, or bytes, wait for the window. */
 const holdAt = 1_024
+const holdAtBytes = 1_048_576
 /** Retained messages that may wait for one client. */
 const maxQueued = 1_000_000
 
@@ -136,6 +137,8 @@ export class Session {
           this.#retained.push({ after: commit.applied, row, options })
       return options.qos
     })
+    // The mark may be old, since it follows the log only while there are subscriptions that need it.
+    this.logProgress()
     this.outgoing.push([{ type: 'suback', id, reasons: granted }, ticket])
   }
 
@@ -160,7 +163,7 @@ export class Session {
     this.#queueRetainedUpTo(position)
     this.sending.reached(position)
     if (!streams.isBlocked(id)) this.sending.pump(calendar.hybridMs)
-    const isHeld = this.sending.queued >= holdAt
+    const isHeld = this.sending.queued >= holdAt || this.sending.queuedBytes >= holdAtBytes
     if (isHeld && !this.isHeld) streams.hold(id)
     if (!isHeld && this.isHeld) streams.release(id)
     this.isHeld = isHeld

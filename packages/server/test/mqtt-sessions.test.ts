@@ -1,0 +1,150 @@
+/** The rules that keep MQTT's guarantees when a server dies or is cut off. */
+import test from 'ava'
+import { asEpoch, asPublisherId, buildRecord, endingFor, LogRun, type MessageMeta } from '@jwp/protocol'
+import type { mqtt } from '@jwp/server/core'
+import { PersistentSessions } from '#dist/core/broker/persistent/persistent-sessions.js'
+import type { ProgressRow } from '#dist/core/broker/persistent/rows.js'
+import type { Stored } from '#dist/core/protocols/mqtt/messages.js'
+import { Sending } from '#dist/core/protocols/mqtt/sending.js'
+import { platform } from './support/make-core.js'
+
+const epoch = asEpoch('1.a')
+
+/** One session, whose connection with stamp N is at the server `sN`. */
+function projection() {
+  const table = new PersistentSessions({
+    platform,
+    log: { lastOf: (_epoch, within) => within },
+    onConnected: () => undefined,
+  })
+  let index = 0
+  const entry = (server: number, body: Uint8Array) => ({
+    publisher: asPublisherId(`s${server}`),
+    n: ++index,
+    epoch,
+    timestamp: index,
+    body,
+  })
+  const log = (stamp: number, operation: object) =>
+    table.apply(
+      {
+        ...entry(stamp, platform.encodeUtf8(JSON.stringify([{ key: 'k', stamp, ...operation }]))),
+        kind: 'session',
+      },
+      index,
+    )
+  /** @returns whether subscribers get it */
+  const publish = (server: number, meta: MessageMeta) => {
+    const body = buildRecord(Uint8Array.of(1), { session: 'k', ...meta }, endingFor('u', platform), platform)!
+    table.applyActivities(LogRun.of({ ...entry(server, body), kind: 'activity', topic: 't' }), index)
+    return !table.voids.has(index)
+  }
+  const will = { topic: 't', body: '', delayMs: 0 }
+  return {
+    table,
+    log,
+    connect: (stamp: number) =>
+      log(stamp, { does: 'connect', isClean: false, username: 'u', clientId: 'c', expiryMs: 9_000, will }),
+    receive: (stamp: number, id: number, hash: number) => publish(stamp, { stamp, receipt: [id, hash] }),
+    publishWill: (stamp: number, server: number) => publish(server, { stamp }),
+  }
+}
+
+test("a dead server's late message is void if the client has resent it, and counts otherwise", (t) => {
+  const { connect, receive, log } = projection()
+  connect(1)
+  connect(2)
+  t.true(receive(2, 7, 100))
+  log(2, { does: 'release', id: 7 })
+  t.false(receive(1, 7, 100))
+  t.true(receive(1, 8, 200))
+  t.false(receive(2, 8, 200))
+  t.true(receive(2, 7, 100), 'a released id may carry the same payload again')
+})
+
+test("an old holder's release does not close its successor's id", (t) => {
+  const { connect, receive, log } = projection()
+  connect(1)
+  connect(2)
+  receive(2, 7, 100)
+  log(1, { does: 'release', id: 7 })
+  t.false(receive(2, 7, 100))
+})
+
+test('a CONNECT that a merge appends again takes nothing over', (t) => {
+  const { connect, table } = projection()
+  connect(2)
+  connect(1)
+  t.is(table.sessions.get('k')?.stamp, 2)
+})
+
+test('a loss declared in another term fires no will, and only the first will counts', (t) => {
+  const { connect, log, publishWill } = projection()
+  connect(1)
+  log(1, { does: 'lose', term: '2.b' })
+  t.false(publishWill(1, 9))
+  log(1, { does: 'lose', term: epoch })
+  t.deepEqual([publishWill(1, 9), publishWill(1, 9)], [true, false])
+})
+
+function sender(
+  progress: Omit<ProgressRow, 'mark'> = { acknowledged: [], assigned: [] },
+  receiveMaximum = 10,
+) {
+  const sent: (mqtt.ServerPacket & { id: number; waits: boolean })[] = []
+  const sending = new Sending(
+    {
+      receiveMaximum,
+      maximumPacketSize: Infinity,
+      send: (packet, { n }) => sent.push({ ...packet, waits: n > 0 } as (typeof sent)[number]),
+      logProgress: () => ({ n: 1 }),
+      isCommitted: () => false,
+    },
+    progress,
+    0,
+  )
+  const deliver = (qos: mqtt.QoS, ...indexes: number[]) => {
+    for (const index of indexes)
+      sending.add({ index, topic: 't', payload: Uint8Array.of(index) } as Stored, {
+        qos,
+        retain: false,
+        subscriptionIds: [],
+      })
+    sending.pump(0)
+    return sent.splice(0)
+  }
+  return { sending, deliver }
+}
+
+test('QoS 2 waits for the log at each step, and resumes from the logged progress', (t) => {
+  const { sending, deliver } = sender()
+  t.like(
+    deliver(2, 11, 12, 13),
+    [1, 2, 3].map((id) => ({ type: 'publish', id, waits: true })),
+  )
+  for (const id of [2, 3]) sending.acknowledged({ type: 'pubrec', id })
+  t.like(
+    deliver(2),
+    [2, 3].map((id) => ({ type: 'pubrel', id, waits: true })),
+  )
+  sending.acknowledged({ type: 'pubcomp', id: 3 })
+  const progress = sending.progress(13, false)
+  t.is(progress.mark, 10)
+  const resent = sender(progress).deliver(2, 11, 12, 13)
+  t.is(resent.length, 2)
+  t.like(resent, [
+    { type: 'pubrel', id: 2 },
+    { type: 'publish', id: 1, dup: true },
+  ])
+})
+
+test('the mark stays before an unacknowledged message, and the window holds back the rest', (t) => {
+  const { sending, deliver } = sender(undefined, 2)
+  t.is(deliver(1, 11, 12, 13).length, 2)
+  sending.acknowledged({ type: 'puback', id: 2 })
+  t.is(deliver(1).length, 1)
+  t.is(sending.progress(13, false).mark, 10)
+  t.deepEqual(sending.progress(13, true).acknowledged, [12])
+  sending.acknowledged({ type: 'puback', id: 1 })
+  t.is(sending.progress(13, false).mark, 12)
+})
