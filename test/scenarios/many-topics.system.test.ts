@@ -1,4 +1,4 @@
-/** Topics are names on messages: however many there are, servers keep nothing of them beyond the log. */
+/** Topics are names on messages: however many there are, they take no memory beyond the log and the history's capacity. */
 import test from 'ava'
 import { flood } from '../support/flood.js'
 import { LineClient } from '../support/line-client.js'

@@ -509,7 +509,7 @@ export const mutants: readonly Mutant[] = [
     title: 'what is retained is not sent if something was replayed',
     file: 'server/dist/core/broker/delivery/replay.js',
     from: '(index > this.#after && index <= ',
-    to: '(index <= ',
+    to: '(true || index <= ',
     in: 'processes',
   },
   {

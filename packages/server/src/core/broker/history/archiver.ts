@@ -159,7 +159,6 @@ export class Archiver implements LogProjection {
 
   /** The chunks that the rules keep. @param newer each topic's messages in the log after those seen so far */
   #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): Slice[][] {
-    const hasRoom = this.capacity > 0
     return [...inChunks(slices)].flatMap(([topic, chunks]) => {
       const left =
         newer.get(topic) ?? newer.set(topic, { ...this.#needs.logTopics.totalsOf(topic) }).get(topic)!
@@ -169,7 +168,7 @@ export class Archiver implements LogProjection {
           left.bytes -= run.byteLength + run.count * entryOverheadBytes
         }
         const end = { index: lastOf(chunk.at(-1)!), timestamp: chunk.at(-1)!.run.lastTimestamp }
-        const isKept = hasRoom && rules.keeps(topic, end, left)
+        const isKept = rules.keeps(topic, end, left) && this.#eviction.admits(topic, rules)
         if (!isKept) this.#eviction.removed(topic, end, rules)
         return isKept
       })

@@ -23,11 +23,15 @@ const memoryBytes = 67_108_864
 const diskBytes = 10_737_418_240
 /** Eviction goes this far below a limit, since choosing victims visits every topic. */
 const lowWater = 0.95
+const lowWaterOfManyTopics = 0.7
 /** Per step, to keep turns short. */
 const maxChunks = 4_096
 const maxRows = 1_000
 /** Beyond this many topics, losses are tracked for all topics together. */
-const maxRemovalMarks = 100_000
+const maxRemovalMarks = 8_192
+/** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
+const topicBytes = 8_192
+const freeTopics = 1_024
 
 export class Eviction {
   readonly #needs: EvictionNeeds
@@ -51,13 +55,26 @@ export class Eviction {
   }
 
   get isOverCapacity(): boolean {
-    return this.#needs.archive.topics.bytes > this.capacity
+    return this.#used > this.capacity
+  }
+
+  /** A branch with so many topics that they would soon be evicted gets no further ones, unless a rule names them. */
+  admits(topic: string, rules: Rules): boolean {
+    const { topics } = this.#needs.archive
+    const hasRoom = topicBytes * (topics.filledBeside(topic) - freeTopics) < this.capacity / 2
+    return this.capacity > 0 && (hasRoom || (topics.all.get(topic)?.count ?? 0) > 0 || rules.isNamed(topic))
+  }
+
+  get #used(): number {
+    const { bytes, filled } = this.#needs.archive.topics
+    return bytes + topicBytes * Math.max(0, filled - freeTopics)
   }
 
   /** Durable subscriptions within their quota share at least half of the capacity, apart from all other topics. */
   makeRoom(rules: Rules): void {
     const { archive, options } = this.#needs
-    const budget = this.capacity * lowWater
+    const share = archive.topics.filled > freeTopics ? lowWaterOfManyTopics : lowWater
+    const budget = (this.capacity * share * archive.topics.bytes) / this.#used
     const pending = this.#pendingRows(rules, Math.min(options.limits.backlogBytes, budget / 2))
     const others = [...archive.topics.all.values()].filter((row) => row.count > 0 && !pending.has(row))
     const forOthers = Math.min(bytesIn(others), Math.max(budget / 2, budget - bytesIn([...pending])))
@@ -110,7 +127,8 @@ export class Eviction {
     if (rules.isPurged(topic, message)) return
     if (rules.isMissed(topic, message)) {
       const { topics } = archive
-      if (topics.withRemovals.size < maxRemovalMarks || topics.all.has(topic))
+      const { count = 0, removedTimestamp = 0 } = topics.all.get(topic) ?? {}
+      if (topics.withRemovals.size < maxRemovalMarks || count > 0 || removedTimestamp > 0)
         return topics.markRemoved(topic, message)
       archive.untracked = Math.max(archive.untracked, message.timestamp)
     }

@@ -53,6 +53,13 @@ export class Rules {
     for (const [filter, cursor] of this.durable) this.#durableTree.set(filter, cursor)
   }
 
+  /** Whether a policy or a durable subscription asks for this topic. */
+  isNamed(topic: string): boolean {
+    return (
+      this.needs.policies.of(topic) !== undefined || this.#durableTree.matchedBy(topic).next().done !== true
+    )
+  }
+
   isPurged(topic: string, { timestamp }: Position): boolean {
     return timestamp <= this.needs.policies.purgedUpTo(topic || undefined)
   }

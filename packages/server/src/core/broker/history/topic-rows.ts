@@ -26,11 +26,17 @@ const fields = [
   ...(['removedIndex', 'removedTimestamp'] as const),
 ]
 
+const branchOf = (topic: string): string => topic.split('/', 1)[0]!
+
 export class TopicRows {
   readonly all = new Map<string, TopicRow>()
   readonly withRemovals = new Set<TopicRow>()
   bytes = 0
   count = 0
+  /** The number of topics that have messages. */
+  filled = 0
+  /** The same by first level. */
+  readonly #filledBranches = new Map<string, number>()
   readonly #tree = new TopicTree<TopicRow>()
   readonly #changed = new Set<TopicRow>()
 
@@ -41,11 +47,17 @@ export class TopicRows {
       if (row.removedTimestamp > 0) this.withRemovals.add(row)
       this.bytes += row.bytes
       this.count += row.count
+      if (row.count > 0) this.#fill(row, 1)
     }
   }
 
   get hasChanged(): boolean {
     return this.#changed.size > 0
+  }
+
+  /** The number of topics with messages that have this topic's first level. */
+  filledBeside(topic: string): number {
+    return this.#filledBranches.get(branchOf(topic)) ?? 0
   }
 
   /** A row comes once per matching filter. */
@@ -98,10 +110,19 @@ export class TopicRows {
   }
 
   #count(row: TopicRow, chunk: Chunk, sign: 1 | -1): void {
+    if (row.count === 0) this.#fill(row, 1)
     for (const totals of [row, this]) {
       totals.count += sign * chunk.count
       totals.bytes += sign * sizeOf(chunk)
     }
+    if (row.count === 0) this.#fill(row, -1)
+  }
+
+  #fill({ topic }: TopicRow, more: 1 | -1): void {
+    const count = this.filledBeside(topic) + more
+    this.filled += more
+    if (count === 0) this.#filledBranches.delete(branchOf(topic))
+    else this.#filledBranches.set(branchOf(topic), count)
   }
 
   #edit(topic: string): TopicRow {

@@ -16,8 +16,8 @@ import type { OldEntries, ReplicationHost } from '../host.js'
 const dropEveryMs = 1_000
 /** Used while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
-/** Dropped per turn, since these entries may have to be read from disk and archived. */
-const stepBytes = 4_194_304
+/** Dropped per turn, since these entries must be archived. On a disk each step costs an fsync. */
+const stepBytes = { memory: 524_288, disk: 4_194_304 }
 
 /** Why an entry is still retained. */
 export type LogHold =
@@ -35,7 +35,7 @@ export interface RetentionNeeds {
     readonly archiver: ReplicationHost['archiver']
   }
   readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'limits'>
+  readonly options: Pick<ServerOptions, 'disk' | 'limits'>
   readonly log: Pick<Log, 'last' | 'base' | 'bytes' | 'runsBetween' | 'dropTo'>
   readonly commit: Pick<Commit, 'applied'>
   readonly stable: Pick<StableIndex, 'index'>
@@ -116,6 +116,7 @@ export class Retention implements LogFollower {
     const { log, options } = this.#needs
     const droppable = this.#droppableUpTo()
     const backlogFrom = this.#needs.host.tables.oldestNeeded().from
+    const step = options.disk === undefined ? stepBytes.memory : stepBytes.disk
     let drop = log.base
     let bytes = log.bytes
     let next = log.base + 1
@@ -128,7 +129,7 @@ export class Retention implements LogFollower {
         const at = first + k
         const isOld = at <= (at > backlogFrom ? oldInBacklogUpTo : oldUpTo)
         if (!isOld && bytes <= options.limits.retentionBytes) return { upTo: drop, isAll: true }
-        if (log.bytes - bytes >= stepBytes) return { upTo: drop, isAll: false }
+        if (log.bytes - bytes >= step) return { upTo: drop, isAll: false }
         bytes -= run.ends[k]! - run.bodyStart(k) + entryOverheadBytes
         drop = at
       }
