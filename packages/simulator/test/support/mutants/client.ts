@@ -1,0 +1,40 @@
+/** The client library's connection and subscriptions. */
+import type { Mutant } from './mutant.js'
+
+export const clientMutants: readonly Mutant[] = [
+  {
+    title: 'a client waits no longer for a connection to a server that has not answered',
+    file: 'client/dist/core/server-search.js',
+    from: 'this.#connectLimits.ranOut(phase.endpoint);',
+    to: '',
+    in: 'a-client-a-second-away.json',
+  },
+  {
+    title: 'a client leaves the server whose line it cannot take',
+    file: 'client/dist/core/receiving.js',
+    from: 'this.#passOver(place, info);\n    }',
+    to: 'search.leave(info);\n    }',
+    in: 'processes',
+  },
+  {
+    title: 'a client says each time that it missed what it cannot take',
+    file: 'client/dist/core/receiving.js',
+    from: 'progress.isNew(place) && !readFlow.hasSkipped',
+    to: '!readFlow.hasSkipped',
+    in: 'all',
+  },
+  {
+    title: 'a client says its filters once, and not at the next login',
+    file: 'client/dist/core/own-filters.js',
+    from: 'return [...this.#said];',
+    to: 'return [];',
+    in: 'processes',
+  },
+  {
+    title: 'a subscription begins although what was said before found no room',
+    file: 'client/dist/core/subscribing.js',
+    from: 'this.#openings.replayed(!this.#needs.readFlow.hasSkipped)',
+    to: 'this.#openings.replayed(true)',
+    in: 'processes',
+  },
+]

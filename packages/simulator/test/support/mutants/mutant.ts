@@ -1,0 +1,16 @@
+/**
+ * Single rules of the cores, taken out: each is a piece of the compiled code that is there exactly once, and what stands
+ * in its place. The product knows nothing of this; a rule that has moved elsewhere fails its mutant's test rather than pass as caught.
+ */
+import type { FaultMix } from '@jwp/simulator'
+
+export interface Mutant {
+  /** What the code does then. */
+  readonly title: string
+  readonly file:
+    `${'server' | 'clock-server' | 'client'}/dist/core/${string}.js` | `protocol/dist/${string}.js`
+  readonly from: string
+  readonly to: string
+  /** The worlds that notice it: seeds of this mix from 1 on, or one kept plan. */
+  readonly in: FaultMix | `${string}.json`
+}
