@@ -1,25 +1,12 @@
 /** Both sides of a partition change policies and retained messages, and stay apart for longer than the log is kept. */
 import type { PolicyLimits } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
-import { World, type WorldPlan } from '@jwp/simulator/world'
+import { World } from '@jwp/simulator/world'
 import test from 'ava'
-
-const names = ['s0', 's1', 's2', 's3']
-const plan: WorldPlan = {
-  seed: 1,
-  servers: names.map((name, i) => ({ name, remote: names[i - 1], startAtMs: i * 200, skewMs: 0 })),
-  clients: [],
-  faults: [{ kind: 'partition', atMs: 3_000, forMs: 14_000, side: ['s2', 's3'], direction: 'both' }],
-  network: { latencyMs: [5, 10], jitter: 0.2 },
-  maxChildren: 8,
-  limits: { retentionMs: 1_500 },
-  codec: true,
-  harmMs: Infinity,
-  healWithinMs: 0,
-}
+import { longCutPlan } from '../support/long-cut-plan.js'
 
 test('after a merge all servers have both sides’ policies, and of concurrent changes the longer retention', (t) => {
-  const world = new World(plan, nodePlatform, [])
+  const world = new World(longCutPlan, nodePlatform, [])
   const set = (server: number, filter: string, limits?: PolicyLimits): void => {
     const change = limits === undefined ? ({ does: 'remove' } as const) : ({ does: 'set', limits } as const)
     world

@@ -1,25 +1,12 @@
 /** Two operators change rules in two halves of a network, which stay apart for longer than the log is kept. */
 import { verdictOf, type Verdict } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
-import { World, type WorldPlan } from '@jwp/simulator/world'
+import { World } from '@jwp/simulator/world'
 import test from 'ava'
-
-const names = ['s0', 's1', 's2', 's3']
-const plan: WorldPlan = {
-  seed: 1,
-  servers: names.map((name, i) => ({ name, remote: names[i - 1], startAtMs: i * 200, skewMs: 0 })),
-  clients: [],
-  faults: [{ kind: 'partition', atMs: 3_000, forMs: 14_000, side: ['s2', 's3'], direction: 'both' }],
-  network: { latencyMs: [5, 10], jitter: 0.2 },
-  maxChildren: 8,
-  limits: { retentionMs: 1_500 },
-  codec: true,
-  harmMs: Infinity,
-  healWithinMs: 0,
-}
+import { longCutPlan } from '../support/long-cut-plan.js'
 
 test('what either half has said holds in the whole network, and of two changes of one rule the stricter', (t) => {
-  const world = new World(plan, nodePlatform, [])
+  const world = new World(longCutPlan, nodePlatform, [])
   const say = (server: number, verdict: Verdict, filter: string): void => {
     const change = { who: 'everyone', may: 'subscribe', filter, verdict } as const
     world.alive()[server]!.receive({ type: 'change-access', request: 0, change })
