@@ -7,8 +7,9 @@
  * read when it was killed was written less than a second before, and is in its backlog again. Else, and when it logs
  * out, it has what was written to its socket.
  */
-import type { ClientId, ServerCommand } from '@jwp/protocol'
+import type { ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
+import type { ClientProcess } from '../processes/client-process.js'
 import { LibraryClient } from '../processes/library-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Confirmation } from '../processes/library-client.js'
@@ -38,9 +39,21 @@ interface Sitting {
   readonly onTopics: Set<string>
 }
 
+type Cursors = NonNullable<Confirmation['cursors']>
+
+/** The durable filters that one confirmation reported as behind. */
+interface Hold {
+  readonly visit: string
+  readonly atMs: number
+  /** What the visit's server had applied when it was sent. */
+  readonly appliedUpTo: number
+  readonly cursors: Cursors
+}
+
 export class Backlog extends Checker implements Observer {
   readonly #open = new Map<ServerProcess, Map<ClientId, Sitting>>()
   readonly #sittings: Sitting[] = []
+  readonly #holds: Hold[] = []
   /** Visits that were told of a loss in the turn that is not over: the book-keeping of logs is brought up to date after it. */
   #told: string[] = []
   /** By visit: keys that it was told are kept no longer. */
@@ -71,6 +84,18 @@ export class Backlog extends Checker implements Observer {
       (command.command === 'GAP' && command.missed > 0) ||
       (command.command === 'INVALID_MESSAGE' && command.code === 'messages-missed')
     if (isLoss) this.#told.push(visit)
+  }
+
+  clientSays({ host }: ClientProcess, command: ClientCommand): void {
+    if (command.command !== 'DELIVERED' || command.cursors === undefined) return
+    const sitting = this.#sittings.findLast(({ visit }) => visit === host)
+    if (sitting === undefined) return
+    this.#holds.push({
+      visit: host,
+      atMs: this.world.queue.nowMs,
+      appliedUpTo: sitting.server.core.inspect().applied,
+      cursors: command.cursors.filter(([, at]) => at < command.index),
+    })
   }
 
   serverTurnEnded(server: ServerProcess): void {
@@ -249,10 +274,11 @@ export class Backlog extends Checker implements Observer {
       const confirmations: readonly Confirmation[] = visit.confirmed
       const { index: confirmed = 0, cursors = [] } =
         confirmations.findLast(({ atMs }) => atMs + heardWithinMs < endedMs) ?? {}
-      // A confirmation does not cover what waits for a durable filter that it reports as behind.
+      // A confirmation does not cover what waits for a durable filter that it, or an overlapping run, reports as behind.
+      const behind = [...cursors, ...this.#heldDuring(sitting[0]!, leftAt)]
       const isWaiting = (key: string, index: number): boolean => {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
-        return topic !== undefined && cursors.some(([filter, at]) => index > at && takes(filter, topic))
+        return topic !== undefined && behind.some(([filter, at]) => index > at && takes(filter, topic))
       }
       const had = new Set(
         visit.had
@@ -270,6 +296,17 @@ export class Backlog extends Checker implements Observer {
       )
       return
     }
+  }
+
+  /**
+   * What other runs of the device held back during this sitting, before their servers knew of its end.
+   * docs/reference/guarantees.md lets those messages repeat.
+   */
+  #heldDuring({ visit, beganAtMs }: Sitting, leftAt: number): Cursors {
+    return this.#holds
+      .filter((hold) => hold.visit !== visit && userOf(hold.visit) === userOf(visit))
+      .filter(({ atMs, appliedUpTo }) => atMs + heardWithinMs > beganAtMs && appliedUpTo < leftAt)
+      .flatMap(({ cursors }) => cursors)
   }
 
   /** A client that was given one shows it at each login. */
