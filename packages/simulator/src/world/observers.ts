@@ -54,6 +54,8 @@ export interface Observer {
   clientEnded?(client: ClientProcess): void
   /** It has a session at a server, for the first time or again. */
   clientLoggedIn?(client: ClientProcess): void
+  /** Servers lack more of its logged messages than the library keeps to resend, so it has given its session up. */
+  clientLostSession?(client: ClientProcess): void
   clientPublished?(client: ClientProcess, n: number): void
   clientDelivered?(client: ClientProcess, delivery: Delivery): void
   /** `place`: where its message is, as it was told. */
@@ -120,6 +122,7 @@ export class Observers {
   clientStarted = this.#hook('clientStarted')
   clientEnded = this.#hook('clientEnded')
   clientLoggedIn = this.#hook('clientLoggedIn')
+  clientLostSession = this.#hook('clientLostSession')
   clientPublished = this.#hook('clientPublished')
   clientDelivered = this.#hook('clientDelivered')
   clientAcknowledged = this.#hook('clientAcknowledged')

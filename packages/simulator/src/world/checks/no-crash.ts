@@ -6,6 +6,8 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 export class NoCrash extends Checker implements Observer {
+  readonly watchesTopics = true
+
   serverThrew(server: ServerProcess, error: unknown): void {
     const text =
       error instanceof Error
@@ -28,6 +30,12 @@ export class NoCrash extends Checker implements Observer {
   clientGotAgain(client: ClientProcess, key: string): void {
     if (!this.run.shadow.loggedAgain.has(key))
       this.clientComplains(client, `${key} twice in one connection, or out of order`)
+  }
+
+  /** A server can lack logged messages for good only if their copies died, or are in another tree. */
+  clientLostSession({ options }: ClientProcess): void {
+    if (this.run.precondition.promise() === 'holds')
+      this.accuse('a session can be resumed', `${options.name} had to begin a new one`)
   }
 
   clientComplains(client: ClientProcess, info: string): void {

@@ -56,6 +56,9 @@ export class LibraryClient extends ClientProcess<Observers> {
   /** Unanswered, on this connection. */
   #renewals = 0
   #settled = 0
+  /** Messages that failed at this login: a complaint, unless the session turns out to be lost. */
+  readonly #failedAtLogin: string[] = []
+  #hasLostSession = false
   /** Broadcasts on this connection that were not returned. */
   #unreturned = 0
   readonly #shell = new LibraryShell(this.parts, this.host, {
@@ -239,8 +242,16 @@ export class LibraryClient extends ClientProcess<Observers> {
         if (this.account !== undefined && effect.code === 'not-registered') return
         if (this.#hasLostName(effect.code)) return
         if (this.isShared && effect.code === 'session-taken-over') return
-        return this.complain(`message ${effect.ticket} failed: ${effect.info}`)
+        return this.#failed(`message ${effect.ticket} failed: ${effect.info}`)
       case 'report':
+        if (
+          this.#isBeingWelcomed &&
+          effect.event.event === 'warning' &&
+          effect.event.code === 'new-session'
+        ) {
+          this.#hasLostSession = true
+          return
+        }
         // What was not kept for a user who was away is in the answer to its login; that is judged where backlogs are.
         if (effect.event.event === 'gap' && this.#isBeingWelcomed) return
         if (effect.event.event === 'online') this.loops?.start(this.options.durable ?? [])
@@ -256,6 +267,19 @@ export class LibraryClient extends ClientProcess<Observers> {
       default:
         return
     }
+  }
+
+  #failed(info: string): void {
+    if (this.#isBeingWelcomed) this.#failedAtLogin.push(info)
+    else this.complain(info)
+  }
+
+  /** Checkers know a program by one publisher, so it ends with its session. */
+  #afterWelcome(): void {
+    const failures = this.#failedAtLogin.splice(0)
+    if (!this.#hasLostSession) return failures.forEach((info) => this.complain(info))
+    this.parts.observers.clientLostSession(this)
+    this.crash()
   }
 
   #withToken(command: ClientCommand): ClientCommand {
@@ -341,6 +365,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.#isRenewalExcused = false
     this.#isReplaying = false
     this.#isBeingWelcomed = false
+    if (command.command === 'LOGIN_SUCCESS') this.#afterWelcome()
   }
 
   #loggedIn(

@@ -72,6 +72,10 @@ export class Transcript implements Observer {
     this.#tell(client.options.name, 'crashed')
   }
 
+  clientLostSession(client: ClientProcess): void {
+    this.#tell(client.options.name, 'has lost its session')
+  }
+
   clientComplains(client: ClientProcess, info: string): void {
     this.#tell(client.options.name, `complains: ${info}`)
   }
