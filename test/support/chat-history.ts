@@ -1,0 +1,69 @@
+/** Numbered chat messages in a real network: publishing them, and paging through them. */
+import { connect } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import type { RealNetwork } from './real-network.js'
+
+/** With these flags, the log holds about 130 of the messages. */
+export const smallLog = ['--retention-bytes', '1MiB']
+
+export const numbers = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, k) => from + k)
+
+export const until = (what: string, holds: () => boolean | Promise<boolean>): Promise<true> =>
+  eventually(what, async () => (await holds()) || undefined)
+
+export class ChatHistory {
+  constructor(private readonly network: RealNetwork) {}
+
+  /** Runs a `jwp` command against a server. @throws unless it succeeds */
+  async operate(letter: string, ...argv: string[]): Promise<void> {
+    const command = this.network.start(argv[0]!, 0, [...argv, '-rp', `${this.network.server(letter).port}`])
+    if ((await command.ended) !== 0) throw new Error(`jwp ${argv.join(' ')}: ${command.printed()}`)
+  }
+
+  /** Message n has 8 kB, and the topic `chat/room-R`, where R is n modulo 3. */
+  async publish(letter: string, all: readonly number[]): Promise<void> {
+    const servers = [`localhost:${this.network.server(letter).port}`]
+    const writer = await connect({ servers, broadcasts: false })
+    const text = 'x'.repeat(8_000)
+    try {
+      for (let at = 0; at < all.length; at += 50)
+        await Promise.all(
+          all.slice(at, at + 50).map((n) => writer.send({ n, text }, { topic: `chat/room-${n % 3}` })),
+        )
+    } finally {
+      await writer.close({ now: true })
+    }
+  }
+
+  /** The log drops messages only once their write is complete. */
+  async untilArchived(letter: string, messages: number): Promise<void> {
+    await until(`${letter} has archived ${messages} messages`, async () => {
+      const status = await this.network.status(letter)
+      return (status?.history?.messages ?? 0) >= messages && status!.log.first > messages
+    })
+  }
+
+  /** Pages backwards through `GET /history`, and repeats pages that are still being copied. */
+  async read(letter: string): Promise<{ numbers: number[]; gap?: string }> {
+    const url = `http://localhost:${this.network.server(letter).port}/history?topic=chat/%23&limit=100`
+    const all: { numbers: number[]; gap?: string } = { numbers: [] }
+    for (let bound = ''; ;) {
+      const response = await fetch(url + bound)
+      if (!response.ok) throw new Error(await response.text())
+      const { messages, cursor, more, gap } = (await response.json()) as Page
+      if (gap === 'catching-up') continue
+      if (gap !== undefined) all.gap = gap
+      all.numbers.unshift(...messages.map(({ activity }) => activity.n))
+      if (!more) return all
+      bound = `&before=${cursor}`
+    }
+  }
+}
+
+interface Page {
+  readonly messages: readonly { readonly activity: { readonly n: number } }[]
+  readonly cursor: string
+  readonly more: boolean
+  readonly gap?: string
+}
