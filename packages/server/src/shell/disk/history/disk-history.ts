@@ -132,7 +132,11 @@ export class DiskHistory implements HistoryStore {
 
   read(chunk: Chunk): Uint8Array | 'damaged' | 'removed' {
     const stored = this.#index.find(chunk)
-    if (stored === undefined) return 'removed'
+    if (stored === undefined) {
+      // Unlike a lookup, a scan notices that the key is corrupt.
+      this.#index.ofTopic(chunk.topic, chunk.lastTimestamp, false).next()
+      return 'removed'
+    }
     const content = this.#files.readSync(stored, stored.chunk.length)
     if (content !== undefined && crc32(content) === stored.checksum) return content
     this.#warnOfDamage(stored.segment)

@@ -1,6 +1,7 @@
 /** The LMDB tables of the history index, with checksummed rows. */
 import type { Database, RootDatabase, Transaction } from 'lmdb'
 import { openEnvironment, reasonOf, type TablesOptions } from '../environment.js'
+import { DamagedData } from '../record.js'
 import { seal, unseal } from './rows.js'
 
 export const tableNames = [
@@ -24,6 +25,10 @@ export interface KeyRange {
   readonly end?: Buffer
   readonly reverse?: boolean
 }
+
+type Row = readonly [key: Buffer, content: Buffer]
+
+const outOfOrder = (): Error => new DamagedData('its rows are out of order')
 
 const firstPageRows = 2
 const maxPageRows = 256
@@ -74,7 +79,7 @@ export class IndexTables {
   }
 
   /** Fetches growing pages, and holds no cursor between them: the caller may abandon the iterator. */
-  *rows(table: TableName, range: KeyRange = {}): Generator<readonly [key: Buffer, content: Buffer]> {
+  *rows(table: TableName, range: KeyRange = {}): Generator<Row> {
     let last: Buffer | undefined
     for (let limit = firstPageRows; ; limit = Math.min(4 * limit, maxPageRows)) {
       const page = this.#page(table, last === undefined ? range : { ...range, start: last }, limit)
@@ -103,11 +108,23 @@ export class IndexTables {
     this.root.resetReadTxn()
   }
 
-  #page(table: TableName, range: KeyRange, limit: number): (readonly [Buffer, Buffer])[] {
+  /** Also verifies the row on each side of the range: a corrupt key would otherwise drop out of it unnoticed. */
+  #page(table: TableName, { start, end, reverse = false }: KeyRange, limit: number): Row[] {
+    const sign = reverse ? -1 : 1
+    const from = { ...this.#at, ...(start && { start }) }
     return this.#reading(() => {
-      const page: (readonly [Buffer, Buffer])[] = []
-      for (const { key, value } of this.tables[table].getRange({ ...range, ...this.#at, limit }))
-        page.push([key, unseal(key, value)])
+      const page: Row[] = []
+      for (const { key, value } of this.tables[table].getRange({ ...from, reverse, limit })) {
+        const content = unseal(key, value)
+        if (start !== undefined && sign * key.compare(start) < 0) throw outOfOrder()
+        if (end !== undefined && sign * key.compare(end) >= 0) break
+        page.push([key, content])
+      }
+      if (start === undefined || page[0]?.[0].equals(start) === true) return page
+      for (const { key, value } of this.tables[table].getRange({ ...from, reverse: !reverse, limit: 1 })) {
+        unseal(key, value)
+        if (sign * key.compare(start) > 0) throw outOfOrder()
+      }
       return page
     })
   }
