@@ -150,12 +150,30 @@ test('damage deep in a large index is found in the background, and the next star
   await first.close()
   rewrite(join(path, 'history', 'data.mdb'), (bytes) => bytes.write('noodle', bytes.lastIndexOf('needle')))
   const second = await openHistory({ path, sync: false }, checkHistory(path, 1))
-  t.regex(await second.failed, /index in .* is corrupt/)
+  t.regex(await second.failed, /checksum/)
   await second.close()
   const third = await open(path)
   t.regex(third.warning!, /checksum/)
   await third.close()
 })
+
+for (const [place, name] of [
+  ['lower', 'needla'],
+  ['higher', 'needlz'],
+] as const)
+  test(`a key that corruption has made ${place} is not taken for an absent one`, async (t) => {
+    const path = newFolder(t)
+    const { store, close } = await openHistory({ path, sync: false })
+    const needle = chunkAt(31, 10, 'needle')
+    await store.write(adding([...chunks, needle, chunkAt(32, 10, 'the last topic')]))
+    const file = join(path, 'history', 'data.mdb')
+    const corrupt = readFileSync(file, 'latin1').replaceAll('needle', name)
+    writeFileSync(file, corrupt, { encoding: 'latin1', flag: 'r+' })
+    t.throws(() => [...store.ofTopic('needle', 0)], { message: /checksum/ })
+    t.throws(() => [...store.ofTopic('needle', 99, true)], { message: /checksum/ })
+    t.throws(() => store.read(needle), { message: /checksum/ })
+    await close()
+  })
 
 test('--set-aside moves the history', async (t) => {
   const path = await filledFolder(t)

@@ -142,7 +142,7 @@ export type ServerEffect =
 
   /** Write this change, after those before it, all or nothing. Answered by `stored` or `store-failed`. */
   | { readonly type: 'store'; readonly change: StoreChange }
-  /** One at a time. Answered by `history-stored` or `store-failed`. */
+  /** One at a time. Answered by `history-stored`, `history-replaced` or `store-failed`. */
   | { readonly type: 'store-history'; readonly write: HistoryWrite }
 
   /** Something that an operator may want to know. */

@@ -32,7 +32,14 @@ export type { LoadReport } from './broker/monitoring/load-report.js'
 export type { Passage, TraceWish, TraceWord } from './broker/monitoring/passage.js'
 export type { SlowReader } from './broker/monitoring/slow-readers.js'
 export { MemoryHistoryStore } from './broker/history/memory-store.js'
-export type { Batch, Chunk, HistoryStore, HistoryWrite, TopicRecord } from './broker/history/store.js'
+export type {
+  Batch,
+  Chunk,
+  HistoryContents,
+  HistoryStore,
+  HistoryWrite,
+  TopicRecord,
+} from './broker/history/store.js'
 export { expirySecondsOf, storedMessagesOf } from './protocols/mqtt/messages.js'
 export * as mqtt from './protocols/mqtt/packets.js'
 export type { MessageBatch } from './broker/delivery/stream-event.js'

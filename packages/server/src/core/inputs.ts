@@ -141,6 +141,8 @@ export type ServerInput =
   | { readonly type: 'stored'; readonly number: number }
   /** A write has failed, and so will all later ones. `info` says why. */
   | { readonly type: 'history-stored' }
+  /** The history's store was lost, and is now empty. This also ends a write in progress. */
+  | { readonly type: 'history-replaced' }
   /** The store has found that it cannot read these. */
   | { readonly type: 'history-damaged'; readonly chunks: readonly Chunk[] }
   | { readonly type: 'store-failed'; readonly info: string }

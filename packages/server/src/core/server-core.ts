@@ -22,6 +22,8 @@ import type { TurnChanges } from './turn-changes.js'
 import type { Users } from './broker/accounts/users.js'
 import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
 import type { Command } from './broker/commands.js'
+import { MemoryHistoryStore } from './broker/history/memory-store.js'
+import type { HistoryContents } from './broker/history/store.js'
 import { valid } from './broker/invalid-command.js'
 import { createLayers, type Layers } from './layers.js'
 import { JsonLines } from './protocols/json-lines/json-lines.js'
@@ -115,6 +117,14 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return backupMessages(this.#components)
   }
 
+  /** For a backup: the history of a server without a disk, as of now. Undefined if it has no messages. */
+  historyInMemory(): HistoryContents | undefined {
+    const { store, state } = this.#components.archive
+    if (!(store instanceof MemoryHistoryStore)) return undefined
+    const add = store.contents()
+    return add.length === 0 ? undefined : { add, topics: [...store.topics()], state }
+  }
+
   inspect(): Inspection {
     return inspectionOf(this.#components, this.#components.turn.timed)
   }
@@ -200,6 +210,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.persistence.stored(input.number)
       case 'history-stored':
         return components.archive.written()
+      case 'history-replaced':
+        return components.archive.emptied()
       case 'history-damaged':
         return input.chunks.forEach((chunk) => components.archive.damaged(chunk))
       case 'store-failed':

@@ -5,17 +5,15 @@ import { DiskStore, type DiskStoreOptions } from './disk-store.js'
 import { describeTrouble } from './disk-trouble.js'
 import type { HistoryCopy } from './history/history-copy.js'
 import type { IndexCheck } from './history/index-check.js'
-import { checkHistory, openHistory, type OpenHistory } from './history/open-history.js'
+import { checkHistory, openHistory } from './history/open-history.js'
+import { ReplaceableHistory } from './history/replaceable-history.js'
 import { checkFile } from './lmdb-file.js'
 
 export class DataStores {
   readonly log: DiskStore
-  readonly #history: OpenHistory
-  readonly #path: string
-  #handle: (input: ServerInput) => void = () => undefined
+  readonly #history: ReplaceableHistory
 
-  private constructor(path: string, log: DiskStore, history: OpenHistory) {
-    this.#path = path
+  private constructor(log: DiskStore, history: ReplaceableHistory) {
     this.log = log
     this.#history = history
   }
@@ -31,7 +29,8 @@ export class DataStores {
         check = checkHistory(path)
         return checkFile(path)
       })
-      return new DataStores(path, log, await openHistory({ path, sync }, check))
+      const history = await openHistory({ path, sync }, check)
+      return new DataStores(log, new ReplaceableHistory({ path, sync }, history))
     } catch (error) {
       await check?.stop()
       await log?.abandon()
@@ -41,46 +40,29 @@ export class DataStores {
   }
 
   takeForCore(): ServerOptions['disk'] {
-    return { ...this.log.takeForCore(), history: this.#history.store }
+    return { ...this.log.takeForCore(), history: this.#history }
   }
 
   /** Starts the history's background work. */
   start(handle: (input: ServerInput) => void, warn: (info: string) => void): void {
-    const { store, warning, failed } = this.#history
-    this.#handle = handle
-    if (warning !== undefined) warn(warning)
-    store.start({ warn, onDamaged: (chunks) => this.#handle({ type: 'history-damaged', chunks }) })
-    void failed.then((info) => {
-      this.#handle({ type: 'store-failed', info })
-    })
+    this.#history.start({ handle, warn })
   }
 
   storeHistory(write: HistoryWrite): void {
-    void this.#history.store.write(write).then(
-      () => this.#handle({ type: 'history-stored' }),
-      (error: unknown) => {
-        const info = `cannot write the history in ${this.#path}: ${describeTrouble(error)}`
-        this.#handle({ type: 'store-failed', info })
-      },
-    )
+    this.#history.write(write)
   }
 
   copyHistory(): HistoryCopy | undefined {
-    return this.#history.store.copy()
+    return this.#history.copy()
   }
 
   async close(): Promise<void> {
-    await this.#closeHistory()
+    await this.#history.close()
     await this.log.close()
   }
 
   /** As if the process had been killed. */
   async abandon(): Promise<void> {
-    await Promise.all([this.#closeHistory(), this.log.abandon()])
-  }
-
-  #closeHistory(): Promise<void> {
-    this.#handle = () => undefined
-    return this.#history.close()
+    await Promise.all([this.#history.close(), this.log.abandon()])
   }
 }

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { aboutBackupOf, backupBytes } from '../backup/backup-file.js'
+import { partsInMemory } from '../disk/history/history-copy.js'
 import type { OperatorRoute, OperatorServer } from './operator-door.js'
 
 /** A backup keeps disk space from being freed, so a stalled download is ended. */
@@ -15,12 +16,14 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
     const messages = core().backup()
     // In the same turn as the log's copy, so that nothing falls between the two.
     const history = copyHistory()
+    const inMemory = core().historyInMemory()
+    const parts = inMemory === undefined ? history?.parts : partsInMemory(inMemory)
     response.once('close', () => {
       messages.return?.()
       history?.close()
     })
     response.setTimeout(stallLimitMs, () => response.destroy())
     // An asker that goes away is its own affair, and finds no checksum at the end.
-    pipeline(Readable.from(backupBytes(about, messages, history?.parts)), response).catch(() => undefined)
+    pipeline(Readable.from(backupBytes(about, messages, parts)), response).catch(() => undefined)
   },
 })

@@ -65,7 +65,7 @@ export class Archive {
 
   /** Nothing may be added or deleted meanwhile. */
   get isWriting(): boolean {
-    return this.#writing !== undefined
+    return this.#writing !== undefined || this.store.isLost === true
   }
 
   get hasChanged(): boolean {
@@ -128,6 +128,20 @@ export class Archive {
     this.revision++
     this.onDamaged(range)
     return true
+  }
+
+  /** The store has been replaced by an empty one. Nothing is covered, so everything is fetched again. */
+  emptied(): void {
+    this.topics.clear()
+    this.#coverage = []
+    this.#staged = { add: [], remove: [], ranges: [] }
+    this.#writing = undefined
+    this.revision++
+  }
+
+  /** @throws DamagedChunk if the reads so far may have been incomplete */
+  assertIntact(): void {
+    if (this.store.isLost === true) throw new DamagedChunk()
   }
 
   /** Begins a write, which `written` ends. */

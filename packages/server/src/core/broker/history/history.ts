@@ -77,7 +77,8 @@ export class History {
       const topics = ranges.length === 0 ? [] : fewTopicsOf(archive, query)
       if (topics?.length !== 0)
         for (const range of isBackward ? ranges.reverse() : ranges)
-          yield* scanEpoch(archive, range.epoch, narrowed(query, range), topics)
+          yield* scanRange(archive, range, query, topics)
+      if (ranges.length > 0) archive.assertIntact()
       if (!isBackward) yield* logTopics.scan(query)
       yield isBackward ? { index: afterIndex, timestamp: 0 } : { index: beforeIndex, timestamp: Infinity }
     } catch (error) {
@@ -92,7 +93,7 @@ export class History {
     const topics = fewTopicsOf(archive, query)
     const scanOf = function* (range: Range): Generator<Found> {
       yield { index: 0, timestamp: isBackward ? range.toTimestamp : range.fromTimestamp }
-      yield* scanEpoch(archive, range.epoch, narrowed(query, range), topics)
+      yield* scanRange(archive, range, query, topics)
     }
     const isInTime = (range: Range): boolean =>
       topics?.length !== 0 && range.toTimestamp > afterTimestamp && range.fromTimestamp < beforeTimestamp
@@ -104,6 +105,7 @@ export class History {
       ...theirs.map((range) => this.#unique(scanOf(range), range)),
     ]
     try {
+      archive.assertIntact()
       yield* merge(scans, isBackward)
       yield { index: 0, timestamp: isBackward ? afterTimestamp : beforeTimestamp }
     } catch (error) {
@@ -115,11 +117,15 @@ export class History {
   indexBefore(timestamp: Timestamp, holes: readonly Range[]): LogIndex {
     const { log, archive } = this.#needs
     const hole = holes.find(({ toTimestamp }) => toTimestamp >= timestamp)?.from ?? log.base
-    for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
-      const batch = batchAt(archive.store, epoch, timestamp)
-      if (batch !== undefined && batch.from < to) return Math.min(hole, batch.from)
+    try {
+      for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
+        const batch = batchAt(archive.store, epoch, timestamp)
+        if (batch !== undefined && batch.from < to) return Math.min(hole, batch.from)
+      }
+    } catch (error) {
+      if (archive.store.isLost !== true) throw error
     }
-    return hole
+    return archive.store.isLost === true ? 0 : hole
   }
 
   /**
@@ -175,6 +181,26 @@ export class History {
     }
     return chunk.firstTimestamp - 1
   }
+}
+
+/** Ends as soon as the store is lost, since the next result might skip messages. */
+function* scanRange(
+  archive: Archive,
+  range: Range,
+  query: Query,
+  topics: ReturnType<typeof fewTopicsOf>,
+): Generator<Found> {
+  try {
+    for (const item of scanEpoch(archive, range.epoch, narrowed(query, range), topics)) {
+      archive.assertIntact()
+      yield item
+    }
+  } catch (error) {
+    // A scan relies on finding again what it has seen.
+    archive.assertIntact()
+    throw error
+  }
+  archive.assertIntact()
 }
 
 const narrowed = (query: Query, { from, to }: Range): Query => ({

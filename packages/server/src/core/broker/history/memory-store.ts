@@ -38,6 +38,11 @@ export class MemoryHistoryStore implements HistoryStore {
     return this.#contents.get(chunk) ?? this.#contents.get(this.#stored(chunk) ?? chunk) ?? 'removed'
   }
 
+  /** Every chunk with its content. Later writes do not change the result. */
+  contents(): HistoryWrite['add'] {
+    return [...this.#contents]
+  }
+
   write({ remove, add, topics, state }: HistoryWrite): void {
     for (const chunk of remove) this.#remove(this.#stored(chunk))
     for (const [chunk, content] of add) this.#add(chunk, content)

@@ -42,6 +42,11 @@ export interface HistoryWrite {
   readonly state: unknown
 }
 
+/** All that a store holds. */
+export interface HistoryContents extends Pick<HistoryWrite, 'add' | 'state'> {
+  readonly topics: readonly (readonly [topic: string, TopicRecord])[]
+}
+
 export interface HistoryStore {
   /** As last written; undefined in a new store. */
   state(): unknown
@@ -52,6 +57,11 @@ export interface HistoryStore {
   ofEpoch(epoch: Epoch, to: LogIndex, isBackward?: boolean): Iterable<Chunk>
   /** The caller may keep the result. `removed`: by a write in progress. */
   read(chunk: Chunk): Uint8Array | 'damaged' | 'removed'
+  /**
+   * The index has proved corrupt, possibly during the last read. Until the input `history-replaced`, reads end early or
+   * find nothing, so their results are incomplete.
+   */
+  readonly isLost?: boolean
   /** Free space, including what compaction can reclaim. Infinity in memory. */
   readonly spareBytes: number
   /** A lower bound for the time between the last write of the previous run and the opening of the store. */

@@ -92,6 +92,13 @@ export class TopicRows {
     this.withRemovals.delete(row)
   }
 
+  /** For an empty store: nothing is left to write. */
+  clear(): void {
+    for (const topic of this.all.keys()) if (topic !== '') this.#tree.delete(topic)
+    for (const rows of [this.all, this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
+    this.bytes = this.count = this.filled = 0
+  }
+
   /** Later indexes belong to another log. */
   truncateTo(end: LogIndex): void {
     for (const row of this.withRemovals) if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end

@@ -20,7 +20,7 @@ export interface OpenHistory {
   readonly store: DiskHistory
   /** For the log, if the previous history was set aside. */
   readonly warning?: string
-  /** Resolves with an explanation if the index proves damaged while it is open. The next start sets it aside. */
+  /** Resolves with the flaw if the index proves damaged while it is open. The next opening sets it aside. */
   readonly failed: Promise<string>
   readonly close: () => Promise<void>
 }
@@ -33,7 +33,6 @@ export async function openHistory(
   options: OpenHistoryOptions,
   check = checkHistory(options.path),
 ): Promise<OpenHistory> {
-  const { path } = options
   let flaw = await check.beforeOpening
   if (flaw === undefined)
     try {
@@ -43,6 +42,12 @@ export async function openHistory(
       if (!isDamage(error)) throw error
       flaw = error.message
     }
+  return replaceHistory(options, flaw)
+}
+
+/** Sets the closed history aside, and opens an empty one. */
+export async function replaceHistory(options: OpenHistoryOptions, flaw: string): Promise<OpenHistory> {
+  const { path } = options
   const aside = moveAside(path, [historyFolder], Date.now())
   return {
     ...(await open(options, checkHistory(path))),
@@ -50,7 +55,7 @@ export async function openHistory(
   }
 }
 
-const isDamage = (error: unknown): error is Error =>
+export const isDamage = (error: unknown): error is Error =>
   error instanceof DamagedData || /MDB_(?!MAP_FULL|READERS_FULL)/.test((error as Error).message)
 
 async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<OpenHistory> {
@@ -64,9 +69,7 @@ async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<Ope
       const fail = (flaw: string | undefined): void => {
         if (flaw === undefined) return
         check.condemn(flaw)
-        resolve(
-          `the history index in ${folder} is corrupt (${flaw}): restart the server, which will set it aside and copy the history from other servers`,
-        )
+        resolve(flaw)
       }
       tables.onDamage = (error) => {
         if (isDamage(error)) fail(error.message)

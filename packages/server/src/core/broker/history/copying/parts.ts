@@ -44,6 +44,7 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
       .filter((slice) => slice.index <= to && lastOf(slice) > from)
       .map((it) => cut(it, Math.max(0, from + 1 - it.index), Math.min(it.run.count, to + 1 - it.index)))
       .sort((a, b) => a.index - b.index)
+    archive.assertIntact()
     if (slices.length === 0) return lossesIn(archive, range)
     const fromTimestamp = Math.min(range.fromTimestamp, slices[0]!.run.firstTimestamp - 1)
     const toTimestamp = Math.max(range.toTimestamp, slices.at(-1)!.run.lastTimestamp)

@@ -1,0 +1,148 @@
+/** The history of a running server. If its index proves corrupt, it is set aside and an empty one takes its place. */
+import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
+import type { Chunk, HistoryStore, HistoryWrite, ServerInput, TopicRecord } from '@jwp/server/core'
+import { describeTrouble } from '../disk-trouble.js'
+import type { HistoryCopy } from './history-copy.js'
+import { isDamage, replaceHistory, type OpenHistory, type OpenHistoryOptions } from './open-history.js'
+
+export interface HistoryOwner {
+  readonly handle: (input: ServerInput) => void
+  readonly warn: (info: string) => void
+}
+
+/** A full disk also makes commits fail with LMDB's codes, and must not cost the history. */
+const corruptPage = /MDB_(?:CORRUPTED|PAGE_NOTFOUND)/
+
+export class ReplaceableHistory implements HistoryStore {
+  readonly #options: OpenHistoryOptions
+  #open: OpenHistory
+  #owner: HistoryOwner | undefined
+  /** Set from the discovery of damage until the core has the new store. */
+  #flaw: string | undefined
+  #replacing: Promise<void> | undefined
+  /** Once for each store. */
+  #closing: Promise<void> | undefined
+
+  constructor(options: OpenHistoryOptions, open: OpenHistory) {
+    this.#options = options
+    this.#open = open
+  }
+
+  /** Starts the background work. */
+  start(owner: HistoryOwner): void {
+    this.#owner = owner
+    const open = this.#open
+    if (open.warning !== undefined) owner.warn(open.warning)
+    if (this.#flaw !== undefined) return this.#lose(this.#flaw)
+    open.store.start({
+      warn: owner.warn,
+      onDamaged: (chunks) => this.#owner?.handle({ type: 'history-damaged', chunks }),
+    })
+    void open.failed.then((flaw) => {
+      if (open === this.#open) this.#lose(flaw)
+    })
+  }
+
+  get isLost(): boolean {
+    return this.#flaw !== undefined
+  }
+
+  get spareBytes(): number {
+    return this.#open.store.spareBytes
+  }
+
+  get downtimeMs(): number {
+    return this.#open.store.downtimeMs
+  }
+
+  state(): unknown {
+    return this.#attempt(() => this.#open.store.state())
+  }
+
+  topics(): Iterable<readonly [string, TopicRecord]> {
+    return this.#untilLost(this.#open.store.topics())
+  }
+
+  ofTopic(topic: string, timestamp: Timestamp, isBackward?: boolean): Iterable<Chunk> {
+    return this.#untilLost(this.#open.store.ofTopic(topic, timestamp, isBackward))
+  }
+
+  ofEpoch(epoch: Epoch, to: LogIndex, isBackward?: boolean): Iterable<Chunk> {
+    return this.#untilLost(this.#open.store.ofEpoch(epoch, to, isBackward))
+  }
+
+  read(chunk: Chunk): Uint8Array | 'damaged' | 'removed' {
+    return this.#attempt(() => this.#open.store.read(chunk)) ?? 'removed'
+  }
+
+  copy(): HistoryCopy | undefined {
+    return this.#attempt(() => this.#open.store.copy())
+  }
+
+  /** A write to a lost store is answered by `history-replaced`. */
+  write(write: HistoryWrite): void {
+    if (this.isLost) return
+    void this.#open.store.write(write).then(
+      () => {
+        if (!this.isLost) this.#owner?.handle({ type: 'history-stored' })
+      },
+      (error: unknown) => {
+        const { message } = error as Error
+        if (corruptPage.test(message)) this.#lose(message)
+        else if (!this.isLost) this.#fail('write', error)
+      },
+    )
+  }
+
+  async close(): Promise<void> {
+    this.#owner = undefined
+    await this.#replacing
+    await this.#close()
+  }
+
+  #close(): Promise<void> {
+    return (this.#closing ??= this.#open.close())
+  }
+
+  #attempt<Result>(read: () => Result): Result | undefined {
+    if (this.isLost) return undefined
+    try {
+      return read()
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      this.#lose(error.message)
+      return undefined
+    }
+  }
+
+  *#untilLost<Item>(items: Iterable<Item>): Generator<Item> {
+    const iterator = items[Symbol.iterator]()
+    const next = (): IteratorResult<Item> => iterator.next()
+    for (let step = this.#attempt(next); step !== undefined && !step.done; step = this.#attempt(next))
+      yield step.value
+  }
+
+  #lose(flaw: string): void {
+    this.#flaw ??= flaw
+    if (this.#owner !== undefined) this.#replacing ??= this.#replace(this.#flaw)
+  }
+
+  async #replace(flaw: string): Promise<void> {
+    try {
+      await this.#close()
+      this.#open = await replaceHistory(this.#options, flaw)
+    } catch (error) {
+      return this.#fail('replace the corrupt index of', error)
+    }
+    this.#flaw = this.#replacing = this.#closing = undefined
+    const owner = this.#owner
+    if (owner === undefined) return
+    this.start(owner)
+    owner.handle({ type: 'history-replaced' })
+  }
+
+  #fail(verb: string, error: unknown): void {
+    const info = `cannot ${verb} the history in ${this.#options.path}: ${describeTrouble(error)}`
+    this.#owner?.handle({ type: 'store-failed', info })
+  }
+}
