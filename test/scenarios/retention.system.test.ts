@@ -18,7 +18,8 @@ test('policies are set, listed and removed, purges are audited, and nonsense is 
 
   t.regex(await jwp('retention', 'set', '$user/#', '--age', '30d', '--bytes', '2GiB'), /^0 done/)
   t.regex(await jwp('retention', 'list'), /\$user\/# +30d +- +2GiB\n\(default\) +10min/)
-  t.regex(await jwp('retention', 'set', 'chat/#', '--age', '0'), /^2 /)
+  for (const age of ['0', '0s', '30']) t.regex(await jwp('retention', 'set', 'chat/#', '--age', age), /^2 /)
+  t.regex(await jwp('purge', 'chat/*'), /^0 [^]*taken literally: the only wildcards are/)
   t.regex(await jwp('retention', 'remove', 'chat/#'), /^1 /)
   t.regex(await jwp('purge', 'lamp'), /^0 done/)
   t.regex(await jwp('log', '--admin'), /retention set \$user\/# --age 30d --bytes 2GiB[^]*purge lamp/)

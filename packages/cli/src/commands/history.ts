@@ -1,19 +1,11 @@
 import { maxHistoryLimit, whyNoFilter } from '@jwp/protocol'
-import { count, toggle, type OptionKind } from '@jwp/protocol/options'
+import { count, toggle } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { defineCommand } from '../flags/define-command.js'
+import { pageBound } from '../options/history-kinds.js'
+import { warnIfLiteral } from '../options/literal-filter.js'
 import { loginOptions, usualPort } from '../options/login-options.js'
-import { moment } from '../options/moment-kind.js'
-
-/** A cursor starts with a letter, a date or an age with a digit. */
-const bound: OptionKind<string | number> = {
-  placeholder: '<cursor|when>',
-  unit: undefined,
-  read: (text) => (/^c[\da-z.]+-[\da-z]+$/.test(text) ? text : moment.read(text)),
-  complaint: () => undefined,
-  show: (value) => (typeof value === 'string' ? value : moment.show(value)),
-}
 
 export default defineCommand({
   summary: 'Print past messages of topics and exit.',
@@ -32,13 +24,13 @@ export default defineCommand({
     ...loginOptions,
     before: {
       flag: 'before',
-      kind: bound,
+      kind: pageBound,
       otherwise: 'now',
       help: 'Read backwards from a cursor, a date, or an age such as 10min',
     },
     after: {
       flag: 'after',
-      kind: bound,
+      kind: pageBound,
       otherwise: 'none',
       help: 'Read forwards from a cursor, a date or an age',
     },
@@ -58,6 +50,7 @@ export default defineCommand({
       const whyNot = whyNoFilter(filter)
       if (whyNot !== undefined)
         throw CliFailure.usage(`invalid filter ${JSON.stringify(filter)}: ${whyNot}`, example)
+      warnIfLiteral(filter)
     }
     if (before !== undefined && after !== undefined)
       throw CliFailure.usage('--before and --after cannot be used together', example)

@@ -4,6 +4,7 @@ import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
+import { warnIfLiteral } from '../options/literal-filter.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { print } from '../terminal/print.js'
 
@@ -22,6 +23,7 @@ export default operatorCommand({
   async run({ filter, yes, as }, server) {
     const whyNot = whyNoRetentionFilter(filter)
     if (whyNot !== undefined) throw CliFailure.usage(whyNot, "jwp purge 'chat/#'")
+    warnIfLiteral(filter)
     if (!yes && process.stdin.isTTY && !(await isConfirmed(filter)))
       throw CliFailure.usage('not confirmed: nothing was purged', 'jwp purge --help')
     const { index } = await server.ask('/purge', { filter, by: operatorName(as) })

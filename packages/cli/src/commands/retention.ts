@@ -1,9 +1,11 @@
 import { ageText, hasLimit, sizeText, whyNoRetentionFilter } from '@jwp/protocol'
-import { count, duration, size, toggle } from '@jwp/protocol/options'
+import { count, toggle } from '@jwp/protocol/options'
 import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
+import { policyAge, policyBytes } from '../options/history-kinds.js'
+import { warnIfLiteral } from '../options/literal-filter.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { print, printJson } from '../terminal/print.js'
 
@@ -29,7 +31,7 @@ export default operatorCommand({
     filter: argument({ description: 'Topic filter, such as chat/#, or $broadcast' }),
   },
   options: {
-    age: { flag: 'age', kind: duration, otherwise: 'unlimited', help: 'Delete messages older than this' },
+    age: { flag: 'age', kind: policyAge, otherwise: 'unlimited', help: 'Delete messages older than this' },
     messages: {
       flag: 'messages',
       kind: count('messages'),
@@ -38,7 +40,7 @@ export default operatorCommand({
     },
     bytes: {
       flag: 'bytes',
-      kind: size,
+      kind: policyBytes,
       otherwise: 'unlimited',
       help: 'Keep at most this much for all topics of the policy together',
     },
@@ -61,6 +63,7 @@ export default operatorCommand({
     if (whyNot !== undefined) throw wrong(whyNot)
     if (action === 'set' && !hasLimit(limits)) throw wrong('a policy requires --age, --messages or --bytes')
     if (age === 0 || bytes === 0) throw wrong('a limit must be more than 0; "jwp purge" deletes messages')
+    if (action === 'set') warnIfLiteral(filter!)
     const { index } = await server.ask('/retention', {
       does: action,
       filter,

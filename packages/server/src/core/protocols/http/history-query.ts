@@ -1,9 +1,19 @@
 /** The query string of `GET /history`. */
-import { maxHistoryLimit } from '@jwp/protocol'
+import { maxHistoryLimit, readIsoTime } from '@jwp/protocol'
 import type { CommandOf } from '../../broker/commands.js'
 import { InvalidCommand } from '../../broker/invalid-command.js'
 import { attempt, filtersOf } from '../arguments.js'
 import { valuesIn } from './address-query.js'
+
+/** Ignoring one of these would answer with another page than the one that was meant. */
+const mistaken = {
+  cursor: 'before or after',
+  from: 'after',
+  last: 'limit',
+  filter: 'topic',
+  subscribe: 'topic',
+  topics: 'topic',
+}
 
 /** A string is an error message. Undefined: invalid percent-encoding. */
 export function historyRequestOf(address: string): CommandOf<'history'> | string | undefined {
@@ -11,15 +21,17 @@ export function historyRequestOf(address: string): CommandOf<'history'> | string
     valuesIn(address, name),
   )
   if (!topics || !befores || !afters || !limits) return undefined
+  for (const [name, meant] of Object.entries(mistaken))
+    if (valuesIn(address, name)?.length !== 0) return `unknown parameter ${name}: use ${meant}`
   if (befores.length + afters.length > 1) return 'give at most one of before and after'
   const limit = limits.length === 0 ? undefined : /^\d+$/.test(limits.join()) ? Number(limits[0]) : 0
   if (limit !== undefined && (limit < 1 || limit > maxHistoryLimit))
     return `limit must be a whole number from 1 to ${maxHistoryLimit}`
   const filters = attempt((given) => filtersOf(given, 'topic'), topics)
   if (filters instanceof InvalidCommand) return filters.message
-  const [before, after] = [boundOf(befores[0]), boundOf(afters[0])]
-  if (Number.isNaN(before ?? after))
-    return 'before and after must be a cursor, a date such as 2026-12-24T18:00Z, or Unix milliseconds'
+  const bounds = attempt((texts) => texts.map(boundOf), [befores[0], afters[0]])
+  if (bounds instanceof InvalidCommand) return bounds.message
+  const [before, after] = bounds
   return { type: 'history', id: 0, filters, broadcasts: filters.length === 0, before, after, limit }
 }
 
@@ -33,10 +45,20 @@ export function nextPageQuery({ filters, after, limit }: CommandOf<'history'>, c
   return `?${pairs.join('&')}`
 }
 
-/** A cursor starts with a letter. NaN: neither a cursor nor a time. */
+/** A cursor starts with a letter. @throws InvalidCommand */
 function boundOf(text: string | undefined): string | number | undefined {
   if (text === undefined || /^[a-z]/i.test(text)) return text
+  if (/^\d{10}$/.test(text))
+    throw new InvalidCommand(`${text} looks like Unix seconds: give milliseconds (${text}000)`)
   if (/^\d{1,15}$/.test(text)) return Number(text)
   // The unescaped + of a time zone arrives as a space.
-  return /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text.replace(/(:[\d.]+) (\d\d:?\d\d)$/, '$1+$2')) : NaN
+  const time = readIsoTime(text.replace(/(:[\d.,]+) (\d\d(?::?\d\d)?)$/, '$1+$2'))
+  if (time === undefined)
+    throw new InvalidCommand(
+      'before and after must be a cursor, a date such as 2026-12-24T18:00Z, or Unix milliseconds',
+    )
+  // Servers may be in different time zones.
+  if (time.hasTime && !time.hasZone)
+    throw new InvalidCommand(`${text} needs a time zone, such as Z or +01:00`)
+  return Date.parse(time.hasZone ? time.text : `${time.text}Z`)
 }

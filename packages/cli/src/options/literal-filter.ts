@@ -1,0 +1,12 @@
+/** A valid filter that was probably mistyped matches nothing, while the command reports success. */
+export function warnIfLiteral(filter: string): void {
+  const why = /\*|(?:^|[/.])>$/.test(filter)
+    ? 'the only wildcards are + and #'
+    : /^[\s'"‘“]|[\s'"’”]$/.test(filter)
+      ? 'its quotes or outer spaces are part of the topic'
+      : filter.endsWith('/')
+        ? 'add # for the topics below it'
+        : undefined
+  if (why !== undefined)
+    process.stderr.write(`warning: ${JSON.stringify(filter)} is taken literally: ${why}\n`)
+}

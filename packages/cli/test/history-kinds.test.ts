@@ -1,0 +1,22 @@
+import test from 'ava'
+import { pageBound, policyAge, policyBytes } from '#dist/options/history-kinds.js'
+
+process.env['TZ'] = 'Asia/Tokyo'
+
+test('a limit whose unit is in doubt is refused', (t) => {
+  t.is(policyAge.read('30d'), 2_592_000_000)
+  for (const age of ['30', '3600', '1.5', '1m', '-1d', ''])
+    t.throws(() => policyAge.read(age), { message: /with a unit/ }, age)
+  t.deepEqual(['1.5GiB', '1048576'].map(policyBytes.read), [1_610_612_736, 1_048_576])
+  for (const bytes of ['2', '500', '2500.000'])
+    t.throws(() => policyBytes.read(bytes), { message: /with a unit/ }, bytes)
+})
+
+test('a bound is a cursor, an existing date or an age with a unit', (t) => {
+  t.is(pageBound.read('c1a.2b-3c\r'), 'c1a.2b-3c')
+  for (const text of ['2024-01-02', '2024-01-02 00:00', '2024-01-01T15:00+0000', '2024-01-01 16:00:00,0+01'])
+    t.is(pageBound.read(text), Date.UTC(2024, 0, 1, 15), text)
+  t.true(Math.abs(Date.now() - 3_600_000 - Number(pageBound.read('1h'))) < 60_000)
+  for (const text of ['2024', '1704121200000', '2024-02-30', '2024-01-02T25:00', '02/01/2024', 'c1a'])
+    t.throws(() => pageBound.read(text), { message: /expected a cursor/ }, text)
+})
