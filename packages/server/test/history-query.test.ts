@@ -14,6 +14,7 @@ test('a query that would select another page than the one meant is refused', (t)
     ['after=2024-02-30', /must be a cursor, a date/],
     ['before=1704153600', /Unix seconds/],
     ['topic=a&cursor=c1-2', /use before or after/],
+    ['limit=5&topic=chat/', /write # as %23/],
     ['subscribe=a', /use topic/],
   ] as const)
     t.regex(historyRequestOf(`/history?${query}`) as string, why)

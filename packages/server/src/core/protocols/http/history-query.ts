@@ -23,6 +23,9 @@ export function historyRequestOf(address: string): CommandOf<'history'> | string
   if (!topics || !befores || !afters || !limits) return undefined
   for (const [name, meant] of Object.entries(mistaken))
     if (valuesIn(address, name)?.length !== 0) return `unknown parameter ${name}: use ${meant}`
+  // Clients drop an unescaped # and all that follows it.
+  if (/[?&]topic=[^&]*\/$/.test(address))
+    return 'the filter ends with a slash: write # as %23, or a final slash as %2F'
   if (befores.length + afters.length > 1) return 'give at most one of before and after'
   const limit = limits.length === 0 ? undefined : /^\d+$/.test(limits.join()) ? Number(limits[0]) : 0
   if (limit !== undefined && (limit < 1 || limit > maxHistoryLimit))
