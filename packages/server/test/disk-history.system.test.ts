@@ -19,6 +19,8 @@ import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import type { Chunk } from '@jwp/server/core'
 import { checkHistory, openHistory } from '#dist/shell/disk/history/open-history.js'
+import { epochKey } from '#dist/shell/disk/history/rows.js'
+import { DamagedData } from '#dist/shell/disk/record.js'
 import { setAside } from '#dist/shell/disk/set-aside.js'
 import {
   adding,
@@ -174,6 +176,20 @@ for (const [place, name] of [
     t.throws(() => store.read(needle), { message: /checksum/ })
     await close()
   })
+
+test('a corrupt page is not taken for the end of its table', async (t) => {
+  const path = newFolder(t)
+  const { store, close } = await openHistory({ path, sync: false })
+  const many = Array.from({ length: 1_500 }, (_, k) => chunkAt(k + 1, 10, k === 750 ? 'needle' : 'a'))
+  await store.write(adding(many))
+  const file = join(path, 'history', 'data.mdb')
+  const bytes = readFileSync(file)
+  const at = bytes.indexOf(epochKey(0, 751, 751, 'needle'))
+  const page = at - (at % 4_096)
+  writeFileSync(file, bytes.fill(0xa5, page, page + 4_096), { flag: 'r+' })
+  t.throws(() => [...store.ofEpoch(epoch, 0)], { instanceOf: DamagedData })
+  await close()
+})
 
 test('--set-aside moves the history', async (t) => {
   const path = await filledFolder(t)

@@ -28,7 +28,7 @@ export interface KeyRange {
 
 type Row = readonly [key: Buffer, content: Buffer]
 
-const outOfOrder = (): Error => new DamagedData('its rows are out of order')
+const brokenOrder = (): Error => new DamagedData('rows are missing or out of order')
 
 const firstPageRows = 2
 const maxPageRows = 256
@@ -108,25 +108,38 @@ export class IndexTables {
     this.root.resetReadTxn()
   }
 
-  /** Also verifies the row on each side of the range: a corrupt key would otherwise drop out of it unnoticed. */
+  /**
+   * Also verifies what lies on each side of the rows. A corrupt key drops out of its range, and a cursor that meets a
+   * corrupt page ends as if the table did.
+   */
   #page(table: TableName, { start, end, reverse = false }: KeyRange, limit: number): Row[] {
     const sign = reverse ? -1 : 1
-    const from = { ...this.#at, ...(start && { start }) }
+    const options = { ...this.#at, ...(start && { start }), reverse, limit }
     return this.#reading(() => {
       const page: Row[] = []
-      for (const { key, value } of this.tables[table].getRange({ ...from, reverse, limit })) {
+      let isEndOfTable = true
+      for (const { key, value } of this.tables[table].getRange(options)) {
         const content = unseal(key, value)
-        if (start !== undefined && sign * key.compare(start) < 0) throw outOfOrder()
-        if (end !== undefined && sign * key.compare(end) >= 0) break
-        page.push([key, content])
+        if (start !== undefined && sign * key.compare(start) < 0) throw brokenOrder()
+        const isBeyond = end !== undefined && sign * key.compare(end) >= 0
+        if (isBeyond || page.push([key, content]) === limit) isEndOfTable = false
+        if (isBeyond) break
       }
-      if (start === undefined || page[0]?.[0].equals(start) === true) return page
-      for (const { key, value } of this.tables[table].getRange({ ...from, reverse: !reverse, limit: 1 })) {
-        unseal(key, value)
-        if (sign * key.compare(start) > 0) throw outOfOrder()
-      }
+      const isSought = start !== undefined && page[0]?.[0].equals(start) !== true
+      const before = isSought ? this.#firstKey(table, !reverse, start) : undefined
+      if (before !== undefined && sign * before.compare(start!) > 0) throw brokenOrder()
+      if (!isEndOfTable) return page
+      const [last, seen] = [this.#firstKey(table, !reverse), page.at(-1)?.[0] ?? before]
+      if (last === undefined ? seen !== undefined : seen?.equals(last) !== true) throw brokenOrder()
       return page
     })
+  }
+
+  #firstKey(table: TableName, reverse: boolean, start?: Buffer): Buffer | undefined {
+    const options = { ...this.#at, ...(start && { start }), reverse, limit: 1 }
+    const [row] = [...this.tables[table].getRange(options)]
+    if (row !== undefined) unseal(row.key, row.value)
+    return row?.key
   }
 
   #reading<Result>(read: () => Result): Result {
