@@ -66,6 +66,18 @@ test('a stream of broadcasts has a position before its first event', async (t) =
   t.deepEqual(await until(listen(t, server, { 'last-event-id': id }), 2), [2])
 })
 
+test('an orphan that is behind a stream refuses it', async (t) => {
+  const gone = await serve(t)
+  gone.kill()
+  await gone.stopped
+  const orphan = await serve(t, { remote: { host: 'localhost', port: gone.port } })
+  const other = await serve(t)
+  const id = await firstId(listen(t, other))
+  const refused = listen(t, orphan, { 'last-event-id': id })
+  t.is(await eventually('it answers', () => refused.code || undefined), 503)
+  t.is(orphan.status().role, 'orphan')
+})
+
 test('after a gap the stream brings the current retained messages', async (t) => {
   const server = await serve(t, { retentionBytes: 65_536 })
   await say(server, 'lamp&retain', 1)

@@ -108,6 +108,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return !role.isRoot && index > 0 && log.lastOf(epoch, index) !== index
   }
 
+  /** The log lacks this position and has no parent to bring it: resuming here would move a subscriber back. */
+  isStranded(position: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
+    return this.#components.role.isOrphan && this.isBehind(position)
+  }
+
   hasPublisher(publisher: PublisherId): boolean {
     return this.#components.messageNumbers.hasPublisher(publisher)
   }

@@ -125,6 +125,7 @@ export class HttpServer {
       takesTokens: server.takesTokens,
       lineageTo: (place) => server.core().lineageTo(place),
       isBehind: (position) => server.core().isBehind(position),
+      isStranded: (position) => server.core().isStranded(position),
       entryAt: (index) => server.core().inspect().entryAt(index),
       hasPublisher: (publisher) => server.core().hasPublisher(publisher),
       recordPublisher: (publisher) => server.handle({ type: 'record-publisher', publisher }),

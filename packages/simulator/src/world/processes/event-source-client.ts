@@ -24,7 +24,7 @@ export interface EventSourceOptions {
   readonly name: string
   readonly from: ReplayStart | undefined
   /** The running servers, by `host:port`. */
-  readonly servers: () => ReadonlyMap<string, Pick<ServerCore, 'isBehind' | 'lineageTo'>>
+  readonly servers: () => ReadonlyMap<string, Pick<ServerCore, 'isBehind' | 'isStranded' | 'lineageTo'>>
 }
 
 const retryMs = 100
@@ -71,6 +71,7 @@ export class EventSourceClient {
     const cursor = parseEventId(this.#lastEventId)
     if (cursor !== undefined && server.isBehind(cursor) && queue.nowMs < untilMs)
       return queue.after(20, () => this.#connect(endpoint, untilMs))
+    if (cursor !== undefined && server.isStranded(cursor)) return this.#retry()
     network.dial(this.options.name, endpoint, 'client', {
       failed: () => this.#retry(),
       opened: (connection) => {

@@ -32,6 +32,8 @@ export interface EventStreamNeeds {
   readonly lineageTo: (position: LogPosition) => Lineage
   /** This server's log may still grow to include the position. */
   readonly isBehind: (position: LogPosition) => boolean
+  /** It is behind, and has no parent to catch up from. */
+  readonly isStranded: (position: LogPosition) => boolean
 }
 
 export async function streamEvents(
@@ -55,6 +57,11 @@ export async function streamEvents(
   while (cursor !== undefined && needs.isBehind(cursor) && performance.now() < untilMs)
     await sleep(catchUpPollMs)
   if (response.destroyed) return
+  if (cursor !== undefined && needs.isStranded(cursor))
+    return rejectStream(response, {
+      code: 503,
+      text: 'this server has no parent, and is behind the stream\n',
+    })
   const session = asSessionToken(randomBytes(16).toString('hex'))
   const resume = cursor && { cursor, lineage: needs.lineageTo(cursor), session }
   serve(request, response, { credentials, filters, from, resume }, needs)
