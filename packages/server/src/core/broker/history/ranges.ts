@@ -10,11 +10,13 @@ export interface Range {
   readonly toTimestamp: Timestamp
 }
 
+const noEnd = Number.MAX_SAFE_INTEGER
+
 /** The entries (`after`, `upTo`] of a log, in order, without bounds on their timestamps. */
 export function rangesOf(lineage: Lineage, after: LogIndex, upTo: LogIndex): Range[] {
   return lineage.flatMap(([epoch, last], k) => {
     const [from, to] = [Math.max(after, lineage[k - 1]?.[1] ?? 0), Math.min(upTo, last)]
-    return from < to ? [{ epoch, from, to, fromTimestamp: 0, toTimestamp: Number.MAX_SAFE_INTEGER }] : []
+    return from < to ? [{ epoch, from, to, fromTimestamp: 0, toTimestamp: noEnd }] : []
   })
 }
 
@@ -31,22 +33,39 @@ export function union(...sets: readonly (readonly Range[])[]): Range[] {
   return united
 }
 
-export function without(ranges: readonly Range[], others: readonly Range[]): Range[] {
+function unionByEpoch(ranges: readonly Range[]): ReadonlyMap<Epoch, readonly Range[]> {
   const byEpoch = new Map<Epoch, Range[]>()
-  for (const other of union(others)) byEpoch.set(other.epoch, [...(byEpoch.get(other.epoch) ?? []), other])
+  for (const range of union(ranges)) byEpoch.set(range.epoch, [...(byEpoch.get(range.epoch) ?? []), range])
+  return byEpoch
+}
+
+/** What is left is bounded by the timestamps of the ranges that were cut out, where those have any. */
+export function without(ranges: readonly Range[], others: readonly Range[]): Range[] {
+  const byEpoch = unionByEpoch(others)
   return ranges.flatMap((range) => {
     const left: Range[] = []
     let rest = range
     for (const other of byEpoch.get(range.epoch) ?? []) {
       if (other.to <= rest.from || other.from >= rest.to) continue
-      const toTimestamp = Math.min(rest.toTimestamp, other.fromTimestamp)
+      const toTimestamp = Math.min(rest.toTimestamp, other.fromTimestamp || noEnd)
       if (other.from > rest.from) left.push({ ...rest, to: other.from, toTimestamp })
       if (other.to >= rest.to) return left
-      rest = { ...rest, from: other.to, fromTimestamp: Math.max(rest.fromTimestamp, other.toTimestamp) }
+      const fromTimestamp = Math.max(rest.fromTimestamp, other.toTimestamp === noEnd ? 0 : other.toTimestamp)
+      rest = { ...rest, from: other.to, fromTimestamp }
     }
     return [...left, rest]
   })
 }
 
-export const within = (ranges: readonly Range[], others: readonly Range[]): Range[] =>
-  without(ranges, without(ranges, others))
+export function within(ranges: readonly Range[], others: readonly Range[]): Range[] {
+  const byEpoch = unionByEpoch(others)
+  return ranges.flatMap((range) =>
+    (byEpoch.get(range.epoch) ?? [])
+      .filter(({ from, to }) => to > range.from && from < range.to)
+      .map(({ from, to, fromTimestamp, toTimestamp }) => ({
+        ...range,
+        ...(from > range.from && { from, fromTimestamp: Math.max(range.fromTimestamp, fromTimestamp) }),
+        ...(to < range.to && { to, toTimestamp: Math.min(range.toTimestamp, toTimestamp) }),
+      })),
+  )
+}
