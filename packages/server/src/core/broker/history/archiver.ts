@@ -116,12 +116,13 @@ export class Archiver implements LogProjection {
   }
 
   /** A snapshot replaces a log whose archived part may be from the other side of a partition. */
-  restart({ common, base }: Restart): void {
+  restart({ common, commonWithRoot = common, base }: Restart): void {
     const { archive, log, time } = this.#needs
     this.#pausedUntilMs = time.nowMs + catchUpMs
     if (common >= log.base) return
-    archive.topics.truncateTo(common)
-    archive.forgotten.truncateTo(common)
+    // Entries that come again are covered already, so their removals would not be marked a second time.
+    archive.topics.truncateTo(commonWithRoot)
+    archive.forgotten.truncateTo(commonWithRoot)
     archive.ages.truncateTo(base.lastTimestamp)
   }
 

@@ -11,6 +11,8 @@ export interface Restart {
   readonly base: StoredBase
   /** So much of the log that ends now is the new one's, too. */
   readonly common: LogIndex
+  /** The same, with the entries that will follow the baseline. Default: `common`. */
+  readonly commonWithRoot?: LogIndex
   /** How far each publisher had come in what the log that ends now no longer kept. */
   readonly droppedBefore: StoredBase['marks']
 }

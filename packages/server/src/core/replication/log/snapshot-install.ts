@@ -113,7 +113,8 @@ export class SnapshotInstall implements TreeListener {
     // now.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const republish = host.tables.beforeSnapshot()
-    projections.restart({ base: snapshot, common, droppedBefore })
+    const commonWithRoot = Math.max(common, this.#common)
+    projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore })
     log.restart(snapshot)
     followers.restartAt(snapshot.index)
     persistence.restarted({ ...snapshot, ...log.baseline() })
