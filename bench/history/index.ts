@@ -1,8 +1,10 @@
 /** `npm run bench -- history [GB…]`: one server with `--data` that holds this much history, in messages of 1 kB. */
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { Worker } from 'node:worker_threads'
 import { Random } from '@jwp/protocol'
 import { whyNotOnPath } from '../peers/system.js'
 import { BenchNetwork, jwpFile, pause, statusOf, until, type ServerProcess } from '../processes.js'
@@ -110,6 +112,7 @@ async function measure(network: BenchNetwork, messages: number): Promise<void> {
     'x',
   )
   clearInterval(sampling)
+  report('anonymous memory per server, at the end', Math.max(...network.servers.map(anonymousMbOf)), 'MB')
   report('anonymous memory per server, peak', peakMb, 'MB')
   if (whyNotOnPath('nats-server') === undefined)
     report('replay / JetStream with file storage', rate / (await replayJetStream(replayed, text)), 'x')
@@ -128,14 +131,9 @@ async function publish(port: number, count: number, lineOf: (id: number) => stri
 
 /** @returns messages per second */
 async function replay(port: number, count: number): Promise<number> {
-  const client = await LineClient.toJwp(port)
-  const startMs = performance.now()
-  await Promise.all([
-    client.receive(count),
-    client.write('{"command":"SUBSCRIBE","filters":["room/#"],"from":{"time":0}}\n'),
-  ])
-  client.socket.destroy()
-  return count / ((performance.now() - startMs) / 1_000)
+  const reader = new Worker(new URL('replay-reader.js', import.meta.url), { workerData: { port, count } })
+  const [rate] = (await once(reader, 'message')) as [number]
+  return rate
 }
 
 /** From publishing to delivery, one message at a time, until `meanwhile` ends. */

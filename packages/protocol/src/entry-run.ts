@@ -187,6 +187,13 @@ export class LogRun extends EntryRun {
     return this.topic === undefined ? entry : { ...entry, ...aboutOf(this) }
   }
 
+  /** The same entries in memory of their own. */
+  copy(): LogRun {
+    const { publisher, kind, firstN, start, epoch, firstTimestamp, topic, retain } = this
+    const [bytes, ends] = [new Uint8Array(this.bodies), this.ends.map((end) => end - start)]
+    return new LogRun(publisher, kind, firstN, bytes, 0, ends, epoch, firstTimestamp, topic, retain)
+  }
+
   override slice(from: number, to = this.count): LogRun {
     if (from === 0 && to === this.count) return this
     return LogRun.ordered(super.slice(from, to), this.epoch, this.firstTimestamp + from)

@@ -26,8 +26,10 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
     // Waiting for the other server takes a while, and would be in vain.
     if (remote) await checkPort(options)
     if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
+    // Reading a data folder would grow the young generation to its maximum.
+    if (options.data !== undefined) paceGarbage()
     const server = await startServer(options)
-    paceGarbage()
+    if (options.data === undefined) paceGarbage()
     return server
   } catch (error) {
     throw explainStart(error, options)

@@ -307,6 +307,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       childHandover,
       leaving,
       snapshotInstall,
+      retention,
     },
     /** What the server's inputs, turns and status need besides. */
     internals: {
@@ -317,7 +318,6 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       sequencer,
       intake,
       downlink,
-      retention,
       projections,
       levelChanges,
       inSync,

@@ -34,25 +34,28 @@ export class DiskLogStore implements LogStore {
   }
 
   /** @throws DamagedData */
-  read(index: LogIndex): StoredBlock {
-    return this.#block(index, (key) => this.#table.get(key))
+  read(index: LogIndex, isSparse = false): StoredBlock {
+    if (!isSparse) return this.#block(index, (key) => this.#table.get(key))
+    const block = this.#block(index, this.#borrow)
+    let { first } = block
+    const run = block.runs.find(({ count }) => (first += count) > index)!
+    return { first: first - run.count, runs: [run.copy()] }
   }
 
-  /**
-   * Reads into LMDB's reusable buffer, since allocation would dominate the time.
-   * @throws DamagedData
-   */
+  /** @throws DamagedData */
   *scan(): Generator<LogRun> {
-    const borrow = (key: LogIndex): Buffer | undefined => {
-      const record = this.#table.getBinaryFast(key)
-      // lmdb overrides `length` on a larger buffer.
-      return record && Buffer.from(record.buffer, record.byteOffset, record.length)
-    }
     for (let index = this.first; index <= this.last;) {
-      const { runs } = this.#block(index, borrow)
+      const { runs } = this.#block(index, this.#borrow)
       index += countOf(runs)
       yield* runs
     }
+  }
+
+  /** Reads into LMDB's reusable buffer, since allocation would dominate the time. */
+  readonly #borrow = (key: LogIndex): Buffer | undefined => {
+    const record = this.#table.getBinaryFast(key)
+    // lmdb overrides `length` on a larger buffer.
+    return record && Buffer.from(record.buffer, record.byteOffset, record.length)
   }
 
   #block(index: LogIndex, recordAt: (key: LogIndex) => Buffer | undefined): StoredBlock {

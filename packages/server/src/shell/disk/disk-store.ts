@@ -121,7 +121,7 @@ export class DiskStore {
       get changeNumber() {
         return disk.changeNumber
       },
-      read: (index) => this.#read(index),
+      read: (index, isSparse) => this.#read(index, isSparse),
       scan: () => disk.scan(),
       prefetch: (index) => disk.prefetch(index),
     }
@@ -135,9 +135,9 @@ export class DiskStore {
     return { restored: { ...restored, runs: [...this.#log.blocks()].flatMap(({ runs }) => runs) } }
   }
 
-  #read(index: LogIndex): StoredBlock {
+  #read(index: LogIndex, isSparse?: boolean): StoredBlock {
     try {
-      return this.#log.read(index)
+      return this.#log.read(index, isSparse)
     } catch (error) {
       const info = `cannot read the log in ${this.#folder.path}: ${describeTrouble(error)}`
       // The core does not see the failure of a read outside its inputs, such as a backup's.

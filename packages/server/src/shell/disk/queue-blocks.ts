@@ -28,7 +28,7 @@ interface Piece {
   readonly block: QueueBlock
   readonly firstN: number
   /** The one after the last. */
-  readonly endN: number
+  endN: number
 }
 
 export class QueueBlocks {
@@ -80,7 +80,9 @@ export class QueueBlocks {
     for (const { publisher, firstN, lastN } of runs) {
       const piece = { block, firstN, endN: lastN + 1 }
       const pieces = this.#piecesOf.get(publisher)
+      const last = pieces?.at(-1)
       if (pieces === undefined) this.#piecesOf.set(publisher, [piece])
+      else if (last?.block === block && last.endN === firstN) last.endN = piece.endN
       else pieces.push(piece)
     }
   }

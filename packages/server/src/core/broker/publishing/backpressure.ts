@@ -2,6 +2,7 @@
 import type { ServerOptions } from '../../options.js'
 import type { Log } from '../../replication/log/log.js'
 import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
+import type { Retention } from '../../replication/log/retention.js'
 import type { Persistence } from '../../replication/storage/persistence.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
@@ -11,6 +12,7 @@ export interface BackpressureNeeds {
   readonly readFlow: Pick<ReadFlow, 'countOf' | 'pause' | 'resumeAll'>
   readonly persistence: Pick<Persistence, 'isBehind'>
   readonly log: Pick<Log, 'bytes'>
+  readonly retention: Pick<Retention, 'isBehind'>
   readonly options: Pick<ServerOptions, 'limits'>
 }
 
@@ -18,7 +20,10 @@ export interface BackpressureNeeds {
 export const queueLimitEntries = 16_384
 const queueLimitBytes = 33_554_432
 
-/** While a server lags, the log may grow to this multiple of the retention, plus this many bytes. */
+/**
+ * While a server lags, the log may grow to this multiple of the retention, plus this many bytes. If only the archiver
+ * lags, the bytes alone apply: a longer log would cost memory and restart time.
+ */
 const lagFactor = 2
 const lagBytes = 33_554_432
 
@@ -45,7 +50,8 @@ export class Backpressure {
   }
 
   #isLagging(slackBytes: number): boolean {
-    const { persistence, log, options } = this.#needs
-    return persistence.isBehind || log.bytes > lagFactor * options.limits.retentionBytes + slackBytes
+    const { persistence, log, options, retention } = this.#needs
+    const factor = retention.isBehind ? 1 : lagFactor
+    return persistence.isBehind || log.bytes > factor * options.limits.retentionBytes + slackBytes
   }
 }

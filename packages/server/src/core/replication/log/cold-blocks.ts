@@ -35,7 +35,11 @@ export class ColdBlocks {
     const latest = this.#latest
     if (latest !== undefined && latest.first <= index && index <= latest.runs.last) return latest.runs
     let block = this.#blocks[this.#slotOf(index)]
-    if (block === undefined || block.first > index) block = this.#insert(this.#read(index, validUpTo))
+    if (block === undefined || block.first > index) {
+      const isSequential = latest?.runs.last === index - 1 || latest?.first === index + 1
+      block = this.#insert(this.#read(index, validUpTo, !isSequential))
+      if (isSequential && index > latest.first) this.#store.prefetch?.(block.first)
+    }
     this.#byUse.delete(block)
     this.#byUse.add(block)
     this.#latest = block
@@ -49,10 +53,10 @@ export class ColdBlocks {
     this.#bytes = 0
   }
 
-  #read(index: LogIndex, validUpTo: LogIndex): CachedBlock {
+  #read(index: LogIndex, validUpTo: LogIndex, isSparse: boolean): CachedBlock {
     let stored: StoredBlock
     try {
-      stored = this.#store.read(index)
+      stored = this.#store.read(index, isSparse)
     } catch (error) {
       throw new LogUnreadable((error as Error).message, { cause: error })
     }
@@ -70,8 +74,6 @@ export class ColdBlocks {
 
   #insert(block: CachedBlock): CachedBlock {
     const slot = this.#slotOf(block.first)
-    const isSequential = this.#blocks[slot - 1]?.runs.last === block.first - 1
-    if (isSequential) this.#store.prefetch?.(block.first)
     while ((this.#blocks[slot]?.first ?? Infinity) <= block.runs.last) this.#remove(this.#blocks[slot]!)
     this.#blocks.splice(slot, 0, block)
     this.#bytes += block.bytes

@@ -16,8 +16,10 @@ import type { OldEntries, ReplicationHost } from '../host.js'
 const dropEveryMs = 1_000
 /** Used while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
-/** Dropped per turn, since these entries must be archived. On a disk each step costs an fsync. */
-const stepBytes = { memory: 524_288, disk: 4_194_304 }
+/** Dropped per turn, since these entries must be archived. */
+const stepBytes = 524_288
+/** On a disk each step costs an fsync, so steps grow with the excess: a quarter of it, up to this size. */
+const maxDiskStepBytes = 4_194_304
 
 /** Why an entry is still retained. */
 export type LogHold =
@@ -62,6 +64,11 @@ export class Retention implements LogFollower {
   /** All entries of the new log age from this moment. */
   restartAt(): void {
     this.#ages.truncateTo(-1)
+  }
+
+  /** Entries that could be dropped wait for the archiver. */
+  get isBehind(): boolean {
+    return this.#hasMore
   }
 
   get isDue(): boolean {
@@ -116,7 +123,9 @@ export class Retention implements LogFollower {
     const { log, options } = this.#needs
     const droppable = this.#droppableUpTo()
     const backlogFrom = this.#needs.host.tables.oldestNeeded().from
-    const step = options.disk === undefined ? stepBytes.memory : stepBytes.disk
+    const excess = log.bytes - options.limits.retentionBytes
+    const step =
+      options.disk === undefined ? stepBytes : Math.max(2 * stepBytes, Math.min(excess / 4, maxDiskStepBytes))
     let drop = log.base
     let bytes = log.bytes
     let next = log.base + 1

@@ -20,9 +20,10 @@ export interface LogStore {
   /**
    * The block of bounded size that contains `index`, within `first` and `last`. Entries that a change after
    * `changeNumber` removes may be unreadable already.
+   * @param isSparse the reader skips most entries, so the run that contains `index` is enough
    * @throws Error if the entry is missing or damaged
    */
-  read(index: LogIndex): StoredBlock
+  read(index: LogIndex, isSparse?: boolean): StoredBlock
   /** All entries in order, for start-up. A run's bodies are valid only until the next run is taken. */
   scan(): Iterable<LogRun>
   /** A hint that a sequential reader has reached `index`. */
@@ -37,7 +38,7 @@ export interface LogCacheLimits {
   readonly coldBytes: number
 }
 
-export const defaultLogCache: LogCacheLimits = { tailBytes: 16_777_216, coldBytes: 8_388_608 }
+export const defaultLogCache: LogCacheLimits = { tailBytes: 8_388_608, coldBytes: 4_194_304 }
 
 /** The store failed to return a retained entry. */
 export class LogUnreadable extends Error {}

@@ -23,9 +23,12 @@ export class QueueJournal {
   /** What has changed since the last call; a field is missing if nothing of its kind has. */
   take(): { queued?: EntryRun[]; unqueued?: NumberRange[] } {
     const queued = this.#queued.all()
-    const unqueued = this.#unqueued
-      .all()
-      .map(({ publisher, firstN, count }): NumberRange => [publisher, firstN, count])
+    const unqueued: [...NumberRange][] = []
+    for (const { publisher, firstN, count } of this.#unqueued.all()) {
+      const last = unqueued.at(-1)
+      if (last?.[0] === publisher && last[1] + last[2] === firstN) last[2] += count
+      else unqueued.push([publisher, firstN, count])
+    }
     this.#queued.clear()
     this.#unqueued.clear()
     return { ...(queued.length > 0 ? { queued } : {}), ...(unqueued.length > 0 ? { unqueued } : {}) }
