@@ -41,9 +41,12 @@ const leftOut = new RegExp(
   ].join('|')})\\.js$`,
 )
 
-/** Components that every server has, but that stay idle without MQTT clients, history pages and policies. */
+/** Components that every server has, but that stay idle without MQTT clients, history pages and operators. */
 const idle = {
   'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
+  'server/dist/core/broker/accounts/account-changes': 'AccountChanges',
+  'server/dist/core/broker/accounts/secret-change': 'SecretChange',
+  'server/dist/core/broker/acl/access-changes': 'AccessChanges',
   'server/dist/core/broker/history/pages': 'Pages',
   'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
   'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
@@ -53,7 +56,7 @@ const idle = {
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
   owns() { return false } isHome() { return false } homes() { return [] } pending() { return [] }
   snapshotAt() { return {} } changesFor() { return {} }
-  clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {} keepPolicies() {} keepTombstones() {}`
+  clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {} keep() {} keepPolicies() {} keepTombstones() {}`
 
 const withoutThem = {
   name: 'without-what-is-never-started',

@@ -92,6 +92,18 @@ for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as c
     await writing
     t.is(store.last, 750)
   })
+
+  test(`${name}: a sparse read returns one run, which later reads leave intact`, async (t) => {
+    const subject = await open(t)
+    await subject.write([appended(1, 1, 500)])
+    const indexes = [1, 250, 33, 500]
+    const blocks = indexes.map((index) => subject.store.read(index, true))
+    for (const [k, { first, runs }] of blocks.entries()) {
+      const [index, whole] = [indexes[k]!, subject.store.read(indexes[k]!)]
+      t.is(runs.length, 1)
+      t.deepEqual(entriesIn(runs)[index - first], entriesIn(whole.runs)[index - whole.first])
+    }
+  })
 }
 
 test('disk: a damaged or missing block is an error, and the others stay readable', async (t) => {

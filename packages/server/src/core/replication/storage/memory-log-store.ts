@@ -30,8 +30,9 @@ export class MemoryLogStore implements LogStore {
     return this.#changeNumber
   }
 
-  read(index: LogIndex): StoredBlock {
+  read(index: LogIndex, isSparse = false): StoredBlock {
     if (index < this.first || index > this.last) throw new RangeError(`log entry ${index} is missing`)
+    if (isSparse) return { first: index, runs: [this.#runs.runFrom(index, index)] }
     const aligned = index - (index % blockEntries)
     const first = Math.max(this.first, aligned)
     const last = Math.min(this.last, aligned + blockEntries - 1)
