@@ -82,6 +82,24 @@ export class Streams implements SessionListener {
     return this.#byClient.get(client)?.cursor
   }
 
+  /** These filters become durable at the client's position, so they apply to the offline periods still ahead of it. */
+  beginDurable(client: ClientId, filters: readonly string[]): void {
+    const stream = this.#byClient.get(client)
+    if (stream === undefined) return
+    const { cursor, skippedRanges } = stream
+    const upTo = skippedRanges.at(-1)?.[1]
+    const owed =
+      stream.owed ??
+      (upTo === undefined
+        ? undefined
+        : { durable: [], asked: new Set<string>(), awayRanges: skippedRanges, upTo })
+    if (owed === undefined) return
+    const known = new Set(owed.durable.map(([filter]) => filter))
+    const begun = filters.filter((filter) => !known.has(filter)).map((filter) => [filter, cursor] as const)
+    stream.owed = { ...owed, durable: [...owed.durable, ...begun] }
+    stream.skippedRanges = []
+  }
+
   /** The highest index ever sent to this client, even if the log was truncated since. */
   furthest(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)

@@ -44,7 +44,7 @@ export interface SubscribingNeeds extends ReplayStartNeeds {
     DurableSubscriptions,
     'begin' | 'countAfter' | 'end' | 'expectedOf' | 'mayHave' | 'of' | 'whyNot'
   >
-  readonly streams: Pick<Streams, 'isBlocked' | 'position'>
+  readonly streams: Pick<Streams, 'beginDurable' | 'isBlocked' | 'position'>
   readonly log: Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'epochAt' | 'lastOf'>
   readonly retained: Pick<Retained, 'mayMatch'>
   readonly replays: Pick<Replays, 'begin' | 'mustTake' | 'withdraw'>
@@ -168,6 +168,7 @@ export class Subscribing implements SessionListener {
     const before = topicReaders.filtersOf(client.id)
     const begun = filters.filter((filter) => !before.has(filter))
     topicReaders.add(client.id, begun)
+    streams.beginDurable(client.id, filters)
     // Live messages wait from here on, so that they follow the answer and the replay.
     const replay = past === undefined ? undefined : replays.begin(client, { ...id, ...past.request })
     durableSubscriptions.begin(client, filters, streams.position(client.id) ?? 0, (held) => {
