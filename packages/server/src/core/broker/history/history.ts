@@ -163,7 +163,8 @@ export class History {
     let excess = inLog + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
     for (const chunk of excess === 0 ? [] : archive.store.ofTopic(topic, 0)) {
-      if (chunk.lastTimestamp <= row!.removedTimestamp) continue
+      // The store has evicted chunks until the next write, but the row no longer counts them.
+      if (chunk.lastTimestamp < row!.oldestTimestamp) continue
       if (excess === chunk.count) return Math.max(expired, chunk.lastTimestamp)
       if (excess > chunk.count) excess -= chunk.count
       else return Math.max(expired, this.#timestampIn(chunk, excess))
