@@ -31,6 +31,9 @@ test('history is complete or reports a gap, seeds 1 to 25', (t) => {
   const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'history').history)
   t.true(runs.some(({ archived }) => archived > 0))
   t.true(runs.some(({ quiet }) => quiet > 0))
+  t.true(runs.some(({ compared }) => compared > 0))
+  t.true(runs.some(({ united }) => united > 0))
+  t.true(runs.some(({ gaps }) => gaps > 0))
 })
 
 test('a world without faults is whole at once and shows all clients one order', (t) => {

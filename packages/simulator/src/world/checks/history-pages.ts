@@ -11,34 +11,46 @@ import type { HistoryReader, Page, Walk } from '../processes/history-reader.js'
 import { isRoom } from '../processes/room-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker, isOneHistory } from './checker.js'
+import { HistoryAgreement } from './history-agreement.js'
+import { HistoryGaps } from './history-gaps.js'
+import { HistoryUnion } from './history-union.js'
 import { limitsFrom, purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
+import { keysOf, nameOf, spansOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
 import { takes } from './takes.js'
 
 /** So many of a topic's newest messages fit into its share of the smallest log. */
 const quietCount = 3
 
-const keysOf = (pages: readonly Page[]): string[] =>
-  pages.flatMap(({ messages }) => messages.map(({ publisher, n }) => entryKey(publisher!, n!)))
-
 export class HistoryPages extends Checker implements Observer {
   readonly watchesTopics = true
   readonly #publishedMs = new Map<string, number>()
   readonly #ends = new Map<object, number>()
   #hasSnapshot = false
-  /** Messages that pages had to hold: all, those that had left the log in the end, and those of the quiet topic. */
-  readonly judged = { due: 0, archived: 0, quiet: 0 }
+  /** The other checkers of history belong to this one, so the playground's bundle leaves them out with it. */
+  readonly #agreement = new HistoryAgreement(this.run)
+  readonly #union = new HistoryUnion(this.run)
+  readonly #gaps = new HistoryGaps(this.run)
+  /**
+   * Messages that pages had to hold: all, those that had left the log in the end, those of the quiet topic, those that
+   * another server had, and those that only a junior side had. Also the gaps that needed a cause.
+   */
+  readonly judged = { due: 0, archived: 0, quiet: 0, compared: 0, united: 0, gaps: 0 }
 
   /** No server has ever lacked a range of the history. */
   get isIntact(): boolean {
-    const isDamaged = this.world.plan.faults.some(({ kind }) => kind === 'damage')
-    return isOneHistory(this.run) && !isDamaged && !this.#hasSnapshot
+    return this.#isUndamaged && !this.#hasSnapshot
   }
 
-  clientPublished({ publisher }: ClientProcess, n: number): void {
-    if (this.world.historyReader !== undefined && publisher !== undefined)
-      this.#publishedMs.set(entryKey(publisher, n), this.world.queue.nowMs)
+  get #isUndamaged(): boolean {
+    return isOneHistory(this.run) && !this.world.plan.faults.some(({ kind }) => kind === 'damage')
+  }
+
+  clientPublished(client: ClientProcess, n: number): void {
+    if (this.world.historyReader === undefined || client.publisher === undefined) return
+    this.#publishedMs.set(entryKey(client.publisher, n), this.world.queue.nowMs)
+    this.#union.published(client, n)
   }
 
   serverTurnEnded(server: ServerProcess, { base, lastIndex }: Inspection): void {
@@ -52,11 +64,15 @@ export class HistoryPages extends Checker implements Observer {
     if (reader === undefined) return
     for (const walk of reader.walks) {
       // A merge gives messages new timestamps, so a walk across it may meet them again.
-      const isStable = walk.at !== undefined || isOneHistory(this.run)
+      const isStable = walk.isSettled || isOneHistory(this.run)
       for (const page of walk.pages) this.#judgePage(walk, page, isStable ? log : undefined)
       if (isStable) this.#judgeWalk(walk, log)
     }
     this.#judgeAgreement(reader, log)
+    const settled = reader.walks.filter(({ isSettled }) => isSettled)
+    this.judged.compared = this.#agreement.judge(settled, this.#publishedMs)
+    this.judged.united = this.#union.judge(reader, log)
+    if (this.#isUndamaged) this.judged.gaps = this.#gaps.judge(reader.walks, log)
   }
 
   #judgePage({ filter }: Walk, { server, applied, messages }: Page, log: ShadowLog | undefined): void {
@@ -80,8 +96,9 @@ export class HistoryPages extends Checker implements Observer {
     }
   }
 
-  #judgeWalk({ filter, isBackward, pages, at }: Walk, log: ShadowLog): void {
-    const name = `${filter} ${isBackward ? 'backwards' : 'forwards'}`
+  #judgeWalk(walk: Walk, log: ShadowLog): void {
+    const { filter, isBackward, isSettled, pages, at } = walk
+    const name = nameOf(walk)
     const times = (isBackward ? pages.toReversed() : pages).flatMap(({ messages }) =>
       messages.map(({ timestamp }) => timestamp!),
     )
@@ -93,14 +110,10 @@ export class HistoryPages extends Checker implements Observer {
         this.accuse('history has each message once', `${name} at ${at?.id ?? 'several servers'}: ${key}`)
       had.add(key)
     }
-    if (at !== undefined && pages.at(-1)?.end.more !== false)
-      this.accuse('history is readable after healing', `${name} at ${at.id}`)
-    let from = isBackward ? Infinity : 0
-    for (const page of pages) {
-      const { server, messages, end, atMs } = page
-      const to = end.more ? messages.at(isBackward ? 0 : -1)!.timestamp! : isBackward ? 0 : Infinity
-      const [low, high] = isBackward ? [to, from] : [from, to]
-      from = to
+    if (isSettled && pages.at(-1)?.end.more !== false)
+      this.accuse('history is readable after healing', `${name} at ${at?.id ?? 'several servers'}`)
+    for (const { page, low, high } of spansOf(walk)) {
+      const { server, end, atMs } = page
       if (end.gap !== undefined) continue
       for (const [k, { key, topic, timestamp }] of log.entries
         .slice(0, pages[isBackward ? 0 : pages.indexOf(page)]!.applied)

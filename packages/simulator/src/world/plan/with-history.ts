@@ -2,6 +2,7 @@
 import { Random } from '@jwp/protocol'
 import type { FaultGround } from '../faults/fault-scene.js'
 import { drawHistoryFaults, secretTopic } from '../faults/history-fault.js'
+import { withLongSplit } from './with-long-split.js'
 import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
 
 /** No policy or purge matches it. */
@@ -31,7 +32,7 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
       { ...visit, servers: anywhere(), startAtMs: harmMs - 300 },
     ],
   }
-  return {
+  const history: WorldPlan = {
     ...plan,
     readsHistory: true,
     clients: [
@@ -52,4 +53,5 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
       historyBytes: random.pick([60_000, 1_000_000]),
     },
   }
+  return random.chance(0.2) ? withLongSplit(history, random) : history
 }

@@ -51,6 +51,8 @@ export interface TopicsPlan {
   readonly subscribe: readonly string[]
   /** One after the other. It has no message for everybody. */
   readonly publishTo: readonly string[]
+  /** Library clients: its messages are retained. Default false. */
+  readonly retains?: boolean
   readonly changes: readonly TopicChange[]
 }
 

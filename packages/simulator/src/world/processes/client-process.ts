@@ -23,7 +23,12 @@ export interface ClientProcessOptions {
   readonly mostLineBytes?: number | undefined
   /** What it chooses at first, and the topics that it publishes to. Undefined: it does not know topics. */
   readonly topics?:
-    { readonly subscribe: readonly string[]; readonly publishTo: readonly string[] } | undefined
+    | {
+        readonly subscribe: readonly string[]
+        readonly publishTo: readonly string[]
+        readonly retains?: boolean
+      }
+    | undefined
   /** Library clients: it cannot stop its socket, and so many broadcasts may be on their way. */
   readonly window?: number | undefined
 }
@@ -92,7 +97,7 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
   }
 
   /** Of its own message with this number; undefined: it is for everybody. */
-  protected topicOf(n: number): string | undefined {
+  topicOf(n: number): string | undefined {
     const topics = this.options.topics?.publishTo ?? []
     return topics[n % Math.max(1, topics.length)]
   }

@@ -1,5 +1,6 @@
 /** Pages through the history, with a new connection for each page. */
 import { anonymous, type ServerCommand } from '@jwp/protocol'
+import { keptFilter } from '../plan/with-long-split.js'
 import type { Surroundings } from '../surroundings.js'
 import { Dialler } from './dialler.js'
 import type { ServerProcess } from './server-process.js'
@@ -19,7 +20,9 @@ export interface Walk {
   readonly filter: string
   readonly isBackward: boolean
   readonly limit: number
-  /** Set for the walks after healing, which stay at one server. */
+  /** It began after healing. */
+  readonly isSettled: boolean
+  /** Absent: it changes servers between pages. */
   readonly at?: ServerProcess
   readonly pages: Page[]
 }
@@ -53,9 +56,13 @@ export class HistoryReader {
   }
 
   readEverywhere(): void {
+    const all = [...filters, keptFilter]
+    for (const filter of all)
+      for (const isBackward of [false, true])
+        this.#walk({ filter, isBackward, limit: filter.includes('#') ? 37 : 7, isSettled: true, pages: [] })
     for (const at of this.serving()) {
-      for (const [k, filter] of filters.entries())
-        this.#walk({ filter, isBackward: k % 2 === 0, limit: 200, at, pages: [] })
+      for (const [k, filter] of all.entries())
+        this.#walk({ filter, isBackward: k % 2 === 0, limit: 200, isSettled: true, at, pages: [] })
       this.#ask(at, { command: 'SUBSCRIBE', filters: ['#'] }, 'REPLAYED', (messages, end) => {
         if (end !== undefined)
           this.retained.set(at, messages.map(({ publisher, n }) => `${publisher}:${n}`).sort())
@@ -67,15 +74,15 @@ export class HistoryReader {
     if (this.#isStopped) return
     const { random, queue } = this.parts
     const [filter, isBackward, limit] = [random.pick(filters), random.chance(0.5), random.pick([2, 15, 100])]
-    this.#walk({ filter, isBackward, limit, pages: [] })
+    this.#walk({ filter, isBackward, limit, isSettled: false, pages: [] })
     queue.after(random.between(200, 800), () => this.#walkAround())
   }
 
   #walk(walk: Walk): void {
-    const { filter, isBackward, limit, at, pages } = walk
+    const { filter, isBackward, limit, pages } = walk
     if (pages.length === 0) this.walks.push(walk)
-    if (at === undefined && (this.#isStopped || pages.length >= maxPages || this.alive().length === 0)) return
-    const server = at ?? this.parts.random.pick(this.alive())
+    const server = this.#nextServer(walk)
+    if (server === undefined) return
     const { applied } = server.core.inspect()
     const last = pages.at(-1)?.end
     const bound = isBackward ? { before: last?.before } : { after: last?.after ?? 0 }
@@ -85,6 +92,12 @@ export class HistoryReader {
       pages.push({ server, applied, atMs: this.parts.queue.nowMs, messages, end })
       if (end.more) this.#walk(walk)
     })
+  }
+
+  #nextServer({ isSettled, at, pages }: Walk): ServerProcess | undefined {
+    if (isSettled) return at ?? this.serving()[pages.length % this.serving().length]
+    const isOver = this.#isStopped || pages.length >= maxPages || this.alive().length === 0
+    return isOver ? undefined : this.parts.random.pick(this.alive())
   }
 
   /** `done` gets no `end` if the request failed. */

@@ -200,7 +200,8 @@ export class LibraryClient extends ClientProcess<Observers> {
   }
 
   protected override say(n: number, text: string): void {
-    this.#shell.handle({ type: 'publish', ticket: n, activity: { text }, topic: this.topicOf(n) })
+    const retain = this.options.topics?.retains === true
+    this.#shell.handle({ type: 'publish', ticket: n, activity: { text }, topic: this.topicOf(n), retain })
   }
 
   #execute(effect: ClientEffect): void {

@@ -23,4 +23,32 @@ export const historyMutants: readonly Mutant[] = [
     to: 'false',
     in: 'history',
   },
+  {
+    title: 'a count limit counts the chunks behind a copied removal twice',
+    file: 'server/dist/core/broker/history/history.js',
+    from: 'chunk.lastTimestamp < row.oldestTimestamp',
+    to: 'chunk.lastTimestamp <= row.removedTimestamp',
+    in: 'history',
+  },
+  {
+    title: "the junior side's history is not announced",
+    file: 'server/dist/core/broker/history/copying/copier.js',
+    from: 'this.#view.news.length > 0 && policies.isSettled',
+    to: 'false',
+    in: 'history',
+  },
+  {
+    title: "the junior side's retained messages are not published again",
+    file: 'server/dist/core/broker/subscriptions/retained.js',
+    from: 'retainedMerge.keep(this)',
+    to: 'undefined',
+    in: 'history',
+  },
+  {
+    title: 'every page reports a gap',
+    file: 'server/dist/core/broker/history/pages.js',
+    from: "isShort ? 'removed' : undefined",
+    to: "'removed'",
+    in: 'history',
+  },
 ]

@@ -1,0 +1,69 @@
+/**
+ * Once the cluster has settled, a message that one server returns is in every page that spans its timestamp, at any
+ * server and from any server's cursor, unless that page reports a gap or the message may have expired.
+ */
+import type { Page, Walk } from '../processes/history-reader.js'
+import { Checker } from './checker.js'
+import { entryKey } from './log-shadow.js'
+import { keysOf, nameOf, spansOf } from './page-spans.js'
+import { takes } from './takes.js'
+
+interface Sighting {
+  readonly topic: string
+  readonly timestamp: number
+  readonly page: Page
+}
+
+export class HistoryAgreement extends Checker {
+  /** @returns how many messages had to be in a page because another server had them */
+  judge(walks: readonly Walk[], publishedMs: ReadonlyMap<string, number>): number {
+    const sightings = this.#sightingsIn(walks)
+    let compared = 0
+    for (const walk of walks) {
+      const had = new Set(keysOf(walk.pages))
+      for (const { page, low, high } of spansOf(walk)) {
+        if (page.end.gap !== undefined) continue
+        for (const [key, { topic, timestamp, page: other }] of sightings) {
+          if (timestamp < low || timestamp > high || !takes(walk.filter, topic)) continue
+          if (page.atMs - (publishedMs.get(key) ?? 0) >= this.#shortestAgeMs(topic)) continue
+          if (other.server !== page.server) compared++
+          if (had.has(key)) continue
+          this.accuse(
+            walk.at === undefined ? 'a cursor continues at any server' : 'all servers agree on history',
+            `${nameOf(walk)} at ${page.server.id} lacks ${key} of ${topic}, which ${other.server.id} has`,
+          )
+          break
+        }
+      }
+    }
+    return compared
+  }
+
+  #sightingsIn(walks: readonly Walk[]): Map<string, Sighting> {
+    const sightings = new Map<string, Sighting>()
+    for (const page of walks.flatMap(({ pages }) => pages))
+      for (const { publisher, n, topic, timestamp } of page.messages) {
+        const key = entryKey(publisher!, n!)
+        if (this.run.shadow.loggedAgain.has(key)) continue
+        const first = sightings.get(key)
+        if (first === undefined) sightings.set(key, { topic: topic!, timestamp: timestamp!, page })
+        else if (first.timestamp !== timestamp)
+          this.accuse(
+            'all servers agree on history',
+            `${key} has ${first.timestamp} at ${first.page.server.id} and ${timestamp} at ${page.server.id}`,
+          )
+      }
+    return sightings
+  }
+
+  /** Servers expire independently, and an age limit that was lifted may have reached only some of them. */
+  #shortestAgeMs(topic: string): number {
+    const { faults, limits } = this.world.plan
+    const ages = faults.flatMap((fault) =>
+      fault.kind === 'retention' && fault.change.does === 'set' && takes(fault.change.filter, topic)
+        ? [fault.change.limits.ageMs ?? Infinity]
+        : [],
+    )
+    return Math.min(limits!.retentionMs!, ...ages)
+  }
+}

@@ -1,0 +1,56 @@
+/** After a partition that outlasts the log, every server has the history and the retained messages of both sides. */
+import type { PolicyBody } from '@jwp/protocol'
+import { keptFilter } from '../plan/with-long-split.js'
+import type { ClientProcess } from '../processes/client-process.js'
+import type { HistoryReader } from '../processes/history-reader.js'
+import { Checker } from './checker.js'
+import { entryKey, type ShadowLog } from './log-shadow.js'
+import { keysOf, nameOf } from './page-spans.js'
+import { jsonOf } from './read-bytes.js'
+import { takes } from './takes.js'
+
+export class HistoryUnion extends Checker {
+  readonly #published: string[] = []
+  /** By topic, each publisher's last message. */
+  readonly #last = new Map<string, Map<ClientProcess, string>>()
+
+  published(client: ClientProcess, n: number): void {
+    const topic = client.topicOf(n)
+    if (topic === undefined || !takes(keptFilter, topic)) return
+    const key = entryKey(client.publisher!, n)
+    this.#published.push(key)
+    this.#last.set(topic, (this.#last.get(topic) ?? new Map<ClientProcess, string>()).set(client, key))
+  }
+
+  /** @returns how many of the messages only the junior side's history could supply */
+  judge(reader: HistoryReader, log: ShadowLog): number {
+    if (!this.#isKept(log)) return 0
+    for (const walk of reader.walks) {
+      if (walk.filter !== keptFilter) continue
+      const had = new Set(keysOf(walk.pages))
+      const lacking = this.#published.filter((key) => !had.has(key))
+      const gap = walk.pages.find(({ end }) => end.gap !== undefined)?.end.gap
+      if (lacking.length > 0 || gap !== undefined)
+        this.accuse(
+          'history is the union of both sides',
+          `${nameOf(walk)} at ${walk.at?.id ?? 'several servers'} lacks ${lacking.length} messages ` +
+            `(${lacking.slice(0, 3).join(' ')}), gap: ${gap ?? 'none'}`,
+        )
+    }
+    for (const [server, retained] of reader.retained)
+      for (const [topic, last] of this.#last)
+        if (![...last.values()].some((key) => retained.includes(key)))
+          this.accuse(
+            'retained messages are the union of both sides',
+            `${server.id} lacks ${[...last.values()].join(' or ')} of ${topic}`,
+          )
+    return this.#published.filter((key) => !log.indexByKey.has(key)).length
+  }
+
+  /** The fault that sets the policy may have found no server to take it. */
+  #isKept({ entries }: ShadowLog): boolean {
+    return entries.some(
+      ({ kind, body }) => kind === 'policy' && (jsonOf(body) as PolicyBody).filter === keptFilter,
+    )
+  }
+}

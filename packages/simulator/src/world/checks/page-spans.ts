@@ -1,0 +1,21 @@
+/** The timestamps that each page of a walk answers for. */
+import type { Page, Walk } from '../processes/history-reader.js'
+import { entryKey } from './log-shadow.js'
+
+/** Both bounds are exclusive. */
+export function spansOf({ isBackward, pages }: Walk): { page: Page; low: number; high: number }[] {
+  let from = isBackward ? Infinity : 0
+  return pages.map((page) => {
+    const { messages, end } = page
+    const to = end.more ? messages.at(isBackward ? 0 : -1)!.timestamp! : isBackward ? 0 : Infinity
+    const [low, high] = isBackward ? [to, from] : [from, to]
+    from = to
+    return { page, low, high }
+  })
+}
+
+export const keysOf = (pages: readonly Page[]): string[] =>
+  pages.flatMap(({ messages }) => messages.map(({ publisher, n }) => entryKey(publisher!, n!)))
+
+export const nameOf = ({ filter, isBackward }: Walk): string =>
+  `${filter} ${isBackward ? 'backwards' : 'forwards'}`
