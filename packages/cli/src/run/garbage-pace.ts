@@ -21,9 +21,17 @@ const mostPercent = 1_600
 /** What is in use changes slowly. */
 const checkEveryMs = 30_000
 
+/**
+ * For a server with a data folder, before it reads that: reading would grow the young generation to its maximum. Its
+ * old generation keeps V8's pace, which costs little beside the disk and saves about 70 MB.
+ */
+export function limitYoungGeneration(): void {
+  setFlagsFromString('--semi-space-growth-factor=1')
+}
+
 /** After the start: with other flags V8 refuses what was compiled of Node's own modules. */
 export function paceGarbage(): void {
-  setFlagsFromString('--semi-space-growth-factor=1')
+  limitYoungGeneration()
   follow()
   setInterval(follow, checkEveryMs).unref()
 }

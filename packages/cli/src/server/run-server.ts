@@ -2,7 +2,7 @@
 import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
 import { isLoopbackHost } from '@jwp/protocol'
 import type { FromFiles } from '../reload/renewals.js'
-import { paceGarbage } from '../run/garbage-pace.js'
+import { limitYoungGeneration, paceGarbage } from '../run/garbage-pace.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { awaitLocalSecret } from './await-local-secret.js'
 import { explainStart, explainStop } from './explain-start.js'
@@ -26,8 +26,7 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
     // Waiting for the other server takes a while, and would be in vain.
     if (remote) await checkPort(options)
     if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
-    // Reading a data folder would grow the young generation to its maximum.
-    if (options.data !== undefined) paceGarbage()
+    if (options.data !== undefined) limitYoungGeneration()
     const server = await startServer(options)
     if (options.data === undefined) paceGarbage()
     return server
