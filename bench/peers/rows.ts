@@ -44,6 +44,8 @@ const ratios: Row['ratios'] = [
   ['jwp-data', 'jwp'],
   ['jwp-data', 'nats-jetstream'],
 ]
+const mqttRatios = (suffix: string): Row['ratios'] =>
+  ['mosquitto', 'aedes'].map((peer) => [`jwp-mqtt${suffix}`, peer + suffix])
 const order: readonly Column[] = [column('lost', 'lost'), column('misplaced', 'out of order')]
 const perDelivery: readonly Column[] = [
   column('cpuPerMillionDeliveries', 'server CPU s/million'),
@@ -61,6 +63,11 @@ const latency: readonly Column[] = [
   column('cpuPerMillionDeliveries', 'server CPU s/million'),
   column('serverCpuPct', 'server CPU %'),
   ...order,
+]
+const perClient: readonly Column[] = [
+  column('kbPerClient', 'kB per client'),
+  column('idleCpuPct', '% of a core'),
+  column('loginMs', 'ms until all are in'),
 ]
 const silence: readonly Column[] = [
   column('lost', 'lost'),
@@ -132,6 +139,19 @@ export const rows: readonly Row[] = [
     columns: perMessage,
     ratios,
   },
+  {
+    ...fanOutRow('mqtt-fan-out', '60 MQTT readers, QoS 0', 'jwp-mqtt mosquitto aedes', { readers: 60 }),
+    ratios: mqttRatios(''),
+  },
+  {
+    id: 'mqtt-qos1',
+    title: 'chain of 3, 10 MQTT publishers, 3 readers, QoS 1',
+    workload: ingest,
+    options: {},
+    systems: pick(systems, 'jwp-mqtt-qos1 mosquitto-qos1 aedes-qos1'),
+    columns: perMessage,
+    ratios: mqttRatios('-qos1'),
+  },
   allToAllRow('w2', '2,000 messages/s', whole, { rate: 2_000 }),
   allToAllRow('w2-100', '100 messages/s', durable, { rate: 100 }),
   {
@@ -201,12 +221,17 @@ export const rows: readonly Row[] = [
     workload: idleClients,
     options: { clients: 2_000 },
     systems: pick(systems, 'jwp-balance nats'),
-    columns: [
-      column('kbPerClient', 'kB per client'),
-      column('idleCpuPct', '% of a core'),
-      column('loginMs', 'ms until all are in'),
-    ],
+    columns: perClient,
     ratios: [['jwp-balance', 'nats']],
+  },
+  {
+    id: 'mqtt-idle',
+    title: 'one server, 10,000 silent MQTT subscribers',
+    workload: idleClients,
+    options: { clients: 10_000 },
+    systems: pick(systems, 'jwp-mqtt mosquitto aedes'),
+    columns: perClient,
+    ratios: mqttRatios(''),
   },
 ]
 

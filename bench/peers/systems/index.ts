@@ -1,12 +1,20 @@
 /** All that can be measured, by name. */
 import type { ClockSystem, System } from '../system.js'
 import { jwpClocks, jwpSystems } from './jwp.js'
+import { mqttSystems } from './mqtt.js'
 import { jetstream, jetstreamClock, nats } from './nats.js'
 import { redis, redisClock } from './redis.js'
 import { referenceClocks } from './reference-clocks.js'
 import { references } from './references.js'
 
-export const systems: readonly System[] = [...jwpSystems, ...references, nats, jetstream, redis]
+export const systems: readonly System[] = [
+  ...jwpSystems,
+  ...references,
+  nats,
+  jetstream,
+  redis,
+  ...mqttSystems,
+]
 export const clocks: readonly ClockSystem[] = [...jwpClocks, ...referenceClocks, redisClock, jetstreamClock]
 
 /** @throws RangeError */

@@ -1,11 +1,9 @@
 /** NATS: core servers in a full mesh, and JetStream, whose stream has three replicas on disk. */
 import { freePorts } from '@jwp/transport'
 import { writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { pause } from '../../processes.js'
-import { harnessFolder } from '../harness-folder.js'
+import { loadLibrary, whyNoLibrary } from '../libraries.js'
 import { host, PeerProcesses, untilOpen } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
 import {
@@ -61,7 +59,7 @@ export const nats: System = {
       RawConnection.open(processes.portOf(server), natsWire({ publishes: subject, reads: filters })),
   },
   own: {
-    whyMissing: whyNoLibrary,
+    whyMissing: () => whyNoLibrary('nats'),
     async connect(processes, server, client) {
       const connection = await connectLibrary(processes, server, client)
       let take: Take = () => {}
@@ -128,7 +126,7 @@ export const jetstream: System = {
     return connection
   },
   own: {
-    whyMissing: whyNoLibrary,
+    whyMissing: () => whyNoLibrary('nats'),
     connect: connectToStream,
   },
 }
@@ -205,7 +203,7 @@ async function connectToStream(
   server: number,
   client: string,
 ): Promise<Connection> {
-  const library = await loadLibrary()
+  const library = await loadNats()
   const connection = await connectLibrary(processes, server, client)
   const js = connection.jetstream({ timeout: 2_000 })
   let take: Take = () => {}
@@ -288,21 +286,7 @@ interface LibraryConnection {
   }
 }
 
-const libraries = createRequire(new URL('package.json', harnessFolder))
-
-function whyNoLibrary(): string | undefined {
-  try {
-    libraries.resolve('nats')
-    return undefined
-  } catch {
-    return 'its library is missing: npm install --no-package-lock --prefix bench/peers'
-  }
-}
-
-async function loadLibrary(): Promise<Library> {
-  const loaded = (await import(pathToFileURL(libraries.resolve('nats')).href)) as { default: Library }
-  return loaded.default
-}
+const loadNats = async (): Promise<Library> => (await loadLibrary<{ default: Library }>('nats')).default
 
 /** Its defaults, but for the order of the servers. */
 async function connectLibrary(
@@ -310,7 +294,7 @@ async function connectLibrary(
   server: number,
   client: string,
 ): Promise<LibraryConnection> {
-  const library = await loadLibrary()
+  const library = await loadNats()
   const order = [...new Set([processes.portOf(server), ...processes.ports])]
   return library.connect({
     servers: order.map((port) => `${host}:${port}`),
