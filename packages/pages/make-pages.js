@@ -36,6 +36,8 @@ const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.jso
 const leftOut = new RegExp(
   `(?:message-record|monitoring/trace|persistent/rows)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
+    'processes/mqtt/(mqtt-client|wire)',
+    'trace/describe-packet',
     'processes/(foreign-server|handling|history-reader|provisioner|registration|user|wire-copy)',
     'processes/(event-source|independent|member|plain|room|visit|visitor)-client',
   ].join('|')})\\.js$`,
@@ -52,6 +54,8 @@ const idle = {
   'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
   'server/dist/core/broker/retention/retention-changes': 'RetentionChanges',
   'simulator/dist/world/checks/history-pages': 'HistoryPages',
+  'simulator/dist/world/checks/mqtt-delivery': 'MqttDelivery',
+  'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
 }
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
   owns() { return false } isHome() { return false } homes() { return [] } pending() { return [] }

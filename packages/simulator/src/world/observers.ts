@@ -14,9 +14,10 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import type { LogPlace } from '@jwp/client/core'
-import type { Inspection, ServerEvent, TraceWord } from '@jwp/server/core'
+import type { Inspection, mqtt, ServerEvent, TraceWord } from '@jwp/server/core'
 import type { ClientProcess } from './processes/client-process.js'
 import type { AccountHolder } from './processes/account-holder.js'
+import type { MqttClient } from './processes/mqtt/mqtt-client.js'
 import type { PlainClient } from './processes/plain-client.js'
 import type { Delivery } from './processes/delivery.js'
 import type { Visit } from './processes/visitor-client.js'
@@ -68,6 +69,8 @@ export interface Observer {
   clientPassedOver?(client: ClientProcess, index: LogIndex, missed: number): void
   /** A plain client has got this text. */
   plainDelivered?(client: PlainClient, text: string): void
+  mqttSends?(client: MqttClient, packet: mqtt.ClientPacket): void
+  mqttReceives?(client: MqttClient, packet: mqtt.ServerPacket): void
   accountOwned?(client: AccountHolder): void
   accountLost?(client: AccountHolder, info: string): void
   /** A visitor has sent its LOGIN; it has got this answer. */
@@ -130,6 +133,8 @@ export class Observers {
   clientCannotTake = this.#hook('clientCannotTake')
   clientPassedOver = this.#hook('clientPassedOver')
   plainDelivered = this.#hook('plainDelivered')
+  mqttSends = this.#hook('mqttSends')
+  mqttReceives = this.#hook('mqttReceives')
   accountOwned = this.#hook('accountOwned')
   accountLost = this.#hook('accountLost')
   visitBegins = this.#hook('visitBegins')

@@ -10,6 +10,7 @@ import { drawPlan } from './plan/draw-plan.js'
 import type { Violation } from './checks/violation.js'
 import { hasUsers } from './plan/has-users.js'
 import type { WorldPlan } from './plan/world-plan.js'
+import { keepAliveMs } from './processes/mqtt/mqtt-client.js'
 import { simulatedTiming } from './simulated-timing.js'
 import { World } from './world.js'
 
@@ -93,6 +94,7 @@ function healed(world: World, judge: Judge): RunResult {
     isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10)
   }
   const healedInMs = world.elapsedMs - healsFromMs
+  if (isSteady && world.mqttClients.length > 0) awaitWills(world)
   if (hasUsers(plan) && isSteady) watchPresence(world, judge)
   if (plan.balance === true && isSteady) {
     judge.expectCalm()
@@ -117,6 +119,17 @@ function readHistory(world: World): void {
   reader.readEverywhere()
   world.advanceUntil(() => reader.open === 0, world.plan.healWithinMs)
   world.advance(steadyMs)
+}
+
+/** Runs a healed world until every will is due and every subscriber has caught up. */
+function awaitWills(world: World): void {
+  const delayMs = 1_000 * Math.max(...world.mqttClients.map(({ plan }) => plan.willDelaySeconds ?? 0))
+  world.advance(Math.max(world.servers[0]!.options.timing.willGraceMs, 1.5 * keepAliveMs) + delayMs)
+  const arrived = (): number =>
+    world.mqttClients.reduce((sum, { inbound }) => sum + inbound.arrived.length, 0)
+  const untilMs = world.elapsedMs + world.plan.healWithinMs
+  for (let before = -1; before < arrived() && world.elapsedMs < untilMs; world.advance(1_000))
+    before = arrived()
 }
 
 /** Presence is settled: no server says anything more about it. */

@@ -11,6 +11,7 @@ import { strikeFault } from './faults/strike-fault.js'
 import { findTarget, type Target } from './faults/target.js'
 import { Network } from './network/network.js'
 import { Observers, type Observer } from './observers.js'
+import type { MqttClientPlan } from './plan/mqtt-plan.js'
 import type {
   ClientPlan,
   MembersPlan,
@@ -27,6 +28,7 @@ import { Disk, type DiskPace } from './processes/disk.js'
 import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
 import { HistoryReader } from './processes/history-reader.js'
 import { LibraryClient } from './processes/library-client.js'
+import { MqttClient } from './processes/mqtt/mqtt-client.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
 import { accountRequest, MemberClient } from './processes/member-client.js'
@@ -74,6 +76,7 @@ export class World implements FaultScene {
   /** Those that read topics. */
   readonly roomClients: RoomClient[] = []
   readonly eventSources: EventSourceClient[] = []
+  readonly mqttClients: MqttClient[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
   readonly members: MemberClient[] = []
@@ -110,6 +113,8 @@ export class World implements FaultScene {
     for (const server of plan.servers) this.#serverPlans.set(server.name, server)
     for (const server of plan.servers) this.queue.after(server.startAtMs, () => this.startServer(server.name))
     for (const client of plan.clients) this.queue.after(client.startAtMs, () => this.startClient(client))
+    for (const client of plan.mqttClients ?? [])
+      this.queue.after(client.startAtMs, () => this.startMqttClient(client))
     const accounts = new Map<string, Account>()
     this.users = (plan.users ?? []).map((user) => {
       const username = user.device?.of ?? user.name
@@ -181,7 +186,13 @@ export class World implements FaultScene {
     this.#endings = []
     for (const end of endings) end()
     this.clock.start()
-    for (const client of [...this.clients, ...this.topicClients, ...this.roomClients, ...this.members])
+    for (const client of [
+      ...this.clients,
+      ...this.topicClients,
+      ...this.roomClients,
+      ...this.members,
+      ...this.mqttClients,
+    ])
       client.stopPublishing()
     for (const client of [...this.users, ...this.eventSources]) client.settle()
     this.historyReader?.stop()
@@ -312,6 +323,13 @@ export class World implements FaultScene {
       })
     client.start()
     return client
+  }
+
+  startMqttClient(plan: MqttClientPlan): void {
+    const endpointOf = (server: string): string => this.#endpointsOf([server])[0]!
+    this.mqttClients.push(
+      new MqttClient({ ...this.#parts, endpointOf, serverAt: (at) => this.serverAt(at) }, plan),
+    )
   }
 
   #startVisit({ account, plan, durable }: User, { servers, program }: VisitPlan, name: string): UserVisit {

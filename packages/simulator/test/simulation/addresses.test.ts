@@ -16,7 +16,9 @@ interface Goer {
 const twinsOf = ({ faults }: WorldPlan): Goer[] => faults.filter((fault) => fault.kind === 'twin')
 
 const goersOf = (plan: WorldPlan): Goer[] => [
-  ...plan.clients,
+  // The publishers of a long split stay on their sides. No server dies in those runs.
+  ...plan.clients.filter(({ name }) => name !== 'left' && name !== 'right'),
+  ...(plan.mqttClients ?? []),
   ...(plan.users ?? []).flatMap(({ visits }) => visits),
   ...twinsOf(plan),
 ]

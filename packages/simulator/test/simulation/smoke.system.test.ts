@@ -36,6 +36,15 @@ test('history is complete or reports a gap, seeds 1 to 25', (t) => {
   t.true(runs.some(({ gaps }) => gaps > 0))
 })
 
+test('MQTT sessions survive their servers, seeds 1 to 25', (t) => {
+  const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'mqtt').mqtt)
+  for (const judged of ['atLeastOnce', 'exactlyOnce', 'due', 'forbidden'] as const)
+    t.true(
+      runs.some((run) => run[judged] > 0),
+      judged,
+    )
+})
+
 test('a world without faults is whole at once and shows all clients one order', (t) => {
   let moves = 0
   let byTopic = 0

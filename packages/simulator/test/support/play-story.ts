@@ -34,6 +34,8 @@ function planFor(commands: readonly Command[]): WorldPlan {
   const isParted = commands.some(({ verb }) => verb === 'part')
   return {
     ...quietPlan,
+    // MQTT sessions expire with the backlog.
+    ...(commands.some(({ verb }) => verb === 'mqtt') && { limits: { backlogMs: 3_600_000 } }),
     seed,
     faults: isParted
       ? [{ kind: 'pause', atMs: Number.MAX_SAFE_INTEGER, forMs: Infinity, target: { part: 'root' } }]
@@ -71,7 +73,7 @@ export function playStory(commands: readonly Command[]): PlayedStory {
   }
 }
 
-const settingScene = new Set(['tree', 'client', 'show', 'seed'])
+const settingScene = new Set(['tree', 'client', 'mqtt', 'show', 'seed'])
 
 class Stage {
   readonly #world: World
@@ -102,6 +104,12 @@ class Stage {
         return
       case 'client':
         return this.#startClient(first, third, rest)
+      case 'mqtt':
+        return this.#startMqttClient(first, third, / for (.*)/.exec(rest)?.[1])
+      case 'publish':
+        return world.mqttClients
+          .find(({ plan }) => plan.name === first)!
+          .publish(rest.split(' ')[1]!, 2, /"(.*)"/.exec(rest)![1])
       case 'join':
       case 'unjoin':
         return this.#client(first).choose(verb === 'join' ? 'subscribe' : 'unsubscribe', rest.split(' ')[1]!)
@@ -183,6 +191,18 @@ class Stage {
             },
           },
     )
+  }
+
+  #startMqttClient(name: string, at: string, filter: string | undefined): void {
+    const others = this.#world.alive().map((server) => server.host)
+    this.#world.startMqttClient({
+      name,
+      servers: [at, ...others.filter((other) => other !== at)],
+      startAtMs: 0,
+      version: 5,
+      subscriptions: filter === undefined ? [] : [{ filter, qos: 2 }],
+      deliversOn: 'publish',
+    })
   }
 
   /** One line of a client without features, and what it is told. */

@@ -9,6 +9,8 @@
  *   join     r lobby                  takes this one, too ("part" is for networks: "unjoin r lobby" ends it)
  *   twin     y of x at c              another program shows the session of x there
  *   say      x "hello"
+ *   mqtt     m at b for team/#        an MQTT client, which subscribes at QoS 2 and reconnects to any server
+ *   publish  m team/red "hello"       it publishes at QoS 2
  *   register ann at b                 as a user of that name would, and hangs up; the secret is "right"
  *   login    ann at e with "right"    so does this
  *   purge    team/# at b              an operator purges these topics

@@ -3,13 +3,16 @@
  * checks on their way to the root, the log on its way down, and who holds what.
  */
 import type { Address, ClientId, LinkId, PublisherId, ServerCommand, ServerMessage } from '@jwp/protocol'
-import type { ServerEvent } from '@jwp/server/core'
+import type { mqtt, ServerEvent } from '@jwp/server/core'
+import { nodePlatform } from '@jwp/simulator'
 import type { Observer } from '@jwp/simulator/world'
 import { describeEvent } from '#dist/world/trace/describe-event.js'
 import { describeMessage, shortPublisher } from '#dist/world/trace/describe-message.js'
+import { describePacket } from '#dist/world/trace/describe-packet.js'
 import type { ClientProcess } from '#dist/world/processes/client-process.js'
 import type { Delivery } from '#dist/world/processes/delivery.js'
 import type { ForeignServer } from '#dist/world/processes/foreign-server.js'
+import type { MqttClient } from '#dist/world/processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
 
 export const topics = ['polls', 'checks', 'log', 'held', 'heirs', 'refusals'] as const
@@ -83,6 +86,16 @@ export class Storyteller implements Observer {
 
   clientComplains(client: ClientProcess, info: string): void {
     this.say(client.options.name, `complains: ${info}`)
+  }
+
+  mqttSends({ plan, connections }: MqttClient, packet: mqtt.ClientPacket): void {
+    const text = describePacket(packet, nodePlatform)
+    if (text !== undefined) this.say(`${plan.name} -> ${connections.at(-1)!.server.host}`, text)
+  }
+
+  mqttReceives({ plan }: MqttClient, packet: mqtt.ServerPacket): void {
+    const text = describePacket(packet, nodePlatform)
+    if (text !== undefined) this.say(plan.name, `got ${text}`)
   }
 
   foreignAsked(foreign: ForeignServer, host: string, message: ServerMessage): void {

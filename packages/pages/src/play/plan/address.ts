@@ -22,6 +22,7 @@ const faultMixes: readonly FaultMix[] = [
   'disk',
   'far',
   'history',
+  'mqtt',
   'all',
 ]
 

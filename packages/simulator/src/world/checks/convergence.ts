@@ -56,6 +56,10 @@ function whyClientsWait(world: World, root: ServerProcess): string | undefined {
     const why = member.whyWaiting(root.core.inspect().user(member.username))
     if (why !== undefined) return `${member.username} ${why}`
   }
+  for (const client of world.mqttClients) {
+    const why = client.whyWaiting()
+    if (why !== undefined) return `${client.plan.name} ${why}`
+  }
   let last = lastIndex
   while (last > 0 && entryAt(last)?.topic === undefined) last--
   for (const room of [...world.roomClients, ...world.eventSources]) {

@@ -3,6 +3,7 @@
  * acknowledged is in the log once, as it was sent: under one number of a session two of them may have sent two
  * messages.
  */
+import { hasMeta } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -48,7 +49,8 @@ export class Holders extends Checker implements Observer {
   #judgeTexts({ entries }: ShadowLog): Map<string, string> {
     const keyByText = new Map<string, string>()
     for (const { key, isActivity, body } of entries) {
-      if (!isActivity) continue
+      // What an MQTT client resends is logged again. `MqttDelivery` judges who gets it.
+      if (!isActivity || hasMeta(body, 0)) continue
       const text = textOf(body)
       // An activity without members clears what was retained: all of them are alike.
       if (text === '') continue

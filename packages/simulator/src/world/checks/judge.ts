@@ -32,6 +32,8 @@ import { RoomRules } from './room-rules.js'
 import { LogShadow, positionsByKey, skippedKeys } from './log-shadow.js'
 import { MemoryBounds } from './memory.js'
 import { Missed } from './missed.js'
+import { MqttDelivery } from './mqtt-delivery.js'
+import { MqttWills } from './mqtt-wills.js'
 import { OrderPrecondition, type OrderPromise } from './order-precondition.js'
 import { PlainDelivery } from './plain-delivery.js'
 import { PresenceTables } from './presence-tables.js'
@@ -99,6 +101,8 @@ export interface Verdict {
   readonly past: { readonly replayed: number; readonly retained: number }
   /** Messages that pages of history had to hold. */
   readonly history: Readonly<HistoryPages['judged']>
+  /** Messages and wills that MQTT subscribers had to get, and wills that they must not. */
+  readonly mqtt: Readonly<MqttDelivery['judged'] & MqttWills['judged']>
   /** Servers that came to a newer level, and old ones that were refused for theirs. */
   readonly levels: { readonly raised: number; readonly refused: number }
   /** Users who were sent to another server, and must not be reported as gone. */
@@ -158,6 +162,8 @@ export class Judge {
   readonly #topics = new TopicDelivery(this.#run)
   readonly #durable = new DurableDelivery(this.#run)
   readonly #history = new HistoryPages(this.#run)
+  readonly #mqtt = new MqttDelivery(this.#run)
+  readonly #wills = new MqttWills(this.#run)
   #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
     this.#topics,
@@ -188,6 +194,7 @@ export class Judge {
     this.#foreign,
     this.#levels,
     this.#history,
+    this.#wills,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
     new HeardPeers(this.#run),
@@ -253,6 +260,8 @@ export class Judge {
     this.#topics.judge(log)
     this.#durable.judge(log, hasOneHistory, this.#history.isIntact)
     this.#history.judge(log)
+    this.#mqtt.judge()
+    this.#wills.judge()
     this.#untakeable.judge()
     this.#toldPlaces.judge(log)
     this.#traced.judge(log)
@@ -299,6 +308,7 @@ export class Judge {
       rights: { allowed: this.#readingRights.allowed, forbidden: this.#readingRights.forbidden },
       letters: this.#letters.judged,
       history: this.#history.judged,
+      mqtt: { ...this.#mqtt.judged, ...this.#wills.judged },
       levels: { raised: this.#levels.raised, refused: this.#levels.refused },
       refused: this.#refusals.judged,
       past: { replayed: this.#past.replayed, retained: this.#past.retained },

@@ -63,6 +63,7 @@ export class MemoryBounds extends Checker implements Observer {
       programs.filter((client) => client.isAlive).length +
       roomClients.length +
       world.members.length +
+      world.mqttClients.filter((client) => client.isAlive).length +
       world.eventSources.length
     const { limits } = world.plan
     // Where silent sessions are kept by entries now and then, the latest of those has not been dropped yet; and after a

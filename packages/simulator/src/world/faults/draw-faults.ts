@@ -42,6 +42,7 @@ const draws = {
   visits: () => [],
   tokens: () => [],
   history: () => [],
+  mqtt: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],
 } satisfies Record<string, (random: Random, ground: FaultGround) => readonly Fault[]>

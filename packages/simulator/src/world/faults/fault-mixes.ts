@@ -11,7 +11,7 @@ import {
 } from './draw-faults.js'
 
 export type FaultMix =
-  'none' | 'processes' | 'people' | 'tokens' | 'last-words' | 'disk' | 'far' | 'history' | 'all'
+  'none' | 'processes' | 'people' | 'tokens' | 'last-words' | 'disk' | 'far' | 'history' | 'mqtt' | 'all'
 
 export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
@@ -30,6 +30,8 @@ export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   far: farFaults,
   /** As `processes`, with partitions and power loss, while a flood, policies, purges and damage change the history. */
   history: [...processFaults, 'partition', 'blackout', 'history'],
+  /** As `processes`, with partitions and pauses, while MQTT clients reconnect and die. */
+  mqtt: [...processFaults, 'partition', 'pause', 'mqtt'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */
   all: allFaults,
 }

@@ -21,6 +21,7 @@ import type { HistoryFault } from './history-fault.js'
 import type { JumpFault } from './jump-fault.js'
 import type { LastWordsFault } from './last-words-fault.js'
 import type { LinkResetFault } from './link-reset-fault.js'
+import type { MqttFault } from './mqtt-fault.js'
 import type { RushFault } from './rush-fault.js'
 import type { UpgradeFault } from './upgrade-fault.js'
 
@@ -49,5 +50,6 @@ export type Fault =
   | LinkResetFault
   | UpgradeFault
   | HistoryFault
+  | MqttFault
 
 export type FaultKind = Fault['kind']

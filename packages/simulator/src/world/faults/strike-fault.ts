@@ -16,6 +16,7 @@ import { strikeLastWords } from './last-words-fault.js'
 import { strikeLeave } from './leave-fault.js'
 import { strikeLinkReset } from './link-reset-fault.js'
 import { strikeLongLine } from './long-line-fault.js'
+import { describeMqtt, strikeMqtt } from './mqtt-fault.js'
 import { strikePartition } from './partition-fault.js'
 import { strikePause } from './pause-fault.js'
 import { strikeRestart } from './restart-fault.js'
@@ -71,6 +72,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   retention: [strikeHistory, describeHistory],
   hide: [strikeHistory, describeHistory],
   damage: [strikeHistory, describeHistory],
+  mqtt: [strikeMqtt, describeMqtt],
   install: [strikeUpgrade, describeUpgrade],
   'raise-level': [strikeUpgrade, describeUpgrade],
   'old-newcomer': [strikeUpgrade, describeUpgrade],

@@ -16,7 +16,7 @@ export interface Listener {
   accept(connection: Connection, kind: ConnectionKind): ConnectionEnd
 }
 
-export type ConnectionKind = 'server' | 'client' | 'clock'
+export type ConnectionKind = 'server' | 'client' | 'mqtt' | 'clock'
 
 export interface NetworkShape {
   /** One way, in milliseconds: each pair of hosts draws its own from this range. */

@@ -28,6 +28,7 @@ import {
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
 import { withHistory } from './with-history.js'
+import { withMqtt } from './with-mqtt.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
@@ -49,11 +50,14 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   const random = new Random(Math.imul(seed, 0x9e3779b1) ^ 0x5eed)
   // Small worlds find most mistakes and run fastest; big ones find the rest.
   const isAboutHistory = families.includes('history')
+  const isAboutMqtt = families.includes('mqtt')
   const serverCount = isAboutHistory
     ? 2 + random.below(4)
-    : random.chance(0.7)
-      ? 2 + random.below(6)
-      : 2 + random.below(14)
+    : isAboutMqtt
+      ? 3 + random.below(4)
+      : random.chance(0.7)
+        ? 2 + random.below(6)
+        : 2 + random.below(14)
   // Where the power may fail, the run is about disks.
   const isAboutDisks = isAboutHistory || (families.includes('blackout') && !families.includes('partition'))
   const disks = isAboutDisks
@@ -153,6 +157,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
     healWithinMs: isFar ? 120_000 : 30_000,
   }
   if (isAboutHistory) return withHistory(plan, ground)
+  if (isAboutMqtt) return withMqtt(plan)
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

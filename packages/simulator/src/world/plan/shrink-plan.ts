@@ -26,6 +26,7 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
     for (const share of sharesOfHarm) if (tryPlan(withHarmFor(smallest, share * before.harmMs))) break
     dropPieces(smallest.faults, (faults) => tryPlan({ ...smallest, faults }))
     dropPieces(smallest.clients, (clients) => clients.length > 0 && tryPlan({ ...smallest, clients }))
+    dropPieces(smallest.mqttClients ?? [], (mqttClients) => tryPlan({ ...smallest, mqttClients }))
     dropPieces(visitsOf(smallest.users), (visits) => tryPlan({ ...smallest, users: usersOf(visits) }))
     dropPieces(smallest.servers, (servers) => {
       const candidate = withServers(smallest, servers)
@@ -91,13 +92,20 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
   const clients = plan.clients.map(withoutOthers)
   const visits = visitsOf(plan.users).map(([user, visit]): Visit => [user, withoutOthers(visit)])
   const faults = plan.faults.map((fault): Fault => (fault.kind === 'twin' ? withoutOthers(fault) : fault))
-  const goers = [...clients, ...visits.map(([, visit]) => visit), ...faults.filter(isTwin)]
+  const mqttClients = plan.mqttClients?.map(withoutOthers)
+  const goers = [
+    ...clients,
+    ...(mqttClients ?? []),
+    ...visits.map(([, visit]) => visit),
+    ...faults.filter(isTwin),
+  ]
   if (goers.some((goer) => goer.servers.length === 0)) return undefined
   return {
     ...plan,
     servers,
     clients,
     faults,
+    ...(mqttClients === undefined ? {} : { mqttClients }),
     ...(plan.users === undefined ? {} : { users: usersOf(visits) }),
   }
 }

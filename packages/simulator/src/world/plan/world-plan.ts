@@ -4,6 +4,7 @@ import type { Limits, Timing } from '@jwp/server/core'
 import type { Fault } from '../faults/fault.js'
 import type { NetworkShape } from '../network/network.js'
 import type { DiskPace } from '../processes/disk.js'
+import type { MqttClientPlan } from './mqtt-plan.js'
 
 export interface ServerPlan {
   readonly name: string
@@ -157,6 +158,8 @@ export interface WorldPlan {
   readonly rooms?: RoomsPlan
   /** Default: none. */
   readonly members?: MembersPlan
+  /** Default: none. */
+  readonly mqttClients?: readonly MqttClientPlan[]
   /** Servers use external authentication, and named library clients have tokens. Default false. */
   readonly hasTokens?: boolean
   /** A client pages through the history. Default false. */

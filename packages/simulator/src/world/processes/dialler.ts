@@ -13,15 +13,17 @@ export class Dialler {
   socket: LineSocket | undefined
   readonly #parts: Surroundings
   readonly #host: string
+  readonly #kind: 'client' | 'mqtt'
   #cancel: (() => void) | undefined
 
-  constructor(parts: Surroundings, host: string) {
+  constructor(parts: Surroundings, host: string, kind: 'client' | 'mqtt' = 'client') {
     this.#parts = parts
     this.#host = host
+    this.#kind = kind
   }
 
   dial(endpoint: string, handler: DialHandler): void {
-    this.#cancel = this.#parts.network.dial(this.#host, endpoint, 'client', {
+    this.#cancel = this.#parts.network.dial(this.#host, endpoint, this.#kind, {
       opened: (connection) => {
         const socket: LineSocket = new LineSocket(connection, 'dialler', this.#parts.platform, {
           line: (text) => {

@@ -28,6 +28,7 @@ import {
   ServerCore,
   type GrowthOptions,
   type Limits,
+  type mqtt,
   type ServerEffect,
   type ServerEvent,
   type ServerInput,
@@ -39,6 +40,7 @@ import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
 import type { ConnectionKind, Listener } from '../network/network.js'
 import type { Disk } from './disk.js'
 import { LineSocket } from './line-socket.js'
+import { lineOf, packetsOf, sharedPackets } from './mqtt/wire.js'
 import { ServerLinks } from './server-links.js'
 import { verifyToken } from './token-issuer.js'
 import type { SeenBy } from '../surroundings.js'
@@ -214,7 +216,9 @@ export class ServerProcess implements Listener {
   }
 
   accept(connection: Connection, kind: ConnectionKind): ConnectionEnd {
-    return kind === 'client' ? this.#acceptClient(connection) : this.#links.accept(connection)
+    return kind === 'client' || kind === 'mqtt'
+      ? this.#acceptClient(connection, kind === 'mqtt')
+      : this.#links.accept(connection)
   }
 
   /** SIGKILL: nothing is sent any more; the kernel ends the connections. */
@@ -378,8 +382,12 @@ export class ServerProcess implements Listener {
         this.#clients.get(effect.client)?.writeLine(jsonForOneLine(effect.command))
         return
       case 'mqtt-send':
-      case 'mqtt-deliver':
-        throw new Error('the simulator has no MQTT clients')
+        return this.#clients.get(effect.client)?.writeLine(lineOf(effect.packets, this.#platform))
+      case 'mqtt-deliver': {
+        const line = lineOf(sharedPackets(effect, this.#platform), this.#platform)
+        for (const client of effect.clients) this.#clients.get(client)?.writeLine(line)
+        return
+      }
       case 'close-client':
         this.#clients.get(effect.client)?.close()
         this.#clients.delete(effect.client)
@@ -431,10 +439,11 @@ export class ServerProcess implements Listener {
       this.#inbox = this.#inbox.filter((input) => !('link' in input) || input.link !== link)
   }
 
-  #acceptClient(connection: Connection): ConnectionEnd {
+  #acceptClient(connection: Connection, isMqtt: boolean): ConnectionEnd {
     const client = asClientId(this.#nextClient++)
     const socket = new LineSocket(connection, 'acceptor', this.#platform, {
       lines: (text) => {
+        if (isMqtt) return text
         const bytes = this.#platform.encodeUtf8(text)
         const lines = readActivityLines(bytes)
         if (lines === undefined) return text
@@ -442,6 +451,12 @@ export class ServerProcess implements Listener {
         return this.#platform.decodeUtf8(bytes.subarray(lines.end))
       },
       line: (text) => {
+        if (isMqtt)
+          return this.receive({
+            type: 'mqtt-packets',
+            client,
+            packets: packetsOf<mqtt.ClientPacket>(text, this.#platform),
+          })
         const read = readClientLine(this.#platform.encodeUtf8(text), this.#platform)
         const { username } = (read.ok ? read.line.value : {}) as { username?: string }
         if (username !== undefined) this.#usernames.set(client, username)
@@ -460,7 +475,7 @@ export class ServerProcess implements Listener {
     })
     this.#clients.set(client, socket)
     const freshToken = asSessionToken(this.#platform.sha256Hex(`${this.id} ${client}`).slice(0, 32))
-    this.receive({ type: 'client-opened', client, freshToken, dialect: 'lines' })
+    this.receive({ type: 'client-opened', client, freshToken, dialect: isMqtt ? 'mqtt' : 'lines' })
     if (!this.options.wholeChunks) return socket
     return {
       arrived: (frame) => this.#receiveTogether(() => socket.arrived(frame)),

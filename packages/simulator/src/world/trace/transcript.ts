@@ -1,13 +1,15 @@
 /** A run told as a story: when, who, what. Heartbeats and other dull things are left out. */
 import type { ClientId, LinkId, ServerCommand, ServerMessage } from '@jwp/protocol'
-import type { ServerEvent } from '@jwp/server/core'
+import type { mqtt, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
+import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
 import { describeEvent } from './describe-event.js'
 import { describeMessage } from './describe-message.js'
+import { describePacket } from './describe-packet.js'
 
 export class Transcript implements Observer {
   readonly watchesTopics = true
@@ -78,6 +80,16 @@ export class Transcript implements Observer {
 
   clientComplains(client: ClientProcess, info: string): void {
     this.#tell(client.options.name, `complains: ${info}`)
+  }
+
+  mqttSends({ plan, connections }: MqttClient, packet: mqtt.ClientPacket): void {
+    const text = describePacket(packet, this.#world.platform)
+    if (text !== undefined) this.#tell(`${plan.name} -> ${connections.at(-1)!.server.id}`, text)
+  }
+
+  mqttReceives({ plan, connections }: MqttClient, packet: mqtt.ServerPacket): void {
+    const text = describePacket(packet, this.#world.platform)
+    if (text !== undefined) this.#tell(`${plan.name} <- ${connections.at(-1)!.server.id}`, text)
   }
 
   faultStruck(text: string): void {

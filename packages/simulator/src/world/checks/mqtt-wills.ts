@@ -1,0 +1,76 @@
+/**
+ * A will is published once if its connection ends without DISCONNECT, and before anything that the client publishes
+ * afterwards. It is not published while the connection lives. A partition that outlasts the grace excuses that only on
+ * the side that gives way in the merge.
+ */
+import type { ServerEvent } from '@jwp/server/core'
+import { partitionsOf } from '../faults/partitions.js'
+import type { Observer } from '../observers.js'
+import type { MqttClient, MqttConnection } from '../processes/mqtt/mqtt-client.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { Checker } from './checker.js'
+import { countsOf, grantedQos } from './mqtt-delivery.js'
+
+export class MqttWills extends Checker implements Observer {
+  /** Wills that a subscriber had to get, and those that it must not. */
+  readonly judged = { due: 0, forbidden: 0 }
+  /** When each server last lost its parent or truncated its log. */
+  readonly #cutOffMs = new Map<ServerProcess, number>()
+
+  serverReports(server: ServerProcess, { event }: ServerEvent): void {
+    if (event === 'orphaned' || event === 'entries-cut') this.#cutOffMs.set(server, this.world.queue.nowMs)
+  }
+
+  judge(): void {
+    const { mqttClients, plan, servers } = this.world
+    const { precondition } = this.run
+    if (mqttClients.length === 0 || precondition.isFoundedApart) return
+    const partitions = partitionsOf(plan.faults, new Set(servers.map(({ host }) => host)))
+    const outlastsGrace = partitions.some(
+      ({ fromMs, toMs }) => toMs - fromMs > servers[0]!.options.timing.willGraceMs,
+    )
+    const isExcused = ({ server }: MqttConnection, sinceMs: number): boolean =>
+      outlastsGrace && (!server.isAlive || (this.#cutOffMs.get(server) ?? 0) >= sinceMs)
+    for (const owner of mqttClients.filter((client) => client.plan.willDelaySeconds !== undefined))
+      for (const reader of mqttClients) {
+        if (precondition.promise() === 'holds') this.#judgeDue(owner, reader)
+        for (const connection of owner.connections) {
+          const { endedBy = 'cluster', will, server, atMs, isAccepted } = connection
+          // DISCONNECT can die with its server, or be overtaken by the next CONNECT.
+          const isRevoked = endedBy === 'disconnect' && server.isAlive && !this.#cutOffMs.has(server)
+          const isLiving = endedBy === 'cluster' && isAccepted && !isExcused(connection, atMs)
+          if (!isLiving && !(isRevoked && partitions.length === 0 && this.#cutOffMs.size === 0)) continue
+          this.judged.forbidden++
+          const seen = reader.inbound.arrived.filter(({ text }) => text === will)
+          if (seen.some((each) => !isExcused(reader.connections[each.connection]!, atMs)))
+            this.accuse(
+              isLiving ? 'no will of a living client' : 'no will after DISCONNECT',
+              `${reader.plan.name} got the ${will}, connected at ${server.id}`,
+            )
+        }
+      }
+  }
+
+  #judgeDue(owner: MqttClient, reader: MqttClient): void {
+    const { name } = reader.plan
+    const qos = grantedQos(reader, `wills/${owner.plan.name}`)
+    if (qos === 0) return
+    const counts = countsOf(reader.inbound.delivered)
+    const texts = reader.inbound.arrived.map(({ text }) => text)
+    const isDelayed = owner.plan.willDelaySeconds !== 0
+    for (const [k, { will, isAccepted, endedBy, atMs }] of owner.connections.entries()) {
+      const count = counts.get(will) ?? 0
+      if (qos === 2 && count > 1)
+        this.accuse('a will is published once', `${name} got the ${will} ${count} times`)
+      if (!isAccepted || endedBy === undefined || endedBy === 'disconnect') continue
+      // Resuming the session may cancel a delayed will.
+      if (isDelayed && k < owner.connections.length - 1) continue
+      if (!reader.isAlive || atMs <= (reader.subscribedAtMs ?? Infinity)) continue
+      this.judged.due++
+      if (count === 0) this.accuse('a will is published once', `${name} never got the ${will}`)
+      const later = owner.outbound.all.find(({ connection }) => connection > k)
+      if (later !== undefined && texts.slice(0, Math.max(0, texts.indexOf(will))).includes(later.text))
+        this.accuse('a will precedes the next connection', `${name} got the ${will} after ${later.text}`)
+    }
+  }
+}

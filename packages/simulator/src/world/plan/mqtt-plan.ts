@@ -1,0 +1,19 @@
+/** An MQTT client of a run, as plain data. */
+export interface MqttClientPlan {
+  /** Also its client id and host. */
+  readonly name: string
+  /** It begins at the first, and reconnects to any. */
+  readonly servers: readonly string[]
+  readonly startAtMs: number
+  readonly version: 4 | 5
+  readonly subscriptions: readonly { readonly filter: string; readonly qos: 0 | 1 | 2 }[]
+  /** Each message takes one of `qos` at random. Absent: it only listens. */
+  readonly publishes?: { readonly topic: string; readonly everyMs: number; readonly qos: readonly (1 | 2)[] }
+  /** When its program gets a QoS 2 message. */
+  readonly deliversOn: 'publish' | 'pubrel'
+  /** Each PUBACK takes a random time up to this, so they leave out of order. Default: at once. */
+  readonly acknowledgesWithinMs?: number
+  readonly receiveMaximum?: number
+  /** Absent: it has no will. Wills go to `wills/NAME`. */
+  readonly willDelaySeconds?: number
+}

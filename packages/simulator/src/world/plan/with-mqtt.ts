@@ -1,0 +1,90 @@
+/** Turns a run into one about MQTT: clients with persistent sessions and wills, which reconnect and die. */
+import { Random } from '@jwp/protocol'
+import type { Fault } from '../faults/fault.js'
+import { drawMqttFaults } from '../faults/mqtt-fault.js'
+import { withBriefPartitions } from '../faults/partitions.js'
+import { longestPartitionMs } from '../simulated-timing.js'
+import type { MqttClientPlan } from './mqtt-plan.js'
+import type { WorldPlan } from './world-plan.js'
+
+/** Longer than a brief partition and its election, and shorter than the long ones. */
+const willGraceMs = 2_500
+const maxHarmMs = 12_000
+/** MQTT needs the newest feature level; other mixes cover these faults. */
+const leftOut = new Set<Fault['kind']>([
+  'install',
+  'raise-level',
+  'old-newcomer',
+  'foreign',
+  'rush',
+  'long-line',
+])
+
+export function withMqtt(plan: WorldPlan): WorldPlan {
+  const { seed, network, maxChildren, codec, healWithinMs, diskPaceMs } = plan
+  const random = new Random(Math.imul(seed, 0x85ebca6b) ^ 0x3977)
+  const names = plan.servers.map(({ name }) => name)
+  const mqttClients = Array.from({ length: 2 + random.below(3) }, (_, k) => drawClient(random, k, names))
+  const isCutOff = random.chance(0.15)
+  const harmMs = isCutOff ? 9_000 : Math.min(plan.harmMs, maxHarmMs)
+  // Most guarantees need total order.
+  const drawn = random.chance(0.7)
+    ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
+    : plan.faults
+  const faults = isCutOff
+    ? [drawCutOff(random, names)]
+    : drawn.flatMap((fault): Fault[] => {
+        if (leftOut.has(fault.kind)) return []
+        if (fault.kind !== 'partition' || fault.against !== undefined) return [fault]
+        const along = mqttClients.filter(() => random.chance(0.3)).map(({ name }) => name)
+        return [{ ...fault, side: [...fault.side, ...along] }]
+      })
+  return {
+    ...{ seed, network, maxChildren, codec, harmMs, healWithinMs, mqttClients },
+    ...(diskPaceMs !== undefined && { diskPaceMs }),
+    servers: plan.servers.map(({ name, remote, startAtMs, skewMs, disk = false }, k) => ({
+      ...{ name, skewMs, disk },
+      // They form one tree before the faults begin.
+      remote: k === 0 ? undefined : (remote ?? names[0]),
+      startAtMs: Math.min(startAtMs, 900),
+    })),
+    clients: plan.clients.slice(0, 2).map((client) => ({ ...client, publishEveryMs: 300 })),
+    faults: [...faults, ...drawMqttFaults(random, mqttClients, harmMs, !isCutOff)].sort(
+      (a, b) => a.atMs - b.atMs,
+    ),
+    timing: { ...plan.timing, willGraceMs },
+    limits: { backlogMs: 3_600_000 },
+    wholeChunks: random.chance(0.5),
+  }
+}
+
+/** One server is alone for long enough to become a root and declare all others gone. */
+function drawCutOff(random: Random, names: readonly string[]): Fault {
+  const forMs = random.pick([2_000, 3_000, 5_000, 6_000])
+  return { kind: 'partition', atMs: 2_000, forMs, side: [random.pick(names)], direction: 'both' }
+}
+
+/** The first always subscribes at QoS 2, and the second always publishes. */
+function drawClient(random: Random, k: number, names: readonly string[]): MqttClientPlan {
+  const name = `m${k}`
+  const own = random.pick(names)
+  const version = random.pick([4, 5] as const)
+  const qos = k === 0 ? 2 : random.pick(['none', 0, 1, 1, 2, 2] as const)
+  const publishes = {
+    topic: `data/${name}`,
+    everyMs: random.pick([25, 60, 200]),
+    qos: random.pick([[1], [2], [2], [1, 2]] as const),
+  }
+  return {
+    name,
+    servers: [own, ...names.filter((other) => other !== own)],
+    startAtMs: Math.floor(random.between(300, 1_400)),
+    version,
+    subscriptions: qos === 'none' ? [] : ['data/#', 'wills/#'].map((filter) => ({ filter, qos })),
+    ...((k === 1 || random.chance(0.4)) && { publishes }),
+    deliversOn: random.pick(['publish', 'pubrel'] as const),
+    ...(random.chance(0.4) && { acknowledgesWithinMs: random.pick([20, 300]) }),
+    ...(version === 5 && random.chance(0.4) && { receiveMaximum: random.pick([4, 20]) }),
+    ...(random.chance(0.8) && { willDelaySeconds: version === 5 && random.chance(0.4) ? 1 : 0 }),
+  }
+}

@@ -1,0 +1,242 @@
+/**
+ * An MQTT client that behaves like MQTT.js or Paho. It has a persistent session, reconnects to any server, and resends
+ * what was not acknowledged. It records what happened to it, and the checkers judge that afterwards.
+ */
+import { mqtt } from '@jwp/server/core'
+import type { MqttClientPlan } from '../../plan/mqtt-plan.js'
+import type { SeenBy } from '../../surroundings.js'
+import { Dialler } from '../dialler.js'
+import type { ServerProcess } from '../server-process.js'
+import { Inbound } from './inbound.js'
+import { Outbound } from './outbound.js'
+import { lineOf, packetsOf } from './wire.js'
+
+export interface MqttWatch {
+  mqttSends(client: MqttClient, packet: mqtt.ClientPacket): void
+  mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void
+}
+
+/** `disconnect`: with DISCONNECT. `close`: without. `abandon`: the server is told nothing, as when a line goes dead. */
+export type Parting = 'disconnect' | 'close' | 'abandon'
+
+/** One CONNECT, and what became of it. */
+export interface MqttConnection {
+  readonly server: ServerProcess
+  readonly atMs: number
+  /** The payload of its will. */
+  readonly will: string
+  isAccepted: boolean
+  /** `cluster`: its server says that the others have declared it dead. */
+  endedBy?: Parting | 'server' | 'cluster'
+}
+
+export interface MqttSurroundings extends SeenBy<MqttWatch> {
+  endpointOf(server: string): string
+  serverAt(endpoint: string): ServerProcess | undefined
+}
+
+export const keepAliveMs = 2_000
+const maxInFlight = 20
+
+export class MqttClient {
+  readonly connections: MqttConnection[] = []
+  readonly inbound: Inbound
+  readonly outbound: Outbound
+  /** Packets that do not fit the state of their id. */
+  readonly complaints: string[] = []
+  /** When the first SUBACK came. */
+  subscribedAtMs: number | undefined
+  /** Session Present was 0 although it had a session. */
+  lostSessions = 0
+  isAlive = true
+  #isPublishing = true
+  #isSubscribed = false
+  #dialler: Dialler | undefined
+  /** Absent while it dials or waits. */
+  #connection: MqttConnection | undefined
+  #heardMs = 0
+
+  constructor(
+    private readonly parts: MqttSurroundings,
+    readonly plan: MqttClientPlan,
+  ) {
+    this.inbound = new Inbound(plan.deliversOn)
+    this.outbound = new Outbound(
+      (packet) => this.#send(packet),
+      (text) => parts.platform.encodeUtf8(text),
+    )
+    this.#dial(plan.servers[0]!)
+    this.#keepAlive()
+    if (plan.publishes !== undefined) this.#keepPublishing(plan.publishes)
+  }
+
+  /** The server that has accepted its present connection. */
+  get server(): ServerProcess | undefined {
+    return this.#connection?.isAccepted === true ? this.#connection.server : undefined
+  }
+
+  publish(topic: string, qos: 1 | 2, text = `${this.plan.name}:${this.outbound.all.length + 1}`): void {
+    const [atMs, connection] = [this.parts.queue.nowMs, this.connections.length - 1]
+    this.outbound.publish({ text, topic, qos, atMs, connection, isAcknowledged: false })
+  }
+
+  stopPublishing(): void {
+    this.#isPublishing = false
+  }
+
+  /** Ends its connection or attempt, and connects to any server after this time. */
+  reconnect(how: Parting, afterMs: number): void {
+    if (this.#dialler === undefined) return
+    if (how === 'disconnect') this.#send({ type: 'disconnect', reason: mqtt.reasons.success })
+    if (how === 'abandon') this.#dialler.socket?.connection.hang()
+    this.#dialler.close()
+    this.#ended(how, afterMs)
+  }
+
+  kill(how: Parting): void {
+    this.isAlive = false
+    this.reconnect(how, 0)
+  }
+
+  whyWaiting(): string | undefined {
+    if (!this.isAlive) return undefined
+    if (this.server?.isAlive !== true || !this.#isSubscribed) return 'has no session'
+    const [id] = this.outbound.inFlight.keys()
+    return id === undefined ? undefined : `waits for an answer to its packet ${id}`
+  }
+
+  #dial(name: string): void {
+    if (!this.isAlive) return
+    const { parts } = this
+    const endpoint = parts.endpointOf(name)
+    const dialler = (this.#dialler = new Dialler(parts, this.plan.name, 'mqtt'))
+    const retry = (): void => this.#ended('server', parts.random.between(0, 60))
+    this.#heardMs = parts.queue.nowMs
+    dialler.dial(endpoint, {
+      opened: () => this.#connect(parts.serverAt(endpoint)),
+      line: (line) => {
+        this.#heardMs = parts.queue.nowMs
+        for (const packet of packetsOf<mqtt.ServerPacket>(line, parts.platform)) this.#receive(packet)
+      },
+      closed: retry,
+      failed: retry,
+    })
+  }
+
+  #ended(by: Parting | 'server', awayMs: number): void {
+    if (this.#connection !== undefined) this.#connection.endedBy ??= by
+    this.#connection = this.#dialler = undefined
+    const { queue, random } = this.parts
+    queue.after(awayMs, () => this.#dial(random.pick(this.plan.servers)))
+  }
+
+  /** @param server undefined: it has just died */
+  #connect(server: ServerProcess | undefined): void {
+    if (server === undefined) return
+    const { name, version, receiveMaximum, willDelaySeconds: delaySeconds } = this.plan
+    const will = `will of ${name}#${this.connections.length + 1}`
+    this.#connection = { server, will, atMs: this.parts.queue.nowMs, isAccepted: false }
+    this.connections.push(this.#connection)
+    const payload = this.parts.platform.encodeUtf8(will)
+    this.#send({
+      type: 'connect',
+      version,
+      clientId: name,
+      cleanStart: false,
+      sessionExpirySeconds: 3_600,
+      keepAliveSeconds: keepAliveMs / 1_000,
+      receiveMaximum,
+      will:
+        delaySeconds === undefined
+          ? undefined
+          : { topic: `wills/${name}`, payload, qos: 2, retain: false, delaySeconds },
+    })
+  }
+
+  #receive(packet: mqtt.ServerPacket): void {
+    const { observers, platform, queue } = this.parts
+    observers.mqttReceives(this, packet)
+    switch (packet.type) {
+      case 'connack':
+        if (packet.reason === mqtt.reasons.success) this.#accepted(packet.sessionPresent === true)
+        return
+      case 'suback':
+        this.#isSubscribed = true
+        this.subscribedAtMs ??= queue.nowMs
+        return
+      case 'publish': {
+        const { id, topic, qos, payload } = packet
+        const [text, connection] = [platform.decodeUtf8(payload), this.connections.length - 1]
+        const answer = this.inbound.publish(id, { text, topic, qos, connection })
+        return answer && this.#acknowledge(answer)
+      }
+      case 'pubrel':
+        if (!this.inbound.release(packet.id))
+          this.complaints.push(`PUBREL ${packet.id} names a newer message`)
+        return this.#send({ type: 'pubcomp', id: packet.id })
+      case 'puback':
+      case 'pubrec':
+      case 'pubcomp':
+        if (!this.outbound.acknowledged(packet))
+          this.complaints.push(`unexpected ${packet.type} ${packet.id}`)
+        return
+      case 'disconnect':
+        if (packet.reason === mqtt.reasons.unspecified) this.#connection!.endedBy = 'cluster'
+        return
+      case 'unsuback':
+      case 'pingresp':
+        return
+    }
+  }
+
+  #accepted(isPresent: boolean): void {
+    if (!isPresent) {
+      if (this.connections.some(({ isAccepted }) => isAccepted)) this.lostSessions++
+      this.#isSubscribed = false
+      this.inbound.open.clear()
+    }
+    this.#connection!.isAccepted = true
+    this.outbound.resend()
+    const subscriptions = this.plan.subscriptions.map((each) => ({ ...each, retainHandling: 0 }))
+    if (subscriptions.length === 0) this.#isSubscribed = true
+    if (!this.#isSubscribed) this.#send({ type: 'subscribe', id: 65_535, subscriptions })
+  }
+
+  /** Only PUBACK is delayed: PUBREC out of order would reorder the messages of a client that delivers on PUBREL. */
+  #acknowledge(answer: mqtt.Acknowledgement): void {
+    const { queue, random } = this.parts
+    const { acknowledgesWithinMs: withinMs } = this.plan
+    if (withinMs === undefined || answer.type !== 'puback') return this.#send(answer)
+    const connection = this.#connection
+    queue.after(random.between(0, withinMs), () => {
+      if (this.#connection === connection) this.#send(answer)
+    })
+  }
+
+  #send(packet: mqtt.ClientPacket): void {
+    const socket = this.#dialler?.socket
+    if (socket === undefined || this.#connection === undefined) return
+    this.parts.observers.mqttSends(this, packet)
+    socket.writeLine(lineOf([packet], this.parts.platform))
+    socket.flush()
+  }
+
+  #keepAlive(): void {
+    const { queue } = this.parts
+    queue.after(keepAliveMs / 2, () => {
+      if (queue.nowMs - this.#heardMs > keepAliveMs) this.reconnect('close', 0)
+      else if (this.server !== undefined) this.#send({ type: 'pingreq' })
+      if (this.isAlive) this.#keepAlive()
+    })
+  }
+
+  #keepPublishing(publishes: NonNullable<MqttClientPlan['publishes']>): void {
+    const { queue, random } = this.parts
+    queue.after(random.between(0, 2 * publishes.everyMs), () => {
+      if (!this.isAlive || !this.#isPublishing) return
+      if (this.server !== undefined && this.outbound.inFlight.size < maxInFlight)
+        this.publish(publishes.topic, random.pick(publishes.qos))
+      this.#keepPublishing(publishes)
+    })
+  }
+}

@@ -1,0 +1,53 @@
+/** The messages of an MQTT client, from PUBLISH until their packet id is free again. */
+import type { mqtt } from '@jwp/server/core'
+
+export interface Published {
+  readonly text: string
+  readonly topic: string
+  readonly qos: 1 | 2
+  /** It was first sent then, on the connection with this number. */
+  readonly atMs: number
+  readonly connection: number
+  /** PUBACK or PUBREC has come. */
+  isAcknowledged: boolean
+}
+
+export class Outbound {
+  readonly all: Published[] = []
+  /** By packet id, in the order of sending. */
+  readonly inFlight = new Map<number, Published>()
+
+  constructor(
+    private readonly send: (packet: mqtt.ClientPacket) => void,
+    private readonly encode: (text: string) => Uint8Array,
+  ) {}
+
+  /** Takes the lowest free id, so that ids are reused as soon as the protocol allows. */
+  publish(message: Published): void {
+    let id = 1
+    while (this.inFlight.has(id)) id++
+    this.all.push(message)
+    this.inFlight.set(id, message)
+    this.#transmit(id, message)
+  }
+
+  resend(): void {
+    for (const [id, message] of this.inFlight) this.#transmit(id, message)
+  }
+
+  /** @returns false if the packet does not fit the state of its id */
+  acknowledged({ type, id }: mqtt.Acknowledgement): boolean {
+    const message = this.inFlight.get(id)
+    if (message === undefined) return false
+    if (type !== (message.qos === 1 ? 'puback' : message.isAcknowledged ? 'pubcomp' : 'pubrec')) return false
+    message.isAcknowledged = true
+    if (type === 'pubrec') this.#transmit(id, message)
+    else this.inFlight.delete(id)
+    return true
+  }
+
+  #transmit(id: number, { text, topic, qos, isAcknowledged }: Published): void {
+    if (isAcknowledged) this.send({ type: 'pubrel', id })
+    else this.send({ type: 'publish', id, topic, qos, retain: false, payload: this.encode(text) })
+  }
+}
