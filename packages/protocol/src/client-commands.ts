@@ -223,6 +223,8 @@ export type ServerCommand =
       readonly durable?: readonly string[]
       /** With `cursors`: durable filters with a position of their own. What lies between it and `at` needs a replay. */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
+      /** With `cursors` and `missed`: the loss lies between this index and `at`. What is before it may still be kept. */
+      readonly missedAfter?: LogIndex
     }
   | { readonly command: 'LOGIN_FAILED'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }

@@ -150,7 +150,7 @@ export class Login {
     outbox.report({ event: 'online', server: phase.endpoint, resumed, ...who })
     presence.listed(welcome.online)
     subscribing.loggedIn(welcome.durable, welcome.cursors)
-    if (hasLost) subscribing.missed(1, welcome.at, true)
+    if (hasLost) subscribing.missed(welcome.missedAfter + 1, welcome.at, true)
     this.#needs.ownSecret.loggedIn()
     this.#needs.history.loggedIn(welcome.hasHistory)
     // Else the next login would be told of the same loss.

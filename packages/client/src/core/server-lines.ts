@@ -50,6 +50,8 @@ export interface Welcome {
   readonly hasHistory: boolean
   /** Backlog to us, and kept no longer. */
   readonly missed: number
+  /** The index after which that loss begins; 0: unknown. */
+  readonly missedAfter: LogIndex
   /** Of our messages that are logged and were not acknowledged to us. */
   readonly places: readonly MessagePlace[]
   /** Filters that our device has, whichever program has said so. */
@@ -66,7 +68,7 @@ export interface OnlineList {
 
 /** Undefined: that server does not speak the features that we asked for. */
 export function welcomeOf(fields: Fields): Welcome | undefined {
-  const { username, session, publisher, expect, at, missed, features } = fields
+  const { username, session, publisher, expect, at, missed, missedAfter, features } = fields
   const lineage = lineageOf(fields['lineage'])
   if (typeof session !== 'string' || typeof publisher !== 'string' || lineage === undefined) return undefined
   if (!isCount(expect) || expect < 1 || !isCount(at)) return undefined
@@ -84,6 +86,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     hasRefusals: Array.isArray(features) && features.includes('refusals'),
     hasHistory: Array.isArray(features) && features.includes('history'),
     missed: isCount(missed) ? missed : 0,
+    missedAfter: isCount(missedAfter) ? missedAfter : 0,
     places: messagePlacesOf(fields),
     durable: filtersOf({ filters: fields['durable'] }),
     cursors: Array.isArray(features) && features.includes('cursors') ? cursorsOf(fields) : undefined,

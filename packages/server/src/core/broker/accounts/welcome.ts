@@ -181,13 +181,14 @@ export class Welcome {
     { username, device }: Member,
     at: LogIndex,
     lostAfter: LogIndex | undefined,
-  ): { cursors?: readonly DurableFilter[] } {
+  ): { cursors?: readonly DurableFilter[]; missedAfter?: LogIndex } {
     const row = this.#needs.presence.row(recipientOf(username, device))
     if (row === undefined) return {}
     const cursors = durableCursors({ ...row, cursor: lostAfter ?? 0 }).filter(
       ([filter, after]) => lostAfter !== undefined || after > at || row.held?.includes(filter) === true,
     )
-    return cursors.length === 0 ? {} : { cursors }
+    if (cursors.length === 0) return {}
+    return lostAfter === undefined ? { cursors } : { cursors, missedAfter: lostAfter }
   }
 
   /** Log positions of unacknowledged messages that the client published through another server. */
