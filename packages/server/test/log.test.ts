@@ -180,3 +180,11 @@ test('activities are counted exactly over what is dropped, cut and taken over', 
     ),
   )
 })
+
+test('a few entries do not keep their large frame in memory', (t) => {
+  const log = new Log(platform)
+  const small = { ...entry('1.a', 1, 'p', 1), body: bytes(1_000_000).fill(7, 500, 600).subarray(500, 600) }
+  log.append(LogRun.of(small))
+  t.deepEqual(log.at(1), small)
+  t.is(log.runFrom(1, 1).bytes.buffer.byteLength, 100)
+})

@@ -169,8 +169,14 @@ export class Log {
 
   /** @throws LogGap if the run would leave a gap in its publisher's numbers, which means the sender's log is invalid */
   append(run: LogRun): void {
+    // A few entries would keep a whole frame in memory, such as one that carried copied history.
+    const isSliver = run.bytes.buffer.byteLength > 4 * run.bytes.length + 16_384
+    this.#append(isSliver ? run.copy() : run)
+  }
+
+  #append(run: LogRun): void {
     if (run.count > 1 && makesNumbersJump(run)) {
-      for (let k = 0; k < run.count; k++) this.append(run.slice(k, k + 1))
+      for (let k = 0; k < run.count; k++) this.#append(run.slice(k, k + 1))
       return
     }
     const { publisher, firstN, epoch } = run
@@ -192,7 +198,7 @@ export class Log {
 
   /** Appends a run that the store has, like all before it, and keeps no reference to its bytes. @throws LogGap */
   appendStored(run: LogRun): void {
-    this.append(run)
+    this.#append(run)
     this.#runs.stored(this.last, 0)
   }
 
