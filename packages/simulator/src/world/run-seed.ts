@@ -139,7 +139,10 @@ function watchPresence(world: World, judge: Judge): void {
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
   world.advance(presenceWithinMs)
   const before = world.alive().map((server) => server.core.inspect().lastIndex)
+  const connections = world.eventSources[0]?.connections
   world.advance(presenceWithinMs)
+  // An event stream may notice a dead connection only now, and its new login is logged.
+  if (world.eventSources[0]?.connections !== connections) return watchPresence(world, judge)
   const why = whyPresenceIsWrong(world)
   if (why !== undefined) judge.accuse('presence matches the connections', why)
   const after = world.alive().map((server) => server.core.inspect().lastIndex)

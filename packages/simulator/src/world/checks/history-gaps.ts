@@ -1,4 +1,7 @@
-/** Where no server has lost a range, a `removed` gap means that the walk lacks a message that it had yet to pass. */
+/**
+ * Where no server has lost a range, a `removed` gap means that a message which the walk had yet to pass is gone. A disk
+ * still serves what it is about to evict, so the loss may show only in the walks after healing.
+ */
 import type { Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
@@ -10,12 +13,14 @@ export class HistoryGaps extends Checker {
   judge(walks: readonly Walk[], { entries }: ShadowLog): number {
     let judged = 0
     for (const walk of walks) {
-      const had = new Set(keysOf(walk.pages))
+      const later = walk.isSettled ? [] : walks.filter((it) => it.isSettled && it.filter === walk.filter)
+      const views = [walk, ...later].map(({ pages }) => new Set(keysOf(pages)))
       for (const { page, low } of spansOf(walk)) {
         if (page.end.gap !== 'removed') continue
         judged++
         const isLacking = entries.some(
-          ({ key, topic, timestamp }) => timestamp > low && takes(walk.filter, topic) && !had.has(key),
+          ({ key, topic, timestamp }) =>
+            timestamp > low && takes(walk.filter, topic) && views.some((had) => !had.has(key)),
         )
         if (!isLacking)
           this.accuse('a gap has a cause', `${nameOf(walk)} at ${page.server.id} lacks nothing after ${low}`)

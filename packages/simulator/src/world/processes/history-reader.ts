@@ -56,6 +56,7 @@ export class HistoryReader {
   }
 
   readEverywhere(): void {
+    if (this.serving().length === 0) return
     const all = [...filters, keptFilter]
     for (const filter of all)
       for (const isBackward of [false, true])
