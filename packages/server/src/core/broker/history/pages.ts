@@ -18,6 +18,7 @@ import type { Streams } from '../delivery/streams.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { SessionListener } from '../sessions/session-listener.js'
+import type { Archive } from './archive.js'
 import { cut, type Slice } from './chunks.js'
 import { cursorAt, parseCursor, type Cursor } from './cursor.js'
 import type { History } from './history.js'
@@ -29,6 +30,7 @@ export interface PagesNeeds {
   readonly time: TurnTime
   readonly log: Pick<Log, 'at' | 'last' | 'lastTimestamp'>
   readonly commit: Pick<Commit, 'applied'>
+  readonly archive: Pick<Archive, 'coverage'>
   readonly history: Pick<History, 'hiddenUpTo' | 'inTimeOrder' | 'select'>
   readonly losses: Pick<Losses, 'goneUpTo' | 'isAwaited' | 'isIncomplete'>
   readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter'>
@@ -136,11 +138,13 @@ export class Pages implements SessionListener {
 
   /** @returns whether it was answered */
   #advance(client: ClientId, request: Request): boolean {
-    const { time, log, history, losses, readingRights } = this.#needs
+    const { time, log, archive, history, losses, readingRights } = this.#needs
     const { command, isBackward, start } = request
     const mayWait = time.nowMs < request.deadlineMs
     const isCursor = typeof (command.after ?? command.before) === 'string'
-    const isAhead = isCursor && start > this.#newest + 1
+    // The history of a junior side whose clock was ahead reaches beyond this log.
+    const isKnown = archive.coverage.some(({ toTimestamp }) => start <= toTimestamp + 1)
+    const isAhead = isCursor && start > this.#newest + 1 && !isKnown
     request.isWaiting = mayWait && (isAhead || log.last === 0)
     if (request.isWaiting) return false
     const mayRead = (topic: string | undefined): boolean => readingRights.mayReadPast(client, topic, Infinity)
