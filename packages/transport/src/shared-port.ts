@@ -183,7 +183,8 @@ export class SharedPort {
   async #listen(port: number): Promise<void> {
     const { host } = this.#options
     const server = createServer(socketOptions, (socket) => this.#meet(socket))
-    await once(server.listen({ port, ...(host === undefined ? {} : { host }) }), 'listening')
+    // The system caps the backlog. With Node's 511, a fleet that reconnects at once waits for TCP's retransmissions.
+    await once(server.listen({ port, backlog: 65_535, ...(host === undefined ? {} : { host }) }), 'listening')
     // Later errors (too many open files) concern single connections, not the port.
     this.#servers.push(server.on('error', () => undefined))
   }
