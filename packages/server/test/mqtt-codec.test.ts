@@ -102,10 +102,34 @@ test("each violation has the specification's reason", (t) => {
     ['3003000000', protocolError],
     ['300700016103230000', badTopicAlias],
     ['360600016100' + '0100', malformed],
+    ['c08000', malformed],
+    ['30050001618000', malformed],
+    ['300700016103080000', protocolError],
+    ['4003000101', protocolError],
+    ['e0018e', protocolError],
     [connectIn(5).toString('hex'), protocolError],
   ] as const
   for (const [hex, reason] of cases)
     t.like(connected(5).take(Buffer.from(hex, 'hex'))[0], { type: 'violation', reason }, hex)
+})
+
+test('a topic alias never makes a packet larger than the client accepts', (t) => {
+  for (let length = 100; length <= 122; length++) {
+    const decoder = new Decoder(limit)
+    const properties = { topicAliasMaximum: 1, maximumPacketSize: 128 }
+    decoder.take(generate({ cmd: 'connect', clientId: 'c', protocolVersion: 5, properties }))
+    const packet: mqtt.OutgoingPublish = {
+      type: 'publish',
+      id: 0,
+      dup: false,
+      qos: 0,
+      retain: false,
+      topic: 't',
+      payload: Buffer.alloc(length),
+      subscriptionIds: [],
+    }
+    t.is(encodePackets([packet], decoder, limit).length, length + (length <= 117 ? 9 : 6))
+  }
 })
 
 test('any payload is stored as a JSON line, and read back unchanged', (t) => {

@@ -308,6 +308,18 @@ export const sharedServerOptions = defineOptions({
     raise: 'more memory per connection',
     lower: 'clients with larger packets are disconnected',
   },
+  mqttMaxKeepAliveMs: {
+    flag: 'mqtt-max-keep-alive',
+    kind: duration,
+    default: 0,
+    max: 65_535_000,
+    env: 'JWP_MQTT_MAX_KEEP_ALIVE',
+    group: groups.clients,
+    core: 'limits.maxKeepAliveMs',
+    help: 'Longest keep-alive interval of MQTT 5 clients, which are told to use it; 0: each client chooses',
+    raise: 'dead clients are noticed later',
+    lower: 'idle devices must wake more often',
+  },
   willGraceMs: {
     flag: 'mqtt-will-grace',
     kind: duration,

@@ -7,16 +7,23 @@ import { valid } from '../../broker/invalid-command.js'
 import type { Command } from '../../broker/commands.js'
 import { Connecting } from './connecting.js'
 import type { Fifo } from './fifo.js'
+import type { LoginQueue, QueuedLogin } from './login-queue.js'
 import { reasonFor, type MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { Receiving, type Rejection } from './receiving.js'
 import { hasOverflowed, Session } from './session.js'
 
-/** What the server takes from a client before it has acknowledged any of it. Reading pauses beyond that. */
+/**
+ * Only unreleased QoS 2 messages beyond this close the connection. At QoS 1 the backlog is the server's, and common
+ * clients ignore the limit, so reading pauses instead.
+ */
 const receiveMaximum = 1_024
 const connectWithinMs = 10_000
 /** Logins queue under load. */
 const acceptWithinMs = 60_000
+const maxDeferred = 64
+
+type SubscriptionChange = Extract<ClientPacket, { type: 'subscribe' | 'unsubscribe' }>
 
 export class Connection {
   #connect: Connect | undefined
@@ -25,6 +32,10 @@ export class Connection {
   #receiving: Receiving | undefined
   /** Packets that followed CONNECT before it was answered. */
   #early: ClientPacket[] = []
+  /** These wait for the client's earlier messages, so that it finds what it has just retained or cleared. */
+  #deferred: SubscriptionChange[] = []
+  #login: QueuedLogin | undefined
+  #keepAliveSeconds = 0
   #expiryMs: number | undefined
   #keepsWill = true
   #isTold = false
@@ -37,6 +48,7 @@ export class Connection {
   constructor(
     private readonly needs: MqttNeeds,
     readonly client: ClientState,
+    private readonly logins: LoginQueue,
     private readonly onRefused: () => void,
   ) {}
 
@@ -54,8 +66,13 @@ export class Connection {
     const { openedMs, heardMs } = this.client
     if (this.session === undefined)
       return openedMs + (this.#connect === undefined ? connectWithinMs : acceptWithinMs)
-    const { keepAliveSeconds } = this.#connect!
-    return keepAliveSeconds === 0 ? Infinity : heardMs + 1_500 * keepAliveSeconds
+    return this.#keepAliveSeconds === 0 ? Infinity : heardMs + 1_500 * this.#keepAliveSeconds
+  }
+
+  timeOut(): void {
+    if (this.session !== undefined)
+      this.close({ reason: reasons.keepAliveTimeout, info: 'keep-alive timeout' })
+    else this.close(this.#connect && { reason: reasons.unavailable, info: 'the cluster did not answer' })
   }
 
   receive(packet: ClientPacket): void {
@@ -71,6 +88,7 @@ export class Connection {
   command(command: ServerCommand): void {
     if (this.#isOver) return
     if (command.command === 'LOGIN_SUCCESS') {
+      this.#leaveQueue()
       // Without a member, a redirect follows.
       if (this.client.member !== undefined) this.#loggedIn()
     } else if (command.command === 'UNSUBSCRIBED')
@@ -98,7 +116,8 @@ export class Connection {
       this.#accept(this.connecting)
     const { session, client } = this
     if (this.#isOver || session === undefined) return !this.#isOver && this.connecting !== undefined
-    const isWaiting = session.advance()
+    if (this.#receiving!.published.n <= sessionJournal.committed) this.#runDeferred(session)
+    const isWaiting = session.advance() || this.#deferred.length > 0
     const { replies } = this.#receiving!
     const packets: ServerPacket[] = []
     const { committed } = sessionJournal
@@ -150,6 +169,7 @@ export class Connection {
         info: 'the server is shutting down',
       })
     this.#isOver = true
+    this.#leaveQueue()
     const { connecting } = this
     if (connecting === undefined || connecting.stamp === 0) return
     const { key, stamp, will } = connecting
@@ -191,11 +211,23 @@ export class Connection {
         : { username, ...(password !== undefined && { secret: password }) }
     readFlow.pause(this.client, 'subscribing')
     const features = { isNegotiated: false, acceptsGaps: true }
-    clients.receive(
-      this.client.id,
-      loginCommand({ credentials, features, resume: undefined }),
-      valid<Command>,
-    )
+    const start = (): void =>
+      clients.receive(
+        this.client.id,
+        loginCommand({ credentials, features, resume: undefined }),
+        valid<Command>,
+      )
+    if ('username' in credentials && credentials.username === anonymous) return start()
+    this.#login = { address: this.client.addressGroup ?? '', start }
+    this.logins.add(this.#login)
+  }
+
+  #leaveQueue(): void {
+    if (this.#login === undefined) return
+    this.logins.remove(this.#login)
+    this.#login = undefined
+    // The next login starts at the end of this turn.
+    this.needs.news.note()
   }
 
   #loggedIn(): void {
@@ -210,11 +242,17 @@ export class Connection {
   #accept(connecting: Connecting): void {
     const packet = this.#connect!
     const { expiryMs, clientId, isPresent } = connecting
+    const { maxKeepAliveMs } = this.needs.options.limits
+    const asked = packet.keepAliveSeconds
+    // Version 3.1.1 cannot be told.
+    const most = packet.version === 5 ? Math.ceil(maxKeepAliveMs / 1_000) : 0
+    this.#keepAliveSeconds = most > 0 && (asked === 0 || asked > most) ? most : asked
     this.#send({
       type: 'connack',
       reason: reasons.success,
       sessionPresent: isPresent,
       receiveMaximum,
+      keepAliveSeconds: this.#keepAliveSeconds === asked ? undefined : this.#keepAliveSeconds,
       assignedClientId: packet.clientId === '' ? clientId : undefined,
       sessionExpirySeconds:
         expiryMs < 1_000 * packet.sessionExpirySeconds ? Math.floor(expiryMs / 1_000) : undefined,
@@ -229,6 +267,7 @@ export class Connection {
   #run(packet: ClientPacket, session: Session): void {
     switch (packet.type) {
       case 'publish':
+        this.#runDeferred(session)
         return this.#publish(packet, session)
       case 'pubrel':
         return this.#receiving!.release(packet.id)
@@ -238,13 +277,19 @@ export class Connection {
         session.hasAdvanced = true
         return session.sending.acknowledged(packet)
       case 'subscribe':
-        return session.subscribe(packet)
       case 'unsubscribe':
-        return session.unsubscribe(packet)
+        this.#deferred.push(packet)
+        if (
+          this.#deferred.length > maxDeferred ||
+          this.#receiving!.published.n <= this.needs.sessionJournal.committed
+        )
+          this.#runDeferred(session)
+        return
       case 'pingreq':
         this.#unread++
         return this.#send({ type: 'pingresp' })
       case 'disconnect':
+        this.#runDeferred(session)
         return this.#disconnect(packet)
       case 'connect':
         return this.close({ reason: reasons.protocolError, info: 'a second CONNECT' })
@@ -253,8 +298,24 @@ export class Connection {
     }
   }
 
+  #runDeferred(session: Session): void {
+    if (this.#deferred.length === 0) return
+    for (const packet of this.#deferred.splice(0))
+      if (packet.type === 'subscribe') session.subscribe(packet)
+      else session.unsubscribe(packet)
+  }
+
   #publish(packet: Extract<ClientPacket, { type: 'publish' }>, { subscriptions }: Session): void {
     const { outbox, backpressure } = this.needs
+    if (
+      packet.qos === 2 &&
+      this.#connect!.version === 5 &&
+      this.#receiving!.openWith(packet.id) > receiveMaximum
+    )
+      return this.close({
+        reason: reasons.receiveMaximumExceeded,
+        info: `more than ${receiveMaximum} messages are in flight`,
+      })
     const rejection = this.#receiving!.publish(this.client.member!, packet, subscriptions.noLocal > 0)
     if (rejection === undefined) return backpressure.apply(this.client)
     this.onRefused()

@@ -22,6 +22,7 @@ export interface Stored {
   readonly isRetained: boolean
   readonly properties: Uint8Array | undefined
   readonly expiresUnixMs: number | undefined
+  readonly lifetimeSeconds?: number | undefined
   readonly session: string | undefined
 }
 
@@ -40,14 +41,20 @@ export const storedMessagesOf = encodeOnce(({ run, first }: MessageBatch, platfo
       isRetained: run.retain !== undefined,
       properties: props === undefined ? undefined : fromBase64(props),
       expiresUnixMs: ttl === undefined ? undefined : unixMsOfTimestamp(run.firstTimestamp + k) + 1_000 * ttl,
+      lifetimeSeconds: ttl,
       session,
     }
   }),
 )
 
-/** The remaining lifetime; 0 or less: it has expired. */
-export const expirySecondsOf = ({ expiresUnixMs }: Stored, unixMs: number): number | undefined =>
-  expiresUnixMs === undefined ? undefined : Math.ceil((expiresUnixMs - Math.max(unixMs, 0)) / 1_000)
+/** The remaining lifetime; 0 or less: it has expired. It never grows, even if the log's clock is ahead of ours. */
+export const expirySecondsOf = (
+  { expiresUnixMs, lifetimeSeconds = Infinity }: Stored,
+  unixMs: number,
+): number | undefined =>
+  expiresUnixMs === undefined
+    ? undefined
+    : Math.min(lifetimeSeconds, Math.ceil((expiresUnixMs - Math.max(unixMs, 0)) / 1_000))
 
 export function metaFor(
   { qos, properties, expirySeconds }: ApplicationMessage,

@@ -6,6 +6,7 @@ import type { ClientState } from '../../broker/sessions/client-state.js'
 import type { Departure } from '../../broker/sessions/session-listener.js'
 import type { ServerInputOf } from '../../inputs.js'
 import { Connection } from './connection.js'
+import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons } from './packets.js'
 
@@ -23,6 +24,7 @@ export class Mqtt implements Adapter {
   /** Those with something to send or to wait for. */
   readonly #active = new Set<Connection>()
   readonly #changedKeys = new Set<string>()
+  readonly #logins = new LoginQueue()
   #isAfterSnapshot = false
   #sweptMs = 0
   #sweepMs = Infinity
@@ -58,7 +60,10 @@ export class Mqtt implements Adapter {
       isTrusted,
       reachedAt: isLocal ? undefined : reachedAt,
     })
-    this.#connections.set(id, new Connection(this.#needs, sessions.get(id)!, () => this.refused++))
+    this.#connections.set(
+      id,
+      new Connection(this.#needs, sessions.get(id)!, this.#logins, () => this.refused++),
+    )
     this.#sweepBy(time.nowMs + 1_000)
   }
 
@@ -146,6 +151,7 @@ export class Mqtt implements Adapter {
       if (wasHeld && connection.session?.isHeld === false) this.hasMore = true
       if (wasConnecting) this.#sweepBy(connection.connecting?.deadlineMs ?? connection.timeoutMs)
     }
+    this.#logins.advance()
   }
 
   tick(): void {
@@ -162,12 +168,7 @@ export class Mqtt implements Adapter {
     for (const connection of [...this.#connections.values()]) {
       const { client, session, connecting } = connection
       if (session !== undefined && readFlow.isPausedByServer(client)) client.heardMs = nowMs
-      if (!wasLate && nowMs >= connection.timeoutMs)
-        connection.close(
-          session
-            ? { reason: reasons.keepAliveTimeout, info: 'keep-alive timeout' }
-            : connecting && { reason: reasons.unavailable, info: 'the cluster did not answer' },
-        )
+      if (!wasLate && nowMs >= connection.timeoutMs) connection.timeOut()
       else if (session !== undefined && toDrain-- > 0)
         connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })
       else if (session !== undefined && (session.hasAdvanced || (areIdleMarksDue && session.isMarkStale)))

@@ -81,6 +81,8 @@ export type ServerPacket =
       readonly assignedClientId?: string | undefined
       readonly sessionExpirySeconds?: number | undefined
       readonly receiveMaximum?: number
+      /** Replaces the client's. */
+      readonly keepAliveSeconds?: number | undefined
     }
   | Acknowledgement
   | OutgoingPublish

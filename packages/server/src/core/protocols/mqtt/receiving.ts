@@ -51,11 +51,18 @@ export class Receiving {
   readonly replies = new Fifo<readonly [ServerPacket, Ticket]>()
   /** The ids received at QoS 2 on this connection and not yet released. */
   readonly #open = new Set<number>()
+  /** Of the latest message. */
+  published = noWait
 
   constructor(
     private readonly needs: MqttNeeds,
     private readonly holder: Holder,
   ) {}
+
+  /** How many QoS 2 messages are unreleased once this id has been received. */
+  openWith(id: number): number {
+    return this.#open.size + (this.#open.has(id) ? 0 : 1)
+  }
 
   /** @param isNamed the message must name its session */
   publish(
@@ -81,6 +88,7 @@ export class Receiving {
       return stored
     }
     const ticket = isJudged ? sessionJournal.publishJudged(stored) : { n: ownEntries.publishActivity(stored) }
+    this.published = ticket
     if (qos === 2) this.#open.add(id)
     if (qos > 0) this.replies.push([{ type, id }, ticket])
     return undefined

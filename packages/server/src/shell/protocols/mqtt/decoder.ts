@@ -11,8 +11,7 @@ import {
   Violation,
   type Properties,
 } from './packet-reader.js'
-
-export const topicAliasMaximum = 256
+import { TopicAliases, topicAliasMaximum } from './topic-aliases.js'
 
 const allowed = {
   connect: [
@@ -31,6 +30,11 @@ const allowed = {
   disconnect: [p.sessionExpiry, p.reasonString, p.user],
 }
 const acknowledgements = ['puback', 'pubrec', 'pubrel', 'pubcomp'] as const
+const ofPublish = [0x00, 0x10, 0x80, 0x83, 0x87, 0x90, 0x91, 0x97, 0x99]
+const reasonCodes = {
+  ...{ puback: ofPublish, pubrec: ofPublish, pubrel: [0x00, 0x92], pubcomp: [0x00, 0x92] },
+  disconnect: [0x00, 0x04, 0x80, 0x81, 0x82, 0x83, 0x90, 0x93, 0x94, 0x95, 0x96, 0x97, 0x98, 0x99],
+}
 /** A CONNECT is read before its client has logged in. This leaves room for a token and a will of 64 KiB each. */
 const maxConnectBytes = 262_144
 
@@ -38,6 +42,8 @@ export class Decoder {
   /** 3 is MQTT 3.1, which is served like 3.1.1. */
   version: 3 | 4 | 5 = 4
   maximumPacketSize = Infinity
+  /** Undefined: the client accepts none. */
+  outgoingAliases: TopicAliases | undefined
   #isConnected = false
   #isBroken = false
   /** The start of a packet. */
@@ -87,6 +93,7 @@ export class Decoder {
       const byte = bytes[at + k]!
       length |= (byte & 0x7f) << (7 * (k - 1))
       if (byte >= 0x80) continue
+      if (byte === 0 && k > 1 && this.version === 5) throw malformed('a length is not in its shortest form')
       const limit = this.#isConnected ? this.maxPacketBytes : maxConnectBytes
       if (k + 1 + length > limit)
         throw new Violation(mqtt.reasons.tooLarge, `a packet has at most ${limit} bytes`)
@@ -120,6 +127,8 @@ export class Decoder {
     if (name === undefined) throw protocolError(`a client does not send packets of type ${type}`)
     const id = name === 'disconnect' ? 0 : reader.packetId()
     const reason = this.version < 5 || reader.isAtEnd ? 0 : reader.uint(1)
+    if (!reasonCodes[name].includes(reason))
+      throw protocolError(`${name.toUpperCase()} has no reason code ${reason}`)
     const ids = name === 'disconnect' ? allowed.disconnect : allowed.acknowledgement
     const { numbers } = reader.isAtEnd ? noProperties : this.#properties(reader, ids)
     return name === 'disconnect'
@@ -164,7 +173,7 @@ export class Decoder {
     if (this.#isConnected) throw protocolError('a second CONNECT')
     const [name, version] = [reader.text(), reader.uint(1)]
     if (name !== 'MQTT' && name !== 'MQIsdp') throw malformed('the protocol name is not MQTT')
-    if (version !== 3 && version !== 4 && version !== 5)
+    if ((version !== 3 && version !== 4 && version !== 5) || (version === 3) !== (name === 'MQIsdp'))
       throw new Violation(mqtt.reasons.unsupportedVersion, 'unsupported version')
     this.version = version
     const {
@@ -180,6 +189,8 @@ export class Decoder {
     reader.uint(1)
     reader.uint(2)
     const { numbers } = this.#properties(reader, allowed.connect)
+    if (numbers.has(p.authenticationData) && !numbers.has(p.authenticationMethod))
+      throw protocolError('authentication data without a method')
     reader.text()
     const ofWill = will === undefined ? noProperties : this.#properties(reader, allowed.will)
     const willFields = will && { topic: topicFrom(reader.text()), payload: Buffer.from(reader.binary()) }
@@ -188,6 +199,8 @@ export class Decoder {
     if (password !== undefined) reader.binary()
     this.#isConnected = true
     this.maximumPacketSize = numbers.get(p.maximumPacketSize) ?? Infinity
+    const aliases = numbers.get(p.topicAliasMaximum) ?? 0
+    if (aliases > 0) this.outgoingAliases = new TopicAliases(aliases, this.maximumPacketSize)
     return {
       type: 'connect',
       version: version === 5 ? 5 : 4,

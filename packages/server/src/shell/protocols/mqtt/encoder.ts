@@ -1,10 +1,11 @@
 /** Encodes the server's packets. PUBLISH and its acknowledgements are written directly, since they are the hot path. */
 import { mqtt } from '@jwp/server/core'
 import { generate, type Packet } from 'mqtt-packet'
-import { topicAliasMaximum, type Decoder } from './decoder.js'
+import type { Decoder } from './decoder.js'
 import { property } from './packet-reader.js'
+import { maxAliasBytes, topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
 
-export type Peer = Pick<Decoder, 'maximumPacketSize' | 'version'>
+export type Peer = Pick<Decoder, 'maximumPacketSize' | 'version'> & Partial<Pick<Decoder, 'outgoingAliases'>>
 
 const { reasons } = mqtt
 const firstBytes = { puback: 0x40, pubrec: 0x50, pubrel: 0x62, pubcomp: 0x70 }
@@ -38,10 +39,17 @@ export function encodePackets(
   let room = 0
   const parts = packets.map((packet) => {
     const part =
-      packet.type === 'publish' || isAcknowledgement(packet)
-        ? packet
-        : encodeControl(packet, peer, maxPacketBytes)
-    room += part instanceof Uint8Array ? part.length : part.type === 'publish' ? mqtt.publishLength(part) : 5
+      packet.type === 'publish'
+        ? (peer.outgoingAliases?.apply(packet) ?? packet)
+        : isAcknowledgement(packet)
+          ? packet
+          : encodeControl(packet, peer, maxPacketBytes)
+    room +=
+      part instanceof Uint8Array
+        ? part.length
+        : part.type === 'publish'
+          ? mqtt.publishLength(part) + maxAliasBytes
+          : 5
     return part
   })
   const bytes = Buffer.allocUnsafe(room)
@@ -64,10 +72,10 @@ export function encodePackets(
 const isAcknowledgement = (packet: mqtt.ServerPacket): packet is mqtt.Acknowledgement =>
   packet.type in firstBytes
 
-function writePublish(bytes: Buffer, from: number, packet: mqtt.OutgoingPublish, isV5: boolean): number {
-  const { topic, payload, qos, retain, dup, id, properties, expirySeconds, subscriptionIds } = packet
+function writePublish(bytes: Buffer, from: number, packet: AliasedPublish, isV5: boolean): number {
+  const { topic, payload, qos, retain, dup, id, properties, expirySeconds, subscriptionIds, alias } = packet
   const topicBytes = Buffer.byteLength(topic)
-  const propertyBytes = mqtt.propertiesLength(packet)
+  const propertyBytes = mqtt.propertiesLength(packet) + (alias === undefined ? 0 : 3)
   const header =
     2 + topicBytes + (qos > 0 ? 2 : 0) + (isV5 ? mqtt.varintLength(propertyBytes) + propertyBytes : 0)
   bytes[from] = 0x30 | (dup ? 8 : 0) | (qos << 1) | (retain ? 1 : 0)
@@ -81,6 +89,7 @@ function writePublish(bytes: Buffer, from: number, packet: mqtt.OutgoingPublish,
         Math.min(expirySeconds, 0xff_ff_ff_ff),
         bytes.writeUInt8(property.messageExpiry, at),
       )
+    if (alias !== undefined) at = bytes.writeUInt16BE(alias, bytes.writeUInt8(property.topicAlias, at))
     for (const each of subscriptionIds)
       at = writeVarint(bytes, bytes.writeUInt8(property.subscriptionId, at), each)
     if (properties !== undefined) bytes.set(properties, at)
@@ -142,10 +151,17 @@ function inVersion5(packet: Control, maximumPacketSize: number): Packet {
   const why = info === undefined ? {} : { reasonString: info }
   if (packet.type === 'disconnect')
     return { cmd: 'disconnect', reasonCode: inDisconnect.get(reason) ?? reason, properties: why }
-  const { sessionPresent = false, assignedClientId, sessionExpirySeconds, receiveMaximum } = packet
+  const {
+    sessionPresent = false,
+    assignedClientId,
+    sessionExpirySeconds,
+    receiveMaximum,
+    keepAliveSeconds,
+  } = packet
   const limits = {
     ...{ maximumPacketSize, topicAliasMaximum, sharedSubscriptionAvailable: false },
     ...(receiveMaximum !== undefined && { receiveMaximum }),
+    ...(keepAliveSeconds !== undefined && { serverKeepAlive: keepAliveSeconds }),
     ...(assignedClientId !== undefined && { assignedClientIdentifier: assignedClientId }),
     ...(sessionExpirySeconds !== undefined && { sessionExpiryInterval: sessionExpirySeconds }),
   }

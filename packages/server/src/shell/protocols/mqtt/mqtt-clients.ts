@@ -61,8 +61,13 @@ export class MqttClients {
           })
       }
     const byVersion: (Buffer | undefined)[] = []
-    const encode = (decoder: Decoder): Buffer =>
-      (byVersion[decoder.version] ??= encodePackets(packets, decoder, this.maxPacketBytes))
+    // These bytes are shared, so they have no topic aliases.
+    const encode = ({ version }: Decoder): Buffer =>
+      (byVersion[version] ??= encodePackets(
+        packets,
+        { version, maximumPacketSize: Infinity },
+        this.maxPacketBytes,
+      ))
     for (const client of clients) this.#write(client, encode)
   }
 

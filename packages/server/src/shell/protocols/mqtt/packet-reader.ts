@@ -101,6 +101,7 @@ export class PacketReader {
     for (let shift = 0, value = 0; shift < 28; shift += 7) {
       const byte = this.uint(1)
       value |= (byte & 0x7f) << shift
+      if (byte === 0 && shift > 0) throw malformed('a length is not in its shortest form')
       if (byte < 0x80) return value
     }
     throw malformed('a length has more than four bytes')
@@ -151,8 +152,8 @@ export class PacketReader {
       return value
     }
     if (kind === 'binary') this.binary()
-    else if (/[+#]/.test(this.text()) && id === p.responseTopic)
-      throw protocolError('the response topic has a wildcard')
+    else if (/^$|[+#]/.test(this.text()) && id === p.responseTopic)
+      throw protocolError('the response topic is empty or has a wildcard')
     if (kind === 'pair') this.text()
     return 0
   }

@@ -1,0 +1,57 @@
+/**
+ * Queues CONNECTs that need a password or token check. The broker refuses logins beyond its limits, and expects a
+ * prompt retry, which MQTT devices do not make. Addresses take turns, so that one fleet does not delay the others.
+ */
+
+/** Both are well below the limits of the login guard and the hashing queue, which other protocols share. */
+const maxRunning = 64
+const maxRunningPerAddress = 32
+
+export interface QueuedLogin {
+  readonly address: string
+  start(): void
+}
+
+export class LoginQueue {
+  readonly #running = new Set<QueuedLogin>()
+  /** The address whose turn is next comes first. */
+  readonly #waiting = new Map<string, Set<QueuedLogin>>()
+
+  add(login: QueuedLogin): void {
+    const { address } = login
+    if (this.#waiting.size === 0 && this.#hasRoomFor(address)) this.#start(login)
+    else this.#waiting.set(address, (this.#waiting.get(address) ?? new Set<QueuedLogin>()).add(login))
+  }
+
+  /** It is decided, or its client has left. */
+  remove(login: QueuedLogin): void {
+    this.#running.delete(login)
+    const logins = this.#waiting.get(login.address)
+    if (logins?.delete(login) === true && logins.size === 0) this.#waiting.delete(login.address)
+  }
+
+  /** Starts as many as there is room for. */
+  advance(): void {
+    // An address that is set again moves to the end, and is visited again.
+    for (const [address, logins] of this.#waiting) {
+      if (this.#running.size >= maxRunning) return
+      if (!this.#hasRoomFor(address)) continue
+      const [login] = logins
+      logins.delete(login!)
+      this.#waiting.delete(address)
+      if (logins.size > 0) this.#waiting.set(address, logins)
+      this.#start(login!)
+    }
+  }
+
+  #hasRoomFor(address: string): boolean {
+    let count = 0
+    for (const login of this.#running) if (login.address === address) count++
+    return count < maxRunningPerAddress && this.#running.size < maxRunning
+  }
+
+  #start(login: QueuedLogin): void {
+    this.#running.add(login)
+    login.start()
+  }
+}
