@@ -3,15 +3,14 @@ import { execFile, spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'
 import { connect } from 'mqtt'
+import { addUser, startPaho } from '../support/mqtt-programs.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const run = promisify(execFile)
-const jwp = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
 const until = (what: string, holds: () => boolean) => eventually(what, () => holds() || undefined)
 
 test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', async (t) => {
@@ -20,10 +19,7 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
   await network.startServer('a')
   for (const letter of ['b', 'c']) await network.startServer(letter, 'a')
   await network.untilOneTree('a', 'b', 'c')
-  const operator = ['-rp', String(network.server('a').port), '--new-secret', 'horse battery']
-  await run(process.execPath, [jwp, 'users', 'add', 'fleet', ...operator], {
-    env: { ...process.env, JWP_RUNTIME_DIR: network.folder },
-  })
+  const account = await addUser(network, 'a')
 
   const port = await freePort()
   const lines = [
@@ -44,7 +40,7 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
 
   const open = async (clientId: string, protocolVersion: 4 | 5) => {
     const client = connect({
-      ...{ host: '127.0.0.1', port, clientId, protocolVersion, username: 'fleet', password: 'horse battery' },
+      ...{ host: '127.0.0.1', port, clientId, protocolVersion, ...account },
       ...{ clean: false, reconnectPeriod: 100, reconnectOnConnackError: true, resubscribe: false },
       properties: { sessionExpiryInterval: 600 },
     })
@@ -65,6 +61,9 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
     })
     await client.subscribeAsync('load/#', { qos: 2 })
   }
+  const pahos = await Promise.all(
+    ([4, 5] as const).map((version) => startPaho(network, port, account, version)),
+  )
   const state = { isOver: false, acknowledged: 0 }
   const sent = new Map<string, number>()
   const publishing: Promise<void>[] = []
@@ -80,6 +79,16 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
       }
       publishing.push(publish())
     }
+  for (const [k, paho] of pahos.entries()) {
+    const publish = async () => {
+      for (let n = 0; !state.isOver && n < 20_000; n++, await setTimeout(20))
+        for (const qos of [1, 2]) {
+          paho.publish(`load/${qos}/paho${k}`, qos, n)
+          sent.set(`load/${qos}/paho${k}`, n + 1)
+        }
+    }
+    publishing.push(publish())
+  }
 
   const underLoad = (goal = state.acknowledged + 200) =>
     until('more is published', () => state.acknowledged > goal)
@@ -100,10 +109,14 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
   state.isOver = true
   await Promise.all(publishing)
 
-  for (const topics of received)
+  const readers = [
+    ...received.map((topics) => (topic: string) => topics.get(topic) ?? []),
+    ...pahos.map((paho) => paho.received),
+  ]
+  for (const read of readers)
     for (const [topic, count] of sent) {
-      await until(`the end of ${topic}`, () => topics.get(topic)?.includes(count - 1) === true)
-      const numbers = topics.get(topic)!
+      await until(`the end of ${topic}`, () => read(topic).includes(count - 1))
+      const numbers = read(topic)
       const expected = Array.from({ length: count }, (_, n) => n)
       t.deepEqual(topic.startsWith('load/2') ? numbers : [...new Set(numbers)], expected, topic)
     }

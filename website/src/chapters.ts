@@ -31,6 +31,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/browser.md',
       'docs/build/http.md',
       'docs/build/mqtt.md',
+      'docs/build/mqtt-conformance.md',
       'examples/README.md',
     ],
   },

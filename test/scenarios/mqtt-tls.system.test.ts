@@ -1,0 +1,60 @@
+/** MQTT inside TLS and secure WebSockets, on a server's usual port and on `--mqtt-port`. */
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { eventually, freePort } from '@jwp/transport'
+import { TestAuthority } from '#certificates'
+import test from 'ava'
+import { connectAsync } from 'mqtt'
+import { RawMqtt } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+
+const run = promisify(execFile)
+
+test('the Mosquitto clients and MQTT.js exchange messages over TLS and WSS, and plain MQTT is refused', async (t) => {
+  const authority = new TestAuthority()
+  t.teardown(() => authority.end())
+  const network = new RealNetwork(t)
+  network.authority = authority
+  const secondPort = await freePort()
+  const a = await network.startServer('a', undefined, ['--mqtt-port', String(secondPort)])
+  const b = await network.startServer('b', 'a')
+  const at = (port: number) => ['-h', 'localhost', '-p', String(port), '--cafile', authority.ca, '-q', '2']
+
+  for (const [protocolVersion, flag] of [
+    [4, '311'],
+    [5, '5'],
+  ] as const)
+    for (const url of [
+      `mqtts://localhost:${b.port}`,
+      `wss://localhost:${b.port}/mqtt`,
+      `wss://localhost:${secondPort}/`,
+    ]) {
+      const client = await connectAsync(url, {
+        protocolVersion,
+        ca: readFileSync(authority.ca),
+        reconnectPeriod: 0,
+      })
+      t.teardown(() => void client.end(true))
+      const received: string[] = []
+      client.on('message', (_topic, payload) => received.push(payload.toString()))
+      await client.subscribeAsync('down', { qos: 2 })
+      await run('mosquitto_pub', [...at(secondPort), '-V', flag, '-t', 'down', '-m', url])
+      t.is(await eventually('the message', () => received[0]), url)
+      // Longer than a TLS record.
+      const long = `${flag} ${url}`.padEnd(40_000, '.')
+      await client.publishAsync('up', long, { qos: 2, retain: true })
+      t.is(
+        (await run('mosquitto_sub', [...at(b.port), '-V', flag, '-t', 'up', '-C', '1'])).stdout,
+        `${long}\n`,
+      )
+    }
+
+  for (const [version, notAuthorized] of [
+    [4, 5],
+    [5, 0x87],
+  ] as const) {
+    const plain = new RawMqtt(t, a.port, version)
+    t.is(await plain.send(plain.connectPacket()).closed(), notAuthorized)
+  }
+})

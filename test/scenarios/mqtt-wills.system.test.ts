@@ -1,0 +1,72 @@
+/** A server that is cut off declares all others gone. That must not publish the wills of their clients. */
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { RawMqtt } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+
+/** Each server has one client, whose will is the server's letter. */
+async function cluster(t: ExecutionContext, grace: string, graceAtC = grace) {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  const clients = new Map<string, RawMqtt>()
+  for (const letter of 'abc') {
+    const { port } = await network.startServer(letter, letter === 'a' ? undefined : 'a', [
+      '--mqtt-will-grace',
+      letter === 'c' ? graceAtC : grace,
+    ])
+    const client = new RawMqtt(t, port, 5)
+    await client.connect({ will: { topic: 'wills', payload: Buffer.from(letter), qos: 1 } })
+    await client.subscribe('wills')
+    clients.set(letter, client)
+  }
+  const signal = (letters: string, name: NodeJS.Signals) => {
+    for (const letter of letters) network.server(letter).child.kill(name)
+  }
+  const willsAt = async (letter: string) => {
+    await clients.get(letter)!.publish('wills', `end ${letter}`)
+    const messages = await clients.get(letter)!.messagesUntil(`end ${letter}`)
+    return messages.map(({ payload }) => payload.toString()).filter((text) => !text.startsWith('end'))
+  }
+  return { network, clients, signal, willsAt }
+}
+
+test.serial('a root that is frozen for less than the grace period costs no will', async (t) => {
+  const { network, signal, willsAt } = await cluster(t, '60s')
+  signal('a', 'SIGSTOP')
+  await network.untilOneTree('b', 'c')
+  signal('a', 'SIGCONT')
+  await network.untilOneTree('a', 'b', 'c')
+  for (const letter of 'abc') t.deepEqual(await willsAt(letter), [], letter)
+})
+
+test.serial(
+  "a server that is frozen for longer costs only its own clients' wills, and disconnects them",
+  async (t) => {
+    const { network, clients, signal, willsAt } = await cluster(t, '2s')
+    signal('c', 'SIGSTOP')
+    for (const letter of 'ab') t.is(await clients.get(letter)!.text(), 'c')
+    signal('c', 'SIGCONT')
+    await network.untilOneTree('a', 'b', 'c')
+    t.is(await clients.get('c')!.closed(), 0x80)
+    for (const letter of 'ab') t.deepEqual(await willsAt(letter), [], letter)
+  },
+)
+
+test.serial(
+  'the wills that a lone server has published are void once it has given way in the merge',
+  async (t) => {
+    const { network, clients, signal, willsAt } = await cluster(t, '60s', '100ms')
+    // To c, this is a partition.
+    signal('ab', 'SIGSTOP')
+    t.deepEqual([await clients.get('c')!.text(), await clients.get('c')!.text()].sort(), ['a', 'b'])
+    signal('c', 'SIGSTOP')
+    signal('ab', 'SIGCONT')
+    await network.untilOneTree('a', 'b')
+    // The longer log wins the merge.
+    for (let n = 0; n < 50; n++) await clients.get('a')!.publish('traffic', 'x')
+    signal('c', 'SIGCONT')
+    await network.untilOneTree('a', 'b', 'c')
+    await eventually('c has a parent', async () => (await network.status('c'))?.role === 'child')
+    for (const letter of 'ab') t.deepEqual(await willsAt(letter), [], letter)
+  },
+)
