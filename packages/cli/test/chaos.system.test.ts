@@ -31,21 +31,22 @@ test.serial('a tree of five and all kinds of faults: every promise holds', async
 })
 
 test.serial(
-  'clocks over etcd, topics, devices, pages, far lines and tokens: every promise holds',
+  'clocks over etcd, topics, devices, pages, far lines, tokens and MQTT: every promise holds',
   async (t) => {
     t.timeout(900_000)
     const few = ['--seed', '3', '--seconds', '5', '--servers', '3', '--clients', '4', '--rate', '60']
     const ended = await runJwp(['chaos', ...few, '--with', 'all', '--json'])
     t.is(ended.exitCode, 0, ended.stdout + ended.stderr)
-    const { broken, extras, regions, pages, topics, devices, clocks } = JSON.parse(
+    const { broken, extras, regions, pages, topics, devices, clocks, mqtt } = JSON.parse(
       ended.stdout,
     ) as ChaosReport & { broken: string[] }
     t.deepEqual(broken, [])
-    t.deepEqual(extras, ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens'])
+    t.deepEqual(extras, ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens', 'mqtt'])
     t.true(regions.length >= 2 && pages === 1)
     t.true(clocks!.asked > 20, 'all clocks were asked')
     t.true(topics!.due > 50 && topics!.delivered === topics!.due)
     t.true(devices!.due > 50 && devices!.visits > devices!.readers, 'some came back')
+    t.true(mqtt!.due > 50)
     t.is(devices!.delivered, devices!.due + devices!.repeated)
   },
 )

@@ -8,12 +8,14 @@ import { openLineBy } from '../demo/client-line.js'
 import { auditDeliveries, type AuditResult, type Receipt } from '../demo/delivery-audit.js'
 import type { SteadyPublisher } from '../demo/steady-publisher.js'
 import type { Extra } from './extra.js'
+import { MqttMember } from './mqtt/mqtt-member.js'
+import { judgeMqtt, type MqttResult } from './mqtt/mqtt-promise.js'
 import type { CreateUser } from './named-users.js'
 import { PageClients } from './pages/page-clients.js'
 import { Device } from './readers/device.js'
 import { EventStreamReader } from './readers/event-stream-reader.js'
 import { judgeReading, placesOf, type ReadingResult, type TopicReader } from './readers/reading-promise.js'
-import { drawFilters, everyTopic, topicOf } from './readers/rooms.js'
+import { drawFilters, everyTopic, topicOf, topics } from './readers/rooms.js'
 import { TopicSpeaker } from './readers/topic-speaker.js'
 import type { Span } from './span.js'
 import { timestampFaults } from './timestamp-promise.js'
@@ -21,7 +23,7 @@ import { timestampFaults } from './timestamp-promise.js'
 export interface CastOptions {
   readonly seed: number
   readonly clients: number
-  /** Of all clients that hear everything; those that speak of topics say a quarter as much in addition. */
+  /** Of all clients that hear everything; those that speak of topics add a quarter, and so do MQTT clients. */
   readonly perSecond: number
   readonly extras: readonly Extra[]
   readonly servers: readonly Endpoint[]
@@ -33,6 +35,7 @@ export interface Verdict {
   /** Undefined: there were none. */
   readonly topics: ReadingResult | undefined
   readonly devices: ReadingResult | undefined
+  readonly mqtt: MqttResult | undefined
   /** Logins of devices that were refused. */
   readonly refusedLogins: number
   readonly timestampFaults: readonly string[]
@@ -62,6 +65,7 @@ export class Cast {
   readonly #devices: readonly Device[]
   readonly #pages: PageClients | undefined
   readonly #streams: readonly EventStreamReader[]
+  readonly #mqtt: readonly MqttMember[]
 
   /** All hear whatever is said after it resolves. */
   static async join(options: CastOptions): Promise<Cast> {
@@ -71,7 +75,10 @@ export class Cast {
     const speakers = extras.includes('topics') ? await joinSpeakers(options) : []
     const devices = extras.includes('devices') ? await joinDevices(options) : []
     const streams = extras.includes('web') ? [await EventStreamReader.join(options.servers)] : []
-    return new Cast(audience, speakers, devices, pages, streams)
+    const mqtt = extras.includes('mqtt')
+      ? await MqttMember.joinAll(options.servers, options.perSecond / 4)
+      : []
+    return new Cast(audience, speakers, devices, pages, streams, mqtt)
   }
 
   private constructor(
@@ -80,7 +87,9 @@ export class Cast {
     devices: readonly Device[],
     pages: PageClients | undefined,
     streams: readonly EventStreamReader[],
+    mqtt: readonly MqttMember[],
   ) {
+    this.#mqtt = mqtt
     this.#streams = streams
     this.audience = audience
     this.pageCount = pages === undefined ? 0 : audience.filter((_member, at) => isPage(at)).length
@@ -95,7 +104,7 @@ export class Cast {
   }
 
   get publishers(): readonly SteadyPublisher[] {
-    return [...this.audience, ...this.#speakers].map(({ publisher }) => publisher)
+    return [...this.audience, ...this.#speakers, ...this.#mqtt].map(({ publisher }) => publisher)
   }
 
   start(): void {
@@ -131,6 +140,7 @@ export class Cast {
       audit: auditDeliveries(published, [...receivers, ...streams], hasOneOrder),
       topics: speakers.length > 0 ? this.#judgeReaders(speakers, hasOneOrder) : undefined,
       devices: devices.length > 0 ? this.#judgeReaders(devices, hasOneOrder) : undefined,
+      mqtt: this.#mqtt.length > 0 ? this.#judgeMqtt(hasOneOrder) : undefined,
       refusedLogins: this.#devices.reduce((sum, { refusals }) => sum + refusals, 0),
       timestampFaults: timestampFaults(receivers, hasOneOrder),
       missed: everybody.reduce((sum, { missed }) => sum + missed, 0),
@@ -148,11 +158,13 @@ export class Cast {
       ...this.#streams.map((stream) => ({ ...stream.notes(false), story: [] })),
       ...this.#speakers.map((speaker) => read(speaker.notes(), speaker.story)),
       ...this.#devices.map((device) => read(device.notes([]), device.story)),
+      ...this.#mqtt.map((member) => ({ ...member.notes(), story: member.story })),
     ]
   }
 
   leave(): void {
     for (const each of [...this.audience, ...this.#speakers, ...this.#devices, ...this.#streams]) each.leave()
+    for (const member of this.#mqtt) member.leave()
     this.#pages?.close()
   }
 
@@ -170,7 +182,14 @@ export class Cast {
       ...this.#speakers.map((speaker) => speaker.notes()),
       ...this.#devices.map((each) => each.notes([])),
     ]
-    return this.#judgeReaders(readers, () => true).lost === 0
+    return this.#judgeReaders(readers, () => true).lost === 0 && this.#judgeMqtt(() => true).lost === 0
+  }
+
+  #judgeMqtt(hasOneOrder: (receipt: Receipt) => boolean): MqttResult {
+    return judgeMqtt(
+      this.#mqtt.map((member) => member.notes()),
+      hasOneOrder,
+    )
   }
 
   #judgeReaders(readers: readonly TopicReader[], hasOneOrder: (receipt: Receipt) => boolean): ReadingResult {
@@ -205,11 +224,13 @@ function joinAudience(
 }
 
 /** One of them reads every topic: the order of all others is compared with its order. */
-function joinSpeakers({ seed, perSecond, servers }: CastOptions): Promise<TopicSpeaker[]> {
+function joinSpeakers({ seed, perSecond, servers, extras }: CastOptions): Promise<TopicSpeaker[]> {
+  // The topics of MQTT clients are judged separately.
+  const all = extras.includes('mqtt') ? topics : [everyTopic]
   const random = new Random(seed)
   return Promise.all(
     Array.from({ length: speakerCount }, (_, at) => {
-      const filters = at === 0 ? [everyTopic] : drawFilters(random)
+      const filters = at === 0 ? all : drawFilters(random)
       return TopicSpeaker.join(`t${at + 1}`, atOneOf(servers, at), perSecond / 4 / speakerCount, filters)
     }),
   )

@@ -73,7 +73,7 @@ export interface ChaosReport extends ChosenExtras, Verdict {
 
 /** In words; empty: every promise held. */
 export function brokenPromises(report: ChaosReport): string[] {
-  const { audit, topics, devices, rounds, pauses } = report
+  const { audit, topics, devices, mqtt, rounds, pauses } = report
   const broken: string[] = []
   const tell = (count: number, words: string): void => {
     if (count > 0) broken.push(`${grouped(count)} ${words}`)
@@ -82,13 +82,18 @@ export function brokenPromises(report: ChaosReport): string[] {
   tell(audit.twice, 'twice')
   tell(audit.outOfOrder, 'out of order')
   tell(audit.unacknowledged, 'never acknowledged')
-  for (const [who, result] of [['topic subscribers', topics] as const, ['devices', devices] as const]) {
+  for (const [who, result] of Object.entries({
+    'topic subscribers': topics,
+    devices,
+    'MQTT clients': mqtt,
+  })) {
     if (result === undefined) continue
     tell(result.lost, `lost for ${who}`)
     tell(result.twice, `duplicated for ${who}`)
     tell(result.outOfOrder, `out of order for ${who}`)
     tell(result.unasked, `not matching any filter, for ${who}`)
   }
+  tell(mqtt?.unacknowledged ?? 0, 'MQTT messages never acknowledged')
   tell(report.missed, 'missed within retention')
   tell(report.refusedLogins, 'device logins rejected')
   tell(report.timestampFaults.length, 'non-increasing timestamps')

@@ -14,6 +14,7 @@ export function drawChaosReport(report: ChaosReport, palette: Palette): string[]
     ...report.audit.examples,
     ...(report.topics?.examples ?? []),
     ...(report.devices?.examples ?? []),
+    ...(report.mqtt?.examples ?? []),
     ...report.timestampFaults,
     ...(report.clocks?.faults ?? []),
   ]
@@ -53,7 +54,7 @@ const healingRow = ({ fault, times, alone, silenceMs, wholeMs }: HealingFigure):
 
 const readerHeader = headerOf('', 'due', 'came', 'lost', 'twice', 'out of order', 'not subscribed')
 
-function readerRows({ audit, clients, pages, topics, devices }: ChaosReport): Cell[][] {
+function readerRows({ audit, clients, pages, topics, devices, mqtt }: ChaosReport): Cell[][] {
   const inPages = pages > 0 ? `, ${pages} of them over WebSocket` : ''
   const readers = (name: string, result: ReadingResult): Cell[] => [
     { text: name },
@@ -71,6 +72,9 @@ function readerRows({ audit, clients, pages, topics, devices }: ChaosReport): Ce
     ...(devices
       ? [readers(`${counted(devices.readers, 'device')} in ${counted(devices.visits, 'visit')}`, devices)]
       : []),
+    ...(mqtt
+      ? [readers(`${counted(mqtt.readers, 'MQTT client')} in ${counted(mqtt.visits, 'visit')}`, mqtt)]
+      : []),
   ]
 }
 
@@ -85,6 +89,7 @@ function checkRows(report: ChaosReport): Cell[][] {
       ? [checked(`invalid clock responses, of ${grouped(clocks.asked)}`, clocks.faults.length)]
       : []),
     ...(report.devices ? [checked('device logins rejected', report.refusedLogins)] : []),
+    ...(report.mqtt ? [checked('MQTT messages never acknowledged', report.mqtt.unacknowledged)] : []),
     checked(`moves of others in ${counted(pauses.short, 'short pause')}`, pauses.movesInShort),
     checked(`and after ${counted(pauses.long, 'longer one')} had ended`, pauses.movesAfterLong),
   ]
@@ -100,7 +105,7 @@ const judged = (value: number): Cell => ({
 function notes(report: ChaosReport): string[] {
   const free = report.rounds.flatMap(({ orderFreeSince }) => orderFreeSince ?? [])
   const busy = free.filter((why) => why === busyMachine).length
-  const { stalls, longestStandstill, devices } = report
+  const { stalls, longestStandstill, devices, mqtt } = report
   return [
     ...(free.length > busy
       ? [
@@ -122,6 +127,14 @@ function notes(report: ChaosReport): string[] {
       : []),
     ...(devices !== undefined && devices.repeated > 0
       ? [`${counted(devices.repeated, 'message')} redelivered to returning devices, as documented.`]
+      : []),
+    ...(mqtt !== undefined && mqtt.repeated > 0
+      ? [`${counted(mqtt.repeated, 'MQTT message')} repeated, as QoS 1 allows.`]
+      : []),
+    ...(mqtt !== undefined && mqtt.excused > 0
+      ? [
+          `${counted(mqtt.excused, 'MQTT message')} lost, duplicated or reordered outside the total-order guarantee.`,
+        ]
       : []),
     ...(longestStandstill === undefined
       ? []

@@ -4,7 +4,7 @@
  */
 import { Random } from '@jwp/protocol'
 
-export const extras = ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens'] as const
+export const extras = ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens', 'mqtt'] as const
 export type Extra = (typeof extras)[number]
 
 export const extraInWords: Readonly<Record<Extra, string>> = {
@@ -15,6 +15,7 @@ export const extraInWords: Readonly<Record<Extra, string>> = {
   far: 'far lines',
   users: 'named users',
   tokens: 'expiring tokens in place of passwords',
+  mqtt: 'MQTT clients',
 }
 
 /** Any number that the faults are not drawn from: a seed keeps its faults, whatever else is there. */

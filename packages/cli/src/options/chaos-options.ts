@@ -64,7 +64,7 @@ export const chaosOptions = defineOptions({
     otherwise: 'chosen by the seed',
     help:
       'Optional features: replicated clocks (etcd), topics, reconnecting devices, WebSocket clients, ' +
-      'high-latency links, named users, expiring tokens instead of passwords',
+      'high-latency links, named users, expiring tokens instead of passwords, MQTT clients',
   },
   data: {
     flag: 'data',

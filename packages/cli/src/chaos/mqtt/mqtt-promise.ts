@@ -1,0 +1,64 @@
+/**
+ * What persistent MQTT sessions are owed wherever total order holds (docs/build/mqtt.md): every acknowledged message, in
+ * its sender's order, and only once if both ends use QoS 2. Judged from the notes of the clients alone.
+ */
+import { keyOf, type PublisherNotes, type Receipt } from '../../demo/delivery-audit.js'
+import type { ReadingResult } from '../readers/reading-promise.js'
+
+/** Of a client that publishes, and subscribes to all such clients. */
+export interface MqttNotes extends PublisherNotes {
+  readonly qos: 1 | 2
+  readonly visits: number
+  readonly received: readonly Receipt[]
+}
+
+export interface MqttResult extends ReadingResult {
+  readonly unacknowledged: number
+  /** Lost, duplicated at QoS 2 or reordered while total order was not guaranteed. */
+  readonly excused: number
+}
+
+const mostExamples = 20
+
+export function judgeMqtt(
+  clients: readonly MqttNotes[],
+  hasOneOrder: (receipt: Receipt) => boolean,
+): MqttResult {
+  const counts = { lost: 0, twice: 0, outOfOrder: 0, unasked: 0, repeated: 0, excused: 0 }
+  const examples: string[] = []
+  const said = clients.flatMap(({ name, acknowledged }) =>
+    acknowledged.map((number) => ({ publisher: name, number })),
+  )
+  for (const { name, qos, received } of clients) {
+    const note = (flaw: keyof typeof counts, receipt: Receipt, words: string): void => {
+      const isExcused = flaw !== 'unasked' && !hasOneOrder(receipt)
+      counts[isExcused ? 'excused' : flaw] += 1
+      if (!isExcused && examples.length < mostExamples) examples.push(`${name}: ${keyOf(receipt)} ${words}`)
+    }
+    const had = new Set<string>()
+    const latest = new Map<string, number>()
+    for (const receipt of received) {
+      const sender = clients.find((each) => each.name === receipt.publisher)
+      if (sender === undefined || receipt.number > sender.sent) note('unasked', receipt, 'was never sent')
+      else if (had.has(keyOf(receipt))) {
+        if (qos === 2 && sender.qos === 2) note('twice', receipt, 'came twice at QoS 2')
+        else counts.repeated += 1
+      } else if (receipt.number < (latest.get(sender.name) ?? 0))
+        note('outOfOrder', receipt, "came out of its sender's order")
+      else latest.set(sender.name, receipt.number)
+      had.add(keyOf(receipt))
+    }
+    for (const message of said) if (!had.has(keyOf(message))) note('lost', message, 'did not come')
+  }
+  const sum = (of: (client: MqttNotes) => number): number =>
+    clients.reduce((total, client) => total + of(client), 0)
+  return {
+    readers: clients.length,
+    visits: sum(({ visits }) => visits),
+    due: said.length * clients.length,
+    delivered: sum(({ received }) => received.length),
+    unacknowledged: sum(({ sent }) => sent) - said.length,
+    ...counts,
+    examples,
+  }
+}
