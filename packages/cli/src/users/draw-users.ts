@@ -38,9 +38,14 @@ export function sessionLines(sessions: readonly NetworkSession[]): string[] {
   )
 }
 
-export function knownUserLines({ username, banned, recipients }: KnownUser): string[] {
+/** `sessions`: of the cluster. MQTT clients are known only from these, since they have no presence. */
+export function knownUserLines(
+  { username, banned, recipients }: KnownUser,
+  sessions: readonly NetworkSession[],
+): string[] {
   const state = banned === undefined ? [] : [`banned${banned === '' ? '' : `: ${banned}`}`]
-  if (recipients.every(({ servers }) => servers.length === 0)) state.push('away')
+  const isConnected = sessions.some((session) => session.username === username)
+  if (!isConnected && recipients.every(({ servers }) => servers.length === 0)) state.push('away')
   const rows = recipients.map(({ device = '', servers, owed, awaySince }) =>
     cells(
       ...['', device === '' ? 'no device' : device],

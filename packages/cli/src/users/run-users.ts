@@ -50,7 +50,8 @@ async function listOnline(asked: UsersRequest): Promise<void> {
 async function listAll(asked: UsersRequest): Promise<void> {
   const { users, more } = await asked.server.ask<{ users: readonly KnownUser[]; more: number }>('/users?all')
   if (asked.json) return printJson({ users, more })
-  for (const user of users) printDrawn(knownUserLines(user))
+  const { sessions } = await networkSessions(asked)
+  for (const user of users) printDrawn(knownUserLines(user, sessions))
   if (users.length === 0) print('no registered users')
   if (more > 0) process.stderr.write(`and ${more} more; use "jwp users show NAME" to look one up\n`)
 }
@@ -60,7 +61,7 @@ async function show(name: string, asked: UsersRequest): Promise<void> {
   const { sessions } = await networkSessions(asked)
   const own = sessions.filter(({ username }) => username === name)
   if (asked.json) return printJson({ user, sessions: own })
-  printDrawn([...knownUserLines(user), ...sessionLines(own)])
+  printDrawn([...knownUserLines(user, own), ...sessionLines(own)])
 }
 
 async function make(does: Change, username: string, asked: UsersRequest): Promise<void> {
