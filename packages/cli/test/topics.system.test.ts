@@ -161,3 +161,13 @@ test.serial(
     }
   },
 )
+
+test.serial('--raw publishes and prints payloads byte for byte', async (t) => {
+  const [jwp, port] = await oneServer(t)
+  t.is((await jwp.run(`pub lamp {ON --raw -rp ${port}`)).exitCode, 0)
+  t.is((await jwp.run(`pub lamp - --raw -rp ${port}`, {}, 'two\nlines')).exitCode, 0)
+  t.is((await jwp.run(`pub lamp - --raw -rp ${port}`, {}, '{"t": 21.0}')).exitCode, 0)
+  const { stdout } = await jwp.run(`sub lamp --raw --last 3 --count 3 -rp ${port}`)
+  t.is(stdout, '{ON\ntwo\nlines\n{"t": 21.0}\n')
+  t.is((await jwp.run(`sub lamp --raw --json -rp ${port}`)).exitCode, 2)
+})

@@ -74,9 +74,9 @@ const none: readonly Buffer[] = []
 export class LineConnection implements TurnReader {
   /**
    * One line, parsed: any JSON value. Set it before the turn ends in which the connection was given to you: what
-   * comes while it is unset is lost. `bytes`: its length on the wire.
+   * comes while it is unset is lost. `bytes`: its length on the wire. `line`: valid during the call.
    */
-  onValue: ((value: unknown, bytes: number) => void) | undefined
+  onValue: ((value: unknown, bytes: number, line?: Buffer) => void) | undefined
   /** Instead of `onValue`, for servers: an activity stays as the bytes that came. */
   onClientLine: ((line: ClientLine) => void) | undefined
   /** Beside `onClientLine`, for lines of the usual kind: as many as came together. Undefined: they come one by one. */
@@ -366,7 +366,7 @@ export class LineConnection implements TurnReader {
       return
     }
     const parsed = isPlain ? parseUtf8Line(line) : parseModifiedUtf8Line(line)
-    if (parsed.ok) this.onValue?.(parsed.value, line.length)
+    if (parsed.ok) this.onValue?.(parsed.value, line.length, line)
     else this.onGarbled?.(parsed.info, line)
   }
 

@@ -20,6 +20,7 @@ export const features = [
   'renewal',
   'cursors',
   'history',
+  'raw',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -139,6 +140,14 @@ export type ClientCommand =
       readonly topic?: string
       /** With a topic: it is kept as the last one, for who comes later. One without members clears what was kept. */
       readonly retain?: boolean
+    }
+  /** With `raw` and `topics`: publishes any bytes. An empty payload clears a retained message. */
+  | {
+      readonly command: 'RAW_MESSAGE'
+      readonly id?: number
+      readonly topic: string
+      readonly retain?: boolean
+      readonly base64: string
     }
   /** With `refusals` and `ack`: no message comes under this number. The answer to NOT_PUBLISHED. */
   | { readonly command: 'WITHDRAW'; readonly id: number }

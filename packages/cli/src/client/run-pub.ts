@@ -1,4 +1,5 @@
 /** `jwp pub`: publishes to one topic, and ends when the network has acknowledged everything. */
+import { buffer } from 'node:stream/consumers'
 import type { Receipt } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
 import { endRequests } from '../run/end-request.js'
@@ -10,6 +11,8 @@ export interface PubSettings extends Omit<LoginSettings, 'presence'> {
   readonly topic: string
   /** Keep it as the last one of its topic. */
   readonly retain: boolean
+  /** The text, or else the whole input, is the payload. */
+  readonly raw: boolean
   /** Undefined: each line of the input is one. */
   readonly text: string | undefined
   /** Print the place of each. */
@@ -17,9 +20,10 @@ export interface PubSettings extends Omit<LoginSettings, 'presence'> {
 }
 
 /** @throws CliFailure for what is no activity, and when it cannot connect */
-export async function runPub({ topic, retain, text, json, ...login }: PubSettings): Promise<void> {
-  const activity = text === undefined ? undefined : activityOfTypedLine(text)
-  if (text !== undefined && activity === undefined)
+export async function runPub({ topic, retain, raw, text, json, ...login }: PubSettings): Promise<void> {
+  const payload = raw ? (text ?? (await buffer(process.stdin))) : undefined
+  const activity = raw || text === undefined ? undefined : activityOfTypedLine(text)
+  if (!raw && text !== undefined && activity === undefined)
     throw CliFailure.usage(
       `neither plain text nor a JSON object: ${text}`,
       `jwp pub ${topic} '{"text":"hello"}'`,
@@ -30,13 +34,12 @@ export async function runPub({ topic, retain, text, json, ...login }: PubSetting
   const show = ({ epoch, index, timestamp }: Receipt): void => {
     if (json) process.stdout.write(`${JSON.stringify({ epoch, index, timestamp })}\n`)
   }
-  if (activity === undefined) {
+  const fail = (error: Error): void => complain(error.message)
+  if (payload !== undefined) await connection.sendRaw(topic, payload, { retain }).then(show, fail)
+  else if (activity === undefined) {
     const { underWay } = await publishInput(connection, { topic, retain }, requests.signal, show)
     if (!requests.signal.aborted) await Promise.all(underWay)
-  } else
-    await connection.send(activity, { topic, retain }).then(show, (error: Error) => {
-      complain(error.message)
-    })
+  } else await connection.send(activity, { topic, retain }).then(show, fail)
   await connection.close()
   requests.ignore()
   if (connection.error) throw connection.error

@@ -1,5 +1,6 @@
 /** `jwp sub`: prints what comes to some topics. */
-import { NotAllowed, type PastStart } from '@jwp/client'
+import { NotAllowed, payloadOf, type Broadcast, type PastStart } from '@jwp/client'
+import { visibleText } from '@jwp/protocol'
 import { once } from 'node:events'
 import { CliFailure } from '../failure/cli-failure.js'
 import { endRequests } from '../run/end-request.js'
@@ -13,6 +14,7 @@ import { complain } from './publish-input.js'
 export interface SubSettings extends Omit<LoginSettings, 'presence'> {
   readonly filters: readonly string[]
   readonly json: boolean
+  readonly raw: boolean
   /** End after this many. */
   readonly count: number | undefined
   /** What was said before and comes first; undefined: only what is retained. */
@@ -25,6 +27,7 @@ export interface SubSettings extends Omit<LoginSettings, 'presence'> {
 export async function runSub({
   filters,
   json,
+  raw,
   count = Infinity,
   from,
   forget,
@@ -50,14 +53,17 @@ export async function runSub({
   if (!json && process.stdout.isTTY)
     process.stderr.write(`subscribed to ${filters.join(', ')}; Ctrl-C to stop\n`)
   const palette = paletteFor(process.stdout, process.env)
+  const lineOf = (broadcast: Broadcast): string | Uint8Array => {
+    if (raw) return rawLine(payloadOf(broadcast))
+    const { activity, time, topic } = broadcast
+    return `${json ? broadcastLine(broadcast) : drawActivity(activity, time.getTime(), palette, topic)}\n`
+  }
   let printed = 0
   try {
     for await (const broadcast of subscription) {
       if (forget) break
-      const { activity, time, topic } = broadcast
-      const line = json ? broadcastLine(broadcast) : drawActivity(activity, time.getTime(), palette, topic)
       // A reader that is slow, or gone: its end is asked for elsewhere.
-      if (!process.stdout.write(`${line}\n`))
+      if (!process.stdout.write(lineOf(broadcast)))
         await once(process.stdout, 'drain', { signal: done.signal }).catch(() => undefined)
       printed += 1
       if (printed >= count || done.signal.aborted) break
@@ -71,4 +77,10 @@ export async function runSub({
   }
   if (connection.error) throw connection.error
   checkCount(requests.received, printed, count)
+}
+
+/** A publisher must not be able to send control sequences to a terminal. */
+function rawLine(payload: Uint8Array): string | Uint8Array {
+  if (process.stdout.isTTY) return `${visibleText(Buffer.from(payload).toString())}\n`
+  return Buffer.concat([payload, Buffer.from('\n')])
 }

@@ -11,7 +11,7 @@ export default defineCommand({
   description:
     "Topic levels are separated by slashes. In a filter, + matches one level and a trailing # matches all remaining levels. Quote\nfilters, since # starts a shell comment. A message is printed once even if several filters match.\n\nEach topic's retained message is printed first. --last and --from also replay history.\n\nIf the server fails, the subscriber fails over without loss or duplicates.\n\nWith --device, the subscription is durable until --forget: the next run first prints the messages it missed, within the\nservers' retention.\n\nExit codes: 0 done; 2 usage; 4 rejected (wrong password); 5 server unreachable.",
   usage:
-    'sub <filter>... [-rp <port>] [-rh <host>] [--json] [--count <n>] [--last <n> | --from <time>] [flags]',
+    'sub <filter>... [-rp <port>] [-rh <host>] [--json | --raw] [--count <n>] [--last <n> | --from <time>] [flags]',
   examples: {
     'Subscribe to all team topics': `jwp sub 'team/#'`,
     'Subscribe to two topics': 'jwp sub team/red lobby',
@@ -29,6 +29,7 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
     ...usualPort,
     ...loginOptions,
     json: { flag: 'json', kind: toggle, help: 'Print each message as a line of JSON' },
+    raw: { flag: 'raw', kind: toggle, help: 'Print only the bytes of each payload, followed by a newline' },
     last: {
       flag: 'last',
       kind: count('activities'),
@@ -54,7 +55,7 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
       help: 'Exit after this many messages',
     },
   },
-  async run({ json, count, forget, last, from: time, ...login }, { flags, argv: filters }) {
+  async run({ json, raw, count, forget, last, from: time, ...login }, { flags, argv: filters }) {
     for (const filter of filters) {
       const whyNot = whyNoFilter(filter)
       if (whyNot !== undefined)
@@ -62,9 +63,11 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
     }
     if (last !== undefined && time !== undefined)
       throw CliFailure.usage('--last and --from cannot be used together', `jwp sub 'team/#' --last 10`)
+    if (json && raw)
+      throw CliFailure.usage('--json and --raw cannot be used together', `jwp sub 'team/#' --raw`)
     const from = last !== undefined ? { last } : time !== undefined ? { time } : undefined
     const { loginFromFlags } = await import('../client/login-from-flags.js')
     const { runSub } = await import('../client/run-sub.js')
-    await runSub({ ...loginFromFlags(login, flags), filters, json, count, from, forget })
+    await runSub({ ...loginFromFlags(login, flags), filters, json, raw, count, from, forget })
   },
 })

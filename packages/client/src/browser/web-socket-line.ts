@@ -89,6 +89,6 @@ export class WebSocketLine implements ServerLine {
     } catch {
       return this.onUnreadable?.('invalid JSON', line.slice(-maxPlaceBytes))
     }
-    this.onValue?.(value, line.length)
+    this.onValue?.(value, line.length, line)
   }
 }

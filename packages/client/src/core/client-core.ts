@@ -84,6 +84,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const publishing = (this.#publishing = new Publishing({
       ...shared,
       search,
+      serverHasRaw: () => this.#login.serverHasRaw,
       beginAnew: () => this.#login.beginAnew(),
       onSettled: () => this.#stopIfDone(),
     }))

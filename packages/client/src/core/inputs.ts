@@ -37,6 +37,8 @@ export type ClientInput =
       readonly topic?: string | undefined
       /** With a topic: keep it as the last one, for who subscribes later (default: false). */
       readonly retain?: boolean
+      /** With a topic: the activity is `{ base64 }`, and stands for those bytes. */
+      readonly isRaw?: boolean
     }
   /** The program takes topics that match. Each `subscribe` is undone by one `unsubscribe` of the same filters. */
   | {

@@ -36,7 +36,7 @@ export interface LoginNeeds {
   readonly search: ServerSearch
   readonly own: Pick<
     OwnMessages,
-    'hasTopics' | 'hasWithdrawnFrom' | 'settledUpTo' | 'canResumeAt' | 'resumeAt' | 'renumber'
+    'hasTopics' | 'hasRawFrom' | 'hasWithdrawnFrom' | 'settledUpTo' | 'canResumeAt' | 'resumeAt' | 'renumber'
   >
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
@@ -57,6 +57,7 @@ export class Login {
   readonly #tokenRetries = new TokenRetries()
   #session: Session | undefined
   #serverHasTopics = false
+  #serverHasRaw = false
 
   constructor(needs: LoginNeeds) {
     this.#needs = needs
@@ -71,6 +72,10 @@ export class Login {
   /** The server that we are at, or were at last, knows topics. */
   get serverHasTopics(): boolean {
     return this.#serverHasTopics
+  }
+
+  get serverHasRaw(): boolean {
+    return this.#serverHasRaw
   }
 
   /** The connection is open. */
@@ -110,6 +115,7 @@ export class Login {
     this.#needs.ownSecret.takeTicket(fields)
     this.#needs.renewal.granted(fields)
     this.#serverHasTopics = welcome.hasTopics
+    this.#serverHasRaw = welcome.hasRaw
     const lacking = this.#lacking(welcome)
     if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)
     const resumed = this.#session !== undefined
@@ -122,9 +128,10 @@ export class Login {
   }
 
   /** What we cannot do without, and this server does not know. */
-  #lacking({ hasTopics, hasRefusals, expect }: Welcome): string | undefined {
+  #lacking({ hasTopics, hasRefusals, hasRaw, expect }: Welcome): string | undefined {
     const { own, subscribing, options } = this.#needs
     if (!hasRefusals && own.hasWithdrawnFrom(expect)) return 'refusals'
+    if (!hasRaw && own.hasRawFrom(expect)) return 'raw payloads'
     if (hasTopics) return undefined
     // There, a message for a few would go to everybody.
     if (own.hasTopics || !subscribing.isEmpty) return 'topics'

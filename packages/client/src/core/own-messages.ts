@@ -25,6 +25,8 @@ export interface OwnMessage {
   readonly topic?: string | undefined
   /** It is kept as the last one of its topic. */
   readonly retain?: boolean
+  /** The activity is `{ base64 }`, and stands for those bytes. */
+  readonly isRaw?: boolean | undefined
   /** Length of its JSON. */
   readonly bytes: number
   readonly refusal?: Refusal
@@ -35,6 +37,7 @@ export interface NumberedMessage {
   readonly activity: Activity
   readonly topic: string | undefined
   readonly retain: boolean
+  readonly isRaw?: true
   /** Nothing is published under this number any more. */
   readonly isWithdrawn: boolean
 }
@@ -90,6 +93,11 @@ export class OwnMessages {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ refusal }) => refusal !== undefined)
   }
 
+  /** Such a server must be sent raw payloads. */
+  hasRawFrom(expect: number): boolean {
+    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ isRaw }) => isRaw)
+  }
+
   /** All up to here are acknowledged. */
   get settledUpTo(): number {
     return this.#settledUpTo
@@ -130,13 +138,13 @@ export class OwnMessages {
     const taken: NumberedMessage[] = []
     while (this.#sentUpTo < end && (this.#flyingBytes < windowBytes || !this.isInFlight)) {
       const id = ++this.#sentUpTo
-      const { activity, topic, retain = false, bytes, refusal } = this.#messageOf(id)
+      const { activity, topic, retain = false, isRaw, bytes, refusal } = this.#messageOf(id)
       this.#flyingBytes += bytes
       if (id > this.#everSentUpTo) {
         this.#everSentUpTo = id
         this.#unsentBytes -= bytes
       }
-      taken.push({ id, activity, topic, retain, isWithdrawn: refusal !== undefined })
+      taken.push({ id, activity, topic, retain, isWithdrawn: refusal !== undefined, ...(isRaw && { isRaw }) })
     }
     return taken
   }

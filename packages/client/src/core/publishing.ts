@@ -21,6 +21,7 @@ export interface PublishingNeeds {
   readonly retryBudget: Pick<RetryBudget, 'somethingWasLogged' | 'spendOnRefusal'>
   /** The server that we are at knows topics. */
   readonly serverHasTopics: () => boolean
+  readonly serverHasRaw: () => boolean
   /** The session is given up, and another one begins. */
   readonly beginAnew: () => void
   /** Some message waits no more. */
@@ -34,13 +35,19 @@ export class Publishing {
     this.#needs = needs
   }
 
-  publish({ ticket, activity, topic, retain = false }: Extract<ClientInput, { type: 'publish' }>): void {
+  publish({
+    ticket,
+    activity,
+    topic,
+    retain = false,
+    isRaw,
+  }: Extract<ClientInput, { type: 'publish' }>): void {
     const { outbox, own } = this.#needs
     const copy = copyActivity(activity, topic !== undefined)
-    const whyNot = topic === undefined ? undefined : this.#whyNotTo(topic)
+    const whyNot = topic === undefined ? undefined : this.#whyNotTo(topic, isRaw)
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
-    else if (!own.add({ ticket, activity: copy.activity, topic, retain, bytes: copy.bytes }))
+    else if (!own.add({ ticket, activity: copy.activity, topic, retain, isRaw, bytes: copy.bytes }))
       outbox.failed(ticket, false, 'too many pending messages')
     else this.fillWindow()
   }
@@ -55,13 +62,17 @@ export class Publishing {
   fillWindow(): void {
     const { search, own, outbox, liveness, time } = this.#needs
     if (!search.isOnline) return
-    for (const { id, topic, retain, activity, isWithdrawn } of own.takeForWindow()) {
+    for (const { id, topic, retain, activity, isRaw, isWithdrawn } of own.takeForWindow()) {
       if (isWithdrawn) {
         outbox.send({ command: 'WITHDRAW', id })
         continue
       }
       const about = { ...(topic === undefined ? {} : { topic }), ...(retain ? { retain } : {}) }
-      outbox.send({ command: 'ACTIVITY_MESSAGE', id, ...about, activity })
+      outbox.send(
+        isRaw
+          ? { command: 'RAW_MESSAGE', id, ...about, topic: topic!, base64: activity['base64'] as string }
+          : { command: 'ACTIVITY_MESSAGE', id, ...about, activity },
+      )
       liveness.sent(time.nowMs)
     }
   }
@@ -125,7 +136,9 @@ export class Publishing {
     for (const { ticket } of unsent) outbox.failed(ticket, false, info, code)
   }
 
-  #whyNotTo(topic: string): string | undefined {
+  #whyNotTo(topic: string, isRaw = false): string | undefined {
+    if (isRaw && this.#needs.search.isOnline && !this.#needs.serverHasRaw())
+      return 'this server does not support raw payloads: upgrade it'
     if (this.#needs.search.isOnline && !this.#needs.serverHasTopics())
       return 'this server does not support topics'
     return whyNoTopic(topic)

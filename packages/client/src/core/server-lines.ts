@@ -48,6 +48,7 @@ export interface Welcome {
   /** It refuses single messages, and takes back their numbers. */
   readonly hasRefusals: boolean
   readonly hasHistory: boolean
+  readonly hasRaw: boolean
   /** Backlog to us, and kept no longer. */
   readonly missed: number
   /** The index after which that loss begins; 0: unknown. */
@@ -69,6 +70,7 @@ export interface OnlineList {
 /** Undefined: that server does not speak the features that we asked for. */
 export function welcomeOf(fields: Fields): Welcome | undefined {
   const { username, session, publisher, expect, at, missed, missedAfter, features } = fields
+  const has = (feature: string): boolean => Array.isArray(features) && features.includes(feature)
   const lineage = lineageOf(fields['lineage'])
   if (typeof session !== 'string' || typeof publisher !== 'string' || lineage === undefined) return undefined
   if (!isCount(expect) || expect < 1 || !isCount(at)) return undefined
@@ -82,14 +84,15 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     servers: endpointsOf(fields['servers']),
     online: onlineListOf(fields),
     version: versionRangeFrom(fields['version']),
-    hasTopics: Array.isArray(features) && features.includes('topics'),
-    hasRefusals: Array.isArray(features) && features.includes('refusals'),
-    hasHistory: Array.isArray(features) && features.includes('history'),
+    hasTopics: has('topics'),
+    hasRefusals: has('refusals'),
+    hasHistory: has('history'),
+    hasRaw: has('raw'),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
     places: messagePlacesOf(fields),
     durable: filtersOf({ filters: fields['durable'] }),
-    cursors: Array.isArray(features) && features.includes('cursors') ? cursorsOf(fields) : undefined,
+    cursors: has('cursors') ? cursorsOf(fields) : undefined,
   }
 }
 

@@ -35,6 +35,7 @@ export function loginCommand(
       'tickets',
       'renewal',
       'history',
+      'raw',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

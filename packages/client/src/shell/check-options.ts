@@ -46,6 +46,12 @@ export const checkSendOptions = (options: unknown): void => {
 }
 
 /** @throws BadOption */
+export function checkRawOptions(topic: unknown, options: unknown): void {
+  topicName(topic, 'sendRaw: the topic')
+  checkAll('sendRaw', { withinMs: 5_000 }, { retain: flag, withinMs: milliseconds }, options)
+}
+
+/** @throws BadOption */
 export const checkRequestOptions = (options: unknown): void =>
   checkAll('request', { withinMs: 5_000 }, { topic: topicName, withinMs: milliseconds }, options)
 

@@ -10,6 +10,7 @@ import type { DialTls } from '@jwp/lines'
 import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
 import type { ConnectOptions } from './connect-options.js'
 import { afterThisCode, afterThisTurn, alarmClock, dialServer, dialTlsOf, onWayBack } from './platform.js'
+import { noteRawPayload } from './raw-payload.js'
 import type { ServerLine } from './server-line.js'
 
 /** The members that follow the activity in a line of a history page. */
@@ -155,7 +156,8 @@ export class ClientDriver {
   #attach(line: ServerLine): void {
     this.#line = line
     this.#isPaused = false
-    line.onValue = (value, bytes) => {
+    line.onValue = (value, bytes, text) => {
+      noteRawPayload(value, text)
       if (this.#line === line) this.handle({ type: 'command', value, bytes })
     }
     line.onUnreadable = (info, end) => {

@@ -24,6 +24,7 @@ import {
   checkCloseOptions,
   checkFilters,
   checkHistory,
+  checkRawOptions,
   checkSecrets,
   checkRequestOptions,
   checkSendOptions,
@@ -46,6 +47,7 @@ import { emitGuarded, watchNewListeners } from './listeners.js'
 import { BadOption, LoginFailed, NotAllowed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
 import { afterThisCode, afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
 import { OpenSends, type Receipt } from './open-sends.js'
+import { rawActivityOf } from './raw-payload.js'
 import { ReadingBrake } from './reading-brake.js'
 import { Requests } from './requests.js'
 import { ResumedFilters } from './resumed-filters.js'
@@ -315,13 +317,37 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   ): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       checkSendOptions(options)
-      const { topic, retain = false, withinMs = Infinity } = options
-      const ticket = this.#sends.add({ resolve, reject }, withinMs, (ticket) => {
-        const info = `not acknowledged within ${withinMs} ms`
-        this.#driver.handle({ type: 'give-up', ticket, info })
-      })
-      this.#driver.handle({ type: 'publish', ticket, activity, topic, retain })
+      this.#publish({ resolve, reject }, activity, options, false)
     })
+  }
+
+  /**
+   * Publishes up to 750 KiB of bytes, or a string as UTF-8. MQTT subscribers get exactly these; others use `payloadOf`.
+   * Order, options and errors are those of `send`, except that only an empty payload clears a retained message.
+   * @example await connection.sendRaw('lamp/kitchen/set', 'ON')
+   */
+  sendRaw(
+    topic: string,
+    payload: string | Uint8Array,
+    options: { retain?: boolean; withinMs?: number } = {},
+  ): Promise<Receipt> {
+    return new Promise((resolve, reject) => {
+      checkRawOptions(topic, options)
+      this.#publish({ resolve, reject }, rawActivityOf(payload), { ...options, topic }, true)
+    })
+  }
+
+  #publish(
+    promise: Parameters<OpenSends['add']>[0],
+    activity: Activity,
+    { topic, retain = false, withinMs = Infinity }: { topic?: string; retain?: boolean; withinMs?: number },
+    isRaw: boolean,
+  ): void {
+    const ticket = this.#sends.add(promise, withinMs, (ticket) => {
+      const info = `not acknowledged within ${withinMs} ms`
+      this.#driver.handle({ type: 'give-up', ticket, info })
+    })
+    this.#driver.handle({ type: 'publish', ticket, activity, topic, retain, isRaw })
   }
 
   /**

@@ -97,6 +97,6 @@ class NodeWebSocketLine implements ServerLine {
     } catch {
       return this.onUnreadable?.('it is no JSON', line.slice(-maxPlaceBytes))
     }
-    this.onValue?.(value, line.length)
+    this.onValue?.(value, line.length, line)
   }
 }

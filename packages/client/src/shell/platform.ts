@@ -79,7 +79,7 @@ export function dialServer(
             connection.close()
           },
         }
-        connection.onValue = (value, bytes) => line.onValue?.(value, bytes)
+        connection.onValue = (value, bytes, text) => line.onValue?.(value, bytes, text)
         connection.onGarbled = (info, garbled) =>
           line.onUnreadable?.(info, garbled?.subarray(-maxPlaceBytes).toString())
         connection.onClosed = () => line.onClosed?.()

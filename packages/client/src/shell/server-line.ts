@@ -2,8 +2,8 @@
 import type { Endpoint } from '@jwp/protocol'
 
 export interface ServerLine {
-  /** One line, parsed: any JSON value. `bytes`: its length. */
-  onValue: ((value: unknown, bytes: number) => void) | undefined
+  /** One line, parsed: any JSON value. `bytes`: its length. `line`: as it came. */
+  onValue: ((value: unknown, bytes: number, line?: { toString(): string }) => void) | undefined
   /** A line that cannot be read. `end`: its last characters; undefined: nothing can be read behind it. */
   onUnreadable: ((info: string, end: string | undefined) => void) | undefined
   /** The other end or the network has ended it. */

@@ -4,8 +4,9 @@ import type { LoginCredentials, LoginRequest } from './accounts/login-request.js
 import type { Decoded } from './invalid-command.js'
 
 export interface Message {
-  /** The members of a JSON object in UTF-8, without its braces. */
+  /** The members of a JSON object in UTF-8, without its braces; with `isRaw`, any bytes. */
   readonly payload: Uint8Array
+  readonly isRaw?: boolean
   /** Undefined: a broadcast. */
   readonly topic: string | undefined
   readonly isRetained: boolean

@@ -29,7 +29,7 @@ export interface PublishingNeeds {
   readonly readFlow: Pick<ReadFlow, 'pause'>
   readonly backpressure: Pick<Backpressure, 'apply'>
   readonly numbers: Pick<MessageNumbers, 'isNew' | 'isNext' | 'take' | 'takeBatch' | 'withdraw'>
-  readonly codec: Pick<MessageCodec, 'build' | 'buildBatch' | 'whyTooLong'>
+  readonly codec: Pick<MessageCodec, 'build' | 'buildRaw' | 'buildBatch' | 'whyTooLong'>
   readonly streams: Pick<Streams, 'isBlocked'>
   readonly messageChecks: Pick<MessageChecks, 'areNeededFor' | 'mustBeAllowed'>
 }
@@ -65,15 +65,23 @@ export class Publishing {
 
   /** The message as the log stores it. @throws InvalidCommand */
   finish(member: Member, { message }: CommandOf<'publish'>): StoredMessage {
-    const { payload, topic, isRetained } = valid(message)
+    const { payload, topic, isRetained, isRaw = false } = valid(message)
+    const body = isRaw ? this.#rawBodyOf(member, payload, topic) : this.#bodyOf(member, payload)
+    return { body, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
+  }
+
+  #bodyOf(member: Member, payload: Uint8Array): Uint8Array {
     const { codec } = this.#needs
     const tooLong = codec.whyTooLong(member, payload.length)
     if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
-    return {
-      body: codec.build(member, payload),
-      topic,
-      retain: isRetained ? retainMarkOf(payload) : undefined,
-    }
+    return codec.build(member, payload)
+  }
+
+  #rawBodyOf(member: Member, payload: Uint8Array, topic: string | undefined): Uint8Array {
+    if (topic === undefined) throw new RefusedMessage('a raw payload requires a topic', 'malformed')
+    const body = this.#needs.codec.buildRaw(member, payload, {})
+    if (body === undefined) throw new RefusedMessage('the payload is too large to store', 'malformed')
+    return body
   }
 
   /**

@@ -50,10 +50,11 @@ export const publishCommand = (
   payload: Uint8Array,
   topic: string | undefined,
   retain: boolean,
+  isRaw = false,
 ): Command => ({
   type: 'publish',
   id,
-  message: attempt((given) => ({ payload, topic: topicOf(given), isRetained: retainOf(given) }), {
+  message: attempt((given) => ({ payload, isRaw, topic: topicOf(given), isRetained: retainOf(given) }), {
     topic,
     retain,
   }),

@@ -3,6 +3,7 @@ import {
   ackLevels,
   asPublisherId,
   asSessionToken,
+  fromBase64,
   maxHistoryLimit,
   maxHolderLength,
   versionRangeFrom,
@@ -11,9 +12,9 @@ import {
 } from '@jwp/protocol'
 import type { AckLevel, Activity, Epoch, Lineage, ReplayStart, Resume, SessionToken } from '@jwp/protocol'
 import type { TopicChoice } from '../../broker/accounts/login-request.js'
-import type { CommandOf } from '../../broker/commands.js'
-import { InvalidCommand } from '../../broker/invalid-command.js'
-import { filtersOf, secretOf, type Fields } from '../arguments.js'
+import type { CommandOf, Message } from '../../broker/commands.js'
+import { InvalidCommand, RefusedMessage } from '../../broker/invalid-command.js'
+import { filtersOf, retainOf, secretOf, topicOf, type Fields } from '../arguments.js'
 
 /** The range of a `Date`. */
 const maxUnixMs = 8.64e15
@@ -179,6 +180,14 @@ export function activityOf(fields: Fields): Activity {
   const { activity } = fields
   if (!isObject(activity)) throw new InvalidCommand('the received message did not contain an activity object')
   return activity
+}
+
+/** @throws InvalidCommand */
+export function rawMessageOf(fields: Fields): Message {
+  const { base64 } = fields
+  if (typeof base64 !== 'string' || base64.length % 4 !== 0 || !/^[A-Za-z\d+/]*={0,2}$/.test(base64))
+    throw new RefusedMessage('the payload must be given in base64, with padding', 'malformed')
+  return { payload: fromBase64(base64), isRaw: true, topic: topicOf(fields), isRetained: retainOf(fields) }
 }
 
 export const idOf = ({ id }: Fields): number | undefined => (isCount(id) && id > 0 ? id : undefined)

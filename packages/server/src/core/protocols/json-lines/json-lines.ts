@@ -26,6 +26,7 @@ import {
   isCount,
   isDurable,
   newSecretOf,
+  rawMessageOf,
   replayStartOf,
   subscribeIdOf,
 } from './command-shapes.js'
@@ -118,6 +119,9 @@ function controlOf(name: string, fields: Fields, features: ClientFeatures): Comm
         epoch: typeof epoch === 'string' ? epoch : undefined,
         cursors: features.tracksCursors ? attempt(cursorsOf, fields) : [],
       }
+    case 'RAW_MESSAGE':
+      if (!features.usesTopics || !features.names.includes('raw')) return undefined
+      return { type: 'publish', id: idOf(fields), message: attempt(rawMessageOf, fields) }
     case 'WITHDRAW':
       return features.acceptsRefusals ? { type: 'withdraw', id: idOf(fields) } : undefined
     case 'SUBSCRIBE':

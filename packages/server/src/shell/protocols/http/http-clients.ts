@@ -9,6 +9,7 @@ import { credentialsOf, type Credentials } from './credentials.js'
 import { rejectStream, streamEvents, type EventStreamNeeds } from './event-stream.js'
 import { answerHistory } from './history-page.js'
 import type { IdempotencyNeeds } from './idempotency.js'
+import { isRawBody } from './published-body.js'
 import { Publisher } from './publisher.js'
 import { respond } from './respond.js'
 
@@ -133,8 +134,14 @@ export class HttpClients {
 
 /** Validates the body's headers. */
 function whyBadBody({ headers }: IncomingMessage): HttpAnswer | undefined {
-  if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(headers['content-type'] ?? ''))
-    return { code: 415, text: 'send JSON, with the header "content-type: application/json"\n' }
+  if (
+    !isRawBody(headers) &&
+    !/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(headers['content-type'] ?? '')
+  )
+    return {
+      code: 415,
+      text: 'send JSON with "content-type: application/json", or any bytes as application/octet-stream\n',
+    }
   if ((headers['content-encoding']?.toLowerCase() ?? 'identity') !== 'identity')
     return { code: 415, text: 'send the body uncompressed\n', headers: { 'accept-encoding': 'identity' } }
   return Number(headers['content-length']) > maxLineBytes ? tooLong : undefined

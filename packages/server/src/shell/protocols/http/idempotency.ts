@@ -60,7 +60,10 @@ export function isSameMessage(
 function fingerprintOf(publisher: PublisherId, { line, topic, isRetained }: KeyedMessage): PublisherId {
   const read = readUtf8ClientLine(Buffer.from(line))
   const members = Buffer.from((read.ok ? read.line.activity : undefined) ?? []).toString()
-  const token = tokenFrom(JSON.stringify([publisher, topic, isRetained, members.trim()]))
+  // Only raw payloads have it. It tells `ON` from `{"text":"ON"}`.
+  const { meta } = (read.ok ? read.line.value : {}) as { meta?: unknown }
+  const content = meta === undefined ? [members.trim()] : [members, meta]
+  const token = tokenFrom(JSON.stringify([publisher, topic, isRetained, ...content]))
   return publisherOf(sessionIdOf(token, '', nodePlatform), undefined)
 }
 

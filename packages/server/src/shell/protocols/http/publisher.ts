@@ -3,9 +3,7 @@
  * is preserved.
  */
 import type { IncomingMessage } from 'node:http'
-import { parseUtf8Line, readUtf8ClientLine } from '@jwp/lines'
 import {
-  findJsonError,
   publisherOf,
   sessionIdOf,
   type MessagePlace,
@@ -20,6 +18,7 @@ import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
 import { isSameMessage, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
+import { publishedBodyOf } from './published-body.js'
 import { badAddress, httpError, refusalOf, type Told } from './refusals.js'
 
 /** Timeout for a message to be logged; longer than a failover. */
@@ -29,8 +28,6 @@ const unknownFate =
   'the message may or may not have been published: retrying with the same Idempotency-Key is safe'
 
 const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
-
-const byteOrderMark = Buffer.from('\ufeff')
 
 interface Answered extends Told {
   readonly expect?: number
@@ -58,7 +55,6 @@ export class Publisher {
 
   /**
    * Two requests may be here at once, if the second one came with the end of the first.
-   * @param body JSON, as it came
    */
   publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
     const answer = this.#before.then(() => this.#publish(request, credentials, body))
@@ -67,11 +63,8 @@ export class Publisher {
   }
 
   async #publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
-    const parsed = parseUtf8Line(body)
-    if (!parsed.ok)
-      return { code: 400, text: `${[parsed.info, findJsonError(body) ?? []].flat().join(': ')}\n` }
-    if (typeof parsed.value !== 'object' || parsed.value === null || Array.isArray(parsed.value))
-      return { code: 400, text: 'the body must be a JSON object\n' }
+    const content = publishedBodyOf(request.headers, body)
+    if (!('payload' in content)) return content
     // An empty key, as from an unset variable, would make every message a duplicate of the first.
     if (request.headers['idempotency-key'] === '')
       return { code: 400, text: 'the activity was not published: its Idempotency-Key is empty\n' }
@@ -83,16 +76,10 @@ export class Publisher {
       return { code: 400, text: 'retain must be true or false\n' }
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
-    // A byte order mark, as Windows editors write it, is only valid at the start of a text.
-    const json = body.subarray(0, 3).equals(byteOrderMark) ? body.subarray(3) : body
-    // The scanner removes `authenticated_user` and line breaks from a member named `activity`.
-    const line = Buffer.concat([Buffer.from('{"activity":'), json, Buffer.from('}')])
-    const read = readUtf8ClientLine(line)
-    if (!read.ok) return httpError(400, 'malformed', read.info)
     // A retry under one key is the first message of its session each time.
     const id = hasKey(request) ? 1 : this.#nextId++
     const isRetained = retain !== undefined && retain !== 'false'
-    const told = await this.#ask(publishCommand(id, read.line.activity!, topics[0], isRetained))
+    const told = await this.#ask(publishCommand(id, content.payload, topics[0], isRetained, content.isRaw))
     // Only this server knows this session, and it has nothing under that number.
     if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
     // The server moves its clients when it leaves, also those that wait for an answer.
@@ -101,8 +88,8 @@ export class Publisher {
     const rejection = refusalOf(told)
     if (rejection !== undefined) return rejection
     const place = placeOf(told)
-    const message = { line, topic: topics[0], isRetained }
-    if (hasKey(request) && !isSameMessage(this.#log, message, this.#publisher!, place?.index))
+    const message = () => ({ line: content.line(), topic: topics[0], isRetained })
+    if (hasKey(request) && !isSameMessage(this.#log, message(), this.#publisher!, place?.index))
       return { code: 422, text: reusedKey }
     return jsonAnswer(place ?? { repeated: true })
   }

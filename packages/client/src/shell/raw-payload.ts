@@ -1,0 +1,47 @@
+/** Payloads of any bytes, to and from the JSON in which they travel. */
+import { fromBase64, toBase64, type Activity, type MessageMeta } from '@jwp/protocol'
+import { BadOption, NotPublished } from './errors.js'
+
+/** Its base64 form fits into a line. */
+const maxRawBytes = 750 * 1_024
+
+const activityOpening = '"activity":{'
+const encoder = new TextEncoder()
+const decoder = new TextDecoder()
+/** Kept beside the messages, so that they have the same fields whatever their payload. */
+const payloads = new WeakMap<Activity, { readonly text?: string; readonly base64?: string }>()
+
+/** @throws BadOption, NotPublished */
+export function rawActivityOf(payload: unknown): Activity {
+  const bytes = typeof payload === 'string' ? encoder.encode(payload) : payload
+  if (!(bytes instanceof Uint8Array))
+    throw new BadOption('sendRaw: the payload must be a string or a Uint8Array; use send for objects')
+  if (bytes.length > maxRawBytes) throw new NotPublished(`the payload exceeds ${maxRawBytes} bytes`)
+  return { base64: toBase64(bytes, { decodeUtf8: (letters) => decoder.decode(letters) }) }
+}
+
+/** Remembers the payload of a line with `meta` (`message-record.ts` of @jwp/protocol). */
+export function noteRawPayload(value: unknown, line: { toString(): string } | undefined): void {
+  const { meta, activity } = (value ?? {}) as { meta?: MessageMeta | null; activity?: Activity | null }
+  if (!meta || typeof activity !== 'object' || activity === null) return
+  if (meta.raw !== undefined) payloads.set(activity, { base64: meta.raw })
+  else if (meta.in !== undefined) payloads.set(activity, { [meta.in]: activity[meta.in] })
+  else if (line !== undefined) payloads.set(activity, { text: objectIn(line.toString()) })
+}
+
+/** Parsing has lost the spacing and the form of numbers. */
+function objectIn(line: string): string {
+  const from = line.indexOf(activityOpening) + activityOpening.length
+  return `{${line.slice(from, Math.max(from, line.lastIndexOf('"authenticated_user":"') - 1))}}`
+}
+
+/**
+ * The bytes of a received message, as published with `sendRaw` or MQTT. Of an activity, its JSON without
+ * `authenticated_user`.
+ * @example for await (const message of lamp) console.log(new TextDecoder().decode(payloadOf(message)))
+ */
+export function payloadOf({ activity }: { readonly activity: Activity }): Uint8Array {
+  const { text, base64 } = payloads.get(activity) ?? {}
+  if (base64 !== undefined) return fromBase64(base64)
+  return encoder.encode(text ?? JSON.stringify({ ...activity, authenticated_user: undefined }))
+}
