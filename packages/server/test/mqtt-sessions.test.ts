@@ -15,6 +15,7 @@ function projection() {
   const table = new PersistentSessions({
     platform,
     log: { lastOf: (_epoch, within) => within },
+    time: { nowMs: 0 },
     onConnected: () => undefined,
   })
   let index = 0

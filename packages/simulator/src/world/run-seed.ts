@@ -11,7 +11,7 @@ import type { Violation } from './checks/violation.js'
 import { hasUsers } from './plan/has-users.js'
 import type { WorldPlan } from './plan/world-plan.js'
 import { keepAliveMs } from './processes/mqtt/mqtt-client.js'
-import { simulatedTiming } from './simulated-timing.js'
+import { outnumberedGraces, simulatedTiming } from './simulated-timing.js'
 import { World } from './world.js'
 
 export interface RunResult extends Verdict {
@@ -124,7 +124,10 @@ function readHistory(world: World): void {
 /** Runs a healed world until every will is due and every subscriber has caught up. */
 function awaitWills(world: World): void {
   const delayMs = 1_000 * Math.max(...world.mqttClients.map(({ plan }) => plan.willDelaySeconds ?? 0))
-  world.advance(Math.max(world.servers[0]!.options.timing.willGraceMs, 1.5 * keepAliveMs) + delayMs)
+  const { willGraceMs } = world.servers[0]!.options.timing
+  const homes = new Set(world.mqttClients.map(({ connections }) => connections.at(-1)?.server))
+  const isOutnumbered = [...homes].filter((home) => home?.isAlive === false).length > world.alive().length
+  world.advance(Math.max((isOutnumbered ? outnumberedGraces : 1) * willGraceMs, 1.5 * keepAliveMs) + delayMs)
   const arrived = (): number =>
     world.mqttClients.reduce((sum, { inbound }) => sum + inbound.arrived.length, 0)
   const untilMs = world.elapsedMs + world.plan.healWithinMs

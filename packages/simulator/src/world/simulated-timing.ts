@@ -40,3 +40,6 @@ export const longestPartitionMs =
   simulatedTiming.silenceLimitMs -
   simulatedTiming.heartbeatEveryMs +
   Math.min(simulatedTiming.graceMs, 2 * simulatedTiming.attachTimeoutMs)
+
+/** A root that has lost more servers with MQTT clients than it has left waits this many will graces. */
+export const outnumberedGraces = 30

@@ -1,15 +1,19 @@
 /**
  * A will is published once if its connection ends without DISCONNECT, and before anything that the client publishes
  * afterwards. It is not published while the connection lives. A partition that outlasts the grace excuses that only on
- * the side that gives way in the merge.
+ * the side that gives way in the merge, and never among several servers from which a single one was cut off.
  */
 import type { ServerEvent } from '@jwp/server/core'
-import { partitionsOf } from '../faults/partitions.js'
+import { partitionOf, partitionsOf } from '../faults/partitions.js'
 import type { Observer } from '../observers.js'
 import type { MqttClient, MqttConnection } from '../processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import { outnumberedGraces } from '../simulated-timing.js'
 import { Checker } from './checker.js'
 import { countsOf, grantedQos } from './mqtt-delivery.js'
+
+/** A CONNECT has reached every server by then. */
+const loggedWithinMs = 1_000
 
 export class MqttWills extends Checker implements Observer {
   /** Wills that a subscriber had to get, and those that it must not. */
@@ -29,8 +33,11 @@ export class MqttWills extends Checker implements Observer {
     const outlastsGrace = partitions.some(
       ({ fromMs, toMs }) => toMs - fromMs > servers[0]!.options.timing.willGraceMs,
     )
+    const lone = this.#outnumbered()
     const isExcused = ({ server }: MqttConnection, sinceMs: number): boolean =>
-      outlastsGrace && (!server.isAlive || (this.#cutOffMs.get(server) ?? 0) >= sinceMs)
+      outlastsGrace &&
+      (lone ?? server.host) === server.host &&
+      (!server.isAlive || (this.#cutOffMs.get(server) ?? 0) >= sinceMs)
     for (const owner of mqttClients.filter((client) => client.plan.willDelaySeconds !== undefined))
       for (const reader of mqttClients) {
         if (precondition.promise() === 'holds') this.#judgeDue(owner, reader)
@@ -51,6 +58,26 @@ export class MqttWills extends Checker implements Observer {
       }
   }
 
+  /** The host that the only partition cuts off from several servers with MQTT clients, in a run where no server dies. */
+  #outnumbered(): string | undefined {
+    const { mqttClients, plan, servers, queue, elapsedMs } = this.world
+    const hosts = new Set(servers.map(({ host }) => host))
+    const [cut, ...more] = plan.faults.filter((fault) => partitionOf(fault, hosts) !== undefined)
+    if (cut?.kind !== 'partition' || more.length > 0 || servers.some(({ isAlive }) => !isAlive))
+      return undefined
+    const [lone, ...along] = cut.side.filter((host) => hosts.has(host))
+    if (along.length > 0 || cut.against !== undefined) return undefined
+    if (cut.forMs >= outnumberedGraces * servers[0]!.options.timing.willGraceMs) return undefined
+    const knownMs = queue.nowMs - elapsedMs + cut.atMs - loggedWithinMs
+    const homes = mqttClients
+      .flatMap(({ connections }) => connections)
+      .filter(
+        ({ isAccepted, atMs, endedBy = 'cluster' }) => isAccepted && atMs < knownMs && endedBy === 'cluster',
+      )
+      .map(({ server }) => server.host)
+    return new Set(homes.filter((host) => host !== lone)).size > 1 ? lone : undefined
+  }
+
   #judgeDue(owner: MqttClient, reader: MqttClient): void {
     const { name } = reader.plan
     const qos = grantedQos(reader, `wills/${owner.plan.name}`)
@@ -68,6 +95,7 @@ export class MqttWills extends Checker implements Observer {
       if (!reader.isAlive || atMs <= (reader.subscribedAtMs ?? Infinity)) continue
       this.judged.due++
       if (count === 0) this.accuse('a will is published once', `${name} never got the ${will}`)
+      if (owner.plan.publishes?.text !== undefined) continue
       const later = owner.outbound.all.find(({ connection }) => connection > k)
       if (later !== undefined && texts.slice(0, Math.max(0, texts.indexOf(will))).includes(later.text))
         this.accuse('a will precedes the next connection', `${name} got the ${will} after ${later.text}`)

@@ -7,8 +7,15 @@ export interface MqttClientPlan {
   readonly startAtMs: number
   readonly version: 4 | 5
   readonly subscriptions: readonly { readonly filter: string; readonly qos: 0 | 1 | 2 }[]
-  /** Each message takes one of `qos` at random. Absent: it only listens. */
-  readonly publishes?: { readonly topic: string; readonly everyMs: number; readonly qos: readonly (1 | 2)[] }
+  /** Absent: it only listens. */
+  readonly publishes?: {
+    readonly topic: string
+    readonly everyMs: number
+    /** Each message takes one at random. */
+    readonly qos: readonly (1 | 2)[]
+    /** The payload of every message, so that only packet ids tell them apart. Default: each has its own. */
+    readonly text?: string
+  }
   /** When its program gets a QoS 2 message. */
   readonly deliversOn: 'publish' | 'pubrel'
   /** Each PUBACK takes a random time up to this, so they leave out of order. Default: at once. */

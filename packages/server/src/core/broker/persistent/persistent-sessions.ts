@@ -19,12 +19,14 @@ import {
 } from '@jwp/protocol'
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { Log } from '../../replication/log/log.js'
+import type { TurnTime } from '../../turn-time.js'
 import { bodyOf } from '../keyed-table.js'
 import { operationsShape, type Operation, type OperationOf, type SessionRow } from './rows.js'
 import { SessionRows } from './session-rows.js'
 
 export interface PersistentSessionsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly time: TurnTime
   readonly log: Pick<Log, 'lastOf'>
   /** A connection at this server was logged. */
   readonly onConnected: (home: PublisherId) => void
@@ -43,6 +45,8 @@ export class PersistentSessions extends SessionRows {
   readonly #needs: PersistentSessionsNeeds
   /** Indexes of messages that nobody gets. Each would be the first of its run. */
   readonly voids = new Set<LogIndex>()
+  /** When this server applied the end of each offline session, by its monotonic clock. */
+  readonly #endedMs = new Map<string, number>()
   /** Called when a session changes hands or ends; without a key after a snapshot. */
   onChanged: (key?: string) => void = () => undefined
 
@@ -58,6 +62,11 @@ export class PersistentSessions extends SessionRows {
 
   isHome(server: string): boolean {
     return this.connectedAt.has(server) && this.get('', 'g', server) === undefined
+  }
+
+  /** Undefined if it ended before this server's snapshot. */
+  endedMs(key: string): number | undefined {
+    return this.#endedMs.get(key)
   }
 
   /** The filters that wait for messages up to this index, each with its cursor. */
@@ -109,6 +118,7 @@ export class PersistentSessions extends SessionRows {
   override restart(restart: Restart): void {
     super.restart(restart)
     this.voids.clear()
+    this.#endedMs.clear()
   }
 
   endRestart(): void {
@@ -212,6 +222,7 @@ export class PersistentSessions extends SessionRows {
     const will = this.get(key, 'w', row.stamp)
     const dueAt = timestamp + Math.min(will?.delayMs ?? 0, row.expiryMs) * ticksPerMs
     if (will !== undefined) this.set(index, key, ['w', row.stamp], { ...will, dueAt })
+    this.#endedMs.set(key, this.#needs.time.nowMs)
     if (row.expiryMs === 0) this.#delete(index, key)
     else this.set(index, key, ['h'], { ...row, endedAt: timestamp })
     this.#forgetIfIdle(index, row.home)
@@ -220,6 +231,7 @@ export class PersistentSessions extends SessionRows {
 
   /** Its wills stay until they are published. */
   #delete(index: LogIndex, key: string): void {
+    this.#endedMs.delete(key)
     this.deleteAll(index, key, 'h', 'p', 's', 'i', 'r')
   }
 

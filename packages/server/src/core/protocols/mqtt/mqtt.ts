@@ -155,7 +155,7 @@ export class Mqtt implements Adapter {
   }
 
   tick(): void {
-    const { time, role, readFlow } = this.#needs
+    const { time, role, children, readFlow } = this.#needs
     const { nowMs } = time
     if (nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     // After a stall, their input may be unread in the sockets.
@@ -164,7 +164,9 @@ export class Mqtt implements Adapter {
     if (areIdleMarksDue) this.#idleMarksMs = nowMs + idleMarksEveryMs
     this.#sweptMs = nowMs
     this.#sweepMs = this.#idleMarksMs
-    let toDrain = role.isDraining ? drainedPerSweep : 0
+    // The last server keeps its clients: they could only come back, and each return would publish a will.
+    const isLast = role.isRoot && children.count === 0
+    let toDrain = role.isDraining && !isLast ? drainedPerSweep : 0
     for (const connection of [...this.#connections.values()]) {
       const { client, session, connecting } = connection
       if (session !== undefined && readFlow.isPausedByServer(client)) client.heardMs = nowMs

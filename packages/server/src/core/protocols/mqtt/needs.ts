@@ -6,7 +6,10 @@ import type { Shared } from '../../shared.js'
 import { reasons } from './packets.js'
 
 export type MqttNeeds = Pick<Shared, 'news' | 'options' | 'outbox' | 'platform' | 'random' | 'time'> &
-  Pick<Replication['services'], 'calendar' | 'commit' | 'levelGate' | 'log' | 'ownEntries' | 'role'> &
+  Pick<
+    Replication['services'],
+    'calendar' | 'children' | 'commit' | 'levelGate' | 'log' | 'ownEntries' | 'role'
+  > &
   Pick<
     Broker['parts'],
     | 'backpressure'
