@@ -4,6 +4,7 @@ import { clientMutants } from './mutants/client.js'
 import { deliveryMutants } from './mutants/delivery.js'
 import { historyMutants } from './mutants/history.js'
 import { logMutants } from './mutants/log.js'
+import { mqttMutants } from './mutants/mqtt.js'
 import type { Mutant } from './mutants/mutant.js'
 import { placementMutants } from './mutants/placement.js'
 import { presenceMutants } from './mutants/presence.js'
@@ -37,6 +38,7 @@ export const mutants: readonly Mutant[] = [
   ...deliveryMutants,
   ...historyMutants,
   ...logMutants,
+  ...mqttMutants,
   ...placementMutants,
   ...presenceMutants,
   ...treeMutants,

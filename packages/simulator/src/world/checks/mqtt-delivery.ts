@@ -21,6 +21,13 @@ export function countsOf(messages: readonly { readonly text: string }[]): Map<st
   return counts
 }
 
+function byText(messages: readonly Published[]): Map<string, Published[]> {
+  const groups = new Map<string, Published[]>()
+  for (const message of messages)
+    (groups.get(message.text) ?? groups.set(message.text, []).get(message.text)!).push(message)
+  return groups
+}
+
 export class MqttDelivery extends Checker {
   /** Messages that a subscriber had to get, by QoS. */
   readonly judged = { atLeastOnce: 0, exactlyOnce: 0 }
@@ -35,9 +42,10 @@ export class MqttDelivery extends Checker {
       const counts = countsOf(client.inbound.delivered)
       for (const { outbound } of mqttClients) {
         if (isOrdered) this.#judgeOrder(client, outbound.all)
-        for (const message of outbound.all)
-          if (isOrdered || (isIntact && message.qos === 1 && client.lostSessions === 0))
-            this.#judgeCount(client, message, counts.get(message.text) ?? 0)
+        const judged = outbound.all.filter(
+          ({ qos }) => isOrdered || (isIntact && qos === 1 && client.lostSessions === 0),
+        )
+        for (const [text, equal] of byText(judged)) this.#judgeCount(client, equal, counts.get(text) ?? 0)
       }
     }
   }
@@ -50,17 +58,17 @@ export class MqttDelivery extends Checker {
       this.accuse('MQTT packet ids are released', `${name} still holds ${id} for ${text}`)
   }
 
-  #judgeCount(
-    client: MqttClient,
-    { text, topic, atMs, isAcknowledged, qos: sent }: Published,
-    count: number,
-  ): void {
-    const { name } = client.plan
+  /** @param equal all messages with one payload */
+  #judgeCount(client: MqttClient, equal: readonly Published[], count: number): void {
+    const { text, topic, qos: sent } = equal[0]!
     const qos = Math.min(sent, grantedQos(client, topic))
-    if (qos === 2 && count > 1) this.accuse('QoS 2 repeats nothing', `${name} got ${text} ${count} times`)
-    if (qos === 0 || !isAcknowledged || !client.isAlive || atMs <= (client.subscribedAtMs ?? Infinity)) return
-    this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce']++
-    if (count === 0) this.accuse(`QoS ${qos} loses nothing`, `${name} never got ${text}`)
+    const got = `${client.plan.name} got "${text}" ${count} times`
+    if (qos === 2 && count > equal.length) this.accuse('QoS 2 repeats nothing', `${got}, not ${equal.length}`)
+    if (qos === 0 || !client.isAlive) return
+    const sinceMs = client.subscribedAtMs ?? Infinity
+    const owed = equal.filter(({ isAcknowledged, atMs }) => isAcknowledged && atMs > sinceMs).length
+    this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += owed
+    if (count < owed) this.accuse(`QoS ${qos} loses nothing`, `${got}, not ${owed}`)
   }
 
   /** Of first arrivals, across both QoS levels. */

@@ -26,7 +26,7 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
   const names = plan.servers.map(({ name }) => name)
   const mqttClients = Array.from({ length: 2 + random.below(3) }, (_, k) => drawClient(random, k, names))
   const isCutOff = random.chance(0.15)
-  const harmMs = isCutOff ? 9_000 : Math.min(plan.harmMs, maxHarmMs)
+  const harmMs = isCutOff ? maxHarmMs : Math.min(plan.harmMs, maxHarmMs)
   // Most guarantees need total order.
   const drawn = random.chance(0.7)
     ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
@@ -60,8 +60,8 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
 
 /** One server is alone for long enough to become a root and declare all others gone. */
 function drawCutOff(random: Random, names: readonly string[]): Fault {
-  const forMs = random.pick([2_000, 3_000, 5_000, 6_000])
-  return { kind: 'partition', atMs: 2_000, forMs, side: [random.pick(names)], direction: 'both' }
+  const forMs = random.pick([2_000, 3_000, 6_000, 9_000])
+  return { kind: 'partition', atMs: 2_500, forMs, side: [random.pick(names)], direction: 'both' }
 }
 
 /** The first always subscribes at QoS 2, and the second always publishes. */
@@ -70,21 +70,24 @@ function drawClient(random: Random, k: number, names: readonly string[]): MqttCl
   const own = random.pick(names)
   const version = random.pick([4, 5] as const)
   const qos = k === 0 ? 2 : random.pick(['none', 0, 1, 1, 2, 2] as const)
+  const isConstant = k > 0 && random.chance(0.25)
   const publishes = {
     topic: `data/${name}`,
     everyMs: random.pick([25, 60, 200]),
     qos: random.pick([[1], [2], [2], [1, 2]] as const),
+    ...(isConstant && { text: `${name} is on`, qos: [2] as const }),
   }
   return {
     name,
     servers: [own, ...names.filter((other) => other !== own)],
-    startAtMs: Math.floor(random.between(300, 1_400)),
+    // Equal messages can only be counted, which is exact if the subscribers were there first.
+    startAtMs: isConstant ? 1_700 : Math.floor(random.between(300, 1_400)),
     version,
     subscriptions: qos === 'none' ? [] : ['data/#', 'wills/#'].map((filter) => ({ filter, qos })),
     ...((k === 1 || random.chance(0.4)) && { publishes }),
     deliversOn: random.pick(['publish', 'pubrel'] as const),
     ...(random.chance(0.4) && { acknowledgesWithinMs: random.pick([20, 300]) }),
-    ...(version === 5 && random.chance(0.4) && { receiveMaximum: random.pick([4, 20]) }),
+    ...(version === 5 && random.chance(0.4) && { receiveMaximum: random.pick([16, 50]) }),
     ...(random.chance(0.8) && { willDelaySeconds: version === 5 && random.chance(0.4) ? 1 : 0 }),
   }
 }

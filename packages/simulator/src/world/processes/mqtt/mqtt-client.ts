@@ -235,7 +235,7 @@ export class MqttClient {
     queue.after(random.between(0, 2 * publishes.everyMs), () => {
       if (!this.isAlive || !this.#isPublishing) return
       if (this.server !== undefined && this.outbound.inFlight.size < maxInFlight)
-        this.publish(publishes.topic, random.pick(publishes.qos))
+        this.publish(publishes.topic, random.pick(publishes.qos), publishes.text)
       this.#keepPublishing(publishes)
     })
   }

@@ -1,0 +1,80 @@
+/** MQTT sessions: receiving, sending and wills. */
+import type { Mutant } from './mutant.js'
+
+const receiving = 'server/dist/core/protocols/mqtt/receiving.js'
+const sending = 'server/dist/core/protocols/mqtt/sending.js'
+const sessions = 'server/dist/core/broker/persistent/persistent-sessions.js'
+
+export const mqttMutants: readonly Mutant[] = [
+  {
+    title: 'MQTT: PUBACK and PUBREC do not wait for the log',
+    file: receiving,
+    from: '[{ type, id }, ticket]',
+    to: '[{ type, id }, noWait]',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: PUBCOMP does not wait for the committed release',
+    file: receiving,
+    from: "[{ type: 'pubcomp', id }, ticket]",
+    to: "[{ type: 'pubcomp', id }, noWait]",
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: a late entry counts although its resend was released',
+    file: sessions,
+    from: "(this.get(key, 'r', resend) ?? 0) > stamp",
+    to: 'false',
+    in: 'mqtt',
+  },
+  {
+    title: "MQTT: an old holder's release closes its successor's id",
+    file: sessions,
+    from: "isHolder || this.get(key, 'i', operation.id)?.stamp === stamp",
+    to: 'true',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: PUBLISH does not wait for its committed id',
+    file: sending,
+    from: 'qos === 2 && !dup ? this.#needs.logProgress() : noWait',
+    to: '(this.#needs.logProgress(), noWait)',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: PUBREL does not wait for the committed PUBREC',
+    file: sending,
+    from: "{ type: 'pubrel', id }, this.#needs.logProgress()",
+    to: "{ type: 'pubrel', id }, (this.#needs.logProgress(), noWait)",
+    in: 'mqtt',
+  },
+  {
+    // Ids rotate through 65,535 values, so the mutant must also pick this one next.
+    title: 'MQTT: an id is reused before the committed PUBCOMP',
+    file: sending,
+    from: 'this.#retired.set(id, this.#needs.logProgress())',
+    to: 'this.#needs.logProgress(), (this.#lastId = id - 1)',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: a server that was cut off ends the sessions of all others',
+    file: sessions,
+    from: 'operation.term === entry.epoch',
+    to: 'true',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: a reconnection does not publish the old will',
+    file: 'server/dist/core/protocols/mqtt/connecting.js',
+    from: 'will.dueAt !== undefined',
+    to: 'false',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: every copy of a will counts',
+    file: sessions,
+    from: '? this.#takeWill(index, session, stamp, run.publisher)',
+    to: '? this.#takeWill(index, session, stamp, run.publisher) || true',
+    in: 'mqtt',
+  },
+]
