@@ -51,6 +51,10 @@ export function withLongSplit(plan: WorldPlan, random: Random): WorldPlan {
   return {
     ...plan,
     harmMs,
+    // The plan may have been drawn for longer. Late changes would come while the log must be silent.
+    ...(plan.rooms && {
+      rooms: { ...plan.rooms, changes: plan.rooms.changes.filter(({ atMs }) => atMs < harmMs) },
+    }),
     servers: plan.servers.map((server, k) => ({
       ...server,
       remote: k === 0 ? undefined : (server.remote ?? names[0]),

@@ -38,6 +38,7 @@ export class Archive {
   #staged: { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } | undefined
   /** The ranges of the write in progress. */
   #writing: readonly Range[] | undefined
+  #isChangingChunks = false
 
   constructor(
     readonly store: HistoryStore,
@@ -149,16 +150,16 @@ export class Archive {
     const { add, remove, ranges } = this.#stage
     this.#staged = undefined
     this.#writing = ranges
-    if (add.length + remove.length > 0) this.revision++
+    this.#isChangingChunks = add.length + remove.length > 0
+    if (this.#isChangingChunks) this.revision++
     const state = { ...this.state, coverage: union(this.#coverage, ranges) }
     return { remove, add, topics: this.topics.takeChanges(), state }
   }
 
   written(): void {
-    if (this.#writing?.length) {
-      this.#coverage = union(this.#coverage, this.#writing)
-      this.revision++
-    }
+    if (this.#writing?.length) this.#coverage = union(this.#coverage, this.#writing)
+    // A scan that was opened during the write may have lost its place in the store.
+    if (this.#writing?.length || this.#isChangingChunks) this.revision++
     this.#writing = undefined
   }
 
