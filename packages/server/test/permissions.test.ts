@@ -49,6 +49,18 @@ test('each place has the rules that held there', (t) => {
   t.false(mayRead(permissions, 100))
 })
 
+test('the last 1,024 changes that have left the log still apply to its messages', (t) => {
+  const permissions = changedTwice()
+  const mayGet = (index: number): boolean =>
+    permissions.forMessageAt(index).allows('aaron', 'subscribe', 'team/red')
+  for (let n = 3; n <= 1_025; n++) permissions.apply(entryOf(n, change('allow', { filter: 'other' })), 20 + n)
+  permissions.settle(1_044)
+  t.deepEqual([9, 10, 19, 20].map(mayGet), [true, false, false, true])
+  t.true(mayRead(permissions, 10))
+  permissions.settle(1_045)
+  t.deepEqual([9, 10, 19, 20].map(mayGet), [false, false, false, true])
+})
+
 test('a server that begins with a snapshot goes on with the same rules', (t) => {
   const permissions = changedTwice()
   const other = new Permissions({ platform, isOpen: true })

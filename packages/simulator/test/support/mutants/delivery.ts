@@ -54,7 +54,7 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'readers that are behind are judged by the rules of now',
     file: 'server/dist/core/broker/acl/reading-rights.js',
-    from: 'permissions.at(index)',
+    from: 'permissions.forMessageAt(index)',
     to: 'permissions.now',
     in: 'all',
   },

@@ -1,6 +1,6 @@
 /**
- * Projection of the ACLs. It keeps their history within the retained log, since lagging subscribers are checked against
- * the rules at the index that they read.
+ * Projection of the ACLs. It keeps their history, since lagging subscribers are checked against the rules at the index
+ * that they read. The part before the retained log is in memory only.
  */
 import {
   accessBodyShape,
@@ -33,6 +33,9 @@ interface Step {
   readonly row: AccessRow
 }
 
+/** Changes that are remembered after they have left the log, for backlogs that are read from the history. */
+const maxSettledSteps = 1_024
+
 export const accessTable: StoredTable<readonly AccessRow[]> = {
   name: 'access',
   layout: 'value',
@@ -44,10 +47,12 @@ export const accessTable: StoredTable<readonly AccessRow[]> = {
 
 export class Permissions implements TableProjection {
   readonly #needs: PermissionsNeeds
-  /** The rules at the start of the retained log. */
+  /** The oldest known rules. */
   readonly #base = new Map<string, AccessRow>()
   /** Later changes, in log order. */
   #steps: Step[] = []
+  /** The start of the retained log. */
+  #settled: LogIndex = 0
   #now: AccessRules
   #size = 0
   /** Cache of earlier rule sets, by number of steps applied. */
@@ -67,12 +72,18 @@ export class Permissions implements TableProjection {
     return this.#size
   }
 
-  /** Whether reading may be denied anywhere in the retained log. */
+  /** Whether reading may be denied at any index. */
   get mayForbidReading(): boolean {
     return this.#steps.length > 0 || this.#now.restricts('subscribe')
   }
 
+  /** As `forMessageAt`, but no earlier than the retained log: streams are told only of the changes in it. */
   at(index: LogIndex): AccessRules {
+    return this.forMessageAt(Math.max(index, this.#settled))
+  }
+
+  /** The rules at this index, or the oldest known ones. */
+  forMessageAt(index: LogIndex): AccessRules {
     const { length } = this.#steps
     if (length === 0 || this.#steps[length - 1]!.index <= index) return this.#now
     const before = this.#steps.findIndex((step) => step.index > index)
@@ -110,9 +121,10 @@ export class Permissions implements TableProjection {
   }
 
   settle(settled: LogIndex): void {
-    if ((this.#steps[0]?.index ?? Infinity) > settled) return
-    for (const { index, row } of this.#steps) if (index <= settled) this.#base.set(accessKeyOf(row), row)
-    this.#steps = this.#steps.filter(({ index }) => index > settled)
+    this.#settled = settled
+    if ((this.#steps[maxSettledSteps]?.index ?? Infinity) > settled) return
+    const excess = this.#steps.findLastIndex(({ index }) => index <= settled) + 1 - maxSettledSteps
+    for (const { row } of this.#steps.splice(0, excess)) this.#base.set(accessKeyOf(row), row)
     this.#past.clear()
   }
 
@@ -134,6 +146,7 @@ export class Permissions implements TableProjection {
     this.#base.clear()
     for (const row of access) this.#base.set(accessKeyOf(row), row)
     this.#steps = []
+    this.#settled = 0
     this.#changed()
   }
 

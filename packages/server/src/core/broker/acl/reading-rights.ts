@@ -12,7 +12,7 @@ import type { Sessions } from '../sessions/sessions.js'
 import type { Readers } from '../delivery/topic-readers.js'
 
 export interface ReadingRightsNeeds {
-  readonly permissions: Pick<Permissions, 'at' | 'mayForbidReading' | 'now'>
+  readonly permissions: Pick<Permissions, 'forMessageAt' | 'mayForbidReading' | 'now'>
   readonly directory: Pick<Directory, 'heldSince'>
   readonly ownRules: Pick<OwnRules, 'exist'>
   readonly sessions: Pick<Sessions, 'get'>
@@ -44,7 +44,7 @@ export class ReadingRights {
   ): 'all' | readonly Readers[] {
     const { permissions, ownRules } = this.#needs
     if (subscribers.length === 0 || !(permissions.mayForbidReading || ownRules.exist)) return subscribers
-    const rules = permissions.at(index)
+    const rules = permissions.forMessageAt(index)
     const current = this.#isBehind ? permissions.now : rules
     if (!(rules.restricts('subscribe') || current.restricts('subscribe') || ownRules.exist))
       return subscribers
