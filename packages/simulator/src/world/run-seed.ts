@@ -3,6 +3,7 @@ import type { Platform } from '@jwp/protocol'
 import { introduceUnknownServers } from './acquaintance.js'
 import { Judge, type Verdict } from './checks/judge.js'
 import { whyNotConverged } from './checks/convergence.js'
+import { whyTooManyClients } from './checks/memory.js'
 import { whyPresenceIsWrong } from './checks/who-is-online.js'
 import type { FaultFamily } from './faults/draw-faults.js'
 import type { Observer } from './observers.js'
@@ -101,6 +102,9 @@ function healed(world: World, judge: Judge): RunResult {
     world.advance(calmMs)
   }
   if (isSteady) readHistory(world)
+  // A connection that died before its CONNECT arrived is closed after 10 s.
+  if (isSteady && world.mqttClients.length > 0)
+    world.advanceUntil(() => whyTooManyClients(world) === undefined, 10_250)
   // Silent sessions are kept by an entry now and then: one of those may be on its way just now.
   if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10)
   judge.judgeEnd()

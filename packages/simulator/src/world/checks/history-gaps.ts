@@ -10,13 +10,18 @@ import { takes } from './takes.js'
 
 export class HistoryGaps extends Checker {
   /** @returns how many gaps were judged */
-  judge(walks: readonly Walk[], { entries }: ShadowLog): number {
+  judge(walks: readonly Walk[], { entries }: ShadowLog, publishedMs: ReadonlyMap<string, number>): number {
     let judged = 0
     for (const walk of walks) {
       const later = walk.isSettled ? [] : walks.filter((it) => it.isSettled && it.filter === walk.filter)
       const views = [walk, ...later].map(({ pages }) => new Set(keysOf(pages)))
       for (const { page, low } of spansOf(walk)) {
-        if (page.end.gap !== 'removed') continue
+        if (page.end.gap !== 'removed' || page.hasHole) continue
+        // A cursor that is older than the retention is a documented cause, whichever topics have expired since.
+        const expiredMs = page.atMs - this.world.plan.limits!.retentionMs!
+        const next = entries.find(({ key, timestamp }) => timestamp > low && publishedMs.has(key))
+        const hasCursor = !walk.isBackward && page !== walk.pages[0]
+        if (hasCursor && next !== undefined && publishedMs.get(next.key)! <= expiredMs) continue
         judged++
         const isLacking = entries.some(
           ({ key, topic, timestamp }) =>

@@ -72,7 +72,7 @@ export class HistoryPages extends Checker implements Observer {
     const settled = reader.walks.filter(({ isSettled }) => isSettled)
     this.judged.compared = this.#agreement.judge(settled, this.#publishedMs)
     this.judged.united = this.#union.judge(reader, log)
-    if (this.#isUndamaged) this.judged.gaps = this.#gaps.judge(reader.walks, log)
+    if (this.#isUndamaged) this.judged.gaps = this.#gaps.judge(reader.walks, log, this.#publishedMs)
   }
 
   #judgePage({ filter }: Walk, { server, applied, messages }: Page, log: ShadowLog | undefined): void {

@@ -7,6 +7,7 @@ import { maxContacts, type LogIndex } from '@jwp/protocol'
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import type { World } from '../world.js'
 import { Checker } from './checker.js'
 
 /** What a server takes in before it stops reading its publishers, and as much again that was under way to it. */
@@ -20,6 +21,17 @@ const lookEveryMs = 1_000
 interface Sighting {
   readonly index: LogIndex
   readonly atMs: number
+}
+
+export function whyTooManyClients(world: World): string | undefined {
+  const programs = [...world.clients, ...world.topicClients, ...world.mqttClients]
+  const living =
+    programs.filter((client) => client.isAlive).length +
+    world.roomClients.length +
+    world.members.length +
+    world.eventSources.length
+  const clients = world.alive().reduce((sum, { core }) => sum + core.status().clients, 0)
+  return clients > living ? `servers hold ${clients} clients, ${living} are alive` : undefined
 }
 
 export class MemoryBounds extends Checker implements Observer {
@@ -59,12 +71,6 @@ export class MemoryBounds extends Checker implements Observer {
       world.plan.limits?.sessionLifetimeMs === undefined ? (isOneHistory ? 1 : this.#terms) : Infinity
     const sessions = roomClients.reduce((sum, client) => sum + Math.min(client.sessions, mostEach), 0)
     const processes = servers.length + programs.length + sessions + runs
-    const living =
-      programs.filter((client) => client.isAlive).length +
-      roomClients.length +
-      world.members.length +
-      world.mqttClients.filter((client) => client.isAlive).length +
-      world.eventSources.length
     const { limits } = world.plan
     // Where silent sessions are kept by entries now and then, the latest of those has not been dropped yet; and after a
     // clock that was behind it is old from the beginning.
@@ -75,10 +81,8 @@ export class MemoryBounds extends Checker implements Observer {
       isJudged &&
       !isInBacklogLonger &&
       (limits?.retentionMs !== undefined || limits?.retentionBytes !== undefined)
-    let clients = 0
     for (const server of world.alive()) {
       const status = server.core.status()
-      clients += status.clients
       const rows = server.core.inspect().presence().users.length
       const devices = world.users.filter(({ plan }) => plan.device !== undefined).length
       // Users with tokens are not registered.
@@ -88,8 +92,8 @@ export class MemoryBounds extends Checker implements Observer {
       this.#judgePublishers(server, processes)
       if (isRetentionDrawn) this.#judgeLog(server)
     }
-    if (clients > living)
-      this.accuse('memory is bounded', `servers hold ${clients} clients, ${living} are alive`)
+    const why = whyTooManyClients(world)
+    if (why !== undefined) this.accuse('memory is bounded', why)
   }
 
   /** Publishers that the log names and has not forgotten, and no others. Each is a server, a session or a `skip`. */

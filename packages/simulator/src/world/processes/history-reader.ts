@@ -11,6 +11,8 @@ export interface Page {
   readonly server: ServerProcess
   /** The server's applied index before the request. */
   readonly applied: number
+  /** The server lacked a range that no other could supply, so it cannot know what the page misses. */
+  readonly hasHole: boolean
   readonly atMs: number
   readonly messages: readonly Said<'ACTIVITY_BROADCAST'>[]
   readonly end: Said<'HISTORY_END'>
@@ -60,7 +62,7 @@ export class HistoryReader {
     const all = [...filters, keptFilter]
     for (const filter of all)
       for (const isBackward of [false, true])
-        this.#walk({ filter, isBackward, limit: filter.includes('#') ? 37 : 7, isSettled: true, pages: [] })
+        this.#walk({ filter, isBackward, limit: /[#+]/.test(filter) ? 37 : 7, isSettled: true, pages: [] })
     for (const at of this.serving()) {
       for (const [k, filter] of all.entries())
         this.#walk({ filter, isBackward: k % 2 === 0, limit: 200, isSettled: true, at, pages: [] })
@@ -90,7 +92,8 @@ export class HistoryReader {
     const request = { command: 'HISTORY', id: 1, filters: [filter], limit, ...bound }
     this.#ask(server, request, 'HISTORY_END', (messages, end) => {
       if (end?.command !== 'HISTORY_END') return
-      pages.push({ server, applied, atMs: this.parts.queue.nowMs, messages, end })
+      const hasHole = end.gap !== undefined && (server.core.status().history?.missing ?? 0) > 0
+      pages.push({ server, applied, hasHole, atMs: this.parts.queue.nowMs, messages, end })
       if (end.more) this.#walk(walk)
     })
   }
