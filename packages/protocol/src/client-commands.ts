@@ -21,6 +21,7 @@ export const features = [
   'cursors',
   'history',
   'raw',
+  'groups',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -178,6 +179,34 @@ export type ClientCommand =
       readonly after?: string | number
       readonly limit?: number
     }
+  /**
+   * With `groups`: joins a consumer group until UNCONSUME or the end of the connection. Answered by CONSUMING or
+   * CONSUME_FAILED. Repeated with the same id, it changes only `concurrency`; 0 stops new jobs.
+   */
+  | {
+      readonly command: 'CONSUME'
+      readonly id: number
+      readonly group: string
+      readonly filter: string
+      readonly concurrency?: number
+      /** These two belong to the group: the last member that names one sets it. */
+      readonly maxAttempts?: number
+      readonly backoffMs?: number
+      /** A member that holds jobs and sends no SETTLE for this long loses them, and its membership. */
+      readonly leaseMs?: number
+      /** A group that only such members have joined ends 10 s after the last one has left. */
+      readonly transient?: boolean
+    }
+  /** Ends jobs by their numbers, and renews the lease on all others. A returned job costs no attempt. */
+  | {
+      readonly command: 'SETTLE'
+      readonly id: number
+      readonly done?: readonly number[]
+      readonly failed?: readonly number[]
+      readonly returned?: readonly number[]
+    }
+  /** Leaves the group and returns all unsettled jobs. Answered by UNCONSUMED once that is committed. */
+  | { readonly command: 'UNCONSUME'; readonly id: number }
   /** With `window`: so many lines of ACTIVITY_BROADCAST are returned. */
   | { readonly command: 'RECEIVED'; readonly count: number }
   /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
@@ -325,6 +354,22 @@ export type ServerCommand =
       readonly info: string
       readonly code: RefusalCode
     }
+  | { readonly command: 'CONSUMING' | 'UNCONSUMED'; readonly id: number }
+  /** The membership was refused or has ended. With a temporary code, the client may join again. */
+  | {
+      readonly command: 'CONSUME_FAILED'
+      readonly id: number
+      readonly info: string
+      readonly code: RefusalCode
+    }
+  /** Directly precedes `count` messages marked `job`, which have the numbers from `first` on. They are outside the stream. */
+  | {
+      readonly command: 'JOBS'
+      readonly id: number
+      readonly first: number
+      readonly count: number
+      readonly attempt: number
+    }
   /** With `topics` and `resume`: up to this place there is nothing for this client but what it has got. */
   | { readonly command: 'AT'; readonly epoch: Epoch; readonly index: LogIndex }
   /** With `servers`, on change: where to go when this server dies, nearest first. */
@@ -356,6 +401,8 @@ export interface ActivityBroadcast {
   readonly retained?: boolean
   /** It belongs to the page that the next HISTORY_END ends, and does not count against `window`. */
   readonly history?: boolean
+  /** It follows JOBS. */
+  readonly job?: boolean
   /** These five with `resume`. */
   readonly epoch?: Epoch
   readonly index?: LogIndex

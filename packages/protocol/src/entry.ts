@@ -28,6 +28,7 @@ import type { RetainMark } from './retained.js'
  * - `purge`: body is the JSON of a `PurgeBody`: matching messages up to a timestamp are deleted.
  * - `retained`: a retained message, or its removal, from the other side of a long partition. It is not delivered.
  * - `session`: body is the JSON of a list of operations on persistent sessions.
+ * - `group`: body is the JSON of a list of operations on consumer groups.
  * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
  */
 export type EntryKind =
@@ -52,6 +53,7 @@ export type EntryKind =
   | 'purge'
   | 'retained'
   | 'session'
+  | 'group'
 
 /** The order fixes the numbers on the wire: append only. A new one begins with a new level (`levels.ts`). */
 export const entryKinds: readonly EntryKind[] = [
@@ -76,6 +78,7 @@ export const entryKinds: readonly EntryKind[] = [
   'purge',
   'retained',
   'session',
+  'group',
 ]
 
 /** An entry on its way up: its identity is (publisher, n), and the log holds every publisher's n without gaps. */

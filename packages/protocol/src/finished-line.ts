@@ -102,11 +102,11 @@ export const openLine = (run: LogRun, k: number): Uint8Array =>
   run.bytes.subarray(run.bodyStart(k), run.ends[k]! - 2)
 
 /** The topic of an activity, for readers with `topics`: it follows `openLine`. */
-export function topicAfter(topic: string | undefined, past?: PastMark | 'history'): string {
+export function topicAfter(topic: string | undefined, past?: PastMark | 'history' | 'job'): string {
   return `${aboutOf(topic, past)}}\n`
 }
 
-function aboutOf(topic: string | undefined, past: PastMark | 'history' | undefined): string {
+function aboutOf(topic: string | undefined, past: PastMark | 'history' | 'job' | undefined): string {
   const named = topic === undefined ? '' : `,"topic":${nameForOneLine(topic)}`
   return past === undefined ? named : `${named},"${past}":true`
 }
@@ -118,7 +118,7 @@ function aboutOf(topic: string | undefined, past: PastMark | 'history' | undefin
  */
 export function placesAfter(
   { epoch, publisher, topic, firstN, firstTimestamp }: LogRun,
-  past?: PastMark | 'history',
+  past?: PastMark | 'history' | 'job',
 ): (k: number, index: LogIndex) => string {
   const before = `${aboutOf(topic, past)},"epoch":${nameForOneLine(epoch)},"index":`
   const between = `,"publisher":${nameForOneLine(publisher)},"n":`

@@ -16,7 +16,7 @@ export const newestLevel = 3
  * The level with which entries of this kind begin.
  * - 1: what there was before there were levels.
  * - 2: `level`, `account`.
- * - 3: `cursor`, `policy`, `purge`, `retained`, `session`.
+ * - 3: `cursor`, `policy`, `purge`, `retained`, `session`, `group`.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,
@@ -40,6 +40,7 @@ export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   purge: 3,
   retained: 3,
   session: 3,
+  group: 3,
 }
 
 /** Body of a `level` entry: from here on the log may hold what begins with this level. */

@@ -44,6 +44,8 @@ export interface GoneBody {
   readonly connections?: LoginBody['connections'] | undefined
   /** With no `connections`: devices that have been away for too long since then are forgotten. */
   readonly devices?: readonly (readonly [recipient: string, awaySince: Timestamp])[] | undefined
+  /** The term of the root that says so. In any other, the server's group members keep their jobs. */
+  readonly term?: string | undefined
 }
 
 export interface DeliveredBody {
@@ -144,6 +146,7 @@ export const logoutBodyShape: Check<LogoutBody> = record({
 })
 export const goneBodyShape: Check<GoneBody> = record({
   server,
+  term: maybe(text(352)),
   connections: maybe(connections),
   devices: maybe(list(pair(recipient, count), maxConnectionsPerEntry)),
 })

@@ -27,6 +27,9 @@ export const refusalCodes = [
   'bad-session',
   /** The subscriber fell behind the retained log. */
   'messages-missed',
+  /** The consumer group exists with another filter. */
+  'group-conflict',
+  'group-deleted',
   'forbidden',
   /** A quota is exhausted. */
   'no-room',

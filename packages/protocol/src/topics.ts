@@ -3,6 +3,7 @@
  * programs: levels between slashes; in a filter `+` stands for one level, and `#` at the end for all that follow, and for
  * the level before it.
  */
+import { isDeadLetterTopic } from './groups.js'
 import { inboxKindOf } from './inboxes.js'
 import { maxTopicBytes, maxTopicLevels } from './limits.js'
 import { utf8Length } from './utf8-length.js'
@@ -32,7 +33,7 @@ export function whyNoTopic(value: unknown): string | undefined {
 export function whyNoFilter(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'a filter is a string'
   if (value === eventsTopic) return undefined
-  const whyNot = whyNoName('a filter', value)
+  const whyNot = whyNoName('a filter', value, isDeadLetterTopic(value))
   if (whyNot !== undefined) return whyNot
   const levels = value.split('/')
   if (levels.some((level) => level.length > 1 && /[+#]/.test(level)))
@@ -88,14 +89,14 @@ export function isReservedTopic(topic: string): boolean {
 /** Most topics are plain words, and each message is looked at. */
 const usualTopic = new RegExp(`^[-.\\w]+(?:/[-.\\w]+){0,${maxTopicLevels - 1}}$`)
 
-function whyNoName(what: string, value: string): string | undefined {
+function whyNoName(what: string, value: string, mayBeReserved = false): string | undefined {
   if (value === '') return `${what} is not empty`
   // No character takes less than a byte: of something huge only the length is looked at.
   if (value.length > maxTopicBytes || utf8Length(value) > maxTopicBytes)
     return `${what} has at most ${maxTopicBytes} bytes`
   if (unfit.test(value)) return `${what} has no control characters and no halves of characters`
   if (value.split('/').length > maxTopicLevels) return `${what} has at most ${maxTopicLevels} levels`
-  return value.startsWith(reserved) && inboxKindOf(value) === undefined
+  return !mayBeReserved && value.startsWith(reserved) && inboxKindOf(value) === undefined
     ? 'topics that begin with $ are reserved'
     : undefined
 }

@@ -11,7 +11,7 @@ export interface MessageBatch {
   readonly first: LogIndex
   readonly format: StreamFormat
   /** Undefined: live messages. */
-  readonly past: PastMark | 'history' | undefined
+  readonly past: PastMark | 'history' | 'job' | undefined
 }
 
 /** Runs an encoder at most once per event. The result is kept on the event, which is cheaper than a WeakMap. */

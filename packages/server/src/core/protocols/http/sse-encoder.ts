@@ -55,7 +55,7 @@ export const sseMessages = encodeOnce(({ run, first, past }: MessageBatch, platf
       index: first + k,
       publisher,
       n: firstN + k,
-      ...(past && past !== 'history' && { past }),
+      ...((past === 'replayed' || past === 'retained') && { past }),
     },
     json: platform.decodeUtf8(openLine(run, k)) + positionOf(k, first + k).trimEnd(),
   }))

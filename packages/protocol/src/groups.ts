@@ -1,0 +1,53 @@
+/** Consumer groups: their names, limits and dead letters. */
+import { maxTopicBytes, maxTopicLevels } from './limits.js'
+import { utf8Length } from './utf8-length.js'
+
+export const maxGroups = 1_024
+export const maxGroupMembers = 4_096
+
+/** The numeric options of CONSUME, each with its range and default. */
+export const consumeLimits = {
+  concurrency: { min: 0, max: 10_000, default: 1 },
+  maxAttempts: { min: 1, max: 1_000, default: 5 },
+  backoffMs: { min: 0, max: 3_600_000, default: 1_000 },
+  leaseMs: { min: 1_000, max: 86_400_000, default: 30_000 },
+} as const
+
+/** Undefined: it is a valid name. It must fit one level of a topic. */
+export function whyNoGroupName(name: unknown): string | undefined {
+  return typeof name === 'string' && /^[^/+#\p{Cc}\p{Cs}]{1,64}$/u.test(name)
+    ? undefined
+    : 'a group name has 1 to 64 characters, without /, +, # or control characters'
+}
+
+export const isDeadLetterTopic = (name: string): boolean => name.startsWith('$dead/')
+
+/** `$dead/GROUP/TOPIC`, or `$dead/GROUP` if that would exceed the limits of a topic. */
+export function deadLetterTopicOf(group: string, topic: string): string {
+  const whole = `$dead/${group}/${topic}`
+  const fits = utf8Length(whole) <= maxTopicBytes && whole.split('/').length <= maxTopicLevels
+  return fits ? whole : `$dead/${group}`
+}
+
+/** The topic that a dead letter was published to; empty: it was too long to keep. */
+export const originOfDeadLetter = (topic: string): string => topic.split('/').slice(2).join('/')
+
+/** A row of `jwp groups`. */
+export interface GroupReport {
+  readonly name: string
+  readonly filter: string
+  /** It outlives its members. */
+  readonly isDurable: boolean
+  readonly members: readonly {
+    readonly username: string
+    readonly server: string
+    readonly concurrency: number
+    readonly inFlight: number
+  }[]
+  /** Jobs that wait for a member or for their next attempt. */
+  readonly lag: number
+  readonly inFlight: number
+  readonly deadLetters: number
+  /** An upper bound of the jobs that were evicted or expired before a member got them. */
+  readonly missed: number
+}
