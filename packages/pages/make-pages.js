@@ -34,7 +34,7 @@ const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.jso
 
 /** Processes of a simulation that the playground never starts, and code that only they would reach. */
 const leftOut = new RegExp(
-  `(?:message-record|monitoring/trace|persistent/rows)\\.js$|simulator/dist/world/(${[
+  `(?:message-record|monitoring/trace|persistent/rows|groups/rows|group-shapes)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
     'processes/mqtt/(mqtt-client|wire)',
     'trace/describe-packet',
@@ -49,6 +49,12 @@ const idle = {
   'server/dist/core/broker/accounts/account-changes': 'AccountChanges',
   'server/dist/core/broker/accounts/secret-change': 'SecretChange',
   'server/dist/core/broker/acl/access-changes': 'AccessChanges',
+  'server/dist/core/broker/groups/groups': 'Groups',
+  'server/dist/core/broker/groups/dispatcher': 'Dispatcher',
+  'server/dist/core/broker/groups/members': 'Members',
+  'server/dist/core/broker/groups/consumers': 'Consumers',
+  'server/dist/core/broker/groups/jobs-reader': 'JobsReader',
+  'server/dist/core/broker/groups/group-reports': 'GroupReports',
   'server/dist/core/broker/history/pages': 'Pages',
   'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
   'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
@@ -58,7 +64,7 @@ const idle = {
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
 }
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
-  owns() { return false } isHome() { return false } homes() { return [] } pending() { return [] }
+  owns() { return false } has() { return false } isHome() { return false } homes() { return [] } pending() { return [] }
   snapshotAt() { return {} } changesFor() { return {} }
   clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {} keep() {} keepPolicies() {} keepTombstones() {}`
 

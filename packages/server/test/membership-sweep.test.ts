@@ -38,7 +38,7 @@ class Bench {
     const { options } = new Ground({ timing: { rollCallAfterMs: 500, decideWithinMs: 10_000 } })
     this.sweep = new MembershipSweep({
       self: { publisher: self },
-      log: { last: 1 },
+      log: { last: 1, lastEpoch: undefined },
       role: {
         get isRoot() {
           return bench().isRoot

@@ -3,6 +3,7 @@ import type {
   AuditRow,
   EntryRun,
   Epoch,
+  GroupReport,
   Lineage,
   LogIndex,
   Machine,
@@ -83,6 +84,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   /** For `jwp users`. */
   get users(): Pick<Users, 'find' | 'here' | 'names'> {
     return this.#components.users
+  }
+
+  /** For `jwp groups` and metrics. */
+  groups(): GroupReport[] {
+    return this.#components.groupReports.all()
   }
 
   /** As of the applied index. */

@@ -62,6 +62,10 @@ export interface TurnNeeds {
   readonly backpressure: Pick<Backpressure, 'flush'>
   readonly catchingUp: Pick<CatchingUp, 'advance' | 'isWaiting'>
   readonly sessionJournal: Pick<SessionJournal, 'flush' | 'hasPending'>
+  readonly groupJournal: Pick<SessionJournal, 'flush' | 'hasPending'>
+  readonly dispatcher: { flush(): void }
+  readonly members: { flush(): void }
+  readonly consumers: { flush(): void }
   readonly adapter: { flush(): void; readonly hasMore: boolean }
   readonly tracing: Pick<Tracing, 'look'>
 }
@@ -120,6 +124,8 @@ export class Turn {
   end(): void {
     const { time, news, timed, timedByTraffic, retention, housekeeping, catchingUp } = this.#needs
     const { membership, acknowledgements, persistence, leaving } = this.#needs
+    // A session's shared subscription must follow its membership in the log.
+    this.#needs.groupJournal.flush()
     this.#needs.sessionJournal.flush()
     let isFull = news.has
     if (!isFull && retention.isDue) {
@@ -179,6 +185,9 @@ export class Turn {
     // Clients get deliveries first, then the acknowledgements of their own messages.
     fanOut.flush()
     acknowledgements.flush()
+    this.#needs.dispatcher.flush()
+    this.#needs.members.flush()
+    this.#needs.consumers.flush()
     this.#needs.adapter.flush()
     tracing.look()
     // Paused clients may continue now that entries have left the queue.
@@ -192,6 +201,7 @@ export class Turn {
       // Applying an entry or closing a client may have published too late for this turn.
       queue.hasPublished ||
       this.#needs.sessionJournal.hasPending ||
+      this.#needs.groupJournal.hasPending ||
       // An adapter has started or resumed a stream.
       this.#needs.adapter.hasMore ||
       downlink.hasMore ||

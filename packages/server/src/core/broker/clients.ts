@@ -16,6 +16,7 @@ import { noFeatures, type ClientFeatures, type ClientState } from './sessions/cl
 import { InvalidCommand, valid } from './invalid-command.js'
 import type { Decisions } from './sessions/decisions.js'
 import type { Streams } from './delivery/streams.js'
+import type { Consumers } from './groups/consumers.js'
 import type { Pages } from './history/pages.js'
 import type { Publishing } from './publishing/publishing.js'
 import type { ReadFlow } from './sessions/read-flow.js'
@@ -39,6 +40,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
   readonly publishing: Pick<Publishing, 'finish' | 'publish' | 'publishLines' | 'withdraw'>
   readonly subscribing: Pick<Subscribing, 'subscribe' | 'unsubscribe'>
   readonly pages: Pick<Pages, 'request'>
+  readonly consumers: Pick<Consumers, 'consume' | 'settle' | 'unconsume'>
   readonly clientWindows: Pick<ClientWindows, 'returned'>
   readonly streams: Pick<Streams, 'isBlocked' | 'furthest' | 'join' | 'position'>
   readonly log: Pick<Log, 'epochAt'>
@@ -157,6 +159,12 @@ export class Clients {
         return needs.subscribing.unsubscribe(client, command.filters)
       case 'history':
         return needs.pages.request(client, command)
+      case 'consume':
+        return needs.consumers.consume(client, command)
+      case 'settle':
+        return needs.consumers.settle(client, command)
+      case 'unconsume':
+        return needs.consumers.unconsume(client, command.id)
       case 'confirm':
         return this.#confirm(client, command)
       case 'credit':

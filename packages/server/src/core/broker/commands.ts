@@ -1,6 +1,8 @@
 /** What a protocol adapter asks of the broker for a client. */
 import type { LogIndex, ReplayStart } from '@jwp/protocol'
 import type { LoginCredentials, LoginRequest } from './accounts/login-request.js'
+import type { Wish } from './groups/membership.js'
+import type { Outcome } from './groups/rows.js'
 import type { Decoded } from './invalid-command.js'
 
 export interface Message {
@@ -51,6 +53,11 @@ export type Command =
       readonly after?: string | number | undefined
       readonly limit?: number | undefined
     }
+  /** Joins a consumer group, or changes the capacity of the membership with this id. */
+  | { readonly type: 'consume'; readonly id: number; readonly wish: Decoded<Wish> }
+  /** Job numbers by outcome. */
+  | ({ readonly type: 'settle'; readonly id: number } & Readonly<Record<Outcome, readonly number[]>>)
+  | { readonly type: 'unconsume'; readonly id: number }
   /** The client has handled everything up to this position. */
   | {
       readonly type: 'confirm'

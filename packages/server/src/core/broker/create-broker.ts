@@ -37,6 +37,8 @@ import { StreamReader } from './delivery/stream-reader.js'
 import { StreamWriter } from './delivery/stream-writer.js'
 import { Streams } from './delivery/streams.js'
 import { TopicReaders } from './delivery/topic-readers.js'
+import { createGroups } from './groups/create-groups.js'
+import { Groups } from './groups/groups.js'
 import { createHistory } from './history/create-history.js'
 import { Pages } from './history/pages.js'
 import { Housekeeping } from './housekeeping.js'
@@ -120,6 +122,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const policies = new Policies({ platform, time, purges })
   const clears = new RetainedClears({ networkLevel })
   const persistent = new PersistentSessions({ ...below, onConnected: (home) => sweep.heardOf(home) })
+  const groups: Groups = new Groups({ ...below, persistent, onJoined: (home) => sweep.heardOf(home) })
   const retained = new Retained({ persistent, platform, purges, clears })
   const sessions: Sessions = new Sessions({
     ...below,
@@ -129,6 +132,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   })
   const tables = {
     persistent,
+    groups,
     amendments,
     auditTrail,
     directory,
@@ -191,12 +195,15 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     ...base,
     tracker,
     presence: {
-      homes: () => new Set([...presence.homes(), ...persistent.homes()]),
-      isHome: (server) => presence.isHome(server) || persistent.isHome(server),
+      homes: () => new Set([...presence.homes(), ...persistent.homes(), ...groups.homes()]),
+      isHome: (server) =>
+        presence.isHome(server) || persistent.isHome(server) || [...groups.homes()].includes(server),
     },
   })
   const sessionJournal = new SessionJournal(base)
   const sessionDeadlines = new SessionDeadlines({ ...base, sessionJournal })
+  const work = createGroups({ ...base, readingRights, streams, readFlow })
+  const { members, consumers, dispatcher, groupJournal } = work
 
   // Placement
   const loads: Loads = new Loads({
@@ -215,7 +222,13 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     startAnother: () => provisioning.ask(),
   })
   const movable = new Movable({ ...base, decisions, readFlow, streams })
-  const balance = new Balance({ ...base, loads, capacity, movable })
+  const balance = new Balance({
+    ...base,
+    loads,
+    capacity,
+    // Moving a group member would repeat its jobs.
+    movable: { canMove: (client) => !members.has(client.id) && movable.canMove(client) },
+  })
   const startPermits = new StartPermits({ ...base, loads })
   const provisioning = new Provisioning({ ...base, startPermits, capacity, loads })
   const drainTargets = new DrainTargets({ ...base, loads, serverList })
@@ -303,6 +316,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     cursors,
     subscribing,
     pages,
+    consumers,
     clientWindows,
     readFlow,
   })
@@ -318,6 +332,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     streams,
     replays,
     pages,
+    members,
+    consumers,
     subscribing,
     durableSubscriptions,
     clientWindows,
@@ -360,7 +376,15 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       copier: past.copier,
     }),
     linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
-    shutdown: new Shutdown({ sessionJournal, sessions, capacity, drainTargets, tracker, outbox }),
+    shutdown: new Shutdown({
+      sessionJournal,
+      groupJournal,
+      sessions,
+      capacity,
+      drainTargets,
+      tracker,
+      outbox,
+    }),
     treeListeners: { first: takeovers, beforeLog: sweep, afterLog: [loads, past.copier] },
     logFollower: tracing,
     // Clients learn of a truncation before the tables change under them. The tracker follows this server's own entries:
@@ -373,6 +397,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       },
       sessions,
       persistent,
+      groups,
       amendments,
       directory,
       auditTrail,
@@ -434,13 +459,16 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       past.copier,
       pages,
       sessionDeadlines,
+      members,
+      dispatcher,
     ],
     /** Components whose deadlines a traffic-only turn can change. */
-    timedByTraffic: [tracker, fanOut],
+    timedByTraffic: [tracker, fanOut, members, dispatcher],
     /** What the server's inputs, turns and status need. */
     parts: {
       ...tables,
       ...past,
+      ...work,
       sessions,
       clients,
       jobs,

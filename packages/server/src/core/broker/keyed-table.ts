@@ -12,6 +12,7 @@ import {
 } from '@jwp/protocol'
 import type { Restart } from '../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../replication/storage/store-change.js'
+import { firstWhere } from './history/first-where.js'
 import type { DroppedEntries, StoredTable, TableProjection } from './projection.js'
 
 /** Name and key together must fit an LMDB key: 1,978 bytes. Rows must survive MessagePack, and are never mutated. */
@@ -124,7 +125,7 @@ export abstract class KeyedTable<Row> implements TableProjection {
   }
 
   #stepsUpTo(index: LogIndex): number {
-    return this.#steps.findLastIndex((step) => step.index <= index) + 1
+    return firstWhere(this.#steps, (step) => step.index > index)
   }
 }
 

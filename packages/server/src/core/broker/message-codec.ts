@@ -30,6 +30,14 @@ export class MessageCodec {
     return stored.buildRecord(payload, meta, this.#suffixOf(user), this.platform)
   }
 
+  /** The same message without its expiry, and without the marks by which a session's messages are judged. */
+  forRepublishing(body: Uint8Array): Uint8Array {
+    const { session, ttl, qos, props } = stored.metaOf(body, this.platform)
+    if (session === undefined && ttl === undefined) return body
+    const meta = { ...(qos !== undefined && { qos }), ...(props !== undefined && { props }) }
+    return this.buildRaw({ username: this.userOf(body) }, stored.payloadOfRecord(body, this.platform), meta)!
+  }
+
   buildBatch(user: User, payloads: ActivityLines): FinishedLines {
     return stored.finishLines(payloads, this.#suffixOf(user))
   }

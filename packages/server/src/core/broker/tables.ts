@@ -6,6 +6,7 @@ import { accountsTable } from './accounts/amendments.js'
 import { auditTable } from './accounts/audit-trail.js'
 import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
+import { groupsTable } from './groups/group-rows.js'
 import { sessionsTable } from './persistent/session-rows.js'
 import { oldestBacklog, type OldestBacklog } from './presence/oldest-backlog.js'
 import { presenceTable, type Presence } from './presence/presence.js'
@@ -33,6 +34,7 @@ const projections = [
   ['purges', purgesTable],
   ['clears', clearsTable],
   ['persistent', sessionsTable],
+  ['groups', groupsTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)

@@ -6,6 +6,8 @@ import {
   filterCovers,
   filterMatches,
   filtersOverlap,
+  isDeadLetterTopic,
+  originOfDeadLetter,
   verdictOf,
   type AccessKey,
   type AccessKind,
@@ -71,6 +73,9 @@ export class AccessRules {
   /** @param topic undefined for a broadcast */
   allows(username: string, may: AccessKind, topic: string | undefined): boolean {
     if (!this.restricts(may)) return topic !== eventsTopic
+    // Reading a dead letter also needs permission for its original topic.
+    const origin = topic !== undefined && isDeadLetterTopic(topic) ? originOfDeadLetter(topic) : ''
+    if (origin !== '' && !this.allows(username, may, origin)) return false
     const key = `${may} ${topic ?? ''} ${username}`
     let answer = this.#answers.get(key)
     if (answer !== undefined) return answer

@@ -2,6 +2,7 @@
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { OldEntries } from '../../replication/host.js'
+import type { Groups } from '../groups/groups.js'
 import type { PersistentSessions } from '../persistent/persistent-sessions.js'
 import { backlogStart } from '../presence/backlog.js'
 import type { Presence } from '../presence/presence.js'
@@ -17,6 +18,7 @@ export interface RulesNeeds {
   readonly options: Pick<ServerOptions, 'limits'>
   readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo'>
   readonly persistent: Pick<PersistentSessions, 'pending' | 'voids'>
+  readonly groups: Pick<Groups, 'pending'>
   readonly presence: Pick<Presence, 'deliveredTo' | 'rows'>
 }
 
@@ -38,8 +40,8 @@ export class Rules {
     upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
-    const { presence, persistent, options } = needs
-    const cursors = [...persistent.pending(upTo)]
+    const { presence, persistent, groups, options } = needs
+    const cursors = [...persistent.pending(upTo), ...groups.pending(upTo)]
     for (const [recipient, stored] of presence.rows()) {
       const row =
         stored.connections.length === 0 ? stored : { ...stored, cursor: presence.deliveredTo(recipient) }

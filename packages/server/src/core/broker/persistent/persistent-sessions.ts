@@ -11,7 +11,6 @@ import {
   ticksPerMs,
   type LogEntry,
   type LogIndex,
-  type LogPosition,
   type LogRun,
   type Platform,
   type PublisherId,
@@ -21,6 +20,7 @@ import type { Restart } from '../../replication/log/log-projection.js'
 import type { Log } from '../../replication/log/log.js'
 import type { TurnTime } from '../../turn-time.js'
 import { bodyOf } from '../keyed-table.js'
+import { commonIndex } from './positions.js'
 import { operationsShape, type Operation, type OperationOf, type SessionRow } from './rows.js'
 import { SessionRows } from './session-rows.js'
 
@@ -137,7 +137,7 @@ export class PersistentSessions extends SessionRows {
     switch (operation.does) {
       case 'subscribe': {
         const { filter, qos, noLocal, retainAsPublished, identifier } = operation
-        const after = this.get(key, 's', filter)?.after ?? this.#resolve(operation.at, index)
+        const after = this.get(key, 's', filter)?.after ?? commonIndex(this.#needs.log, operation.at, index)
         if (isHolder)
           this.set(index, key, ['s', filter], defined({ qos, noLocal, retainAsPublished, identifier, after }))
         return
@@ -204,7 +204,7 @@ export class PersistentSessions extends SessionRows {
   }
 
   #progress({ key, at, mark, acknowledged, assigned }: OperationOf<'progress'>, index: LogIndex): void {
-    const common = this.#resolve(at, index)
+    const common = commonIndex(this.#needs.log, at, index)
     this.set(index, key, ['p'], {
       mark: Math.min(mark, common),
       acknowledged: acknowledged.filter((each) => each <= common),
@@ -270,14 +270,6 @@ export class PersistentSessions extends SessionRows {
     if (open?.hash === hash || (this.get(key, 'r', resend) ?? 0) > stamp) return false
     if (open === undefined) this.set(index, key, ['i', id], { hash, stamp })
     return true
-  }
-
-  #resolve(position: LogPosition, index: LogIndex): LogIndex {
-    for (const [epoch, last] of [...position].reverse()) {
-      const ours = this.#needs.log.lastOf(epoch, index)
-      if (ours !== undefined) return Math.min(last, ours)
-    }
-    return 0
   }
 }
 

@@ -8,7 +8,8 @@ import type { RoleKeeper } from '../../replication/tree/role.js'
 import type { Self } from '../../self.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { PersistentSessions } from './persistent-sessions.js'
-import { noWait, type SessionJournal } from './session-journal.js'
+import { noWait } from './journal.js'
+import type { SessionJournal } from './session-journal.js'
 
 export interface SessionDeadlinesNeeds {
   readonly self: Pick<Self, 'publisher'>

@@ -42,6 +42,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #perUser = new Map<string, number>()
   readonly #connectedAt = new Map<string, number>()
+  readonly #shares = new Map<string, number>()
   /** Changes when a session connects or ends, or a will or a server's state changes. */
   lifecycleRevision = 0
 
@@ -56,6 +57,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   /** The number of connections by server. */
   get connectedAt(): ReadonlyMap<string, number> {
     return this.#connectedAt
+  }
+
+  /** Whether a persistent session has this `$share/NAME/FILTER`. */
+  hasShare(filter: string): boolean {
+    return this.#shares.has(filter)
   }
 
   countOf(username: string): number {
@@ -105,6 +111,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     const slash = path.indexOf('/')
     const [key, name] = [path.slice(0, slash), path.slice(slash + 1)]
     const parts = this.#parts.get(key) ?? this.#parts.set(key, new Map()).get(key)!
+    if (name.startsWith('s$share/'))
+      add(this.#shares, name.slice(1), Number(row !== undefined) - Number(parts.has(name)))
     if (row === undefined) parts.delete(name)
     else parts.set(name, row)
     if (parts.size === 0) this.#parts.delete(key)

@@ -11,6 +11,7 @@ export interface ShutdownNeeds {
   readonly capacity: Pick<Capacity, 'close'>
   readonly drainTargets: Pick<DrainTargets, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
   readonly sessionJournal: { readonly hasPending: boolean }
+  readonly groupJournal: { readonly hasPending: boolean }
   readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
@@ -25,7 +26,8 @@ export class Shutdown {
 
   /** Some clients' final offsets are not published yet. */
   get isPublishing(): boolean {
-    return this.#needs.tracker.isAnyEnding || this.#needs.sessionJournal.hasPending
+    const { tracker, sessionJournal, groupJournal } = this.#needs
+    return tracker.isAnyEnding || sessionJournal.hasPending || groupJournal.hasPending
   }
 
   begin(): void {

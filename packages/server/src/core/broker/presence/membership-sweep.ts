@@ -42,7 +42,7 @@ export interface MembershipSweepNeeds {
   readonly presence: Pick<Presence, 'isHome'> & { homes(): Iterable<PublisherId> }
   readonly tracker: Pick<PresenceTracker, 'count'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly log: Pick<Log, 'last'>
+  readonly log: Pick<Log, 'last' | 'lastEpoch'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly outbox: Pick<Outbox, 'report'>
 }
@@ -179,8 +179,8 @@ export class MembershipSweep implements TreeListener {
   }
 
   #declareGone(home: PublisherId): void {
-    const { ownEntries, platform, outbox } = this.#needs
-    const body: GoneBody = { server: home }
+    const { ownEntries, platform, outbox, log } = this.#needs
+    const body: GoneBody = { server: home, term: log.lastEpoch }
     outbox.report({ event: 'users-gone', server: home })
     ownEntries.publish('gone', platform.encodeUtf8(JSON.stringify(body)))
   }

@@ -79,6 +79,7 @@ export const noFeatures = {
   acceptsGaps: false,
   usesTopics: false,
   readsHistory: false,
+  joinsGroups: false,
   wantsPresence: false,
   wantsServers: false,
   wantsTickets: false,

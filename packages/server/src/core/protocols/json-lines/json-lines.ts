@@ -30,6 +30,7 @@ import {
   replayStartOf,
   subscribeIdOf,
 } from './command-shapes.js'
+import { groupCommandOf } from './group-shapes.js'
 import { loginRequestOf } from './login-shape.js'
 
 export class JsonLines {
@@ -139,6 +140,10 @@ function controlOf(name: string, fields: Fields, features: ClientFeatures): Comm
       return { type: 'unsubscribe', filters: filtersOf(fields['filters'], 'filters') }
     case 'HISTORY':
       return features.readsHistory ? historyOf(fields) : undefined
+    case 'CONSUME':
+    case 'SETTLE':
+    case 'UNCONSUME':
+      return features.joinsGroups ? groupCommandOf(name, fields) : undefined
     case 'RECEIVED':
       return features.usesTopics ? { type: 'credit', count: isCount(count) ? count : 0 } : undefined
     default:

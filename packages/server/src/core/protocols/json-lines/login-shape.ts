@@ -51,6 +51,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     wantsTickets: names.includes('tickets'),
     renewsLogin: names.includes('renewal'),
     acceptsGaps: false,
+    joinsGroups: names.includes('groups'),
     readsHistory: names.includes('history'),
     tracksCursors: names.includes('cursors'),
   }

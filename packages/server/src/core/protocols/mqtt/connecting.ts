@@ -1,7 +1,7 @@
 /** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
 import type { WillRow } from '../../broker/persistent/rows.js'
-import { noWait } from '../../broker/persistent/session-journal.js'
+import { noWait } from '../../broker/persistent/journal.js'
 import type { Member } from '../../broker/sessions/client-state.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type Connect } from './packets.js'

@@ -1,6 +1,6 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
 import { anonymous, type LogIndex, type ServerCommand } from '@jwp/protocol'
-import type { Ticket } from '../../broker/persistent/session-journal.js'
+import type { Ticket } from '../../broker/persistent/journal.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import { loginCommand } from '../http/http-commands.js'
 import { valid } from '../../broker/invalid-command.js'

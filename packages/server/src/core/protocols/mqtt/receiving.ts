@@ -2,7 +2,7 @@
 import { whyNoTopic, type MessageMeta } from '@jwp/protocol'
 import { RefusedMessage } from '../../broker/invalid-command.js'
 import type { StoredMessage } from '../../broker/message-codec.js'
-import { noWait, type Ticket } from '../../broker/persistent/session-journal.js'
+import { noWait, type Ticket } from '../../broker/persistent/journal.js'
 import type { Member } from '../../broker/sessions/client-state.js'
 import { Fifo } from './fifo.js'
 import { hashOf, metaFor } from './messages.js'

@@ -4,7 +4,7 @@
  */
 import type { LogIndex } from '@jwp/protocol'
 import type { Assignment, ProgressRow } from '../../broker/persistent/rows.js'
-import { noWait, type Ticket } from '../../broker/persistent/session-journal.js'
+import { noWait, type Ticket } from '../../broker/persistent/journal.js'
 import { Fifo } from './fifo.js'
 import { expirySecondsOf, type Stored } from './messages.js'
 import {

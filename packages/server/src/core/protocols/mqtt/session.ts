@@ -3,7 +3,7 @@ import { LogRun, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/proto
 import { ArchivedBacklog } from '../../broker/delivery/archived-backlog.js'
 import type { MessageBatch } from '../../broker/delivery/stream-event.js'
 import type { Operation, SubscriptionOptions } from '../../broker/persistent/rows.js'
-import { noWait, type Ticket } from '../../broker/persistent/session-journal.js'
+import { noWait, type Ticket } from '../../broker/persistent/journal.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import { Fifo } from './fifo.js'
 import { storedMessagesOf } from './messages.js'

@@ -1,0 +1,122 @@
+/** The storage of consumer groups: small rows under `GROUP/PART`, and an index of them by group. */
+import { count, type Check, type LogIndex, type PublisherId } from '@jwp/protocol'
+import { KeyedTable, keyedTable } from '../keyed-table.js'
+import type { StoredTable } from '../projection.js'
+import { TopicTree } from '../topic-tree.js'
+import * as rows from './rows.js'
+
+/** A part's name is one of these letters and a key. */
+interface Parts {
+  readonly g: rows.GroupRow
+  readonly m: rows.MemberRow
+  readonly l: rows.LeaseRow
+}
+
+const shapes: Readonly<Record<string, Check<unknown>>> = {
+  g: rows.groupRowShape,
+  m: rows.memberRowShape,
+  l: rows.leaseRowShape,
+}
+
+export const groupsTable: StoredTable = {
+  ...keyedTable<unknown>('groups', (value) => value),
+  check: (value, key) => (shapes[key.charAt(key.indexOf('/') + 1)] ?? count)(value, 'groups'),
+}
+
+export const memberKey = (home: PublisherId, serial: number): string => `${serial} ${home}`
+
+const none: ReadonlyMap<string, rows.LeaseRow> = new Map()
+
+export class Group {
+  /** Undefined only while its rows are being restored or deleted. */
+  stored: rows.GroupRow | undefined
+  readonly members = new Map<string, rows.MemberRow>()
+  readonly leases = new Map<string, rows.LeaseRow>()
+  /** Leases by member; the empty key has those that wait. */
+  readonly #held = new Map<string, Map<string, rows.LeaseRow>>()
+
+  constructor(readonly id: string) {}
+
+  get row(): rows.GroupRow {
+    return this.stored!
+  }
+
+  /** @param member undefined: the leases that wait */
+  leasesOf(member: string | undefined): ReadonlyMap<string, rows.LeaseRow> {
+    return this.#held.get(member ?? '') ?? none
+  }
+
+  jobsOf(member: string | undefined): number {
+    let jobs = 0
+    for (const { indexes } of this.leasesOf(member).values()) jobs += indexes.length
+    return jobs
+  }
+
+  /** Its late attempts run with no other job, so that a message that kills workers takes no other along. */
+  runsAlone({ isSuspect, attempt }: rows.LeaseRow): boolean {
+    const { maxAttempts } = this.row
+    return isSuspect === true && maxAttempts > 0 && attempt >= Math.min(3, maxAttempts)
+  }
+
+  setLease(key: string, lease: rows.LeaseRow | undefined): void {
+    const before = this.leases.get(key)
+    const holder = before?.member ?? ''
+    if (before !== undefined && this.#held.get(holder)!.delete(key) && this.#held.get(holder)!.size === 0)
+      this.#held.delete(holder)
+    if (lease === undefined) return void this.leases.delete(key)
+    this.leases.set(key, lease)
+    const { member = '' } = lease
+    this.#held.set(member, (this.#held.get(member) ?? new Map<string, rows.LeaseRow>()).set(key, lease))
+  }
+}
+
+export abstract class GroupRows extends KeyedTable<unknown> {
+  readonly #groups = new Map<string, Group>()
+  #byFilter: TopicTree<Group[]> | undefined
+  /** Called with the id of a group whose rows have changed, or that has new jobs. */
+  readonly listeners: ((id: string) => void)[] = []
+
+  constructor() {
+    super(groupsTable)
+  }
+
+  get all(): ReadonlyMap<string, Group> {
+    return this.#groups
+  }
+
+  *matching(topic: string): Generator<Group> {
+    if (this.#byFilter === undefined) {
+      const lists = new Map<string, Group[]>()
+      for (const group of this.#groups.values())
+        lists.set(group.row.filter, [...(lists.get(group.row.filter) ?? []), group])
+      this.#byFilter = new TopicTree()
+      for (const [filter, groups] of lists) this.#byFilter.set(filter, groups)
+    }
+    for (const groups of this.#byFilter.matchedBy(topic)) yield* groups
+  }
+
+  /** Rows must equal their stored form, so undefined fields are left out. */
+  protected set<Part extends keyof Parts>(
+    index: LogIndex,
+    id: string,
+    [part, key = '']: readonly [Part, string?],
+    row: Parts[Part] | undefined,
+  ): void {
+    const stored = row && Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined))
+    this.put(index, `${id}/${part}${key}`, stored)
+  }
+
+  protected override written(path: string, row: unknown): void {
+    const slash = path.indexOf('/')
+    const [id, part, key] = [path.slice(0, slash), path[slash + 1], path.slice(slash + 2)]
+    const group = this.#groups.get(id) ?? this.#groups.set(id, new Group(id)).get(id)!
+    if (part === 'g') {
+      if (row === undefined || group.stored === undefined) this.#byFilter = undefined
+      group.stored = row as rows.GroupRow | undefined
+    } else if (part === 'l') group.setLease(key, row as rows.LeaseRow | undefined)
+    else if (row === undefined) group.members.delete(key)
+    else group.members.set(key, row as rows.MemberRow)
+    if (group.stored === undefined && group.members.size + group.leases.size === 0) this.#groups.delete(id)
+    for (const listener of this.listeners) listener(id)
+  }
+}

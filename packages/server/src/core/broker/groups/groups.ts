@@ -1,0 +1,278 @@
+/**
+ * Projection of the consumer groups: each one's cursor, members and leases. It knows jobs only by their log indexes.
+ * In a merge by snapshot, the snapshot wins, and members that it lacks join again.
+ */
+import {
+  consumeLimits,
+  goneBodyShape,
+  maxGroupMembers,
+  maxGroups,
+  refusal,
+  ticksPerMs,
+  type LogEntry,
+  type LogIndex,
+  type LogRun,
+  type Platform,
+  type PublisherId,
+  type Refusal,
+} from '@jwp/protocol'
+import type { Log } from '../../replication/log/log.js'
+import { bodyOf } from '../keyed-table.js'
+import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import { commonIndex } from '../persistent/positions.js'
+import { GroupRows, memberKey, type Group } from './group-rows.js'
+import { lifetimes, operationsShape } from './rows.js'
+import type { GroupRow, LeaseRow, Operation, OperationOf, Share } from './rows.js'
+
+export interface GroupsNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8' | 'sha256Hex'>
+  readonly log: Pick<Log, 'lastOf'>
+  readonly persistent: Pick<PersistentSessions, 'hasShare' | 'voids'>
+  /** A member at this server was logged. */
+  readonly onJoined: (home: PublisherId) => void
+}
+
+interface At {
+  readonly index: LogIndex
+  readonly entry: LogEntry
+  /** The leases that this entry has made. */
+  leases: number
+}
+
+/** Backoff doubles up to this, unless the group's first delay is longer. */
+const maxBackoffMs = 60_000
+
+export class Groups extends GroupRows {
+  readonly #needs: GroupsNeeds
+  /** The number of jobs after each group's cursor, where `GroupReports` has counted them. */
+  readonly unassigned = new WeakMap<Group, number>()
+  /** Called before an operator's deletion takes effect. */
+  onDeleting: (group: Group) => void = () => undefined
+
+  constructor(needs: GroupsNeeds) {
+    super()
+    this.#needs = needs
+  }
+
+  /** As in MQTT, a name with another filter is another group. */
+  idOf({ name, filter }: Pick<GroupRow, 'filter' | 'name'>): string {
+    return this.#needs.platform.sha256Hex(`${name}/${filter}`).slice(0, 16)
+  }
+
+  whyNotJoin(wish: Pick<GroupRow, 'filter' | 'lifetime' | 'name'>): Refusal | undefined {
+    const { name, filter, lifetime } = wish
+    for (const { row } of lifetime === 'shared' ? [] : this.all.values())
+      if (row.name === name && row.filter !== filter && row.lifetime !== 'shared')
+        return refusal(
+          'group-conflict',
+          `the group ${JSON.stringify(name)} has the filter ${JSON.stringify(row.filter)}: use that filter, another name, or delete the group`,
+        )
+    const group = this.all.get(this.idOf(wish))
+    if (group === undefined && this.all.size >= maxGroups)
+      return refusal('no-room', `a cluster has at most ${maxGroups} groups: delete some with "jwp groups"`)
+    return (group?.members.size ?? 0) < maxGroupMembers
+      ? undefined
+      : refusal('no-room', `a group has at most ${maxGroupMembers} members`)
+  }
+
+  /** It has neither a member nor an offline MQTT session. */
+  isUnused({ members, row }: Group): boolean {
+    return members.size === 0 && !this.#needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
+  }
+
+  /** The servers that have members. */
+  homes(): Set<PublisherId> {
+    return new Set([...this.all.values()].flatMap(({ members }) => [...members.values()].map((m) => m.home)))
+  }
+
+  /** The filters that wait for messages up to this index, each with its cursor. Dead letters wait for an operator. */
+  *pending(upTo: LogIndex): Generator<readonly [filter: string, cursor: LogIndex]> {
+    for (const { row, leases } of this.all.values()) {
+      let { cursor } = row
+      for (const { indexes } of leases.values()) cursor = Math.min(cursor, indexes[0]! - 1)
+      if (cursor < upTo) yield [row.filter, cursor]
+      if (row.deadLetters > 0) yield [`$dead/${row.name}/#`, 0]
+    }
+  }
+
+  applyActivities(run: LogRun, first: LogIndex): void {
+    if (this.all.size === 0 || run.topic === undefined) return
+    const jobs = run.count - (this.#needs.persistent.voids.has(first) ? 1 : 0)
+    for (const group of this.matching(run.topic)) {
+      this.#count(group, jobs)
+      for (const listener of this.listeners) listener(group.id)
+    }
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    const { platform } = this.#needs
+    const at = { index, entry, leases: 0 }
+    if (entry.kind === 'group')
+      for (const operation of bodyOf(entry, operationsShape, platform) ?? []) this.#run(operation, at)
+    else if (entry.kind === 'purge') this.#forgetCounts()
+    else if (entry.kind === 'gone' && this.all.size > 0) {
+      const { server, term } = bodyOf(entry, goneBodyShape, platform) ?? {}
+      // A server that was cut off has declared all others gone, and a merge appends that again.
+      if (term !== entry.epoch) return
+      for (const group of [...this.all.values()])
+        for (const [member, { home }] of [...group.members])
+          if (home === server) this.#leave(group, member, true, at)
+    }
+  }
+
+  override truncateTo(end: LogIndex): void {
+    super.truncateTo(end)
+    this.#forgetCounts()
+  }
+
+  #run(operation: Operation, at: At): void {
+    if (operation.does === 'join') return this.#join(operation, at)
+    const { index, entry } = at
+    const group = this.all.get(operation.group)
+    if (group === undefined || ('term' in operation && operation.term !== entry.epoch)) return
+    const member = 'member' in operation ? memberKey(entry.publisher, operation.member) : ''
+    switch (operation.does) {
+      case 'resize': {
+        const row = group.members.get(member)
+        return row && this.set(index, group.id, ['m', member], { ...row, capacity: operation.capacity })
+      }
+      case 'leave':
+        return group.members.has(member) ? this.#leave(group, member, operation.isLost, at) : undefined
+      case 'settle':
+        return this.#settle(group, member, operation, at)
+      case 'assign':
+        return this.#assign(group, operation, at)
+      case 'retry':
+        return this.#retry(group, operation, at)
+      case 'expire':
+        return group.row.lifetime !== 'durable' && this.isUnused(group)
+          ? this.#delete(group, index)
+          : undefined
+      case 'delete':
+        this.onDeleting(group)
+        return this.#delete(group, index)
+    }
+  }
+
+  #join(join: OperationOf<'join'>, { index, entry }: At): void {
+    const { group: id, name, filter, username, rules, capacity } = join
+    const old = this.all.get(id)
+    if (old?.row.lifetime === 'shared' && this.isUnused(old)) this.#delete(old, index)
+    if (this.whyNotJoin(join) !== undefined) return
+    const row: GroupRow = this.all.get(id)?.row ?? {
+      name,
+      filter,
+      lifetime: 'shared',
+      cursor: commonIndex(this.#needs.log, join.at, index),
+      maxAttempts: 0,
+      backoffMs: 0,
+      deadLetters: 0,
+      missed: 0,
+      leftAt: 0,
+    }
+    const getsDefaults = row.lifetime === 'shared' && join.lifetime !== 'shared'
+    this.set(index, id, ['g'], {
+      ...row,
+      lifetime: lifetimes.findLast((each) => each === row.lifetime || each === join.lifetime)!,
+      maxAttempts: join.maxAttempts ?? (getsDefaults ? consumeLimits.maxAttempts.default : row.maxAttempts),
+      backoffMs: join.backoffMs ?? (getsDefaults ? consumeLimits.backoffMs.default : row.backoffMs),
+    })
+    const home = entry.publisher
+    this.set(index, id, ['m', memberKey(home, join.member)], { home, username, rules, capacity })
+    this.#needs.onJoined(home)
+  }
+
+  #leave(group: Group, member: string, isLost: boolean, { index, entry }: At): void {
+    // A lease keeps its key, so that an acknowledgement that is still on its way counts.
+    for (const [key, lease] of [...group.leasesOf(member)]) {
+      const waiting = isLost ? { ...failed(group.row, lease, entry), isSuspect: true } : returned(lease)
+      this.set(index, group.id, ['l', key], waiting)
+    }
+    this.set(index, group.id, ['m', member], undefined)
+    this.set(index, group.id, ['g'], { ...group.row, leftAt: entry.timestamp })
+    if (group.row.lifetime === 'shared' && this.isUnused(group)) this.#delete(group, index)
+  }
+
+  #settle(
+    group: Group,
+    member: string,
+    { lease: key, outcome, indexes }: OperationOf<'settle'>,
+    at: At,
+  ): void {
+    const lease = group.leases.get(key)
+    if (lease === undefined || (outcome !== 'done' && lease.member !== member)) return
+    const taken = { ...lease, indexes: this.#take(group, key, indexes, at) }
+    if (outcome === 'done') return
+    this.#add(group, outcome === 'failed' ? failed(group.row, taken, at.entry) : returned(taken), at)
+  }
+
+  #assign(group: Group, { from, to, missed, shares }: OperationOf<'assign'>, at: At): void {
+    if (from !== group.row.cursor) return
+    this.set(at.index, group.id, ['g'], { ...group.row, cursor: to, missed: group.row.missed + missed })
+    for (const share of shares) {
+      this.#count(group, -share.indexes.length)
+      this.#share(group, share, { attempt: 1 }, at)
+    }
+    if (missed > 0) this.unassigned.delete(group)
+  }
+
+  #retry(group: Group, { lease: key, shares }: OperationOf<'retry'>, at: At): void {
+    const lease = group.leases.get(key)
+    if (lease === undefined || lease.member !== undefined) return
+    for (const share of shares)
+      this.#share(group, { ...share, indexes: this.#take(group, key, share.indexes, at) }, lease, at)
+  }
+
+  #share(group: Group, share: Share, { attempt, isSuspect }: Omit<LeaseRow, 'indexes'>, at: At): void {
+    const { indexes, topic, end } = share
+    const { row } = group
+    if (end === 'dead')
+      this.set(at.index, group.id, ['g'], { ...row, deadLetters: row.deadLetters + indexes.length })
+    if (end === 'missed') this.set(at.index, group.id, ['g'], { ...row, missed: row.missed + indexes.length })
+    if (end !== undefined) return
+    // The member may have left since the root chose it.
+    const member = group.members.has(share.member ?? '') ? share.member : undefined
+    this.#add(group, { indexes, attempt, isSuspect, member, topic }, at)
+  }
+
+  /** Removes jobs from a lease. @returns those that it had */
+  #take(group: Group, key: string, indexes: readonly LogIndex[], { index }: At): LogIndex[] {
+    const lease = group.leases.get(key)
+    if (lease === undefined) return []
+    const wanted = new Set(indexes)
+    const left = lease.indexes.filter((job) => !wanted.has(job))
+    this.set(index, group.id, ['l', key], left.length === 0 ? undefined : { ...lease, indexes: left })
+    return lease.indexes.filter((job) => wanted.has(job))
+  }
+
+  /** The key names the term, since both sides of a partition may give the same index to one member. */
+  #add(group: Group, lease: LeaseRow, at: At): void {
+    if (lease.indexes.length > 0)
+      this.set(at.index, group.id, ['l', `${at.index}.${at.leases++} ${at.entry.epoch}`], lease)
+  }
+
+  #delete({ id, leases, members }: Group, index: LogIndex): void {
+    for (const key of [...leases.keys()]) this.set(index, id, ['l', key], undefined)
+    for (const key of [...members.keys()]) this.set(index, id, ['m', key], undefined)
+    this.set(index, id, ['g'], undefined)
+  }
+
+  #count(group: Group, more: number): void {
+    const counted = this.unassigned.get(group)
+    if (counted !== undefined) this.unassigned.set(group, counted + more)
+  }
+
+  #forgetCounts(): void {
+    for (const group of this.all.values()) this.unassigned.delete(group)
+  }
+}
+
+const returned = ({ indexes, attempt, isSuspect }: LeaseRow): LeaseRow => ({ indexes, attempt, isSuspect })
+
+function failed({ backoffMs }: GroupRow, lease: LeaseRow, { timestamp }: LogEntry): LeaseRow {
+  const delayMs = Math.min(
+    backoffMs * 2 ** Math.min(lease.attempt - 1, 30),
+    Math.max(backoffMs, maxBackoffMs),
+  )
+  return { ...returned(lease), attempt: lease.attempt + 1, dueAt: timestamp + delayMs * ticksPerMs }
+}

@@ -1,0 +1,225 @@
+/** The group members at this server: logs their joining and leaving, hands them their leases, and times them out. */
+import { filtersOverlap, refusal, type ClientId, type Refusal } from '@jwp/protocol'
+import type { Commit } from '../../replication/log/commit.js'
+import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { Self } from '../../self.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { AccessRules } from '../acl/access-rules.js'
+import type { Permissions } from '../acl/permissions.js'
+import type { ReadingRights } from '../acl/reading-rights.js'
+import type { Streams } from '../delivery/streams.js'
+import type { Journal, Ticket } from '../persistent/journal.js'
+import type { ClientState } from '../sessions/client-state.js'
+import type { ReadFlow } from '../sessions/read-flow.js'
+import type { SessionListener } from '../sessions/session-listener.js'
+import { memberKey, type Group } from './group-rows.js'
+import type { Groups } from './groups.js'
+import type { JobsReader } from './jobs-reader.js'
+import { Membership, type Wish, type Worker } from './membership.js'
+import type { Operation } from './rows.js'
+
+export interface MembersNeeds {
+  readonly self: Pick<Self, 'publisher'>
+  readonly time: TurnTime
+  readonly commit: Pick<Commit, 'applied'>
+  readonly levelGate: Pick<LevelGate, 'needsOperator' | 'open'>
+  readonly permissions: Pick<Permissions, 'now'>
+  readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter'>
+  readonly streams: Pick<Streams, 'isBlocked'>
+  readonly readFlow: Pick<ReadFlow, 'isPausedByServer'>
+  readonly groups: Pick<Groups, 'all' | 'idOf' | 'listeners' | 'onDeleting' | 'whyNotJoin'>
+  readonly groupJournal: Pick<Journal<Operation>, 'add' | 'committed' | 'positionAt'>
+  readonly jobsReader: Pick<JobsReader, 'read'>
+}
+
+const maxPerClient = 256
+/** A timer that is later than this follows a stall, after which renewals may be unread in the sockets. */
+const stallMs = 500
+const forbidden = refusal('forbidden', 'no permission to read this filter')
+
+export class Members implements SessionListener {
+  readonly #needs: MembersNeeds
+  readonly #byGroup = new Map<string, Set<Membership>>()
+  readonly #byClient = new Map<ClientId, Set<Membership>>()
+  /** Those that may have something to be told. */
+  readonly #due = new Set<Membership>()
+  readonly #changed = new Set<string>()
+  #rules: AccessRules | undefined
+  #serial = 0
+  #timeoutMs = Infinity
+
+  constructor(needs: MembersNeeds) {
+    this.#needs = needs
+    needs.groups.listeners.push((id) => {
+      if (this.#byGroup.has(id)) this.#changed.add(id)
+    })
+    needs.groups.onDeleting = ({ id, members }) => {
+      for (const each of this.#byGroup.get(id) ?? []) each.isDeleted ||= members.has(this.#keyOf(each))
+    }
+  }
+
+  has(client: ClientId): boolean {
+    return this.#byClient.has(client)
+  }
+
+  /** @returns a refusal if it is known at once; a later one goes to `worker.ended` */
+  join(client: ClientState, wish: Wish, worker: Worker): Membership | Refusal {
+    const { groups, groupJournal, levelGate, readingRights } = this.#needs
+    if (!readingRights.mayUseFilter(client, wish.filter)) return forbidden
+    if (filtersOverlap(wish.filter, `$dead/${wish.name}/#`))
+      return refusal('malformed', 'a group cannot consume its own dead letters')
+    if ((this.#byClient.get(client.id)?.size ?? 0) >= maxPerClient)
+      return refusal('no-room', `a connection joins at most ${maxPerClient} groups`)
+    const whyNot = groups.whyNotJoin(wish)
+    if (whyNot !== undefined) return whyNot
+    const info = levelGate.open('group')
+    if (info !== undefined)
+      return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
+    const membership = new Membership(groupJournal, client, wish, worker, groups.idOf(wish), ++this.#serial)
+    add(this.#byGroup, membership.group, membership)
+    add(this.#byClient, client.id, membership)
+    this.#logJoin(membership)
+    return membership
+  }
+
+  /** @param isLost its jobs count as failed; otherwise they are returned */
+  leave(membership: Membership, isLost: boolean): Ticket {
+    const { group, serial: member, client } = membership
+    remove(this.#byGroup, group, membership)
+    remove(this.#byClient, client.id, membership)
+    this.#due.delete(membership)
+    membership.jobs.clear()
+    return this.#needs.groupJournal.add({ does: 'leave', group, member, isLost })
+  }
+
+  clientLeft({ id }: ClientState): void {
+    for (const membership of this.#byClient.get(id) ?? []) this.leave(membership, true)
+  }
+
+  /** After each turn's entries have been applied. */
+  flush(): void {
+    const { permissions, readingRights } = this.#needs
+    if (this.#byGroup.size === 0) return
+    if (this.#rules !== permissions.now)
+      for (const each of this.#all())
+        if (!readingRights.mayUseFilter(each.client, each.wish.filter)) this.#end(each, forbidden, false)
+    this.#rules = permissions.now
+    for (const id of this.#changed) for (const each of this.#byGroup.get(id) ?? []) this.#due.add(each)
+    this.#changed.clear()
+    for (const membership of this.#due) if (this.#advance(membership)) this.#due.delete(membership)
+  }
+
+  tick(): void {
+    const { time, readFlow } = this.#needs
+    if (time.nowMs < this.#timeoutMs) return
+    const hasStalled = time.nowMs - this.#timeoutMs > stallMs
+    this.#timeoutMs = Infinity
+    for (const each of this.#all()) {
+      const { leaseMs = Infinity } = each.wish
+      if (each.jobs.size === 0) continue
+      if (hasStalled || readFlow.isPausedByServer(each.client)) each.renewedMs = time.nowMs
+      if (time.nowMs < each.renewedMs + leaseMs) this.#watch(each)
+      else this.#end(each, refusal('unavailable', `the lease was not renewed within ${leaseMs} ms`), true)
+    }
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#timeoutMs === Infinity ? undefined : this.#timeoutMs
+  }
+
+  /** @returns false: call again after the next turn */
+  #advance(membership: Membership): boolean {
+    const { groups, groupJournal } = this.#needs
+    if (membership.isDeleted) {
+      this.#end(membership, refusal('group-deleted', 'an operator has deleted the group'), false)
+      return true
+    }
+    if (membership.ticket.n > groupJournal.committed) return false
+    const group = groups.all.get(membership.group)
+    if (group?.members.has(this.#keyOf(membership)) !== true) {
+      const whyNot = groups.whyNotJoin(membership.wish)
+      // Without a reason, this server was wrongly declared gone, or a snapshot has replaced the table.
+      if (whyNot === undefined) this.#logJoin(membership)
+      else this.#end(membership, whyNot, false)
+      return false
+    }
+    if (!membership.isConfirmed) membership.worker.joined()
+    membership.isConfirmed = true
+    return this.#hand(membership, group)
+  }
+
+  /** @returns whether the worker has all its leases */
+  #hand(membership: Membership, group: Group): boolean {
+    const { streams, jobsReader, readingRights, time } = this.#needs
+    const { client, handed, jobs } = membership
+    const leases = group.leasesOf(this.#keyOf(membership))
+    for (const key of handed) if (!leases.has(key)) handed.delete(key)
+    for (const [key, { indexes, attempt }] of leases) {
+      if (handed.has(key)) continue
+      const found = streams.isBlocked(client.id) ? undefined : jobsReader.read(group.row.filter, indexes)
+      if (found === undefined) return false
+      handed.add(key)
+      const slices = found.filter(({ run, index }) => readingRights.mayReadPast(client.id, run.topic, index))
+      // Another server may still have them, or another member may read them.
+      if (slices.length < indexes.length) {
+        const kept = new Set(slices.map(({ index }) => index))
+        for (const index of indexes) if (!kept.has(index)) membership.report(key, index, 'failed')
+      }
+      if (slices.length === 0) continue
+      if (jobs.size === 0) membership.renewedMs = time.nowMs
+      const first = membership.lastJob + 1
+      for (const { index } of slices) jobs.set(++membership.lastJob, { lease: key, index })
+      this.#watch(membership)
+      membership.worker.take(slices, first, attempt)
+    }
+    return true
+  }
+
+  #logJoin(membership: Membership): void {
+    const { groupJournal, commit } = this.#needs
+    const { group, serial: member, capacity, client, wish } = membership
+    const { name, filter, lifetime, maxAttempts, backoffMs } = wish
+    const { username, rules } = client.member!
+    const at = groupJournal.positionAt(commit.applied)
+    membership.ticket = groupJournal.add({
+      does: 'join',
+      group,
+      member,
+      name,
+      filter,
+      lifetime,
+      maxAttempts,
+      backoffMs,
+      username,
+      rules,
+      capacity,
+      at,
+    })
+    this.#due.add(membership)
+  }
+
+  #end(membership: Membership, why: Refusal, isLost: boolean): void {
+    this.leave(membership, isLost)
+    membership.worker.ended(why)
+  }
+
+  #watch({ renewedMs, wish: { leaseMs = Infinity } }: Membership): void {
+    this.#timeoutMs = Math.min(this.#timeoutMs, renewedMs + leaseMs)
+  }
+
+  #keyOf({ serial }: Membership): string {
+    return memberKey(this.#needs.self.publisher, serial)
+  }
+
+  #all(): Membership[] {
+    return [...this.#byClient.values()].flatMap((memberships) => [...memberships])
+  }
+}
+
+function add<Key>(sets: Map<Key, Set<Membership>>, key: Key, membership: Membership): void {
+  sets.set(key, (sets.get(key) ?? new Set<Membership>()).add(membership))
+}
+
+function remove<Key>(sets: Map<Key, Set<Membership>>, key: Key, membership: Membership): void {
+  if (sets.get(key)?.delete(membership) === true && sets.get(key)!.size === 0) sets.delete(key)
+}

@@ -1,0 +1,175 @@
+/** The rows of consumer groups, and the operations in a `group` entry that change them. */
+import {
+  count,
+  flag,
+  list,
+  maxPositionTerms,
+  maxSessionRules,
+  maxTopicBytes,
+  maybe,
+  oneOf,
+  pair,
+  publisherShape,
+  record,
+  sessionRuleShape,
+  text,
+  type Check,
+  type Epoch,
+  type LogIndex,
+  type LogPosition,
+  type PublisherId,
+  type SessionRule,
+  type Timestamp,
+} from '@jwp/protocol'
+
+/** By how long a group outlives its members: not beyond its last MQTT session, briefly, or until it is deleted. */
+export const lifetimes = ['shared', 'transient', 'durable'] as const
+export type Lifetime = (typeof lifetimes)[number]
+
+export interface GroupRow {
+  readonly name: string
+  readonly filter: string
+  /** The longest that any member has asked for. */
+  readonly lifetime: Lifetime
+  /** Every job up to this index is in a lease, or over. */
+  readonly cursor: LogIndex
+  /** 0: unlimited. */
+  readonly maxAttempts: number
+  readonly backoffMs: number
+  readonly deadLetters: number
+  readonly missed: number
+  /** When a member last left. */
+  readonly leftAt: Timestamp
+}
+
+export interface MemberRow {
+  readonly home: PublisherId
+  readonly username: string
+  /** The ACLs of its login. */
+  readonly rules?: readonly SessionRule[] | undefined
+  readonly capacity: number
+}
+
+/** Jobs that a member holds, or that wait for one. */
+export interface LeaseRow {
+  readonly indexes: readonly LogIndex[]
+  /** From 1 on: the running attempt, or the next one. */
+  readonly attempt: number
+  /** Absent: they wait. */
+  readonly member?: string | undefined
+  /** The end of their backoff. */
+  readonly dueAt?: Timestamp | undefined
+  /** A member was lost while it held them. */
+  readonly isSuspect?: boolean | undefined
+  /** They wait for a member that may read this topic. */
+  readonly topic?: string | undefined
+}
+
+/** Where the root sends jobs. Without a member they wait; with `end` they are over. */
+export interface Share {
+  readonly indexes: readonly LogIndex[]
+  readonly member?: string | undefined
+  readonly topic?: string | undefined
+  readonly end?: 'dead' | 'missed' | 'skipped' | undefined
+}
+
+export const outcomes = ['done', 'failed', 'returned'] as const
+export type Outcome = (typeof outcomes)[number]
+
+/** `member` is a serial number of the server that publishes the operation. */
+export type Operation = { readonly group: string } & (
+  | ({
+      readonly does: 'join'
+      readonly member: number
+      /** A new group begins after this position, so that a merge cannot put its first jobs before it. */
+      readonly at: LogPosition
+      readonly maxAttempts?: number | undefined
+      readonly backoffMs?: number | undefined
+    } & Pick<GroupRow, 'filter' | 'lifetime' | 'name'> &
+      Omit<MemberRow, 'home'>)
+  | { readonly does: 'resize'; readonly member: number; readonly capacity: number }
+  | { readonly does: 'leave'; readonly member: number; readonly isLost: boolean }
+  | {
+      readonly does: 'settle'
+      readonly member: number
+      readonly lease: string
+      readonly outcome: Outcome
+      readonly indexes: readonly LogIndex[]
+    }
+  /** The root's operations name log indexes, so they are void in any other term. */
+  | {
+      readonly does: 'assign'
+      readonly term: string
+      readonly from: LogIndex
+      readonly to: LogIndex
+      readonly missed: number
+      readonly shares: readonly Share[]
+    }
+  | {
+      readonly does: 'retry'
+      readonly term: string
+      readonly lease: string
+      readonly shares: readonly Share[]
+    }
+  /** From the root, for a group whose lifetime is over. */
+  | { readonly does: 'expire'; readonly term: string }
+  | { readonly does: 'delete' }
+)
+
+export type OperationOf<Does extends Operation['does']> = Extract<Operation, { readonly does: Does }>
+
+const topic = text(maxTopicBytes)
+const key = text(512)
+const indexes = list(count, 1_000_000)
+const identity = { name: text(128), filter: topic, lifetime: oneOf(lifetimes) }
+const login = {
+  username: text(1_024),
+  rules: maybe(list(sessionRuleShape, maxSessionRules)),
+  capacity: count,
+}
+const position: Check<LogPosition> = list(pair(text(352) as Check<Epoch>, count), maxPositionTerms)
+const end = maybe(oneOf<NonNullable<Share['end']>>(['dead', 'missed', 'skipped']))
+const shares = list(record({ indexes, member: maybe(key), topic: maybe(topic), end }), 1_000_000)
+
+export const groupRowShape: Check<GroupRow> = record({
+  ...identity,
+  cursor: count,
+  maxAttempts: count,
+  backoffMs: count,
+  deadLetters: count,
+  missed: count,
+  leftAt: count,
+})
+export const memberRowShape: Check<MemberRow> = record({ ...login, home: publisherShape })
+export const leaseRowShape: Check<LeaseRow> = record({
+  indexes,
+  attempt: count,
+  member: maybe(key),
+  dueAt: maybe(count),
+  isSuspect: maybe(flag),
+  topic: maybe(topic),
+})
+
+const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
+  join: record({
+    ...identity,
+    ...login,
+    member: count,
+    at: position,
+    maxAttempts: maybe(count),
+    backoffMs: maybe(count),
+  }),
+  resize: record({ member: count, capacity: count }),
+  leave: record({ member: count, isLost: flag }),
+  settle: record({ member: count, lease: key, outcome: oneOf(outcomes), indexes }),
+  assign: record({ term: key, from: count, to: count, missed: count, shares }),
+  retry: record({ term: key, lease: key, shares }),
+  expire: record({ term: key }),
+  delete: record({}),
+}
+const head = record({ group: text(32), does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
+
+export const operationsShape: Check<Operation[]> = list((value, where) => {
+  const checked = head(value, where)
+  return { ...checked, ...fieldsOf[checked.does](value, where) } as Operation
+}, Infinity)
