@@ -45,6 +45,8 @@ const leftOut = new RegExp(
 
 /** Components that every server has, but that stay idle without MQTT clients, history pages and operators. */
 const idle = {
+  'client/dist/core/consuming': 'Consuming',
+  'client/dist/core/history-pages': 'HistoryPages',
   'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
   'server/dist/core/broker/accounts/account-changes': 'AccountChanges',
   'server/dist/core/broker/accounts/secret-change': 'SecretChange',
@@ -65,6 +67,7 @@ const idle = {
 }
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
   owns() { return false } has() { return false } isHome() { return false } homes() { return [] } pending() { return [] }
+  loggedIn() {} disconnected() {} fail() {} tick() {} nextDeadlineMs() {}
   snapshotAt() { return {} } changesFor() { return {} }
   clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {} keep() {} keepPolicies() {} keepTombstones() {}`
 

@@ -31,6 +31,7 @@ test('the first login asks for the features and shows no session', (t) => {
         'renewal',
         'history',
         'raw',
+        'groups',
       ],
       versions: [1, 1],
       ackLevel: 'held',

@@ -6,6 +6,7 @@
  * This file hands each input to the piece that it concerns, and each line of a server.
  */
 import type { Machine, RefusalCode } from '@jwp/protocol'
+import { Consuming } from './consuming.js'
 import type { ClientEffect, ClientStopError } from './effects.js'
 import type { ClientInput, Ticket } from './inputs.js'
 import { HistoryPages } from './history-pages.js'
@@ -54,6 +55,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #presence: Presence
   readonly #renewal: Renewal
   readonly #history: HistoryPages
+  readonly #consuming: Consuming
   readonly #login: Login
   #promisedMs: number | undefined
   #closing = false
@@ -93,8 +95,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
     const renewal = (this.#renewal = new Renewal(shared))
     const history = (this.#history = new HistoryPages(shared))
+    const consuming = (this.#consuming = new Consuming(shared))
     this.#login = new Login({
       ...shared,
+      consuming,
       history,
       renewal,
       search,
@@ -159,6 +163,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       this.#liveness.nextDeadlineMs(),
       this.#progress.nextDeadlineMs(),
       this.#renewal.nextDeadlineMs(),
+      this.#consuming.nextDeadlineMs() ?? Infinity,
     )
     return deadlineMs === Infinity ? undefined : deadlineMs
   }
@@ -179,7 +184,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#wayBack()
       case 'command':
         return this.#command(input.value, input.bytes ?? 0)
+      case 'consumer':
+        return this.#consuming.handle(input)
       case 'unreadable':
+        if (this.#consuming.expectsJob) return this.#consuming.job(undefined)
         return input.isHistory === true ? this.#history.unreadable() : this.#receiving.unreadable(input)
       case 'history':
         return this.#history.request(input.request)
@@ -222,9 +230,15 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const { name, fields } = command
     switch (name) {
       case 'ACTIVITY_BROADCAST':
+        if (fields['job'] === true) return this.#consuming.job(fields)
         return fields['history'] === true
           ? this.#history.message(fields)
           : this.#receiving.broadcast(fields, bytes)
+      case 'CONSUMING':
+      case 'UNCONSUMED':
+      case 'CONSUME_FAILED':
+      case 'JOBS':
+        return this.#consuming.command(name, fields)
       case 'HISTORY_END':
         return this.#history.ended(fields)
       case 'HISTORY_FAILED':
@@ -281,6 +295,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   #tickOnline(): void {
     this.#progress.confirmIfDue()
     this.#renewal.tick()
+    this.#consuming.tick()
     const verdict = this.#liveness.verdict(this.#time.nowMs)
     if (verdict?.is === 'ping') this.#outbox.send({ command: 'PING' })
     else if (verdict?.is === 'leave') this.#search.leave(verdict.why)
@@ -310,6 +325,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   /** The next connection is read, and its silence counts from its own beginning. */
   #lineIsOver(): void {
     this.#history.disconnected()
+    this.#consuming.disconnected()
     this.#readFlow.begin()
     this.#liveness.resume(this.#time.nowMs)
   }
@@ -325,6 +341,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const isAwaiting =
       !this.#own.isSettled ||
       this.#history.isAwaiting ||
+      this.#consuming.isAwaiting ||
       (this.#readFlow.isFull && this.#subscribing.awaitsAnswers)
     const change = this.#readFlow.adjust(isAwaiting)
     if (change === undefined) return

@@ -54,7 +54,27 @@ export type HistoryOutcome =
   /** `code` undefined: the connection has ended. */
   | { readonly info: string; readonly code: RefusalCode | undefined }
 
+/** Run the consumer's handler, and report its result with `finish`. */
+export interface JobEffect {
+  readonly type: 'job'
+  readonly consumer: number
+  readonly membership: number
+  readonly job: number
+  readonly attempt: number
+  readonly broadcast: Broadcast
+}
+
+export interface ConsumerEnd {
+  /** Undefined: the program has stopped it. */
+  readonly failure: { readonly info: string; readonly code: RefusalCode } | undefined
+}
+
 export type ClientEffect =
+  | JobEffect
+  /** The consumer has joined its group for the first time. */
+  | { readonly type: 'consuming'; readonly consumer: number }
+  /** It has left for good, and none of its handlers runs. */
+  | ({ readonly type: 'consumed'; readonly consumer: number } & ConsumerEnd)
   /** Open a connection. Answered by `connected` or `connect-failed`, unless `disconnect` comes first. */
   | { readonly type: 'dial'; readonly endpoint: Endpoint }
   | { readonly type: 'send'; readonly command: ClientCommand }

@@ -6,7 +6,32 @@ export type Ticket = number
 
 export type HistoryRequest = Omit<Extract<ClientCommand, { command: 'HISTORY' }>, 'command'>
 
+export interface ConsumeRequest {
+  readonly group: string
+  readonly filter: string
+  readonly concurrency: number
+  readonly leaseMs: number
+  readonly maxAttempts?: number
+  readonly backoffMs?: number
+  readonly transient?: boolean
+}
+
+/** A handler has returned or thrown. The numbers are those of its `job` effect. */
+export interface JobResult {
+  readonly membership: number
+  readonly job: number
+  readonly isDone: boolean
+}
+
+/** `consumer` is the program's own number. Each `start` is answered by `consumed`, unless the client stops first. */
+export type ConsumerInput = { readonly type: 'consumer'; readonly consumer: number } & (
+  | { readonly does: 'start'; readonly request: ConsumeRequest }
+  | { readonly does: 'finish'; readonly results: readonly JobResult[] }
+  | { readonly does: 'stop' }
+)
+
 export type ClientInput =
+  | ConsumerInput
   | { readonly type: 'start' }
   /** The time that `nextDeadlineMs` asked for has come. */
   | { readonly type: 'tick' }

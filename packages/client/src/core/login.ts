@@ -7,6 +7,7 @@ import {
   isTemporary,
   type RefusalCode,
 } from '@jwp/protocol'
+import type { Consuming } from './consuming.js'
 import type { ClientStopError } from './effects.js'
 import type { HistoryPages } from './history-pages.js'
 import type { Liveness } from './liveness.js'
@@ -40,6 +41,7 @@ export interface LoginNeeds {
   >
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
+  readonly consuming: Pick<Consuming, 'loggedIn'>
   readonly renewal: Pick<Renewal, 'granted'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
@@ -160,6 +162,7 @@ export class Login {
     if (hasLost) subscribing.missed(welcome.missedAfter + 1, welcome.at, true)
     this.#needs.ownSecret.loggedIn()
     this.#needs.history.loggedIn(welcome.hasHistory)
+    this.#needs.consuming.loggedIn(welcome.hasGroups)
     // Else the next login would be told of the same loss.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()
     own.resumeAt(welcome.expect)

@@ -49,6 +49,7 @@ export interface Welcome {
   readonly hasRefusals: boolean
   readonly hasHistory: boolean
   readonly hasRaw: boolean
+  readonly hasGroups: boolean
   /** Backlog to us, and kept no longer. */
   readonly missed: number
   /** The index after which that loss begins; 0: unknown. */
@@ -88,6 +89,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     hasRefusals: has('refusals'),
     hasHistory: has('history'),
     hasRaw: has('raw'),
+    hasGroups: has('groups'),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
     places: messagePlacesOf(fields),

@@ -36,6 +36,7 @@ export function loginCommand(
       'renewal',
       'history',
       'raw',
+      'groups',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

@@ -2,14 +2,17 @@
 import {
   ackLevels,
   anonymous,
+  consumeLimits,
   maxFilters,
   maxHistoryLimit,
   whyNoDevice,
   whyNoFilter,
+  whyNoGroupName,
   whyNoTopic,
 } from '@jwp/protocol'
 import { defaultClientLimits } from '@jwp/client/core'
 import type { ConnectOptions } from './connect-options.js'
+import type { ConsumeOptions } from './consume-options.js'
 import { BadOption } from './errors.js'
 import type { HistoryOptions } from './history-options.js'
 import type { RegisterOptions } from './register-options.js'
@@ -88,6 +91,18 @@ export function checkHistory(filters: unknown, options: HistoryOptions): readonl
     throw new BadOption('history takes before or after, not both')
   const isOnlyBroadcasts = options.broadcasts === true && Array.isArray(filters) && filters.length === 0
   return isOnlyBroadcasts ? [] : checkFilters(filters, new Map(), 'history')
+}
+
+/** @throws BadOption */
+export function checkConsume(call: string, filter: unknown, options: unknown, handler: unknown): void {
+  const whyNot = whyNoFilter(filter)
+  if (whyNot !== undefined) throw new BadOption(`${call}: invalid filter ${shown(filter)}: ${whyNot}`)
+  checkAll(call, { group: 'mailer' }, consumeChecks, options)
+  const whyNoName = whyNoGroupName(options.group)
+  if (whyNoName !== undefined)
+    throw new BadOption(`${call}: invalid group ${shown(options.group)}: ${whyNoName}`)
+  if (typeof handler !== 'function')
+    throw new BadOption(`${call}: the handler must be a function, not ${shown(handler)}`)
 }
 
 /** @param others that the connection has already; @returns the filters, each once. @throws BadOption */
@@ -245,6 +260,21 @@ const connectChecks: Checks<ConnectOptions> = {
   window: wholeNumber,
   resume: text,
   limits,
+}
+
+const within =
+  ({ min, max }: { min: number; max: number }): Check =>
+  (value, option) => {
+    if (!Number.isInteger(value) || (value as number) < min || (value as number) > max)
+      throw new BadOption(`${option} must be an integer from ${min} to ${max}, not ${shown(value)}`)
+  }
+
+const consumeChecks: Checks<ConsumeOptions> = {
+  group: text,
+  concurrency: within({ ...consumeLimits.concurrency, min: 1 }),
+  maxAttempts: within(consumeLimits.maxAttempts),
+  backoffMs: within(consumeLimits.backoffMs),
+  leaseMs: within(consumeLimits.leaseMs),
 }
 
 const registerChecks: Checks<RegisterOptions> = {

@@ -22,6 +22,7 @@ import { shownBroadcast, type Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import {
   checkCloseOptions,
+  checkConsume,
   checkFilters,
   checkHistory,
   checkRawOptions,
@@ -31,6 +32,8 @@ import {
   checkSubscribeOptions,
 } from './check-options.js'
 import { ClientDriver } from './client-driver.js'
+import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
+import { Consumers } from './consumers.js'
 import { inTime } from './deadline.js'
 import { closeDefaults, connectDefaults, requestDefaults } from './defaults.js'
 import {
@@ -103,7 +106,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#driver.handle({
       type: 'reading',
       paused,
-      hasReserve: hasBytesLeft && (this.#requests.isUsed || this.#pages.isUsed),
+      hasReserve: hasBytesLeft && (this.#requests.isUsed || this.#pages.isUsed || this.#consumers.isUsed),
     }),
   )
   readonly #subscriptions: Subscriptions
@@ -133,6 +136,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   readonly #pages: OpenPages = new OpenPages((input) => {
     this.#brake.report()
     this.#driver.handle(input)
+  })
+  readonly #consumers: Consumers = new Consumers({
+    handle: (input) => this.#driver.handle(input),
+    warn: (info) => this.#emit('warning', visibleText(info)),
   })
   #secretAnswered: ((failure: SecretNotChanged | undefined) => void) | undefined
   #lastDelivered: Broadcast | undefined
@@ -393,6 +400,29 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     return this.#pages.read(checkHistory(filters, options), options)
   }
 
+  /**
+   * Joins a consumer group, whose members share the messages that match: each is handled at least once. Returning
+   * acknowledges a job, and throwing retries it. The group keeps its jobs while it has no members.
+   *
+   * @returns once it has joined: no message that is published from then on is missed
+   * @throws BadOption, NotAllowed without permission, Refused (`code`: `group-conflict` for another filter, `no-room`,
+   * `unknown-command` for an old server), NotConnected if the connection is closed first
+   * @example await connection.consume('jobs/#', { group: 'mailer', concurrency: 4 }, (job) => mail(job.activity))
+   */
+  async consume(filter: string, options: ConsumeOptions, handler: (job: Job) => unknown): Promise<Consumer> {
+    checkConsume('consume', filter, options, handler)
+    return this.#join(filter, options, handler, false)
+  }
+
+  #join(...member: Parameters<Consumers['start']>): Promise<Consumer> {
+    const consumer = this.#consumers.start(...member)
+    this.#brake.report()
+    // As in `subscribe`: unread broadcasts must not hold up the jobs.
+    this.#unread.endWait()
+    this.#letGoIfFull()
+    return consumer
+  }
+
   #open(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
     const { subscription, number } = this.#subscriptions.add(filters, durable)
     this.#hasSubscribed = true
@@ -421,14 +451,38 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * @throws BadOption for an activity whose program has no session: one that speaks the public protocol
    * @example for await (const request of kettle) await connection.respond(request, { celsius: 96 })
    */
-  async respond(
+  respond(
     request: Pick<Broadcast, 'publisher' | 'n'>,
     activity: Activity,
-    options: { withinMs?: number } = {},
-  ): Promise<Receipt> {
+    options?: { withinMs?: number },
+  ): Promise<Receipt>
+  /**
+   * Answers requests as one of a group of responders, with what the handler returns; `undefined` sends no answer.
+   * Otherwise as `consume`, except that the group ends 10 s after its last member has left.
+   * @example await connection.respond('kitchen/kettle', { group: 'kettles' }, () => ({ celsius: 96 }))
+   */
+  respond(
+    filter: string,
+    options: ConsumeOptions,
+    handler: (request: Job) => Activity | undefined | Promise<Activity | undefined>,
+  ): Promise<Consumer>
+  async respond(
+    request: Pick<Broadcast, 'publisher' | 'n'> | string,
+    second: Activity | ConsumeOptions,
+    third: object = {},
+  ): Promise<Receipt | Consumer> {
+    if (typeof request === 'string') {
+      checkConsume('respond', request, second, third)
+      const answer = async (job: Job): Promise<void> => {
+        const activity = await (third as (job: Job) => Promise<Activity | undefined>)(job)
+        const topic = answerTopicOf(job.publisher, job.n)
+        if (activity !== undefined && topic !== undefined) await this.send(activity, { topic })
+      }
+      return this.#join(request, second as ConsumeOptions, answer, true)
+    }
     const topic = answerTopicOf(request.publisher, request.n)
     if (topic === undefined) throw new BadOption('respond: this message is not a request')
-    return this.send(activity, { ...options, topic })
+    return this.send(second as Activity, { ...third, topic })
   }
 
   /**
@@ -469,13 +523,21 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Ends the connection. First waits until everything that was sent is safe, unless `now` is set. Resolves when it has
-   * ended.
+   * Ends the connection. First stops its consumers and waits until everything that was sent is safe, unless `now` is
+   * set. Resolves when it has ended.
    * @param options.withinMs how long to wait, in milliseconds; what has not settled then fails as `send` tells. Default: `closeDefaults`.
    */
   async close(options: { now?: boolean; withinMs?: number } = {}): Promise<void> {
     checkCloseOptions(options)
     const { now = closeDefaults.now, withinMs = closeDefaults.withinMs } = options
+    this.#consumers.close()
+    if (now || this.#consumers.isEmpty) return this.#close(now, withinMs)
+    // Running handlers may still publish.
+    const leftMs = await this.#consumers.stopAll(withinMs)
+    return this.#close(false, leftMs)
+  }
+
+  async #close(now: boolean, withinMs: number): Promise<void> {
     if (this.#ended) return
     this.#isClosing = true
     if (!now) {
@@ -528,6 +590,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         return this.#requests.cameEarly(shownBroadcast(effect.broadcast))
       case 'history':
         return this.#pages.answered(effect)
+      case 'consuming':
+      case 'job':
+      case 'consumed':
+        return this.#consumers.observe(effect)
       case 'ready':
         return this.#subscriptions.ready(effect.subscription)
       case 'began':
@@ -657,6 +723,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#error = error
     this.#stopReading()
     this.#requests.end(error)
+    this.#consumers.end(error)
     this.#unread.end()
     this.#resumed.end()
     this.#queue.end(error)

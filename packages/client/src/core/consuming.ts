@@ -1,0 +1,113 @@
+/** The connection's consumers. Their jobs bypass the stream, and they join their groups again after each login. */
+import type { PublisherId } from '@jwp/protocol'
+import { GroupMember, type GroupMemberNeeds } from './group-member.js'
+import type { ConsumerInput } from './inputs.js'
+import { refusalCodeOf } from './refusal-code.js'
+import { broadcastOf, infoOf, isCount, type Fields } from './server-lines.js'
+
+export interface ConsumingNeeds extends GroupMemberNeeds {
+  readonly publisher: () => PublisherId | undefined
+}
+
+/** The job lines that a JOBS has announced. */
+interface Announced {
+  /** Undefined: its membership has ended. */
+  readonly member: GroupMember | undefined
+  readonly attempt: number
+  readonly end: number
+  next: number
+}
+
+export class Consuming {
+  readonly #needs: ConsumingNeeds
+  /** By the program's numbers. */
+  readonly #members = new Map<number, GroupMember>()
+  #server: 'none' | 'without-groups' | 'with-groups' = 'none'
+  #lastId = 0
+  #announced: Announced | undefined
+
+  constructor(needs: ConsumingNeeds) {
+    this.#needs = needs
+  }
+
+  get isAwaiting(): boolean {
+    for (const member of this.#members.values()) if (member.isAwaiting) return true
+    return false
+  }
+
+  get expectsJob(): boolean {
+    return this.#announced !== undefined && this.#announced.next < this.#announced.end
+  }
+
+  handle(input: ConsumerInput): void {
+    const { consumer } = input
+    if (input.does === 'start') {
+      const member = new GroupMember(this.#needs, consumer, input.request)
+      this.#members.set(consumer, member)
+      this.#join(member)
+    } else if (input.does === 'finish') this.#members.get(consumer)?.finished(input.results)
+    else this.#members.get(consumer)?.stop()
+    this.#removeEnded()
+  }
+
+  loggedIn(hasGroups: boolean): void {
+    this.#server = hasGroups ? 'with-groups' : 'without-groups'
+    for (const member of this.#members.values()) this.#join(member)
+    this.#removeEnded()
+  }
+
+  disconnected(): void {
+    this.#server = 'none'
+    this.#announced = undefined
+    for (const member of this.#members.values()) member.left()
+    this.#removeEnded()
+  }
+
+  command(name: 'CONSUMING' | 'UNCONSUMED' | 'CONSUME_FAILED' | 'JOBS', fields: Fields): void {
+    const { id, first, count, attempt } = fields
+    const member = isCount(id) ? [...this.#members.values()].find((each) => each.id === id) : undefined
+    this.#announced = undefined
+    if (name === 'CONSUMING') member?.joined()
+    else if (name === 'UNCONSUMED') member?.left()
+    else if (name === 'CONSUME_FAILED') member?.refused(infoOf(fields), refusalCodeOf(fields))
+    else if (isCount(first) && isCount(count) && isCount(attempt))
+      this.#announced = { member, attempt, next: first, end: first + count }
+    this.#removeEnded()
+  }
+
+  /** @param fields undefined: the line cannot be read */
+  job(fields: Fields | undefined): void {
+    if (!this.expectsJob) return
+    const announced = this.#announced!
+    const job = announced.next++
+    announced.member?.take(job, announced.attempt, fields && broadcastOf(fields, this.#needs.publisher()))
+  }
+
+  tick(): void {
+    for (const member of this.#members.values()) {
+      if (member.dueMs > this.#needs.time.nowMs) continue
+      if (member.wantsToJoin) this.#join(member)
+      else member.renew()
+    }
+  }
+
+  nextDeadlineMs(): number | undefined {
+    let dueMs = Infinity
+    for (const member of this.#members.values()) dueMs = Math.min(dueMs, member.dueMs)
+    return dueMs === Infinity ? undefined : dueMs
+  }
+
+  #join(member: GroupMember): void {
+    if (this.#server === 'none' || !member.wantsToJoin) return
+    if (this.#server === 'with-groups') member.join(++this.#lastId)
+    else member.refused('this server does not support consumer groups: upgrade it', 'unknown-command')
+  }
+
+  #removeEnded(): void {
+    for (const [consumer, { end }] of this.#members) {
+      if (end === undefined) continue
+      this.#members.delete(consumer)
+      this.#needs.outbox.push({ type: 'consumed', consumer, ...end })
+    }
+  }
+}

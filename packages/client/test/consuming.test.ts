@@ -1,0 +1,105 @@
+/** What a consumer decides when its membership changes under running handlers. */
+import test from 'ava'
+import { ClientCore, defaultClientLimits, type ClientEffect, type ClientInput } from '@jwp/client/core'
+import { broadcastLine, welcomeLine } from './support/core-bench.js'
+
+const request = { group: 'g', filter: 'a', concurrency: 2, leaseMs: 3_000 }
+const consume = (id: number, concurrency: number) => ({ command: 'CONSUME', id, ...request, concurrency })
+const timeout = { command: 'CONSUME_FAILED', id: 1, code: 'unavailable', info: 'the lease was not renewed' }
+
+/** A core whose consumer has joined as membership 1. Each step returns what concerns the consumer. */
+function joined() {
+  const core = new ClientCore({
+    ...{ seeds: [{ hostname: 'a', port: 1 }], username: 'anonymous', secret: undefined, ackLevel: 'logged' },
+    ...{ presence: false, seed: 1, limits: defaultClientLimits, holder: 'test' },
+  })
+  let nowMs = 0
+  const shown = (effect: ClientEffect): unknown[] => {
+    if (effect.type === 'job') return [`run ${effect.membership}.${effect.job}`]
+    if (effect.type === 'consumed') return [`ended: ${effect.failure?.code}`]
+    return effect.type === 'send' && /CONSUME|SETTLE/.test(effect.command.command) ? [effect.command] : []
+  }
+  const give = (input: ClientInput) => core.handle(input, nowMs).flatMap(shown)
+  const hear = (value: object) => give({ type: 'command', value })
+  const logIn = () => (
+    give({ type: 'connected' }),
+    hear({ ...welcomeLine({}), features: ['topics', 'groups'] })
+  )
+  give({ type: 'start' })
+  logIn()
+  give({ type: 'consumer', consumer: 7, does: 'start', request })
+  hear({ command: 'CONSUMING', id: 1 })
+  const line = { ...broadcastLine({ index: 1, publisher: 'p', n: 1, text: '' }), topic: 'a', job: true }
+  return {
+    ...{ give, hear, logIn },
+    jobs: (id: number, first: number, count: number) => [
+      ...hear({ command: 'JOBS', id, first, count, attempt: 1 }),
+      ...Array.from({ length: count }, () => hear(line)).flat(),
+    ],
+    finish: (membership: number, ...jobs: number[]) => {
+      const results = jobs.map((job) => ({ membership, job, isDone: true }))
+      return give({ type: 'consumer', consumer: 7, does: 'finish', results })
+    },
+    stop: () => give({ type: 'consumer', consumer: 7, does: 'stop' }),
+    at: (atMs: number) => {
+      nowMs = atMs
+      return core.nextDeadlineMs()! <= nowMs ? give({ type: 'tick' }) : []
+    },
+  }
+}
+
+test('the lease is renewed while jobs are held, and results are settled together', (t) => {
+  const { jobs, at, finish } = joined()
+  t.deepEqual(jobs(1, 1, 2), ['run 1.1', 'run 1.2'])
+  t.deepEqual(at(999), [])
+  t.deepEqual(at(1_000), [{ command: 'SETTLE', id: 1 }])
+  t.deepEqual(finish(1, 2, 1), [{ command: 'SETTLE', id: 1, done: [2, 1] }])
+  t.deepEqual(at(2_000), [])
+})
+
+test('handlers of a lost connection count against the concurrency, and their results are dropped', (t) => {
+  const { jobs, give, at, logIn, finish } = joined()
+  jobs(1, 1, 1)
+  at(1_000)
+  give({ type: 'disconnected' })
+  t.deepEqual(logIn(), [consume(2, 1)])
+  t.deepEqual(jobs(2, 1, 2), ['run 2.1'])
+  t.deepEqual(finish(1, 1), ['run 2.2', consume(2, 2)])
+})
+
+test('stopping returns unstarted jobs at once, and ends when the server has confirmed it', (t) => {
+  const { jobs, stop, finish, hear } = joined()
+  jobs(1, 1, 3)
+  t.deepEqual(stop(), [consume(1, 0), { command: 'SETTLE', id: 1, returned: [3] }])
+  t.deepEqual(jobs(1, 4, 1), [{ command: 'SETTLE', id: 1, returned: [4] }])
+  t.deepEqual(finish(1, 1, 2).at(-1), { command: 'UNCONSUME', id: 1 })
+  t.deepEqual(hear({ command: 'UNCONSUMED', id: 1 }), ['ended: undefined'])
+})
+
+test('a temporary failure is followed by a pause and a new membership', (t) => {
+  const { hear, at } = joined()
+  t.deepEqual([...hear(timeout), ...at(999)], [])
+  t.deepEqual(at(1_000), [consume(2, 2)])
+})
+
+test('a resize that crosses the end of a membership leaves no member behind', (t) => {
+  const { jobs, stop, hear } = joined()
+  jobs(1, 1, 1)
+  stop()
+  t.deepEqual(hear(timeout), [{ command: 'UNCONSUME', id: 1 }])
+})
+
+test('a deleted group ends the consumer after its running handlers', (t) => {
+  const { jobs, hear, finish } = joined()
+  jobs(1, 1, 1)
+  t.deepEqual(hear({ ...timeout, code: 'group-deleted' }), [])
+  t.deepEqual(finish(1, 1), ['ended: group-deleted'])
+})
+
+test('an unreadable job fails alone', (t) => {
+  const { hear, give } = joined()
+  hear({ command: 'JOBS', id: 1, first: 5, count: 1, attempt: 1 })
+  t.deepEqual(give({ type: 'unreadable', place: undefined, info: 'too long' }), [
+    { command: 'SETTLE', id: 1, failed: [5] },
+  ])
+})
