@@ -49,6 +49,7 @@ const idle = {
   'client/dist/core/history-pages': 'HistoryPages',
   'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
   'server/dist/core/broker/accounts/account-changes': 'AccountChanges',
+  'server/dist/core/broker/accounts/external-accounts': 'ExternalAccounts',
   'server/dist/core/broker/accounts/secret-change': 'SecretChange',
   'server/dist/core/broker/acl/access-changes': 'AccessChanges',
   'server/dist/core/broker/groups/groups': 'Groups',
@@ -57,6 +58,7 @@ const idle = {
   'server/dist/core/broker/groups/consumers': 'Consumers',
   'server/dist/core/broker/groups/jobs-reader': 'JobsReader',
   'server/dist/core/broker/groups/group-reports': 'GroupReports',
+  'server/dist/core/broker/placement/provisioning': 'Provisioning',
   'server/dist/core/broker/history/pages': 'Pages',
   'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
   'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
@@ -66,10 +68,11 @@ const idle = {
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
 }
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
-  owns() { return false } has() { return false } isHome() { return false } homes() { return [] } pending() { return [] }
-  loggedIn() {} disconnected() {} fail() {} tick() {} nextDeadlineMs() {}
-  snapshotAt() { return {} } changesFor() { return {} }
-  clientLeft() {} drained() {} flush() {} judge() {} truncateTo() {} keep() {} keepPolicies() {} keepTombstones() {}`
+  owns() { return false } has() { return false } decide() { return false } isHome() { return false }
+  homes() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
+  ask() { return 'all servers are full, try again later' }
+  loggedIn() {} disconnected() {} fail() {} tick() {} nextDeadlineMs() {} advance() {} close() {} clientLeft() {}
+  wake() {} flush() {} judge() {} truncateTo() {} keep() {} keepPolicies() {} keepTombstones() {}`
 
 const withoutThem = {
   name: 'without-what-is-never-started',

@@ -528,11 +528,11 @@ check(
   'closed',
 )
 check(
-  'a shared subscription',
+  'a shared subscription at QoS 2',
   [5],
-  async ({ own, open }) => (await open()).subscribe(`$share/g/${own}`),
-  0x9e,
-  0,
+  async ({ own, open }) => (await open()).subscribe(`$share/g/${own}`, { qos: 2 }),
+  1,
+  2,
 )
 
 check(

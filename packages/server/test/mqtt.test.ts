@@ -139,3 +139,47 @@ test('version 5 forwards properties, and honours subscription options and topic 
   t.like(b, { topic: 't', retain: false })
   t.true(b!.properties!.messageExpiryInterval! <= 1_000)
 })
+
+test('a shared subscription gives each message to one of its sessions', async (t) => {
+  const a = await serve(t)
+  const b = await serveBelow(t, a)
+  const members = [await client(t, a, { protocolVersion: 5 }), await client(t, b)]
+  const other = await client(t, b)
+  const got = members.map(() => [] as string[])
+  for (const [k, { mqtt }] of members.entries()) {
+    mqtt.on('message', (_topic, payload) => got[k]!.push(payload.toString()))
+    t.like(await mqtt.subscribeAsync('$share/mail/jobs/#', { qos: 2 }), [{ qos: 1 }])
+  }
+  // The same name with another filter is another group.
+  await other.mqtt.subscribeAsync('$share/mail/jobs/+', { qos: 0 })
+  const sent = Array.from({ length: 300 }, (_, k) => String(k))
+  await Promise.all(sent.map((text, k) => other.mqtt.publishAsync('jobs/a', text, { qos: (k % 3) as 0 })))
+  t.deepEqual(await other.texts(sent.length), sent)
+  await eventually('all jobs', () => got.flat().length >= sent.length || undefined)
+  t.deepEqual(got.flat().sort(), [...sent].sort())
+  t.true(got.every(({ length }) => length > 0))
+  for (const filter of ['$share/a', '$share//a', '$share/a+/b'])
+    await t.throwsAsync(members[0]!.mqtt.subscribeAsync(filter))
+})
+
+test('a shared subscription moves unacknowledged messages, and ends with its last session', async (t) => {
+  const a = await serve(t)
+  const b = await serveBelow(t, a)
+  const [shared, session] = ['$share/g/jobs', { clientId: 'worker', clean: false }]
+  const publisher = await client(t, a)
+  const publish = (text: string) => publisher.mqtt.publishAsync('jobs', text, { qos: 1 })
+  const stuck = await client(t, b, session)
+  stuck.mqtt.handleMessage = () => undefined
+  await stuck.mqtt.subscribeAsync(shared, { qos: 1 })
+  await publish('held')
+  t.deepEqual(await stuck.texts(1), ['held'])
+  b.kill()
+  await publish('offline')
+  const resumed = await client(t, a, session)
+  t.deepEqual((await resumed.texts(2)).sort(), ['held', 'offline'])
+  await resumed.mqtt.unsubscribeAsync(shared)
+  await publish('for no group')
+  await resumed.mqtt.subscribeAsync(shared, { qos: 1 })
+  await publish('new')
+  t.deepEqual(await resumed.texts(1), ['new'])
+})

@@ -207,7 +207,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.streams.blocked(input.client)
       case 'client-drained':
         components.streams.drained(input.client)
-        components.mqtt.drained(input.client)
+        components.mqtt.wake(input.client)
         components.clients.drained(input.client)
         return components.serverList.drained(input.client)
       case 'secret-hashed':

@@ -9,6 +9,8 @@ export interface Adapter extends SessionListener {
   owns(client: ClientId): boolean
   command(client: ClientId, command: ServerCommand): void
   deliver(clients: readonly ClientId[], events: readonly StreamEvent[]): void
+  /** The client has output to send, or its socket takes data again. */
+  wake(client: ClientId): void
   /** Applied entries after this index were truncated, or replaced by a snapshot. */
   truncateTo(end: LogIndex): void
 }

@@ -41,6 +41,8 @@ interface At {
 
 /** Backoff doubles up to this, unless the group's first delay is longer. */
 const maxBackoffMs = 60_000
+/** Attempts are unlimited there, so they must not follow each other at once. */
+const sharedBackoffMs = 50
 
 export class Groups extends GroupRows {
   readonly #needs: GroupsNeeds
@@ -165,7 +167,7 @@ export class Groups extends GroupRows {
       lifetime: 'shared',
       cursor: commonIndex(this.#needs.log, join.at, index),
       maxAttempts: 0,
-      backoffMs: 0,
+      backoffMs: sharedBackoffMs,
       deadLetters: 0,
       missed: 0,
       leftAt: 0,

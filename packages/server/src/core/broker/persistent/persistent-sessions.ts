@@ -21,7 +21,7 @@ import type { Log } from '../../replication/log/log.js'
 import type { TurnTime } from '../../turn-time.js'
 import { bodyOf } from '../keyed-table.js'
 import { commonIndex } from './positions.js'
-import { operationsShape, type Operation, type OperationOf, type SessionRow } from './rows.js'
+import { isShared, operationsShape, type Operation, type OperationOf, type SessionRow } from './rows.js'
 import { SessionRows } from './session-rows.js'
 
 export interface PersistentSessionsNeeds {
@@ -75,7 +75,7 @@ export class PersistentSessions extends SessionRows {
       const mark = this.get(key, 'p')?.mark ?? Infinity
       if (mark >= upTo) continue
       for (const [filter, { qos, after }] of this.all(key, 's'))
-        if (qos > 0) yield [filter, Math.max(mark, after)]
+        if (qos > 0 && !isShared(filter)) yield [filter, Math.max(mark, after)]
     }
   }
 

@@ -47,6 +47,9 @@ export interface SubscriptionOptions {
   readonly identifier?: number | undefined
 }
 
+/** A consumer group keeps the messages of such a subscription, not the session. */
+export const isShared = (filter: string): boolean => filter.startsWith('$share/')
+
 export interface SubscriptionRow extends SubscriptionOptions {
   /** It matches messages after this index. */
   readonly after: LogIndex

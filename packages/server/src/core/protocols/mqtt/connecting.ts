@@ -1,6 +1,6 @@
 /** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
-import type { WillRow } from '../../broker/persistent/rows.js'
+import { isShared, type WillRow } from '../../broker/persistent/rows.js'
 import { noWait } from '../../broker/persistent/journal.js'
 import type { Member } from '../../broker/sessions/client-state.js'
 import type { MqttNeeds } from './needs.js'
@@ -73,7 +73,9 @@ export class Connecting implements Holder {
     if (row.previous !== undefined && time.nowMs < this.deadlineMs) return false
     this.deadlineMs = undefined
     this.isPresent = row.createdBy !== this.stamp
-    const reliable = persistent.all(this.key, 's').flatMap(([filter, { qos }]) => (qos > 0 ? [filter] : []))
+    const reliable = persistent
+      .all(this.key, 's')
+      .flatMap(([filter, { qos }]) => (qos > 0 && !isShared(filter) ? [filter] : []))
     // Session Present = 0 reveals the loss.
     if (hasOverflowed(this.needs, reliable, persistent.get(this.key, 'p')?.mark ?? Infinity)) this.#log(true)
     else {

@@ -79,8 +79,7 @@ export class Mqtt implements Adapter {
       this.#sweepBy(time.nowMs + sweepEveryMs)
   }
 
-  /** Its socket takes data again. */
-  drained(client: ClientId): void {
+  wake(client: ClientId): void {
     const connection = this.#connections.get(client)
     if (connection !== undefined) this.#active.add(connection)
   }

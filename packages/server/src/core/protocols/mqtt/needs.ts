@@ -15,8 +15,10 @@ export type MqttNeeds = Pick<Shared, 'news' | 'options' | 'outbox' | 'platform' 
     | 'backpressure'
     | 'clients'
     | 'codec'
+    | 'groups'
     | 'history'
     | 'losses'
+    | 'members'
     | 'messageChecks'
     | 'persistent'
     | 'readFlow'
@@ -36,6 +38,7 @@ const reasonsByCode: Partial<Record<RefusalCode, number>> = {
   'not-registered': reasons.badCredentials,
   'bad-name': reasons.badCredentials,
   banned: reasons.banned,
+  'group-deleted': reasons.administrativeAction,
   kicked: reasons.administrativeAction,
   'no-room': reasons.quotaExceeded,
   malformed: reasons.tooLarge,

@@ -116,7 +116,6 @@ export const reasons = {
   quotaExceeded: 0x97,
   administrativeAction: 0x98,
   useAnotherServer: 0x9c,
-  noSharedSubscriptions: 0x9e,
 } as const
 
 export const varintLength = (value: number): number =>

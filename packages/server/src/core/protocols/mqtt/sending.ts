@@ -32,6 +32,8 @@ export interface Delivery extends Match {
   /** Its place in the stream. 0: it has none, as a retained message, or after the log was truncated. */
   index: LogIndex
   readonly isRetainedCopy: boolean
+  /** Only of a job, which its group keeps track of instead of the session's progress. */
+  readonly onDone?: (isTooLarge: boolean) => void
   id: number
   state: 'queued' | Assignment['state'] | 'done'
 }
@@ -108,6 +110,12 @@ export class Sending {
     })
   }
 
+  /** At QoS 0 or 1. */
+  addJob(message: Stored, match: Match, onDone: (isTooLarge: boolean) => void): void {
+    this.queuedBytes += message.payload.length
+    this.#queue.push({ ...match, message, index: 0, isRetainedCopy: false, onDone, id: 0, state: 'queued' })
+  }
+
   /** The stream has come this far, so earlier assignments that have not come again were purged or unsubscribed. */
   reached(position: LogIndex): void {
     for (const [index, assignment] of this.#resumedAt) {
@@ -156,9 +164,11 @@ export class Sending {
       const isTooLarge = maximumPacketSize < Infinity && publishLength(packet) > maximumPacketSize
       if (isTooLarge || (!dup && (left ?? 1) <= 0)) {
         if (dup) this.abandon(this.#resumed.get(id)!)
+        next.onDone?.(isTooLarge)
         continue
       }
       if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')
+      else next.onDone?.(false)
       // Otherwise the next server would send it under another id, as a new message.
       this.#needs.send(packet, qos === 2 && !dup ? this.#needs.logProgress() : noWait)
     }
@@ -178,6 +188,7 @@ export class Sending {
     const expected = type === 'puback' ? 'qos-1' : type === 'pubrec' ? 'qos-2' : 'received'
     if (state !== expected) return
     delivery!.state = 'done'
+    delivery!.onDone?.(false)
     this.#inFlight.delete(id)
     while (this.#sent.first?.state === 'done') this.#sent.shift()
     if (state === 'qos-1') return
@@ -205,10 +216,10 @@ export class Sending {
     if (isFinal)
       for (const { index, state } of this.#sent) if (state === 'done' && index > mark) acknowledged.add(index)
     const assigned = [...this.#resumed.values()]
-    for (const { id, index, state, message, isRetainedCopy } of isFinal || this.#exactlyOnce > 0
+    for (const { id, index, state, message, isRetainedCopy, onDone } of isFinal || this.#exactlyOnce > 0
       ? this.#inFlight.values()
       : []) {
-      if (state === 'qos-1' && !isFinal) continue
+      if (onDone !== undefined || (state === 'qos-1' && !isFinal)) continue
       const place = isRetainedCopy ? { index: message.index, retained: message.topic } : { index }
       assigned.push({ id, state: state as Assignment['state'], ...place })
     }

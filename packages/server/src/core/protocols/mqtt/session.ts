@@ -2,7 +2,7 @@
 import { LogRun, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import { ArchivedBacklog } from '../../broker/delivery/archived-backlog.js'
 import type { MessageBatch } from '../../broker/delivery/stream-event.js'
-import type { Operation, SubscriptionOptions } from '../../broker/persistent/rows.js'
+import { isShared, type Operation, type SubscriptionOptions } from '../../broker/persistent/rows.js'
 import { noWait, type Ticket } from '../../broker/persistent/journal.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import { Fifo } from './fifo.js'
@@ -11,6 +11,7 @@ import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
 import type { Holder } from './receiving.js'
 import { Sending } from './sending.js'
+import { Shares } from './shares.js'
 import { Subscriptions } from './subscriptions.js'
 
 const maxFilters = 65_536
@@ -39,6 +40,7 @@ export function hasOverflowed(
 export class Session {
   readonly subscriptions = new Subscriptions()
   readonly sending: Sending
+  readonly #shares: Shares
   /** In order; each waits for its ticket and for those before it. */
   readonly outgoing = new Fifo<readonly [ServerPacket, Ticket]>()
   /** Retained messages wait until the backlog from before their subscription has been queued. */
@@ -67,7 +69,6 @@ export class Session {
     const progress = persistent.get(key, 'p') ?? { mark: commit.applied, acknowledged: [], assigned: [] }
     this.#connectedAt = commit.applied
     this.#logged = progress.mark
-    for (const [filter, row] of persistent.all(key, 's')) this.subscriptions.set(filter, row)
     this.sending = new Sending(
       {
         receiveMaximum,
@@ -79,6 +80,10 @@ export class Session {
       progress,
       stamp,
     )
+    this.#shares = new Shares(needs, client, this.sending, receiveMaximum)
+    for (const [filter, row] of persistent.all(key, 's'))
+      if (isShared(filter)) this.#shares.subscribe(filter, row)
+      else this.subscriptions.set(filter, row)
     for (const assignment of [...this.sending.resumed]) {
       if (assignment.retained === undefined) continue
       const row = retained.of(assignment.retained)
@@ -111,8 +116,17 @@ export class Session {
     const { commit, topicReaders, readingRights, retained, sessionJournal } = this.needs
     const { key, stamp, isPersistent } = this.holder
     let ticket = noWait
+    const store = (filter: string, options: SubscriptionOptions): void => {
+      const at = sessionJournal.positionAt(commit.applied)
+      if (isPersistent) ticket = sessionJournal.add({ does: 'subscribe', key, stamp, filter, ...options, at })
+    }
     const granted = asked.map(({ filter, retainHandling, ...options }): number => {
-      if (filter.startsWith('$share/')) return reasons.noSharedSubscriptions
+      if (isShared(filter)) {
+        const [reason, joined] = this.#shares.subscribe(filter, options)
+        if (joined.n > ticket.n) ticket = joined
+        if (reason < reasons.unspecified) store(filter, options)
+        return reason
+      }
       // Nothing is published under other reserved names, but clients commonly ask for `$SYS/#`.
       if (whyNoFilter(filter) !== undefined)
         return whyNoFilter(filter.replace(/^\$/, '_')) === undefined ? options.qos : reasons.badFilter
@@ -123,15 +137,7 @@ export class Session {
         return reasons.quotaExceeded
       this.subscriptions.set(filter, { ...options, after: before?.after ?? commit.applied })
       topicReaders.add(this.client.id, [filter])
-      if (isPersistent)
-        ticket = sessionJournal.add({
-          does: 'subscribe',
-          key,
-          stamp,
-          filter,
-          ...options,
-          at: sessionJournal.positionAt(commit.applied),
-        })
+      store(filter, options)
       if (retainHandling === 0 || (retainHandling === 1 && before === undefined))
         for (const row of retained.matching(filter))
           this.#retained.push({ after: commit.applied, row, options })
@@ -146,7 +152,11 @@ export class Session {
     const { key, stamp, isPersistent } = this.holder
     let ticket = noWait
     const results = filters.map((filter) => {
-      if (!this.subscriptions.all.has(filter)) return reasons.noSubscriptionExisted
+      const left = this.#shares.unsubscribe(filter)
+      const isKnown =
+        this.subscriptions.all.has(filter) || this.needs.persistent.get(key, 's', filter) !== undefined
+      if (left === undefined && !isKnown) return reasons.noSubscriptionExisted
+      ticket = left ?? ticket
       this.subscriptions.set(filter, undefined)
       if (isPersistent) ticket = this.needs.sessionJournal.add({ does: 'unsubscribe', key, stamp, filter })
       return reasons.success

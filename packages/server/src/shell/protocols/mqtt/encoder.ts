@@ -159,7 +159,8 @@ function inVersion5(packet: Control, maximumPacketSize: number): Packet {
     keepAliveSeconds,
   } = packet
   const limits = {
-    ...{ maximumPacketSize, topicAliasMaximum, sharedSubscriptionAvailable: false },
+    maximumPacketSize,
+    topicAliasMaximum,
     ...(receiveMaximum !== undefined && { receiveMaximum }),
     ...(keepAliveSeconds !== undefined && { serverKeepAlive: keepAliveSeconds }),
     ...(assignedClientId !== undefined && { assignedClientIdentifier: assignedClientId }),
