@@ -58,7 +58,7 @@ export class Groups extends GroupRows {
 
   /** As in MQTT, a name with another filter is another group. */
   idOf({ name, filter }: Pick<GroupRow, 'filter' | 'name'>): string {
-    return this.#needs.platform.sha256Hex(`${name}/${filter}`).slice(0, 16)
+    return this.#needs.platform.sha256Hex(`${name}/${filter}`).slice(-16).replaceAll('/', '_')
   }
 
   whyNotJoin(wish: Pick<GroupRow, 'filter' | 'lifetime' | 'name'>): Refusal | undefined {
