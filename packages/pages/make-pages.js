@@ -57,6 +57,7 @@ const idle = {
   'server/dist/core/broker/groups/members': 'Members',
   'server/dist/core/broker/groups/consumers': 'Consumers',
   'server/dist/core/broker/groups/jobs-reader': 'JobsReader',
+  'server/dist/core/broker/groups/group-deletions': 'GroupDeletions',
   'server/dist/core/broker/groups/group-reports': 'GroupReports',
   'server/dist/core/broker/placement/provisioning': 'Provisioning',
   'server/dist/core/broker/history/pages': 'Pages',

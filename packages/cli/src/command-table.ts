@@ -15,6 +15,7 @@ import DoctorCommand from './commands/doctor.js'
 import DrainCommand from './commands/drain.js'
 import LevelCommand from './commands/level.js'
 import EventsCommand from './commands/events.js'
+import GroupsCommand from './commands/groups.js'
 import HistoryCommand from './commands/history.js'
 import LogCommand from './commands/log.js'
 import PubCommand from './commands/pub.js'
@@ -55,6 +56,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     access: AccessCommand,
     retention: RetentionCommand,
     purge: PurgeCommand,
+    groups: GroupsCommand,
     drain: DrainCommand,
     level: LevelCommand,
     backup: BackupCommand,

@@ -70,6 +70,20 @@ export class MetricsRegistry {
     })
   }
 
+  /** Several gauges of one name, distinguished by a label. */
+  gauges(name: string, help: string, label: string, read: () => ReadonlyMap<string, number>): void {
+    new this.#library.Gauge({
+      name,
+      help,
+      labelNames: [label],
+      registers: [this.#registry],
+      collect(this: PromClient.Gauge) {
+        this.reset()
+        for (const [value, amount] of read()) this.set({ [label]: value }, amount)
+      },
+    })
+  }
+
   /** What only goes up while the process lives. */
   counter(name: string, help: string, read: () => number): void {
     new this.#library.Counter({

@@ -6,6 +6,7 @@ import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
 import { warnIfLiteral } from '../options/literal-filter.js'
 import { operatorOptions } from '../options/operator-options.js'
+import { isConfirmed } from '../terminal/confirm.js'
 import { print } from '../terminal/print.js'
 
 export default operatorCommand({
@@ -24,21 +25,10 @@ export default operatorCommand({
     const whyNot = whyNoRetentionFilter(filter)
     if (whyNot !== undefined) throw CliFailure.usage(whyNot, "jwp purge 'chat/#'")
     warnIfLiteral(filter)
-    if (!yes && process.stdin.isTTY && !(await isConfirmed(filter)))
+    const question = `Permanently delete all messages of ${filter} on all servers?`
+    if (!yes && process.stdin.isTTY && !(await isConfirmed(question)))
       throw CliFailure.usage('not confirmed: nothing was purged', 'jwp purge --help')
     const { index } = await server.ask('/purge', { filter, by: operatorName(as) })
     print(`done: purged at log index ${index}`)
   },
 })
-
-async function isConfirmed(filter: string): Promise<boolean> {
-  const { createInterface } = await import('node:readline')
-  process.stderr.write(`Permanently delete all messages of ${filter} on all servers? [y/N] `)
-  const lines = createInterface({ input: process.stdin })
-  try {
-    for await (const line of lines) return /^y(es)?$/i.test(line.trim())
-    return false
-  } finally {
-    lines.close()
-  }
-}

@@ -149,6 +149,8 @@ export type ServerInput =
 
   /** An authenticated operator changes an ACL rule. Answered by `answer-operator`. */
   | { readonly type: 'change-access'; readonly request: number; readonly change: AccessChange }
+  /** An operator deletes all consumer groups of this name. Answered by `answer-operator`. */
+  | { readonly type: 'delete-group'; readonly request: number; readonly name: string }
   /** An operator sets or removes a retention policy, or purges. Answered by `answer-operator`. */
   | { readonly type: 'change-retention'; readonly request: number; readonly change: RetentionChange }
 

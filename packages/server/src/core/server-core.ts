@@ -227,6 +227,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return input.chunks.forEach((chunk) => components.archive.damaged(chunk))
       case 'store-failed':
         return components.persistence.failed(input.info)
+      case 'delete-group':
+        return components.groupDeletions.make(input.request, input.name)
       case 'change-retention':
         return components.retentionChanges.make(input.request, input.change)
       case 'change-access':

@@ -15,6 +15,7 @@ import { accessRoute } from './operator/access-route.js'
 import type { OperatorServer } from './operator/operator-door.js'
 import { backupRoute } from './operator/backup-route.js'
 import { drainRoute } from './operator/drain-route.js'
+import { groupsRoute } from './operator/groups-route.js'
 import { loadRoute } from './operator/load-route.js'
 import { levelRoute } from './operator/level-route.js'
 import { logRoute } from './operator/log-route.js'
@@ -139,6 +140,7 @@ export class HttpServer {
       accessRoute,
       backupRoute,
       drainRoute,
+      groupsRoute,
       levelRoute,
       loadRoute,
       logRoute,
@@ -181,6 +183,7 @@ export class HttpServer {
     return (this.#metrics ??= serverMetrics(() => ({
       status: core().status(),
       figures: core().figures(),
+      groups: core().groups(),
       counters: {
         ...clients.counters,
         unsentBytes: clients.unsentBytes,

@@ -1,7 +1,8 @@
 /** Prometheus figures, read from the server on request. Nothing is counted per message for their sake. */
-import type { ServerStatus } from '@jwp/protocol'
+import type { GroupReport, ServerStatus } from '@jwp/protocol'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
+import { describeGroups } from './group-metrics.js'
 
 export interface ShellCounters {
   readonly linesIn: number
@@ -20,6 +21,7 @@ export interface ShellCounters {
 export interface Snapshot {
   readonly status: ServerStatus
   readonly figures: ServerFigures
+  readonly groups: readonly GroupReport[]
   readonly counters: ShellCounters
 }
 
@@ -54,6 +56,7 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
   )
   describeLog(figures)
   describeClients(figures)
+  describeGroups(registry, () => now.groups)
   return registry
 }
 

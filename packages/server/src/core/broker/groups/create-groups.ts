@@ -2,13 +2,20 @@
 import { Journal, type JournalNeeds } from '../persistent/journal.js'
 import { Consumers, type ConsumersNeeds } from './consumers.js'
 import { Dispatcher, type DispatcherNeeds } from './dispatcher.js'
+import { GroupDeletions, type GroupDeletionsNeeds } from './group-deletions.js'
 import { GroupReports, type GroupReportsNeeds } from './group-reports.js'
 import { JobsReader, type JobsReaderNeeds } from './jobs-reader.js'
 import { Members, type MembersNeeds } from './members.js'
 import type { Operation } from './rows.js'
 
 type Needs = Omit<
-  ConsumersNeeds & DispatcherNeeds & GroupReportsNeeds & JobsReaderNeeds & JournalNeeds & MembersNeeds,
+  ConsumersNeeds &
+    DispatcherNeeds &
+    GroupDeletionsNeeds &
+    GroupReportsNeeds &
+    JobsReaderNeeds &
+    JournalNeeds &
+    MembersNeeds,
   'groupJournal' | 'jobsReader' | 'members'
 >
 
@@ -21,6 +28,7 @@ export function createGroups(needs: Needs) {
     members,
     dispatcher: new Dispatcher(base),
     consumers: new Consumers({ ...base, members }),
+    groupDeletions: new GroupDeletions(base),
     groupReports: new GroupReports(base),
   }
 }

@@ -1,0 +1,54 @@
+import { whyNoGroupName, type GroupReport } from '@jwp/protocol'
+import { toggle } from '@jwp/protocol/options'
+import { CliFailure } from '../failure/cli-failure.js'
+import { argument } from '../flags/argument.js'
+import { operatorCommand } from '../flags/operator-command.js'
+import { isConfirmed } from '../terminal/confirm.js'
+import { print, printJson } from '../terminal/print.js'
+
+export default operatorCommand({
+  summary: 'List consumer groups and their members, or delete a group.',
+  description:
+    'LAG counts the jobs that wait for a member or a retry, and MISSED those that were evicted or expired first. "delete"\nremoves all groups of that name, ends their members and drops their waiting jobs. It asks for confirmation on a terminal.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  usage: 'groups [list] | groups show|delete <name> [flags]',
+  examples: {
+    'List all groups': 'jwp groups',
+    'Show the members of one': 'jwp groups show mailer',
+    'Delete it': 'jwp groups delete mailer',
+  },
+  args: {
+    action: argument({ description: 'list (default), show or delete' }),
+    name: argument({ description: 'Name of the group' }),
+  },
+  options: {
+    yes: { flag: 'yes', kind: toggle, help: 'Do not ask for confirmation' },
+    json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+  },
+  advice: 'jwp groups',
+  async run({ action = 'list', name, yes, json }, server) {
+    if (!['list', 'show', 'delete'].includes(action))
+      throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, delete`)
+    if (action === 'list') {
+      if (name !== undefined) throw wrong('"list" takes no name')
+    } else {
+      const whyNot = name === undefined ? `"${action}" requires a group name` : whyNoGroupName(name)
+      if (whyNot !== undefined) throw wrong(whyNot)
+    }
+    if (action === 'delete') {
+      const question = `Delete the group ${JSON.stringify(name)} and drop its waiting jobs?`
+      if (!yes && process.stdin.isTTY && !(await isConfirmed(question)))
+        throw CliFailure.usage('not confirmed: nothing was deleted', 'jwp groups --help')
+      const { index } = await server.ask('/groups', { does: action, name })
+      return json ? printJson({ index }) : print(`done: deleted at log index ${index}`)
+    }
+    const all = await server.ask<{ groups: readonly GroupReport[] }>('/groups')
+    const groups = all.groups.filter((group) => name === undefined || group.name === name)
+    if (name !== undefined && groups.length === 0)
+      throw CliFailure.failed(`there is no group ${JSON.stringify(name)}`, 'jwp groups')
+    if (json) return printJson({ groups })
+    const { drawGroups, drawMembers } = await import('../groups/draw-groups.js')
+    print(name === undefined ? drawGroups(groups) : groups.map(drawMembers).join('\n\n'))
+  },
+})
+
+const wrong = (info: string): CliFailure => CliFailure.usage(info, 'jwp groups show mailer')

@@ -1,0 +1,14 @@
+import { visibleText } from '@jwp/protocol'
+
+/** Asks on stderr. Anything but a yes, including the end of the input, is a no. */
+export async function isConfirmed(question: string): Promise<boolean> {
+  const { createInterface } = await import('node:readline')
+  process.stderr.write(`${visibleText(question)} [y/N] `)
+  const lines = createInterface({ input: process.stdin })
+  try {
+    for await (const line of lines) return /^y(es)?$/i.test(line.trim())
+    return false
+  } finally {
+    lines.close()
+  }
+}
