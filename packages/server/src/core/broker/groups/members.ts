@@ -156,6 +156,8 @@ export class Members implements SessionListener {
     for (const key of handed) if (!leases.has(key)) handed.delete(key)
     for (const [key, { indexes, attempt }] of leases) {
       if (handed.has(key)) continue
+      // It may still run jobs whose leases a merge or a wrong `gone` has taken from it.
+      if (jobs.size > 0 && jobs.size + indexes.length > membership.capacity) return false
       const found = streams.isBlocked(client.id) ? undefined : jobsReader.read(group.row.filter, indexes)
       if (found === undefined) return false
       handed.add(key)
