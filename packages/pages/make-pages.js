@@ -37,6 +37,7 @@ const leftOut = new RegExp(
   `(?:message-record|monitoring/trace|persistent/rows|groups/rows|group-shapes)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
     'processes/mqtt/(mqtt-client|wire)',
+    'processes/(groups/worker|token-issuer)',
     'trace/describe-packet',
     'processes/(foreign-server|handling|history-reader|provisioner|registration|user|wire-copy)',
     'processes/(event-source|independent|member|plain|room|visit|visitor)-client',

@@ -44,10 +44,11 @@ export default defineCommand({
         'far',
         'history',
         'mqtt',
+        'groups',
         'all',
       ),
       default: 'processes',
-      help: 'Fault mix: none; processes (server and clock crashes); people (also partitions and user churn); tokens (crashes, pauses and partitions while tokens expire); last-words (a client and its server crash right after an acknowledgement); disk (whole-cluster crashes with disks intact); far (crashes and partitions with up to 1 s of latency); history (floods, retention policies, purges and damaged disks); mqtt (crashes, pauses and partitions while MQTT clients reconnect and die); all (also slow networks, pauses and clock faults)',
+      help: 'Fault mix: none; processes (server and clock crashes); people (also partitions and user churn); tokens (crashes, pauses and partitions while tokens expire); last-words (a client and its server crash right after an acknowledgement); disk (whole-cluster crashes with disks intact); far (crashes and partitions with up to 1 s of latency); history (floods, retention policies, purges and damaged disks); mqtt (crashes, pauses and partitions while MQTT clients reconnect and die); groups (crashes, pauses and partitions while workers hang, stop and crash); all (also slow networks, pauses and clock faults)',
     },
     trace: { flag: 'trace', kind: toggle, needs: ['seed'], help: 'Print every event' },
     open: {

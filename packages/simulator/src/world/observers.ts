@@ -17,6 +17,8 @@ import type { LogPlace } from '@jwp/client/core'
 import type { Inspection, mqtt, ServerEvent, TraceWord } from '@jwp/server/core'
 import type { ClientProcess } from './processes/client-process.js'
 import type { AccountHolder } from './processes/account-holder.js'
+import type { JobRun } from './processes/groups/records.js'
+import type { Worker } from './processes/groups/worker.js'
 import type { MqttClient } from './processes/mqtt/mqtt-client.js'
 import type { PlainClient } from './processes/plain-client.js'
 import type { Delivery } from './processes/delivery.js'
@@ -71,6 +73,10 @@ export interface Observer {
   plainDelivered?(client: PlainClient, text: string): void
   mqttSends?(client: MqttClient, packet: mqtt.ClientPacket): void
   mqttReceives?(client: MqttClient, packet: mqtt.ServerPacket): void
+  /** What a member of a consumer group does, in words. */
+  workerReports?(worker: Worker, text: string): void
+  /** The worker knows that its server has read the outcome of this run. */
+  workerSettled?(run: JobRun): void
   accountOwned?(client: AccountHolder): void
   accountLost?(client: AccountHolder, info: string): void
   /** A visitor has sent its LOGIN; it has got this answer. */
@@ -135,6 +141,8 @@ export class Observers {
   plainDelivered = this.#hook('plainDelivered')
   mqttSends = this.#hook('mqttSends')
   mqttReceives = this.#hook('mqttReceives')
+  workerReports = this.#hook('workerReports')
+  workerSettled = this.#hook('workerSettled')
   accountOwned = this.#hook('accountOwned')
   accountLost = this.#hook('accountLost')
   visitBegins = this.#hook('visitBegins')

@@ -3,6 +3,7 @@ import type { Platform } from '@jwp/protocol'
 import { introduceUnknownServers } from './acquaintance.js'
 import { Judge, type Verdict } from './checks/judge.js'
 import { whyNotConverged } from './checks/convergence.js'
+import { whyGroupsAreBusy } from './checks/groups-at-rest.js'
 import { whyTooManyClients } from './checks/memory.js'
 import { whyPresenceIsWrong } from './checks/who-is-online.js'
 import type { FaultFamily } from './faults/draw-faults.js'
@@ -36,6 +37,8 @@ const calmMs = 3_000
 const underWayShare = 0.1
 /** Once the tree is whole, presence is settled within a silence limit and a membership sweep. */
 const presenceWithinMs = 1_500
+/** Longer than any job, lease or backoff, and shorter than the dispatcher's sweep, which would hide a stall. */
+const nextJobWithinMs = 10_000
 /** After this long every fragment has founded its tree: fresh ones wait longest. */
 const foundingMs = 9_000
 
@@ -96,6 +99,7 @@ function healed(world: World, judge: Judge): RunResult {
   }
   const healedInMs = world.elapsedMs - healsFromMs
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)
+  if (isSteady && world.workers.length > 0) awaitJobs(world)
   if (hasUsers(plan) && isSteady) watchPresence(world, judge)
   if (plan.balance === true && isSteady) {
     judge.expectCalm()
@@ -137,6 +141,17 @@ function awaitWills(world: World): void {
   const untilMs = world.elapsedMs + world.plan.healWithinMs
   for (let before = -1; before < arrived() && world.elapsedMs < untilMs; world.advance(1_000))
     before = arrived()
+}
+
+/** Runs a healed world until its groups are at rest, or no longer make progress. */
+function awaitJobs(world: World): void {
+  const runs = (): number => world.workers.reduce((sum, worker) => sum + worker.runs.length, 0)
+  const isOver = (): boolean => whyGroupsAreBusy(world) === undefined && whyNotConverged(world) === undefined
+  const untilMs = world.elapsedMs + world.plan.healWithinMs
+  while (!isOver() && world.elapsedMs < untilMs) {
+    const before = runs()
+    if (!world.advanceUntil(() => runs() > before || isOver(), nextJobWithinMs)) return
+  }
 }
 
 /** Presence is settled: no server says anything more about it. */

@@ -12,6 +12,7 @@ import { findTarget, type Target } from './faults/target.js'
 import { Network } from './network/network.js'
 import { Observers, type Observer } from './observers.js'
 import type { MqttClientPlan } from './plan/mqtt-plan.js'
+import type { WorkerPlan } from './plan/worker-plan.js'
 import type {
   ClientPlan,
   MembersPlan,
@@ -24,8 +25,10 @@ import { EventSourceClient } from './processes/event-source-client.js'
 import { Account } from './processes/account.js'
 import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
+import type { Directory } from './processes/directory.js'
 import { Disk, type DiskPace } from './processes/disk.js'
 import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
+import { Worker } from './processes/groups/worker.js'
 import { HistoryReader } from './processes/history-reader.js'
 import { LibraryClient } from './processes/library-client.js'
 import { MqttClient } from './processes/mqtt/mqtt-client.js'
@@ -77,6 +80,7 @@ export class World implements FaultScene {
   readonly roomClients: RoomClient[] = []
   readonly eventSources: EventSourceClient[] = []
   readonly mqttClients: MqttClient[] = []
+  readonly workers: Worker[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
   readonly members: MemberClient[] = []
@@ -115,6 +119,8 @@ export class World implements FaultScene {
     for (const client of plan.clients) this.queue.after(client.startAtMs, () => this.startClient(client))
     for (const client of plan.mqttClients ?? [])
       this.queue.after(client.startAtMs, () => this.startMqttClient(client))
+    for (const worker of plan.workers ?? [])
+      this.queue.after(worker.startAtMs, () => this.startWorker(worker))
     const accounts = new Map<string, Account>()
     this.users = (plan.users ?? []).map((user) => {
       const username = user.device?.of ?? user.name
@@ -326,10 +332,16 @@ export class World implements FaultScene {
   }
 
   startMqttClient(plan: MqttClientPlan): void {
+    this.mqttClients.push(new MqttClient(this.#withDirectory(), plan))
+  }
+
+  startWorker(plan: WorkerPlan): void {
+    this.workers.push(new Worker(this.#withDirectory(), plan))
+  }
+
+  #withDirectory(): WorldParts & Directory {
     const endpointOf = (server: string): string => this.#endpointsOf([server])[0]!
-    this.mqttClients.push(
-      new MqttClient({ ...this.#parts, endpointOf, serverAt: (at) => this.serverAt(at) }, plan),
-    )
+    return { ...this.#parts, endpointOf, serverAt: (at) => this.serverAt(at) }
   }
 
   #startVisit({ account, plan, durable }: User, { servers, program }: VisitPlan, name: string): UserVisit {

@@ -19,6 +19,7 @@ const goersOf = (plan: WorldPlan): Goer[] => [
   // The publishers of a long split stay on their sides. No server dies in those runs.
   ...plan.clients.filter(({ name }) => name !== 'left' && name !== 'right'),
   ...(plan.mqttClients ?? []),
+  ...(plan.workers ?? []),
   ...(plan.users ?? []).flatMap(({ visits }) => visits),
   ...twinsOf(plan),
 ]

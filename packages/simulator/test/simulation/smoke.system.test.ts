@@ -45,6 +45,15 @@ test('MQTT sessions survive their servers, seeds 1 to 25', (t) => {
     )
 })
 
+test('consumer groups lose no job, seeds 1 to 25', (t) => {
+  const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'groups').jobs)
+  for (const judged of ['done', 'dead', 'repeated'] as const)
+    t.true(
+      runs.some((run) => run[judged] > 0),
+      judged,
+    )
+})
+
 test('a world without faults is whole at once and shows all clients one order', (t) => {
   let moves = 0
   let byTopic = 0

@@ -2,6 +2,7 @@
 import { accountsMutants } from './mutants/accounts.js'
 import { clientMutants } from './mutants/client.js'
 import { deliveryMutants } from './mutants/delivery.js'
+import { groupsMutants } from './mutants/groups.js'
 import { historyMutants } from './mutants/history.js'
 import { logMutants } from './mutants/log.js'
 import { mqttMutants } from './mutants/mqtt.js'
@@ -36,6 +37,7 @@ export const mutants: readonly Mutant[] = [
   ...accountsMutants,
   ...clientMutants,
   ...deliveryMutants,
+  ...groupsMutants,
   ...historyMutants,
   ...logMutants,
   ...mqttMutants,

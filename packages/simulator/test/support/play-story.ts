@@ -73,7 +73,7 @@ export function playStory(commands: readonly Command[]): PlayedStory {
   }
 }
 
-const settingScene = new Set(['tree', 'client', 'mqtt', 'show', 'seed'])
+const settingScene = new Set(['tree', 'client', 'mqtt', 'worker', 'show', 'seed'])
 
 class Stage {
   readonly #world: World
@@ -106,6 +106,8 @@ class Stage {
         return this.#startClient(first, third, rest)
       case 'mqtt':
         return this.#startMqttClient(first, third, / for (.*)/.exec(rest)?.[1])
+      case 'worker':
+        return this.#startWorker(first, third, / for (.*)/.exec(rest)![1]!)
       case 'publish':
         return world.mqttClients
           .find(({ plan }) => plan.name === first)!
@@ -202,6 +204,19 @@ class Stage {
       version: 5,
       subscriptions: filter === undefined ? [] : [{ filter, qos: 2 }],
       deliversOn: 'publish',
+    })
+  }
+
+  #startWorker(name: string, at: string, filter: string): void {
+    const others = this.#world.alive().map((server) => server.host)
+    this.#world.startWorker({
+      name,
+      servers: [at, ...others.filter((other) => other !== at)],
+      startAtMs: 0,
+      group: { name: 'g', filter, maxAttempts: 2, backoffMs: 100, failsAlwaysEvery: 3 },
+      concurrency: 1,
+      leaseMs: 1_000,
+      jobMs: [100, 100],
     })
   }
 

@@ -11,6 +11,7 @@
  *   say      x "hello"
  *   mqtt     m at b for team/#        an MQTT client, which subscribes at QoS 2 and reconnects to any server
  *   publish  m team/red "hello"       it publishes at QoS 2
+ *   worker   w at b for jobs/#        a member of the group "g": a job takes 100 ms, and every third fails both attempts
  *   register ann at b                 as a user of that name would, and hangs up; the secret is "right"
  *   login    ann at e with "right"    so does this
  *   purge    team/# at b              an operator purges these topics

@@ -12,6 +12,7 @@ import { describePacket } from '#dist/world/trace/describe-packet.js'
 import type { ClientProcess } from '#dist/world/processes/client-process.js'
 import type { Delivery } from '#dist/world/processes/delivery.js'
 import type { ForeignServer } from '#dist/world/processes/foreign-server.js'
+import type { Worker } from '#dist/world/processes/groups/worker.js'
 import type { MqttClient } from '#dist/world/processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
 
@@ -96,6 +97,10 @@ export class Storyteller implements Observer {
   mqttReceives({ plan }: MqttClient, packet: mqtt.ServerPacket): void {
     const text = describePacket(packet, nodePlatform)
     if (text !== undefined) this.say(plan.name, `got ${text}`)
+  }
+
+  workerReports({ plan }: Worker, text: string): void {
+    this.say(plan.name, text)
   }
 
   foreignAsked(foreign: ForeignServer, host: string, message: ServerMessage): void {

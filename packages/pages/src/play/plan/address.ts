@@ -23,6 +23,7 @@ const faultMixes: readonly FaultMix[] = [
   'far',
   'history',
   'mqtt',
+  'groups',
   'all',
 ]
 

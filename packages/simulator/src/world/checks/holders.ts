@@ -48,9 +48,11 @@ export class Holders extends Checker implements Observer {
 
   #judgeTexts({ entries }: ShadowLog): Map<string, string> {
     const keyByText = new Map<string, string>()
-    for (const { key, isActivity, body } of entries) {
+    for (const { key, isActivity, body, topic } of entries) {
       // What an MQTT client resends is logged again. `MqttDelivery` judges who gets it.
       if (!isActivity || hasMeta(body, 0)) continue
+      // A dead letter repeats its job.
+      if (topic?.startsWith('$dead/') === true) continue
       const text = textOf(body)
       // An activity without members clears what was retained: all of them are alike.
       if (text === '') continue

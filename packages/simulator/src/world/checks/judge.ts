@@ -17,6 +17,7 @@ import { DurableDelivery } from './durable-delivery.js'
 import { DeliveryOrder } from './delivery-order.js'
 import { judgeEventStreams } from './event-streams.js'
 import { FairOffers } from './fair-offers.js'
+import { GroupJobs } from './group-jobs.js'
 import { GrowthBounds } from './growth-bounds.js'
 import { ForeignVersions } from './foreign-versions.js'
 import { DurabilityWitnesses } from './durability-witnesses.js'
@@ -103,6 +104,8 @@ export interface Verdict {
   readonly history: Readonly<HistoryPages['judged']>
   /** Messages and wills that MQTT subscribers had to get, and wills that they must not. */
   readonly mqtt: Readonly<MqttDelivery['judged'] & MqttWills['judged']>
+  /** Jobs of consumer groups by their end, and runs that were followed by another. */
+  readonly jobs: Readonly<GroupJobs['judged']>
   /** Servers that came to a newer level, and old ones that were refused for theirs. */
   readonly levels: { readonly raised: number; readonly refused: number }
   /** Users who were sent to another server, and must not be reported as gone. */
@@ -164,6 +167,7 @@ export class Judge {
   readonly #history = new HistoryPages(this.#run)
   readonly #mqtt = new MqttDelivery(this.#run)
   readonly #wills = new MqttWills(this.#run)
+  readonly #jobs = new GroupJobs(this.#run)
   #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
     this.#topics,
@@ -195,6 +199,7 @@ export class Judge {
     this.#levels,
     this.#history,
     this.#wills,
+    this.#jobs,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
     new HeardPeers(this.#run),
@@ -262,6 +267,7 @@ export class Judge {
     this.#history.judge(log)
     this.#mqtt.judge()
     this.#wills.judge()
+    this.#jobs.judge(log)
     this.#untakeable.judge()
     this.#toldPlaces.judge(log)
     this.#traced.judge(log)
@@ -309,6 +315,7 @@ export class Judge {
       letters: this.#letters.judged,
       history: this.#history.judged,
       mqtt: { ...this.#mqtt.judged, ...this.#wills.judged },
+      jobs: this.#jobs.judged,
       levels: { raised: this.#levels.raised, refused: this.#levels.refused },
       refused: this.#refusals.judged,
       past: { replayed: this.#past.replayed, retained: this.#past.retained },

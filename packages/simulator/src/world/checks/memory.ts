@@ -24,7 +24,7 @@ interface Sighting {
 }
 
 export function whyTooManyClients(world: World): string | undefined {
-  const programs = [...world.clients, ...world.topicClients, ...world.mqttClients]
+  const programs = [...world.clients, ...world.topicClients, ...world.mqttClients, ...world.workers]
   const living =
     programs.filter((client) => client.isAlive).length +
     world.roomClients.length +

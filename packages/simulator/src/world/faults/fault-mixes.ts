@@ -11,7 +11,17 @@ import {
 } from './draw-faults.js'
 
 export type FaultMix =
-  'none' | 'processes' | 'people' | 'tokens' | 'last-words' | 'disk' | 'far' | 'history' | 'mqtt' | 'all'
+  | 'none'
+  | 'processes'
+  | 'people'
+  | 'tokens'
+  | 'last-words'
+  | 'disk'
+  | 'far'
+  | 'history'
+  | 'mqtt'
+  | 'groups'
+  | 'all'
 
 export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
@@ -32,6 +42,8 @@ export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   history: [...processFaults, 'partition', 'blackout', 'history'],
   /** As `processes`, with partitions and pauses, while MQTT clients reconnect and die. */
   mqtt: [...processFaults, 'partition', 'pause', 'mqtt'],
+  /** As `processes`, with partitions, pauses and power loss, while the workers of consumer groups come and go. */
+  groups: [...processFaults, 'partition', 'pause', 'blackout', 'groups'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */
   all: allFaults,
 }

@@ -4,12 +4,14 @@ import type { EventQueue } from '../event-queue.js'
 import type { Observer } from '../observers.js'
 import type { ClockProcess } from '../processes/clock-process.js'
 import type { ForeignEra } from '../processes/foreign-server.js'
+import type { Worker } from '../processes/groups/worker.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Target } from './target.js'
 
 export interface FaultScene {
   readonly mqttClients: readonly MqttClient[]
+  readonly workers: readonly Worker[]
   readonly queue: EventQueue
   readonly network: Network
   readonly clock: ClockProcess

@@ -24,6 +24,7 @@ import type { LinkResetFault } from './link-reset-fault.js'
 import type { MqttFault } from './mqtt-fault.js'
 import type { RushFault } from './rush-fault.js'
 import type { UpgradeFault } from './upgrade-fault.js'
+import type { WorkerFault } from './worker-fault.js'
 
 export type Fault =
   | CrashFault
@@ -51,5 +52,6 @@ export type Fault =
   | UpgradeFault
   | HistoryFault
   | MqttFault
+  | WorkerFault
 
 export type FaultKind = Fault['kind']

@@ -27,6 +27,7 @@ import { strikeStall } from './stall-fault.js'
 import { wordsOf } from './target.js'
 import { strikeTwin } from './twin-fault.js'
 import { describeUpgrade, strikeUpgrade } from './upgrade-fault.js'
+import { describeWorker, strikeWorker } from './worker-fault.js'
 
 type Handlers<F> = readonly [strike: (scene: FaultScene, fault: F) => void, describe: (fault: F) => string]
 
@@ -73,6 +74,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   hide: [strikeHistory, describeHistory],
   damage: [strikeHistory, describeHistory],
   mqtt: [strikeMqtt, describeMqtt],
+  worker: [strikeWorker, describeWorker],
   install: [strikeUpgrade, describeUpgrade],
   'raise-level': [strikeUpgrade, describeUpgrade],
   'old-newcomer': [strikeUpgrade, describeUpgrade],

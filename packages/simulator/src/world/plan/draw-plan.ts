@@ -27,6 +27,7 @@ import {
 } from './draw-rooms.js'
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
+import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withMqtt } from './with-mqtt.js'
 import { withTokens } from './with-tokens.js'
@@ -51,15 +52,18 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   // Small worlds find most mistakes and run fastest; big ones find the rest.
   const isAboutHistory = families.includes('history')
   const isAboutMqtt = families.includes('mqtt')
-  const serverCount = isAboutHistory
-    ? 2 + random.below(4)
-    : isAboutMqtt
-      ? 3 + random.below(4)
-      : random.chance(0.7)
-        ? 2 + random.below(6)
-        : 2 + random.below(14)
+  const isAboutGroups = families.includes('groups')
+  const serverCount =
+    isAboutHistory || isAboutGroups
+      ? 2 + random.below(4)
+      : isAboutMqtt
+        ? 3 + random.below(4)
+        : random.chance(0.7)
+          ? 2 + random.below(6)
+          : 2 + random.below(14)
   // Where the power may fail, the run is about disks.
-  const isAboutDisks = isAboutHistory || (families.includes('blackout') && !families.includes('partition'))
+  const isAboutDisks =
+    isAboutHistory || isAboutGroups || (families.includes('blackout') && !families.includes('partition'))
   const disks = isAboutDisks
     ? random.pick(['none', 'some', 'all', 'all', 'all', 'all'] as const)
     : random.pick(['none', 'none', 'none', 'some', 'all'] as const)
@@ -157,6 +161,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
     healWithinMs: isFar ? 120_000 : 30_000,
   }
   if (isAboutHistory) return withHistory(plan, ground)
+  if (isAboutGroups) return withGroups(plan)
   if (isAboutMqtt) return withMqtt(plan)
   return families.includes('tokens') ? withTokens(plan) : plan
 }

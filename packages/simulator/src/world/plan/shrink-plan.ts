@@ -27,6 +27,7 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
     dropPieces(smallest.faults, (faults) => tryPlan({ ...smallest, faults }))
     dropPieces(smallest.clients, (clients) => clients.length > 0 && tryPlan({ ...smallest, clients }))
     dropPieces(smallest.mqttClients ?? [], (mqttClients) => tryPlan({ ...smallest, mqttClients }))
+    dropPieces(smallest.workers ?? [], (workers) => tryPlan({ ...smallest, workers }))
     dropPieces(visitsOf(smallest.users), (visits) => tryPlan({ ...smallest, users: usersOf(visits) }))
     dropPieces(smallest.servers, (servers) => {
       const candidate = withServers(smallest, servers)
@@ -93,9 +94,11 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
   const visits = visitsOf(plan.users).map(([user, visit]): Visit => [user, withoutOthers(visit)])
   const faults = plan.faults.map((fault): Fault => (fault.kind === 'twin' ? withoutOthers(fault) : fault))
   const mqttClients = plan.mqttClients?.map(withoutOthers)
+  const workers = plan.workers?.map(withoutOthers)
   const goers = [
     ...clients,
     ...(mqttClients ?? []),
+    ...(workers ?? []),
     ...visits.map(([, visit]) => visit),
     ...faults.filter(isTwin),
   ]
@@ -106,6 +109,7 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
     clients,
     faults,
     ...(mqttClients === undefined ? {} : { mqttClients }),
+    ...(workers === undefined ? {} : { workers }),
     ...(plan.users === undefined ? {} : { users: usersOf(visits) }),
   }
 }

@@ -5,6 +5,7 @@ import type { Fault } from '../faults/fault.js'
 import type { NetworkShape } from '../network/network.js'
 import type { DiskPace } from '../processes/disk.js'
 import type { MqttClientPlan } from './mqtt-plan.js'
+import type { WorkerPlan } from './worker-plan.js'
 
 export interface ServerPlan {
   readonly name: string
@@ -160,6 +161,8 @@ export interface WorldPlan {
   readonly members?: MembersPlan
   /** Default: none. */
   readonly mqttClients?: readonly MqttClientPlan[]
+  /** Members of consumer groups. Default: none. */
+  readonly workers?: readonly WorkerPlan[]
   /** Servers use external authentication, and named library clients have tokens. Default false. */
   readonly hasTokens?: boolean
   /** A client pages through the history. Default false. */

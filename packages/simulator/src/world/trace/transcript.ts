@@ -4,6 +4,7 @@ import type { mqtt, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
+import type { Worker } from '../processes/groups/worker.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
@@ -90,6 +91,10 @@ export class Transcript implements Observer {
   mqttReceives({ plan, connections }: MqttClient, packet: mqtt.ServerPacket): void {
     const text = describePacket(packet, this.#world.platform)
     if (text !== undefined) this.#tell(`${plan.name} <- ${connections.at(-1)!.server.id}`, text)
+  }
+
+  workerReports({ plan }: Worker, text: string): void {
+    this.#tell(plan.name, text)
   }
 
   faultStruck(text: string): void {

@@ -6,6 +6,7 @@ import { mqtt } from '@jwp/server/core'
 import type { MqttClientPlan } from '../../plan/mqtt-plan.js'
 import type { SeenBy } from '../../surroundings.js'
 import { Dialler } from '../dialler.js'
+import type { Directory } from '../directory.js'
 import type { ServerProcess } from '../server-process.js'
 import { Inbound } from './inbound.js'
 import { Outbound } from './outbound.js'
@@ -30,11 +31,6 @@ export interface MqttConnection {
   endedBy?: Parting | 'server' | 'cluster'
 }
 
-export interface MqttSurroundings extends SeenBy<MqttWatch> {
-  endpointOf(server: string): string
-  serverAt(endpoint: string): ServerProcess | undefined
-}
-
 export const keepAliveMs = 2_000
 const maxInFlight = 20
 
@@ -57,7 +53,7 @@ export class MqttClient {
   #heardMs = 0
 
   constructor(
-    private readonly parts: MqttSurroundings,
+    private readonly parts: SeenBy<MqttWatch> & Directory,
     readonly plan: MqttClientPlan,
   ) {
     this.inbound = new Inbound(plan.deliversOn)

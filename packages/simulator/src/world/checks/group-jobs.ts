@@ -1,0 +1,161 @@
+/**
+ * Consumer groups lose no job: each is done, becomes a dead letter after all its attempts, or is reported as missed.
+ * Where total order is guaranteed, a job repeats only if it failed or was in flight when its member or server was lost.
+ */
+import { filterMatches, type LogIndex } from '@jwp/protocol'
+import type { Inspection } from '@jwp/server/core'
+import type { Observer } from '../observers.js'
+import type { GroupPlan } from '../plan/worker-plan.js'
+import type { ClientProcess } from '../processes/client-process.js'
+import type { JobRun } from '../processes/groups/records.js'
+import type { Worker } from '../processes/groups/worker.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { Checker, isOneHistory } from './checker.js'
+import { GroupHistory, type LoggedJob } from './group-history.js'
+import { whyGroupsAreBusy } from './groups-at-rest.js'
+import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
+
+/** A server keeps a count of the lag once it was asked, so it is asked during the faults too. */
+const askEveryMs = 1_000
+
+export class GroupJobs extends Checker implements Observer {
+  readonly watchesTopics = true
+  readonly judged = { done: 0, dead: 0, repeated: 0, missed: 0 }
+  readonly #published = new Map<ClientProcess, number[]>()
+  /** Runs whose SETTLE their server has read, each with an index by which it is committed; Infinity: not yet. */
+  readonly #loggedBy = new Map<JobRun, LogIndex>()
+  readonly #unlogged = new Map<ServerProcess, JobRun[]>()
+  readonly #askedMs = new Map<ServerProcess, number>()
+
+  clientPublished(client: ClientProcess, n: number): void {
+    if (this.world.plan.workers === undefined && this.world.workers.length === 0) return
+    const times = this.#published.get(client) ?? []
+    times[n] = this.world.queue.nowMs
+    this.#published.set(client, times)
+  }
+
+  workerSettled(run: JobRun): void {
+    const { server } = run.membership
+    this.#loggedBy.set(run, Infinity)
+    this.#unlogged.set(server, [...(this.#unlogged.get(server) ?? []), run])
+  }
+
+  serverTurnEnded(server: ServerProcess, { pendingCount, lastIndex, applied }: Inspection): void {
+    if (this.#published.size === 0) return
+    const { elapsedMs } = this.world
+    if (elapsedMs >= (this.#askedMs.get(server) ?? 0) + askEveryMs) {
+      this.#askedMs.set(server, elapsedMs)
+      server.core.groups()
+    }
+    if (pendingCount > 0 || applied < lastIndex) return
+    for (const run of this.#unlogged.get(server) ?? []) this.#loggedBy.set(run, lastIndex)
+    this.#unlogged.delete(server)
+  }
+
+  judge(log: ShadowLog): void {
+    const { workers } = this.world
+    for (const worker of workers) this.#judgeWorker(worker)
+    const why = whyGroupsAreBusy(this.world)
+    if (why !== undefined) return this.accuse('groups come to rest', why)
+    for (const group of new Map(workers.map(({ plan }) => [plan.group.name, plan.group])).values())
+      this.#judgeGroup(group, log)
+  }
+
+  #judgeWorker({ plan: { name, concurrency, group }, memberships, runs, complaints }: Worker): void {
+    for (const complaint of complaints) this.accuse('groups follow the protocol', `${name}: ${complaint}`)
+    for (const { mostHeld } of memberships)
+      if (mostHeld > concurrency)
+        this.accuse('no member exceeds its concurrency', `${name} held ${mostHeld} jobs, not ${concurrency}`)
+    for (const { key, attempt } of runs)
+      if (attempt > group.maxAttempts)
+        this.accuse('attempts are limited', `${name} got attempt ${attempt} of ${key}`)
+  }
+
+  #judgeGroup(group: GroupPlan, log: ShadowLog): void {
+    const workers = this.world.workers.filter(({ plan }) => plan.group.name === group.name)
+    const memberships = workers.flatMap((worker) => worker.memberships)
+    const history = new GroupHistory(log, group)
+    const runsOf = new Map<string, JobRun[]>()
+    for (const run of workers
+      .flatMap(({ runs }) => runs)
+      .sort((a, b) => a.attempt - b.attempt || a.atMs - b.atMs))
+      runsOf.set(run.key, [...(runsOf.get(run.key) ?? []), run])
+    const publishedMs = this.#publishedTo(group)
+    const isOrdered = isOneHistory(this.run)
+    // The entry that created the group may itself be lost with the servers that had it.
+    const isCreationKept = isOrdered || this.world.servers.every(({ isAlive }) => isAlive)
+    const sinceMs = Math.min(...memberships.map(({ confirmedAtMs = Infinity }) => confirmedAtMs))
+    const isOwed = (key: string): boolean => isCreationKept && (publishedMs.get(key) ?? 0) > sinceMs
+    const open: string[] = []
+    for (const job of history.jobs) {
+      const runs = runsOf.get(job.key) ?? []
+      if (isOrdered) this.#judgeRepeats(job, runs, history)
+      if (history.deadLetters.has(job.text)) {
+        const fromMs = publishedMs.get(job.key) ?? 0
+        const lost = memberships.filter(({ lostAtMs = -1 }) => lostAtMs >= fromMs).length
+        this.#judgeDeadLetter(
+          job,
+          runs,
+          lost + history.gone.filter(({ index }) => index > job.index).length,
+          group,
+        )
+      } else if (runs.some(({ outcome }) => outcome === 'done')) this.judged.done++
+      else if (job.index > history.createdAt || isOwed(job.key)) open.push(`"${job.text}"`)
+    }
+    // Jobs of a side that gave way after its log had dropped them.
+    for (let index = 1; index <= log.entries.length; index++)
+      open.push(...skippedKeys(log, index).filter((key) => isOwed(key) && !runsOf.has(key)))
+    this.#judgeOpen(group, open, isOrdered)
+  }
+
+  /** When each job of this group was published. A simulated publisher of jobs has one topic. */
+  #publishedTo({ filter }: GroupPlan): Map<string, number> {
+    const all = new Map<string, number>()
+    for (const [{ publisher = '', options }, times] of this.#published)
+      if (options.topics?.publishTo.some((topic) => filterMatches(filter, topic)) === true)
+        times.forEach((atMs, n) => all.set(entryKey(publisher, n), atMs))
+    return all
+  }
+
+  /** @param open neither done nor dead letters */
+  #judgeOpen({ name }: GroupPlan, open: readonly string[], isOrdered: boolean): void {
+    const { missed } = this.world
+      .alive()[0]!
+      .core.groups()
+      .find((report) => report.name === name)!
+    this.judged.missed += open.length
+    // The history of these runs has room for every job, so only a lost or divided log excuses a miss.
+    if (open.length > (isOrdered ? 0 : missed))
+      this.accuse('no job is lost', `${name} lacks ${open.length}, from ${open[0]} on, and reports ${missed}`)
+  }
+
+  /** @param losses of members and servers, each of which may have cost an attempt */
+  #judgeDeadLetter({ text }: LoggedJob, runs: readonly JobRun[], losses: number, group: GroupPlan): void {
+    this.judged.dead++
+    const failures = runs.filter(({ outcome }) => outcome === 'failed').length
+    if (failures + losses < group.maxAttempts)
+      this.accuse(
+        'a dead letter has used all attempts',
+        `"${text}" had ${failures} failures and ${losses} losses, of ${group.maxAttempts} attempts`,
+      )
+  }
+
+  #judgeRepeats(job: LoggedJob, runs: readonly JobRun[], history: GroupHistory): void {
+    const deadLetters = history.deadLetters.get(job.text) ?? 0
+    if (deadLetters > history.terms)
+      this.accuse('a root publishes a dead letter once', `"${job.text}" has ${deadLetters}`)
+    for (const run of deadLetters > 0 ? runs : runs.slice(0, -1)) {
+      this.judged.repeated++
+      if (!this.#mayRepeat(job, run, history))
+        this.accuse('only failed and lost jobs repeat', `"${job.text}" went on after attempt ${run.attempt}`)
+    }
+  }
+
+  #mayRepeat(job: LoggedJob, run: JobRun, { gone }: GroupHistory): boolean {
+    const loggedBy = this.#loggedBy.get(run)
+    if (run.outcome !== 'done') return true
+    if (loggedBy === undefined) return run.membership.lostAtMs !== undefined
+    const home = run.membership.server.id
+    return gone.some(({ server, index }) => server === home && index > job.index && index <= loggedBy)
+  }
+}

@@ -1,0 +1,114 @@
+/** Turns a run into one about consumer groups: publishers of jobs, workers that come and go, and often a short log. */
+import { Random } from '@jwp/protocol'
+import type { Fault } from '../faults/fault.js'
+import { withBriefPartitions } from '../faults/partitions.js'
+import { drawWorkerFaults } from '../faults/worker-fault.js'
+import { longestPartitionMs } from '../simulated-timing.js'
+import type { GroupPlan, WorkerPlan } from './worker-plan.js'
+import type { ClientPlan, WorldPlan } from './world-plan.js'
+
+const maxHarmMs = 12_000
+/** One worker with a concurrency of 1 needs this long for a whole run's jobs on slow disks. */
+const healWithinMs = 240_000
+/** Groups need the newest feature level; other mixes cover these faults. */
+const leftOut = new Set<Fault['kind']>([
+  'install',
+  'raise-level',
+  'old-newcomer',
+  'foreign',
+  'rush',
+  'long-line',
+])
+
+export function withGroups(plan: WorldPlan): WorldPlan {
+  const { seed, network, maxChildren, codec, diskPaceMs, timing = {} } = plan
+  const random = new Random(Math.imul(seed, 0x85ebca6b) ^ 0x6209)
+  const names = plan.servers.map(({ name }) => name)
+  const anywhere = (): string[] => [...new Set([random.pick(names), ...names])]
+  const harmMs = Math.min(plan.harmMs, maxHarmMs)
+  const groups = [drawGroup(random, 'all', 'jobs/#')]
+  if (random.chance(0.3)) groups.push(drawGroup(random, 'some', 'jobs/a'))
+  const workers = groups.flatMap((group) =>
+    Array.from({ length: 1 + random.below(3) }, (_, k) => drawWorker(random, group, k, anywhere())),
+  )
+  const publishers = ['jobs/a', 'jobs/b', 'other'].map((topic, k): ClientPlan => ({
+    name: `j${k}`,
+    program: 'library',
+    servers: anywhere(),
+    startAtMs: 300,
+    ackLevel: 'logged',
+    publishEveryMs: random.pick([80, 200, 500]),
+    topics: { subscribe: [], publishTo: [topic], changes: [] },
+  }))
+  const isCutOff = random.chance(0.2)
+  const drawn = isCutOff
+    ? [drawCutOff(random, names)]
+    : random.chance(0.6)
+      ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
+      : plan.faults
+  const faults = drawn.flatMap((fault): Fault[] => {
+    if (leftOut.has(fault.kind)) return []
+    if (fault.kind !== 'partition' || fault.against !== undefined) return [fault]
+    const along = [...workers, ...publishers].filter(() => random.chance(0.4)).map(({ name }) => name)
+    return [{ ...fault, side: [...fault.side, ...along] }]
+  })
+  return {
+    ...{ seed, network, maxChildren, codec, timing, harmMs, healWithinMs, workers },
+    ...(diskPaceMs !== undefined && { diskPaceMs }),
+    servers: plan.servers.map(({ name, remote, startAtMs, skewMs, disk = false }, k) => ({
+      ...{ name, skewMs, disk },
+      // They form one tree before the faults begin.
+      remote: k === 0 ? undefined : (remote ?? names[0]),
+      startAtMs: Math.min(startAtMs, 900),
+    })),
+    clients: [
+      ...plan.clients.slice(0, 1).map((client) => ({ ...client, publishEveryMs: 500 })),
+      ...publishers,
+    ],
+    faults: [...faults, ...drawWorkerFaults(random, workers, harmMs, !isCutOff)].sort(
+      (a, b) => a.atMs - b.atMs,
+    ),
+    limits: {
+      backlogMs: 3_600_000,
+      ...(random.chance(0.6) && { retentionBytes: random.pick([8_000, 32_000]) }),
+    },
+    wholeChunks: random.chance(0.5),
+  }
+}
+
+/** Both sides have a root and dispatch jobs, and no server dies. */
+function drawCutOff(random: Random, names: readonly string[]): Fault {
+  const side = [...new Set([random.pick(names), random.pick(names)])]
+  return {
+    kind: 'partition',
+    atMs: 2_000,
+    forMs: random.pick([2_000, 4_000, 8_000]),
+    side,
+    direction: 'both',
+  }
+}
+
+function drawGroup(random: Random, name: string, filter: string): GroupPlan {
+  return {
+    name,
+    filter,
+    maxAttempts: random.pick([1, 2, 3, 5]),
+    backoffMs: random.pick([0, 50, 300]),
+    ...(random.chance(0.7) && { failsOnceEvery: random.pick([3, 7]) }),
+    ...(random.chance(0.6) && { failsAlwaysEvery: random.pick([10, 23]) }),
+  }
+}
+
+function drawWorker(random: Random, group: GroupPlan, k: number, servers: readonly string[]): WorkerPlan {
+  const concurrency = random.pick([1, 2, 4, 16])
+  return {
+    name: `${group.name}${k}`,
+    servers,
+    startAtMs: Math.floor(random.between(300, 1_400)),
+    group,
+    concurrency,
+    leaseMs: random.pick([1_000, 2_000]),
+    // The longest jobs outlast a lease, and depend on its renewal.
+    jobMs: [0, random.pick(concurrency === 16 ? [50, 2_500] : [1, 50, 200])],
+  }
+}

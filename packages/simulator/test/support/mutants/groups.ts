@@ -1,0 +1,33 @@
+/** Consumer groups. */
+import type { Mutant } from './mutant.js'
+
+export const groupsMutants: readonly Mutant[] = [
+  {
+    title: 'the jobs of a lost member are dropped',
+    file: 'server/dist/core/broker/groups/groups.js',
+    from: "['l', key], waiting)",
+    to: "['l', key], isLost ? undefined : waiting)",
+    in: 'groups',
+  },
+  {
+    title: 'a job becomes a dead letter one attempt early',
+    file: 'server/dist/core/broker/groups/dispatcher.js',
+    from: 'lease.attempt > row.maxAttempts',
+    to: 'lease.attempt > Math.max(1, row.maxAttempts - 1)',
+    in: 'groups',
+  },
+  {
+    title: 'a lease is handed to its member again',
+    file: 'server/dist/core/broker/groups/members.js',
+    from: 'handed.add(key);',
+    to: '',
+    in: 'groups',
+  },
+  {
+    title: 'a member that still runs lost jobs gets more than its concurrency',
+    file: 'server/dist/core/broker/groups/members.js',
+    from: 'jobs.size + indexes.length > membership.capacity',
+    to: 'false',
+    in: 'a-merge-gives-a-busy-member-more-jobs.json',
+  },
+]
