@@ -10,6 +10,7 @@ import { kill } from './workloads/kill.js'
 import { starters, startUp } from './workloads/start-up.js'
 import { modes, timestamps } from './workloads/timestamps.js'
 import { topics } from './workloads/topics.js'
+import { workQueue } from './workloads/work-queue.js'
 import type { CellOptions, Workload } from './workloads/workload.js'
 
 export interface Column {
@@ -138,6 +139,21 @@ export const rows: readonly Row[] = [
     systems: pick(systems, durable),
     columns: perMessage,
     ratios,
+  },
+  {
+    id: 'work-queue',
+    title: 'chain of 3, 3 producers, 3 workers with 256 jobs in flight each',
+    workload: workQueue,
+    options: {},
+    systems: pick(systems, 'jwp-data nats-jetstream'),
+    columns: [
+      column('jobsPerSecond', 'acknowledged jobs/s'),
+      column('cpuPerMillionJobs', 'server CPU µs/job'),
+      column('residentMb', 'RSS MB'),
+      column('lost', 'lost'),
+      column('doubled', 'doubled'),
+    ],
+    ratios: [['jwp-data', 'nats-jetstream']],
   },
   {
     ...fanOutRow('mqtt-fan-out', '60 MQTT readers, QoS 0', 'jwp-mqtt mosquitto aedes', { readers: 60 }),

@@ -41,11 +41,22 @@ export interface System extends Measured {
     readonly wildcard: string
     connect(processes: PeerProcesses, server: number, filters: readonly string[]): Promise<Connection>
   }
+  readonly queue?: WorkQueue
   /** The product's own client, which goes to another server by itself when one dies; undefined: there is nowhere to go. */
   readonly own?: {
     whyMissing(): string | undefined
     connect(processes: PeerProcesses, server: number, client: string): Promise<Connection>
   }
+}
+
+/** Jobs that go to one worker each, and are acknowledged one by one. Its clients end with the servers. */
+export interface WorkQueue {
+  /** @param inFlight how many jobs all workers may hold together */
+  create?(processes: PeerProcesses, inFlight: number): Promise<void>
+  /** @returns a function that publishes a job */
+  produce(processes: PeerProcesses, server: number): Promise<(payload: Buffer) => void>
+  /** Starts a worker that acknowledges each job after `take`. */
+  work(processes: PeerProcesses, server: number, concurrency: number, take: Take): Promise<void>
 }
 
 export interface ClockConnection {

@@ -1,7 +1,7 @@
 /** What is said on the wire to each system: no more than it needs. */
 import { keyAt } from './payload.js'
 import type { RawConnection, Wire } from './raw-connection.js'
-import type { Role } from './system.js'
+import type { Role, Take } from './system.js'
 
 const [newline, carriageReturn, space, digit0] = [10, 13, 32, 48]
 const lineEnd = Buffer.from('\n')
@@ -45,7 +45,7 @@ export function complain(words: string): void {
  * line then has 34 bytes more than those of the other systems.
  * @param isDeaf a publisher that nobody reads for. In JWP it gets everything all the same, and that counts as the servers' work.
  */
-export function jwpWire(isDeaf = false, greeting = login): Wire {
+export function jwpWire(isDeaf = false, greeting: Buffer = login): Wire {
   return {
     hello: (connection) => connection.write(greeting),
     feed: (connection, bytes, end) =>
@@ -78,6 +78,40 @@ const messageTo = (topic: string): Buffer =>
 export function jwpTopicsWire(filters: readonly string[]): Wire {
   const subscribing = { username: 'anonymous', features: ['topics'], subscribe: filters, broadcasts: false }
   return jwpWire(false, Buffer.from(`${JSON.stringify({ command: 'LOGIN', ...subscribing })}\n`))
+}
+
+/** A member of a consumer group. One SETTLE acknowledges the jobs of each read. */
+export function jwpWorkerWire(filter: string, concurrency: number): Wire {
+  const lineOf = (command: object): Buffer => Buffer.from(`${JSON.stringify(command)}\n`)
+  const features = ['topics', 'groups']
+  let [next, end] = [0, 0]
+  return {
+    ...jwpWire(false, lineOf({ command: 'LOGIN', username: 'anonymous', features, broadcasts: false })),
+    feed: (connection, bytes, length) => {
+      const done: number[] = []
+      const used = walkLines(bytes, length, (start, to) => {
+        if (next < end) {
+          connection.take(bytes, start, to - start)
+          done.push(next++)
+          return
+        }
+        const line = bytes.toString('latin1', start, to)
+        const { command, first, count } = JSON.parse(line) as {
+          command: string
+          first: number
+          count: number
+        }
+        if (command === 'JOBS') [next, end] = [first, first + count]
+        else if (command === 'LOGIN_SUCCESS')
+          connection.write(lineOf({ command: 'CONSUME', id: 1, group: 'workers', filter, concurrency }))
+        else if (command === 'CONSUMING') connection.ready()
+        else if (command === 'PING') connection.write(pong)
+        else complain(`jwp: ${line}`)
+      })
+      if (done.length > 0) connection.write(lineOf({ command: 'SETTLE', id: 1, done }))
+      return used
+    },
+  }
 }
 
 /** `ACTIVITY_B…`, by its first and its tenth letter. */
@@ -141,6 +175,34 @@ export function natsWire({ publishes, reads, replyTo }: NatsSubjects): Wire {
       connection.write(head.bytes)
       connection.write(payload)
       connection.write(crlf)
+    },
+  }
+}
+
+/** A worker of a pull consumer. It acknowledges each job, and after each read pulls as many as it has acknowledged. */
+export function jetstreamWorkerWire(pullSubject: string, inbox: string, take: Take): Wire {
+  const wire = natsWire({ publishes: pullSubject, reads: inbox, replyTo: inbox })
+  let acks = ''
+  let count = 0
+  const acknowledge: Take = (bytes, offset, length) => {
+    take(bytes, offset, length)
+    // MSG subject sid reply length
+    const replyEnd = bytes.lastIndexOf(space, offset - 1)
+    const reply = bytes.toString('latin1', bytes.lastIndexOf(space, replyEnd - 1) + 1, replyEnd)
+    acks += `PUB ${reply} 0\r\n\r\n`
+    count++
+  }
+  return {
+    ...wire,
+    hello: (connection) => connection.onMessage(acknowledge),
+    feed: (connection, bytes, end) => {
+      const used = wire.feed(connection, bytes, end)
+      if (count === 0) return used
+      connection.write(Buffer.from(acks, 'latin1'))
+      connection.publish(Buffer.from(String(count)))
+      acks = ''
+      count = 0
+      return used
     },
   }
 }

@@ -9,7 +9,7 @@ import { host, parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-pr
 import { RawConnection } from '../raw-connection.js'
 import type { ClockSystem, Connection, System, Take } from '../system.js'
 import { webSocketWire } from '../web-socket-wire.js'
-import { complain, jwpTopicsWire, jwpWire } from '../wires.js'
+import { complain, jwpTopicsWire, jwpWire, jwpWorkerWire } from '../wires.js'
 
 const patienceMs = 60_000
 
@@ -38,6 +38,19 @@ function makeSystem(
       wildcard: '+',
       connect: (processes, server, filters) =>
         RawConnection.open(processes.portOf(server), jwpTopicsWire(filters)),
+    },
+    queue: {
+      async produce(processes, server) {
+        const connection = await RawConnection.open(processes.portOf(server), jwpTopicsWire([]))
+        return (payload) => connection.publish(payload, 'jobs')
+      },
+      async work(processes, server, concurrency, take) {
+        const connection = await RawConnection.open(
+          processes.portOf(server),
+          jwpWorkerWire('jobs', concurrency),
+        )
+        connection.onMessage(take)
+      },
     },
     own: { whyMissing: () => undefined, connect: connectOwn },
   }

@@ -14,10 +14,11 @@ import {
   type System,
   type Take,
 } from '../system.js'
-import { natsWire } from '../wires.js'
+import { jetstreamWorkerWire, natsWire } from '../wires.js'
 
 const subject = 'act'
 const stream = 'ACT'
+const consumer = 'WORKERS'
 const streamPatienceMs = 20_000
 const heartbeatMs = 1_000
 
@@ -125,6 +126,30 @@ export const jetstream: System = {
     await pause(10)
     return connection
   },
+  queue: {
+    create: (processes, inFlight) =>
+      create(processes.portOf(0), `CONSUMER.DURABLE.CREATE.${stream}.${consumer}`, {
+        stream_name: stream,
+        config: {
+          durable_name: consumer,
+          ack_policy: 'explicit',
+          max_ack_pending: inFlight,
+          max_waiting: inFlight,
+          num_replicas: Math.min(3, processes.ports.length),
+        },
+      }),
+    async produce(processes, server) {
+      const connection = await RawConnection.open(processes.portOf(server), natsWire({ publishes: subject }))
+      return (payload) => connection.publish(payload)
+    },
+    async work(processes, server, concurrency, take) {
+      const wire = jetstreamWorkerWire(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer}`, `w.${server}`, take)
+      const connection = await RawConnection.open(processes.portOf(server), wire)
+      // The consumer's leader drops a pull if it has not heard of the subscription.
+      await pause(300)
+      connection.publish(Buffer.from(String(concurrency)))
+    },
+  },
   own: {
     whyMissing: () => whyNoLibrary('nats'),
     connect: connectToStream,
@@ -179,10 +204,14 @@ interface StreamConfig {
   readonly max_msgs?: number
 }
 
+function createStream(port: number, config: StreamConfig): Promise<void> {
+  return create(port, `STREAM.CREATE.${config.name}`, config)
+}
+
 /** @throws Error when the servers have no leader in time */
-async function createStream(port: number, config: StreamConfig): Promise<void> {
+async function create(port: number, request: string, config: object): Promise<void> {
   const inbox = '_INBOX.create'
-  const wire = natsWire({ publishes: `$JS.API.STREAM.CREATE.${config.name}`, reads: inbox, replyTo: inbox })
+  const wire = natsWire({ publishes: `$JS.API.${request}`, reads: inbox, replyTo: inbox })
   const connection = await RawConnection.open(port, wire)
   let answer = ''
   connection.onMessage((bytes, offset, length) => {
@@ -191,7 +220,7 @@ async function createStream(port: number, config: StreamConfig): Promise<void> {
   const end = performance.now() + streamPatienceMs
   // A mesh needs a moment to choose who leads, and refuses until then.
   while (!answer.includes('"created"') && !answer.includes('already in use')) {
-    if (performance.now() > end) throw new Error(`the stream cannot be created: ${answer || 'no answer'}`)
+    if (performance.now() > end) throw new Error(`${request} failed: ${answer || 'no answer'}`)
     connection.publish(Buffer.from(JSON.stringify(config)))
     await pause(300)
   }

@@ -6,6 +6,8 @@ export interface CellOptions {
   readonly publishers?: number
   readonly clients?: number
   readonly seconds?: number
+  /** Load that runs before anything counts. */
+  readonly warmUpSeconds?: number
   readonly window?: number
   /** Messages per second. */
   readonly rate?: number
