@@ -42,6 +42,14 @@ test('bad requests are refused singly, with a code', (t) => {
     t.like(say(consume({ id: 2, ...more })), [{ command: 'CONSUME_FAILED', id: 2, code }])
 })
 
+test('a group cannot consume an inbox, whose dead letters would be public', (t) => {
+  const say = new LoneCore().connect({ features: ['topics', 'groups', 'ack', 'resume'], broadcasts: true })
+  const { publisher } = say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: {} }).find(
+    ({ activity }) => activity,
+  )!
+  t.like(say(consume({ filter: `$session/${String(publisher)}/#` })), [{ code: 'malformed' }])
+})
+
 test('of two members that race with different filters, the second is refused', (t) => {
   const lines = setUp().connect()(consume(), consume({ id: 2, filter: 'other' }))
   t.like(lines, [{ command: 'CONSUMING' }, { command: 'CONSUME_FAILED', id: 2, code: 'group-conflict' }])
@@ -97,19 +105,23 @@ test('a job that no member may read waits, without holding up the others', (t) =
   t.deepEqual(names(say()), ['hidden'])
 })
 
-test('a dead letter outlasts the retention, and needs permission for its original topic', (t) => {
-  const { lone, connect, publish, deny, report } = setUp({ limits: { retentionMs: 2_000 } })
-  const say = connect()
-  say(consume({ maxAttempts: 1 }))
-  publish('jobs/a', 'x')
-  say(settle({ failed: [1] }))
-  t.like(report(), { lag: 0, inFlight: 0, deadLetters: 1 })
-  lone.pass(10_000)
-  const read = () => names(connect()({ command: 'SUBSCRIBE', filters: ['$dead/g/#'], from: { last: 5 } }))
-  t.deepEqual(read(), ['x'])
-  deny('jobs/#')
-  t.deepEqual(read(), [])
-})
+for (const [which, topic] of [
+  ['its topic', 'jobs/a'],
+  ['a topic too long to keep', `jobs/${'a'.repeat(505)}`],
+] as const)
+  test(`a dead letter outlasts the retention, and needs permission for ${which}`, (t) => {
+    const { lone, connect, publish, deny, report } = setUp({ limits: { retentionMs: 2_000 } })
+    const say = connect()
+    say(consume({ maxAttempts: 1 }))
+    publish(topic, 'x')
+    say(settle({ failed: [1] }))
+    t.like(report(), { lag: 0, inFlight: 0, deadLetters: 1 })
+    lone.pass(10_000)
+    const read = () => names(connect()({ command: 'SUBSCRIBE', filters: ['$dead/g/#'], from: { last: 5 } }))
+    t.deepEqual(read(), ['x'])
+    deny('jobs/#')
+    t.deepEqual(read(), [])
+  })
 
 test('a group without members keeps its jobs beyond the log, and counts them', (t) => {
   const { lone, connect, publish, report } = setUp({ limits: { retentionBytes: 20_000, retentionMs: 2_000 } })

@@ -74,15 +74,17 @@ export class AccessRules {
   allows(username: string, may: AccessKind, topic: string | undefined): boolean {
     if (!this.restricts(may)) return topic !== eventsTopic
     // Reading a dead letter also needs permission for its original topic.
-    const origin = topic !== undefined && isDeadLetterTopic(topic) ? originOfDeadLetter(topic) : ''
-    if (origin !== '' && !this.allows(username, may, origin)) return false
+    const origin = topic !== undefined && isDeadLetterTopic(topic) ? originOfDeadLetter(topic) : undefined
+    if (origin && !this.allows(username, may, origin)) return false
     const key = `${may} ${topic ?? ''} ${username}`
     let answer = this.#answers.get(key)
     if (answer !== undefined) return answer
     const about = this.#rulesFor(username, may).filter(({ filter }) =>
       topic === undefined ? filter === broadcastFilter : filterMatches(filter, topic),
     )
-    answer = !about.some(({ isDenying }) => isDenying) && (this.#isOpenFor(topic) || about.length > 0)
+    // If that topic was too long to keep, only a rule can allow it.
+    const isOpen = origin !== '' && this.#isOpenFor(topic)
+    answer = !about.some(({ isDenying }) => isDenying) && (isOpen || about.length > 0)
     if (this.#answers.size >= (this.#shared === undefined ? maxCached : maxCachedPerSession))
       this.#answers.clear()
     this.#answers.set(key, answer)

@@ -1,5 +1,12 @@
 /** The group members at this server: logs their joining and leaving, hands them their leases, and times them out. */
-import { filtersOverlap, refusal, type ClientId, type Refusal } from '@jwp/protocol'
+import {
+  filtersOverlap,
+  isDeadLetterTopic,
+  isReservedTopic,
+  refusal,
+  type ClientId,
+  type Refusal,
+} from '@jwp/protocol'
 import type { Commit } from '../../replication/log/commit.js'
 import type { LevelGate } from '../../replication/log/level-gate.js'
 import type { Self } from '../../self.js'
@@ -66,6 +73,9 @@ export class Members implements SessionListener {
   join(client: ClientState, wish: Wish, worker: Worker): Membership | Refusal {
     const { groups, groupJournal, levelGate, readingRights } = this.#needs
     if (!readingRights.mayUseFilter(client, wish.filter)) return forbidden
+    // Their dead letters would be public.
+    if (isReservedTopic(wish.filter) && !isDeadLetterTopic(wish.filter))
+      return refusal('malformed', 'a group cannot consume an inbox or $sys/events')
     if (filtersOverlap(wish.filter, `$dead/${wish.name}/#`))
       return refusal('malformed', 'a group cannot consume its own dead letters')
     if ((this.#byClient.get(client.id)?.size ?? 0) >= maxPerClient)

@@ -1,5 +1,5 @@
 /** Decodes the commands of consumer groups. */
-import { consumeLimits, inboxKindOf, whyNoFilter, whyNoGroupName } from '@jwp/protocol'
+import { consumeLimits, whyNoFilter, whyNoGroupName } from '@jwp/protocol'
 import type { Command } from '../../broker/commands.js'
 import type { Wish } from '../../broker/groups/membership.js'
 import { InvalidCommand } from '../../broker/invalid-command.js'
@@ -19,8 +19,6 @@ function wishOf(fields: Fields): Wish {
   const { group, filter, transient } = fields
   const whyNot = whyNoGroupName(group) ?? whyNoFilter(filter)
   if (whyNot !== undefined) throw new InvalidCommand(whyNot)
-  if (inboxKindOf(filter as string) === 'session')
-    throw new InvalidCommand("a group cannot consume a session's inbox")
   const numberOf = (option: keyof typeof consumeLimits): number | undefined => {
     const [value, { min, max }] = [fields[option] ?? undefined, consumeLimits[option]]
     if (value === undefined || (isCount(value) && value >= min && value <= max)) return value
