@@ -9,6 +9,7 @@ import { paletteFor } from '../terminal/palette.js'
 import { broadcastLine } from './broadcast-line.js'
 import { drawActivity } from './draw-activity.js'
 import { logIn, type LoginSettings } from './log-in.js'
+import { printJobs } from './print-jobs.js'
 import { complain } from './publish-input.js'
 
 export interface SubSettings extends Omit<LoginSettings, 'presence'> {
@@ -21,6 +22,8 @@ export interface SubSettings extends Omit<LoginSettings, 'presence'> {
   readonly from: PastStart | undefined
   /** Nothing is kept for the device any more: end its subscription to these filters. */
   readonly forget: boolean
+  /** Join this consumer group, with the only filter. */
+  readonly group: string | undefined
 }
 
 /** Ends when it has printed enough, at a signal, or with its reader. */
@@ -31,6 +34,7 @@ export async function runSub({
   count = Infinity,
   from,
   forget,
+  group,
   ...login
 }: SubSettings): Promise<void> {
   // A device has its filters for good: what comes while this program does not run is printed by the next one.
@@ -45,19 +49,31 @@ export async function runSub({
     complain(`missed up to ${missed} messages: they are past log retention`),
   )
   connection.on('warning', complain)
-  const subscription = connection.subscribe(filters, { durable, ...(from === undefined ? {} : { from }) })
-  const end = (): void => (durable && !forget ? void connection.close() : subscription.unsubscribe())
-  done.signal.addEventListener('abort', end)
-  await subscription.ready.catch(() => undefined)
-  if (forget) finish()
-  if (!json && process.stdout.isTTY)
-    process.stderr.write(`subscribed to ${filters.join(', ')}; Ctrl-C to stop\n`)
   const palette = paletteFor(process.stdout, process.env)
   const lineOf = (broadcast: Broadcast): string | Uint8Array => {
     if (raw) return rawLine(payloadOf(broadcast))
     const { activity, time, topic } = broadcast
     return `${json ? broadcastLine(broadcast) : drawActivity(activity, time.getTime(), palette, topic)}\n`
   }
+  const announce = (): void => {
+    if (!json && process.stdout.isTTY)
+      process.stderr.write(`subscribed to ${filters.join(', ')}; Ctrl-C to stop\n`)
+  }
+  if (group !== undefined) {
+    done.signal.addEventListener('abort', () => void connection.close())
+    const printing = { filter: filters[0]!, group, count, lineOf, onJoined: announce }
+    const jobs = await printJobs(connection, printing).finally(async () => {
+      await connection.close()
+      requests.ignore()
+    })
+    return checkCount(requests.received, jobs, count)
+  }
+  const subscription = connection.subscribe(filters, { durable, ...(from === undefined ? {} : { from }) })
+  const end = (): void => (durable && !forget ? void connection.close() : subscription.unsubscribe())
+  done.signal.addEventListener('abort', end)
+  await subscription.ready.catch(() => undefined)
+  if (forget) finish()
+  announce()
   let printed = 0
   try {
     for await (const broadcast of subscription) {

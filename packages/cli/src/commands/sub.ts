@@ -1,5 +1,5 @@
-import { count, toggle } from '@jwp/protocol/options'
-import { whyNoFilter } from '@jwp/protocol'
+import { count, text, toggle } from '@jwp/protocol/options'
+import { whyNoFilter, whyNoGroupName } from '@jwp/protocol'
 import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { defineCommand } from '../flags/define-command.js'
@@ -9,7 +9,7 @@ import { moment } from '../options/moment-kind.js'
 export default defineCommand({
   summary: 'Subscribe to topics and print their messages.',
   description:
-    "Topic levels are separated by slashes. In a filter, + matches one level and a trailing # matches all remaining levels. Quote\nfilters, since # starts a shell comment. A message is printed once even if several filters match.\n\nEach topic's retained message is printed first. --last and --from also replay history.\n\nIf the server fails, the subscriber fails over without loss or duplicates.\n\nWith --device, the subscription is durable until --forget: the next run first prints the messages it missed, within the\nservers' retention.\n\nExit codes: 0 done; 2 usage; 4 rejected (wrong password); 5 server unreachable.",
+    "Topic levels are separated by slashes. In a filter, + matches one level and a trailing # matches all remaining levels. Quote\nfilters, since # starts a shell comment. A message is printed once even if several filters match.\n\nEach topic's retained message is printed first. --last and --from also replay history.\n\nIf the server fails, the subscriber fails over without loss or duplicates.\n\nWith --device, the subscription is durable until --forget: the next run first prints the messages it missed, within the\nservers' retention.\n\nWith --group, the members of a consumer group share the messages, and each is printed at least once. The group keeps\nits messages while it has no members.\n\nExit codes: 0 done; 2 usage; 4 rejected (wrong password); 5 server unreachable.",
   usage:
     'sub <filter>... [-rp <port>] [-rh <host>] [--json | --raw] [--count <n>] [--last <n> | --from <time>] [flags]',
   examples: {
@@ -18,6 +18,7 @@ export default defineCommand({
     'Replay the last ten minutes, then follow': `jwp sub 'team/#' --from 10min`,
     'Resume a durable subscription, then delete it': `jwp sub 'team/#' -u ann --device laptop
 jwp sub 'team/#' -u ann --device laptop --forget`,
+    'Share the messages with other members of a group': `jwp sub 'jobs/#' --group mailer`,
     'Print the next message as JSON and exit': `jwp sub 'team/+/chat' --json --count 1`,
   },
   /** Further filters follow the first. */
@@ -42,6 +43,13 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
       otherwise: 'now',
       help: 'First replay messages since a date, or an age such as 10min',
     },
+    group: {
+      flag: 'group',
+      kind: text('<name>'),
+      otherwise: 'none',
+      excludes: ['last', 'from', 'device'],
+      help: 'Join this consumer group, and print only a share of the messages',
+    },
     forget: {
       flag: 'forget',
       kind: toggle,
@@ -55,7 +63,7 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
       help: 'Exit after this many messages',
     },
   },
-  async run({ json, raw, count, forget, last, from: time, ...login }, { flags, argv: filters }) {
+  async run({ json, raw, count, forget, group, last, from: time, ...login }, { flags, argv: filters }) {
     for (const filter of filters) {
       const whyNot = whyNoFilter(filter)
       if (whyNot !== undefined)
@@ -65,9 +73,14 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
       throw CliFailure.usage('--last and --from cannot be used together', `jwp sub 'team/#' --last 10`)
     if (json && raw)
       throw CliFailure.usage('--json and --raw cannot be used together', `jwp sub 'team/#' --raw`)
+    if (group !== undefined) {
+      const whyNot = filters.length > 1 ? 'a group has one filter' : whyNoGroupName(group)
+      if (whyNot !== undefined)
+        throw CliFailure.usage(`--group: ${whyNot}`, `jwp sub 'jobs/#' --group mailer`)
+    }
     const from = last !== undefined ? { last } : time !== undefined ? { time } : undefined
     const { loginFromFlags } = await import('../client/login-from-flags.js')
     const { runSub } = await import('../client/run-sub.js')
-    await runSub({ ...loginFromFlags(login, flags), filters, json, raw, count, from, forget })
+    await runSub({ ...loginFromFlags(login, flags), filters, json, raw, count, from, forget, group })
   },
 })
