@@ -1,8 +1,17 @@
 /** Consumer groups through the library, against real servers. */
 import test, { type ExecutionContext } from 'ava'
-import { BadOption, NotConnected, payloadOf, Refused, type Connection, type Job } from '@jwp/client'
+import {
+  BadOption,
+  NotAllowed,
+  NotConnected,
+  payloadOf,
+  Refused,
+  type Connection,
+  type Job,
+} from '@jwp/client'
 import { until } from '@jwp/transport'
 import { addressOf, join, start } from './support/real-tree.js'
+import { welcomeLine } from './support/core-bench.js'
 import { ScriptedServer } from './support/scripted-server.js'
 
 async function setUp(t: ExecutionContext) {
@@ -153,4 +162,26 @@ test('a server without groups is named as the problem', async (t) => {
     refusal,
   )
   t.deepEqual(server.heardCommands('CONSUME'), [])
+})
+
+test('a membership that the server ends is a warning, and rejects `ended`', async (t) => {
+  const server = await ScriptedServer.start(({ command, id, group }, line) => {
+    if (command === 'LOGIN') line.writeCommand({ ...welcomeLine({}), features: ['topics', 'groups'] })
+    if (command !== 'CONSUME') return
+    if (group === 'g') line.writeCommand({ command: 'CONSUMING', id })
+    const code = group === 'g' ? 'group-deleted' : 'forbidden'
+    line.writeCommand({ command: 'CONSUME_FAILED', id, code, info: 'no' })
+  })
+  t.teardown(() => server.stop())
+  const connection = await join(t, { servers: [server.address] })
+  const warnings: string[] = []
+  connection.on('warning', (warning) => warnings.push(warning))
+  await t.throwsAsync(
+    connection.consume('a', { group: 'secret' }, () => undefined),
+    { instanceOf: NotAllowed },
+  )
+  const consumer = await connection.consume('a', { group: 'g' }, () => undefined)
+  await t.throwsAsync(consumer.ended, { instanceOf: Refused, code: 'group-deleted' })
+  await consumer.stop()
+  t.deepEqual(warnings, ['a consumer has ended: group g: no'])
 })
