@@ -26,7 +26,7 @@ import type { GroupRow, LeaseRow, Operation, OperationOf, Share } from './rows.j
 
 export interface GroupsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8' | 'sha256Hex'>
-  readonly log: Pick<Log, 'lastOf'>
+  readonly log: Pick<Log, 'lastOf' | 'skippedAt'>
   readonly persistent: Pick<PersistentSessions, 'hasShare' | 'voids'>
   /** A member at this server was logged. */
   readonly onJoined: (home: PublisherId) => void
@@ -112,6 +112,7 @@ export class Groups extends GroupRows {
     if (entry.kind === 'group')
       for (const operation of bodyOf(entry, operationsShape, platform) ?? []) this.#run(operation, at)
     else if (entry.kind === 'purge') this.#forgetCounts()
+    else if (entry.kind === 'skip') this.#skipped(index)
     else if (entry.kind === 'gone' && this.all.size > 0) {
       const { server, term } = bodyOf(entry, goneBodyShape, platform) ?? {}
       // A server that was cut off has declared all others gone, and a merge appends that again.
@@ -125,6 +126,15 @@ export class Groups extends GroupRows {
   override truncateTo(end: LogIndex): void {
     super.truncateTo(end)
     this.#forgetCounts()
+  }
+
+  /** A merge has lost these messages. Their topics are unknown, so each may have been a job of any group. */
+  #skipped(index: LogIndex): void {
+    const lost = this.#needs.log
+      .skippedAt(index)
+      .reduce((sum, [, from, to]) => sum + Math.max(0, to - from + 1), 0)
+    for (const { id, row } of lost === 0 ? [] : [...this.all.values()])
+      this.set(index, id, ['g'], { ...row, missed: row.missed + lost })
   }
 
   #run(operation: Operation, at: At): void {

@@ -13,7 +13,7 @@ export interface JobsReaderNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runFrom'>
   readonly commit: Pick<Commit, 'applied'>
   readonly history: Pick<History, 'inLogOrder' | 'select'>
-  readonly losses: Pick<Losses, 'after' | 'readable' | 'skippedIn'>
+  readonly losses: Pick<Losses, 'after' | 'readable'>
   readonly policies: Pick<Policies, 'purgedUpTo'>
 }
 
@@ -53,10 +53,10 @@ export class JobsReader {
       bytes += slice.run.byteLength
       if (slice.run.count < run.count) break
     }
-    const lost = countIn(losses.after(cursor, query.selection), [cursor, to], (after, upTo) =>
+    const missed = countIn(losses.after(cursor, query.selection), [cursor, to], (after, upTo) =>
       log.activitiesBetween(after, upTo),
     )
-    return { slices, to, missed: lost + losses.skippedIn([cursor, Math.min(to, log.base)]) }
+    return { slices, to, missed }
   }
 
   /**
