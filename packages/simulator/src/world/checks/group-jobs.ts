@@ -2,7 +2,7 @@
  * Consumer groups lose no job: each is done, becomes a dead letter after all its attempts, or is reported as missed.
  * Where total order is guaranteed, a job repeats only if it failed or was in flight when its member or server was lost.
  */
-import { filterMatches, type LogIndex } from '@jwp/protocol'
+import { filterMatches, type LinkId, type LogIndex, type ServerMessage } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { GroupPlan } from '../plan/worker-plan.js'
@@ -18,6 +18,9 @@ import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
 /** A server keeps a count of the lag once it was asked, so it is asked during the faults too. */
 const askEveryMs = 1_000
 
+/** Within an attempt, a returned run precedes the one that is done, even if it reached its worker later. */
+const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
+
 export class GroupJobs extends Checker implements Observer {
   readonly watchesTopics = true
   readonly judged = { done: 0, dead: 0, repeated: 0, missed: 0 }
@@ -26,6 +29,11 @@ export class GroupJobs extends Checker implements Observer {
   readonly #loggedBy = new Map<JobRun, LogIndex>()
   readonly #unlogged = new Map<ServerProcess, JobRun[]>()
   readonly #askedMs = new Map<ServerProcess, number>()
+  #hasSnapshot = false
+
+  serverSends(_server: ServerProcess, _link: LinkId, { type }: ServerMessage): void {
+    this.#hasSnapshot ||= type === 'SNAPSHOT'
+  }
 
   clientPublished(client: ClientProcess, n: number): void {
     if (this.world.plan.workers === undefined && this.world.workers.length === 0) return
@@ -78,7 +86,7 @@ export class GroupJobs extends Checker implements Observer {
     const runsOf = new Map<string, JobRun[]>()
     for (const run of workers
       .flatMap(({ runs }) => runs)
-      .sort((a, b) => a.attempt - b.attempt || a.atMs - b.atMs))
+      .sort((a, b) => a.attempt - b.attempt || isDone(a) - isDone(b)))
       runsOf.set(run.key, [...(runsOf.get(run.key) ?? []), run])
     const publishedMs = this.#publishedTo(group)
     const isOrdered = isOneHistory(this.run)
@@ -124,8 +132,9 @@ export class GroupJobs extends Checker implements Observer {
       .core.groups()
       .find((report) => report.name === name)!
     this.judged.missed += open.length
-    // The history of these runs has room for every job, so only a lost or divided log excuses a miss.
-    if (open.length > (isOrdered ? 0 : missed))
+    // The history has room for every job here, but its holders may die before a server with a snapshot has copied it.
+    const mayLackHistory = this.#hasSnapshot && this.world.servers.some(({ isAlive }) => !isAlive)
+    if (open.length > (isOrdered && !mayLackHistory ? 0 : missed))
       this.accuse('no job is lost', `${name} lacks ${open.length}, from ${open[0]} on, and reports ${missed}`)
   }
 
