@@ -135,10 +135,12 @@ export class Archiver implements LogProjection {
     if (this.#eviction.expire(this.#rules())) this.#enforced = policies.version
   }
 
+  /** On a disk the archive is ahead of the log's base, and eviction must know who waits for that part too. */
   #rules(upTo = this.#needs.log.base, old?: OldEntries): Rules {
     const { archive } = this.#needs
     archive.forgotten.addPolicies()
-    return new Rules(this.#needs, archive.ages, upTo, old)
+    const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
+    return new Rules(this.#needs, archive.ages, end, old)
   }
 
   *#batchesOf({ epoch, from, to }: Range): Generator<[Range, Slice[]]> {
