@@ -7,6 +7,7 @@ import { GroupReports, type GroupReportsNeeds } from './group-reports.js'
 import { JobsReader, type JobsReaderNeeds } from './jobs-reader.js'
 import { Members, type MembersNeeds } from './members.js'
 import type { Operation } from './rows.js'
+import type { SettledAheadNeeds } from './settled-ahead.js'
 
 type Needs = Omit<
   ConsumersNeeds &
@@ -15,7 +16,8 @@ type Needs = Omit<
     GroupReportsNeeds &
     JobsReaderNeeds &
     JournalNeeds &
-    MembersNeeds,
+    MembersNeeds &
+    SettledAheadNeeds,
   'groupJournal' | 'jobsReader' | 'members'
 >
 

@@ -21,10 +21,11 @@ export class Credit {
     private readonly group: Group,
     private readonly rules: AccessRules,
     rotation: number,
+    settled: ReadonlyMap<string, number>,
   ) {
     for (const [key, row] of group.members) {
       const isAlone = [...group.leasesOf(key).values()].some((lease) => group.runsAlone(lease))
-      const load = group.jobsOf(key)
+      const load = group.jobsOf(key) - (settled.get(key) ?? 0)
       if (isAlone || load >= row.capacity) continue
       this.#takers.push({ key, row, load })
       this.free += row.capacity - load

@@ -16,6 +16,7 @@ import type { Group } from './group-rows.js'
 import type { Groups } from './groups.js'
 import type { JobsReader } from './jobs-reader.js'
 import type { LeaseRow, Operation } from './rows.js'
+import { SettledAhead, type SettledAheadNeeds } from './settled-ahead.js'
 
 export interface DispatcherNeeds {
   readonly time: TurnTime
@@ -45,6 +46,7 @@ const maxRetries = 256
 
 export class Dispatcher {
   readonly #needs: DispatcherNeeds
+  readonly #settledAhead: SettledAhead
   readonly #changed = new Set<string>()
   /** When each group needs another look without a change. */
   readonly #timers = new Map<string, number>()
@@ -56,7 +58,8 @@ export class Dispatcher {
   /** What it logged last. Until that is committed, the table shows those jobs as unassigned. */
   #ticket = noWait
 
-  constructor(needs: DispatcherNeeds) {
+  constructor(needs: DispatcherNeeds & SettledAheadNeeds) {
+    this.#settledAhead = new SettledAhead(needs)
     this.#needs = needs
     needs.groups.listeners.push((id) => {
       if (needs.role.isRoot) this.#changed.add(id)
@@ -75,6 +78,7 @@ export class Dispatcher {
     this.#rules = permissions.now
     if (time.nowMs >= this.#dueMs)
       for (const [id, atMs] of this.#timers) if (atMs <= time.nowMs) this.#changed.add(id)
+    this.#settledAhead.read(this.#changed)
     if (this.#changed.size === 0) return
     for (const id of this.#changed) {
       this.#timers.delete(id)
@@ -103,7 +107,7 @@ export class Dispatcher {
     const isOver = row.lifetime !== 'durable' && groups.isUnused(group)
     if (isOver && (row.lifetime === 'shared' || this.#isDue(id, row.leftAt, lingerMs)))
       return this.#log({ does: 'expire', group: id, term })
-    const credit = new Credit(group, permissions.now, this.#rotation++)
+    const credit = new Credit(group, permissions.now, this.#rotation++, this.#settledAhead.of(group))
     let retries = 0
     for (const [key, lease] of group.leasesOf(undefined)) {
       const isDead = row.maxAttempts > 0 && lease.attempt > row.maxAttempts
