@@ -17,6 +17,8 @@ export class GroupHistory {
   readonly deadLetters = new Map<string, number>()
   /** Where a root declared a server gone. */
   readonly gone: { readonly server: string; readonly index: LogIndex }[] = []
+  /** Where a server logged that it had lost a member. */
+  readonly lostMembers: LogIndex[] = []
   /** The index of the first member's entry. */
   readonly createdAt: LogIndex = Infinity
   readonly terms: number = 0
@@ -26,8 +28,11 @@ export class GroupHistory {
       const index = k + 1
       if (kind === 'marker') this.terms++
       else if (kind === 'gone') this.gone.push({ server: (jsonOf(body) as GoneBody).server, index })
-      else if (kind === 'group' && index < this.createdAt) {
-        if ((jsonOf(body) as { name?: string }[]).some((each) => each.name === name)) this.createdAt = index
+      else if (kind === 'group') {
+        for (const operation of jsonOf(body) as { name?: string; isLost?: boolean }[]) {
+          if (operation.name === name) this.createdAt = Math.min(this.createdAt, index)
+          if (operation.isLost === true) this.lostMembers.push(index)
+        }
       } else if (kind === 'activity' && topic !== undefined) {
         const { text } = (jsonOf(body) as { activity: { text: string } }).activity
         if (topic.startsWith(`$dead/${name}/`))

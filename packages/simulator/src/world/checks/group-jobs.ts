@@ -99,8 +99,11 @@ export class GroupJobs extends Checker implements Observer {
       const runs = runsOf.get(job.key) ?? []
       if (isOrdered) this.#judgeRepeats(job, runs, history)
       if (history.deadLetters.has(job.text)) {
-        const fromMs = publishedMs.get(job.key) ?? 0
-        const lost = memberships.filter(({ lostAtMs = -1 }) => lostAtMs >= fromMs).length
+        // A member gets jobs until its server has noticed its loss.
+        const lost = Math.min(
+          memberships.filter(({ lostAtMs }) => lostAtMs !== undefined).length,
+          history.lostMembers.filter((index) => index > job.index).length,
+        )
         this.#judgeDeadLetter(
           job,
           runs,
