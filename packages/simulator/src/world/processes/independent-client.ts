@@ -171,6 +171,10 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'REGISTER_FAILED':
       case 'PASSWD_SUCCESS':
       case 'PASSWD_FAILED':
+      case 'CONSUMING':
+      case 'CONSUME_FAILED':
+      case 'JOBS':
+      case 'UNCONSUMED':
       case 'HISTORY_END':
       case 'HISTORY_FAILED':
       case 'RENEW_SUCCESS':
