@@ -70,7 +70,9 @@ test('an orphan that is behind a stream refuses it', async (t) => {
   const gone = await serve(t)
   gone.kill()
   await gone.stopped
-  const orphan = await serve(t, { remote: { host: 'localhost', port: gone.port } })
+  const orphan = await serve(t, {
+    remote: { host: 'localhost', port: gone.port, secret: gone.address.secret },
+  })
   const other = await serve(t)
   const id = await firstId(listen(t, other))
   const refused = listen(t, orphan, { 'last-event-id': id })
