@@ -32,8 +32,11 @@ test('history is complete or reports a gap, seeds 1 to 25', (t) => {
   t.true(runs.some(({ archived }) => archived > 0))
   t.true(runs.some(({ quiet }) => quiet > 0))
   t.true(runs.some(({ compared }) => compared > 0))
-  t.true(runs.some(({ united }) => united > 0))
   t.true(runs.some(({ gaps }) => gaps > 0))
+})
+
+test("history is a union where only a junior side's history has some messages", (t) => {
+  for (const seed of [37, 76]) t.true(keepsItsPromises(t, seed, 'history').history.united > 0)
 })
 
 test('MQTT sessions survive their servers, seeds 1 to 25', (t) => {
