@@ -1,12 +1,13 @@
 /** The rules of consumer groups, at one core. */
 import test from 'ava'
 import { maxGroups } from '@jwp/protocol'
+import type { ServerEffect, ServerInput } from '@jwp/server/core'
 import { LoneCore } from './support/lone-core.js'
 import type { CoreOptions } from './support/make-core.js'
 import type { Line } from './support/server-under-test.js'
 
-function setUp(options: CoreOptions = {}) {
-  const lone = new LoneCore(options)
+function setUp(options: CoreOptions = {}, answer?: (effect: ServerEffect) => ServerInput[]) {
+  const lone = new LoneCore(options, answer)
   const connect = () => lone.connect({ features: ['topics', 'groups'], broadcasts: false })
   const publisher = connect()
   const publish = (topic: string, ...names: string[]) =>
@@ -103,6 +104,25 @@ test('a job that no member may read waits, without holding up the others', (t) =
   t.like(report(), { lag: 1, inFlight: 0 })
   deny('jobs/secret', 'default')
   t.deepEqual(names(say()), ['hidden'])
+})
+
+test('a job that is denied just after its assignment waits, without an attempt', (t) => {
+  const change = { who: 'anonymous', may: 'subscribe', filter: 'jobs/a', verdict: 'deny' } as const
+  const changes: ServerInput[] = []
+  // The job is delivered to a subscriber in the turn that assigns it.
+  const { lone, connect, publish, deny, report } = setUp({}, (effect) =>
+    effect.type === 'deliver' ? changes.splice(0) : [],
+  )
+  connect()({ command: 'SUBSCRIBE', filters: ['jobs/a'] })
+  const say = connect()
+  say(consume({ maxAttempts: 1 }))
+  changes.push({ type: 'change-access', request: 1, change })
+  publish('jobs/a', 'x')
+  lone.pass(5_000)
+  t.deepEqual(say(), [])
+  t.like(report(), { lag: 1, inFlight: 0, deadLetters: 0 })
+  deny('jobs/a', 'default')
+  t.like(say(), [{ command: 'JOBS', attempt: 1 }, { activity: { name: 'x' } }])
 })
 
 for (const [which, topic] of [

@@ -76,6 +76,39 @@ test('one that is dead and one that leaves as well are named to nobody', (t) => 
   t.is(closed(effects), clients.length)
 })
 
+/** b answers, c does not, and the server then stalls for a minute. */
+function answerAndStall(server: CoreAtHand, asked: Map<string, LinkId>): ServerEffect[] {
+  const link = asked.get('b')!
+  server.turn(
+    { type: 'link-opened', link },
+    { type: 'link-message', link, message: { type: 'OFFER_RESULT', count: 2, clients: 2 } },
+  )
+  server.pass(60_000)
+  return server.turn({ type: 'tick' })
+}
+
+test('after a stall it asks again, and uses only the new answers', (t) => {
+  const server = parent(t)
+  const effects = answerAndStall(server, dialled(server.turn({ type: 'leave' })))
+  t.deepEqual(redirected(effects), [])
+  t.true(server.core.nextDeadlineMs()! > server.now)
+  const [b, c] = [dialled(effects).get('b')!, dialled(effects).get('c')!]
+  server.turn(
+    { type: 'link-failed', link: b, why: 'refused', info: 'connection refused' },
+    { type: 'link-opened', link: c },
+    { type: 'link-message', link: c, message: { type: 'OFFER_RESULT', count: 4, clients: 4 } },
+  )
+  t.deepEqual(redirected(server.effects), ['c', 'c', 'c', 'c'])
+})
+
+test('after a second stall it closes its clients without a redirect', (t) => {
+  const server = parent(t)
+  const again = dialled(answerAndStall(server, dialled(server.turn({ type: 'leave' }))))
+  const effects = answerAndStall(server, again)
+  t.deepEqual(redirected(effects), [])
+  t.is(closed(effects), clients.length)
+})
+
 test('one that does not answer in time is named to nobody; who has answered gets all', (t) => {
   const server = parent(t)
   const asked = dialled(server.turn({ type: 'leave' }))

@@ -196,8 +196,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     tracker,
     presence: {
       homes: () => new Set([...presence.homes(), ...persistent.homes(), ...groups.homes()]),
-      isHome: (server) =>
-        presence.isHome(server) || persistent.isHome(server) || [...groups.homes()].includes(server),
+      isHome: (server) => presence.isHome(server) || persistent.isHome(server) || groups.isHome(server),
     },
   })
   const sessionJournal = new SessionJournal(base)

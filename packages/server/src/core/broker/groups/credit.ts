@@ -2,12 +2,17 @@
 import type { LogIndex } from '@jwp/protocol'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { Group } from './group-rows.js'
-import type { MemberRow, Share } from './rows.js'
+import type { LeaseRow, MemberRow, Share } from './rows.js'
 
 interface Taker {
   readonly key: string
   readonly row: MemberRow
   load: number
+}
+
+/** What decides which members can take a job. */
+export interface Job extends Pick<LeaseRow, 'lackedBy'> {
+  readonly topic: string
 }
 
 export class Credit {
@@ -39,13 +44,13 @@ export class Credit {
     return [...this.group.members.values()].some((row) => this.#mayRead(row, topic))
   }
 
-  hasTakerFor(topic: string): boolean {
-    return this.#takers.some(({ row }) => this.#mayRead(row, topic))
+  hasTakerFor(job: Job): boolean {
+    return this.#takers.some(({ row }) => this.#canTake(row, job))
   }
 
-  /** @returns the member that gets a job of this topic; undefined: none that may read it is free */
-  take(topic: string): string | undefined {
-    const taker = this.#next(topic)
+  /** @returns the member that gets the job; undefined: none that can take it is free */
+  take(job: Job): string | undefined {
+    const taker = this.#next(job)
     if (taker === undefined) return undefined
     this.free--
     if (++taker.load < taker.row.capacity) this.#takers.push(taker)
@@ -53,16 +58,20 @@ export class Credit {
   }
 
   /** Reserves a whole member. @returns it if it is idle; otherwise it gets no job until it is */
-  takeAlone(topic: string): string | undefined {
-    const taker = this.#next(topic)
+  takeAlone(job: Job): string | undefined {
+    const taker = this.#next(job)
     if (taker === undefined) return undefined
     this.free -= taker.row.capacity - taker.load
     return taker.load === 0 ? taker.key : undefined
   }
 
-  #next(topic: string): Taker | undefined {
-    const at = this.#takers.findIndex(({ row }) => this.#mayRead(row, topic))
+  #next(job: Job): Taker | undefined {
+    const at = this.#takers.findIndex(({ row }) => this.#canTake(row, job))
     return at === -1 ? undefined : this.#takers.splice(at, 1)[0]
+  }
+
+  #canTake(row: MemberRow, { topic, lackedBy }: Job): boolean {
+    return lackedBy?.includes(row.home) !== true && this.#mayRead(row, topic)
   }
 
   #mayRead({ username, rules }: MemberRow, topic: string): boolean {

@@ -11,10 +11,10 @@ import type { AccessRules } from '../acl/access-rules.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { MessageCodec } from '../message-codec.js'
 import { noWait, type Journal } from '../persistent/journal.js'
-import { Credit, Shares } from './credit.js'
+import { Credit, Shares, type Job } from './credit.js'
 import type { Group } from './group-rows.js'
 import type { Groups } from './groups.js'
-import type { JobsReader } from './jobs-reader.js'
+import { indexesOf, type JobsReader } from './jobs-reader.js'
 import type { LeaseRow, Operation } from './rows.js'
 import { SettledAhead, type SettledAheadNeeds } from './settled-ahead.js'
 
@@ -111,10 +111,15 @@ export class Dispatcher {
     let retries = 0
     for (const [key, lease] of group.leasesOf(undefined)) {
       const isDead = row.maxAttempts > 0 && lease.attempt > row.maxAttempts
-      if (!isDead && (credit.free === 0 || !this.#isDue(id, lease.dueAt ?? 0))) continue
-      if (!isDead && lease.topic !== undefined && !credit.hasTakerFor(lease.topic)) continue
+      const isMissed = !isDead && group.isOutOfReach(lease)
+      const needsMember = !isDead && !isMissed
+      const { indexes, topic, lackedBy } = lease
+      if (needsMember && (credit.free === 0 || !this.#isDue(id, lease.dueAt ?? 0))) continue
+      if (needsMember && topic !== undefined && !credit.hasTakerFor({ topic, lackedBy })) continue
       if (++retries > maxRetries) return this.#lookAgain(id, this.#needs.time.nowMs + pollMs)
-      const shares = this.#retry(group, lease, isDead ? undefined : credit).all
+      const shares = isMissed
+        ? [{ indexes, end: 'missed' } as const]
+        : this.#retry(group, lease, isDead ? undefined : credit).all
       if (shares.length > 0) this.#log({ does: 'retry', group: id, term, lease: key, shares })
     }
     const limit = group.jobsOf(undefined) < maxWaiting ? credit.free : 0
@@ -127,7 +132,7 @@ export class Dispatcher {
     const { slices, to, missed } = jobsReader.next(row, limit)
     const shares = new Shares()
     for (const { run, index } of slices)
-      for (let k = 0; k < run.count; k++) this.#give(group, credit, shares, index + k, run.topic!)
+      for (let k = 0; k < run.count; k++) this.#give(group, credit, shares, index + k, { topic: run.topic! })
     const isCutShort = limit > 0 && slices.length === 0 && to < commit.applied
     if (isCutShort) this.#lookAgain(id, time.nowMs + pollMs)
     const hasMoved = (isSweep || isCutShort) && log.activitiesBetween(row.cursor, to) > 0
@@ -146,8 +151,9 @@ export class Dispatcher {
     outbox.report({ event: 'warning', info })
   }
 
-  #give({ row }: Group, credit: Credit, shares: Shares, index: number, topic: string): void {
-    const member = credit.take(topic)
+  #give({ row }: Group, credit: Credit, shares: Shares, index: number, job: Job): void {
+    const { topic } = job
+    const member = credit.take(job)
     if (member !== undefined) shares.add(index, { member })
     // As any MQTT subscription, a shared one leaves out what its sessions may not read.
     else if (row.lifetime === 'shared' && !credit.isReadable(topic)) shares.add(index, { end: 'skipped' })
@@ -165,20 +171,21 @@ export class Dispatcher {
       this.#lookAgain(group.id, time.nowMs + pollMs)
       return shares
     }
-    const found = new Set(slices.map(({ index }) => index))
+    const found = indexesOf(slices)
     for (const index of indexes) if (!found.has(index)) shares.add(index, { end: 'missed' })
     for (const { run, index } of slices) {
       const topic = run.topic!
+      const job = { topic, lackedBy: lease.lackedBy }
       if (credit === undefined) {
         // Before the operation that ends the job, so that a crash between them only repeats the dead letter.
         const body = codec.forRepublishing(run.bodyAt(0))
         ownEntries.publishActivity({ body, topic: deadLetterTopicOf(name, topic), retain: undefined })
         shares.add(index, { end: 'dead' })
-      } else if (group.runsAlone(lease) && credit.hasTakerFor(topic)) {
-        const member = credit.takeAlone(topic)
+      } else if (group.runsAlone(lease) && credit.hasTakerFor(job)) {
+        const member = credit.takeAlone(job)
         if (member !== undefined) shares.add(index, { member })
-      } else if (credit.hasTakerFor(topic) || (credit.free > 0 && lease.topic === undefined))
-        this.#give(group, credit, shares, index, topic)
+      } else if (credit.hasTakerFor(job) || (credit.free > 0 && lease.topic === undefined))
+        this.#give(group, credit, shares, index, job)
     }
     return shares
   }

@@ -31,6 +31,8 @@ export class Group {
   /** Undefined only while its rows are being restored or deleted. */
   stored: rows.GroupRow | undefined
   readonly members = new Map<string, rows.MemberRow>()
+  /** The number of members at each server that has any. */
+  readonly homes = new Map<PublisherId, number>()
   readonly leases = new Map<string, rows.LeaseRow>()
   /** Leases by member; the empty key has those that wait. */
   readonly #held = new Map<string, Map<string, rows.LeaseRow>>()
@@ -56,6 +58,26 @@ export class Group {
   runsAlone({ isSuspect, attempt }: rows.LeaseRow): boolean {
     const { maxAttempts } = this.row
     return isSuspect === true && maxAttempts > 0 && attempt >= Math.min(3, maxAttempts)
+  }
+
+  /** It has members, and none of their servers has these jobs. */
+  isOutOfReach({ lackedBy }: rows.LeaseRow): boolean {
+    if (lackedBy === undefined || this.homes.size === 0) return false
+    return [...this.homes.keys()].every((home) => lackedBy.includes(home))
+  }
+
+  setMember(key: string, member: rows.MemberRow | undefined): void {
+    this.#countMember(this.members.get(key), -1)
+    this.#countMember(member, 1)
+    if (member === undefined) this.members.delete(key)
+    else this.members.set(key, member)
+  }
+
+  #countMember(member: rows.MemberRow | undefined, more: number): void {
+    if (member === undefined) return
+    const members = (this.homes.get(member.home) ?? 0) + more
+    if (members === 0) this.homes.delete(member.home)
+    else this.homes.set(member.home, members)
   }
 
   setLease(key: string, lease: rows.LeaseRow | undefined): void {
@@ -114,8 +136,7 @@ export abstract class GroupRows extends KeyedTable<unknown> {
       if (row === undefined || group.stored === undefined) this.#byFilter = undefined
       group.stored = row as rows.GroupRow | undefined
     } else if (part === 'l') group.setLease(key, row as rows.LeaseRow | undefined)
-    else if (row === undefined) group.members.delete(key)
-    else group.members.set(key, row as rows.MemberRow)
+    else group.setMember(key, row as rows.MemberRow | undefined)
     if (group.stored === undefined && group.members.size + group.leases.size === 0) this.#groups.delete(id)
     for (const listener of this.listeners) listener(id)
   }

@@ -43,6 +43,8 @@ interface At {
 const maxBackoffMs = 60_000
 /** Attempts are unlimited there, so they must not follow each other at once. */
 const sharedBackoffMs = 50
+/** A root with another `--access` would choose the same member again at once. */
+const deniedBackoffMs = 1_000
 
 export class Groups extends GroupRows {
   readonly #needs: GroupsNeeds
@@ -84,7 +86,12 @@ export class Groups extends GroupRows {
 
   /** The servers that have members. */
   homes(): Set<PublisherId> {
-    return new Set([...this.all.values()].flatMap(({ members }) => [...members.values()].map((m) => m.home)))
+    return new Set([...this.all.values()].flatMap(({ homes }) => [...homes.keys()]))
+  }
+
+  isHome(server: PublisherId): boolean {
+    for (const { homes } of this.all.values()) if (homes.has(server)) return true
+    return false
   }
 
   /** The filters that wait for messages up to this index, each with its cursor. Dead letters wait for an operator. */
@@ -215,7 +222,16 @@ export class Groups extends GroupRows {
     if (lease === undefined || (outcome !== 'done' && lease.member !== member)) return
     const taken = { ...lease, indexes: this.#take(group, key, indexes, at) }
     if (outcome === 'done') return
-    this.#add(group, outcome === 'failed' ? failed(group.row, taken, at.entry) : returned(taken), at)
+    const { entry } = at
+    let waiting = outcome === 'failed' ? failed(group.row, taken, entry) : returned(taken)
+    if (outcome === 'denied') waiting = { ...waiting, dueAt: entry.timestamp + deniedBackoffMs * ticksPerMs }
+    if (outcome === 'lacked') {
+      const others = (lease.lackedBy ?? []).filter(
+        (home) => home !== entry.publisher && group.homes.has(home),
+      )
+      waiting = { ...waiting, lackedBy: [...others, entry.publisher] }
+    }
+    this.#add(group, waiting, at)
   }
 
   #assign(group: Group, { from, to, missed, shares }: OperationOf<'assign'>, at: At): void {
@@ -235,7 +251,12 @@ export class Groups extends GroupRows {
       this.#share(group, { ...share, indexes: this.#take(group, key, share.indexes, at) }, lease, at)
   }
 
-  #share(group: Group, share: Share, { attempt, isSuspect }: Omit<LeaseRow, 'indexes'>, at: At): void {
+  #share(
+    group: Group,
+    share: Share,
+    { attempt, isSuspect, lackedBy }: Omit<LeaseRow, 'indexes'>,
+    at: At,
+  ): void {
     const { indexes, topic, end } = share
     const { row } = group
     if (end === 'dead')
@@ -244,7 +265,7 @@ export class Groups extends GroupRows {
     if (end !== undefined) return
     // The member may have left since the root chose it.
     const member = group.members.has(share.member ?? '') ? share.member : undefined
-    this.#add(group, { indexes, attempt, isSuspect, member, topic }, at)
+    this.#add(group, { indexes, attempt, isSuspect, lackedBy, member, topic }, at)
   }
 
   /** Removes jobs from a lease. @returns those that it had */
@@ -279,7 +300,12 @@ export class Groups extends GroupRows {
   }
 }
 
-const returned = ({ indexes, attempt, isSuspect }: LeaseRow): LeaseRow => ({ indexes, attempt, isSuspect })
+const returned = ({ indexes, attempt, isSuspect, lackedBy }: LeaseRow): LeaseRow => ({
+  indexes,
+  attempt,
+  isSuspect,
+  lackedBy,
+})
 
 function failed({ backoffMs }: GroupRow, lease: LeaseRow, { timestamp }: LogEntry): LeaseRow {
   const delayMs = Math.min(

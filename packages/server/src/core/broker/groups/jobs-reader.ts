@@ -29,6 +29,10 @@ export interface NextJobs {
 const maxSteps = 1_024
 const maxBytes = 1_048_576
 
+/** @param slices one message each */
+export const indexesOf = (slices: readonly Slice[]): Set<LogIndex> =>
+  new Set(slices.map(({ index }) => index))
+
 export class JobsReader {
   constructor(private readonly needs: JobsReaderNeeds) {}
 

@@ -21,7 +21,7 @@ import type { ReadFlow } from '../sessions/read-flow.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import { memberKey, type Group } from './group-rows.js'
 import type { Groups } from './groups.js'
-import type { JobsReader } from './jobs-reader.js'
+import { indexesOf, type JobsReader } from './jobs-reader.js'
 import { Membership, type Wish, type Worker } from './membership.js'
 import type { Operation } from './rows.js'
 
@@ -172,10 +172,12 @@ export class Members implements SessionListener {
       if (found === undefined) return false
       handed.add(key)
       const slices = found.filter(({ run, index }) => readingRights.mayReadPast(client.id, run.topic, index))
-      // Another server may still have them, or another member may read them.
       if (slices.length < indexes.length) {
-        const kept = new Set(slices.map(({ index }) => index))
-        for (const index of indexes) if (!kept.has(index)) membership.report(key, index, 'failed')
+        // A renewed token has other ACLs than those by which the root chooses.
+        if (membership.rules !== client.member!.rules) this.#logJoin(membership)
+        const [here, kept] = [indexesOf(found), indexesOf(slices)]
+        for (const index of indexes)
+          if (!kept.has(index)) membership.report(key, index, here.has(index) ? 'denied' : 'lacked')
       }
       if (slices.length === 0) continue
       if (jobs.size === 0) membership.renewedMs = time.nowMs
@@ -193,6 +195,7 @@ export class Members implements SessionListener {
     const { name, filter, lifetime, maxAttempts, backoffMs } = wish
     const { username, rules } = client.member!
     const at = groupJournal.positionAt(commit.applied)
+    membership.rules = rules
     membership.ticket = groupJournal.add({
       does: 'join',
       group,

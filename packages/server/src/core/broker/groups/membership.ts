@@ -1,9 +1,9 @@
 /** One client's membership in one group, at the client's server: the jobs that it holds, and their outcomes. */
-import type { LogIndex, Refusal } from '@jwp/protocol'
+import type { LogIndex, Refusal, SessionRule } from '@jwp/protocol'
 import type { Slice } from '../history/chunks.js'
 import { noWait, type Journal } from '../persistent/journal.js'
 import type { ClientState } from '../sessions/client-state.js'
-import type { GroupRow, Operation, Outcome } from './rows.js'
+import type { GroupRow, Operation, Outcome, Settlement } from './rows.js'
 
 export interface Wish extends Pick<GroupRow, 'filter' | 'lifetime' | 'name'> {
   readonly capacity: number
@@ -31,6 +31,8 @@ export class Membership {
   capacity: number
   /** Of its last `join`. */
   ticket = noWait
+  /** The login's ACLs in that `join`. */
+  rules: readonly SessionRule[] | undefined
   isConfirmed = false
   /** An operator has deleted its group. */
   isDeleted = false
@@ -65,7 +67,7 @@ export class Membership {
     this.report(held.lease, held.index, outcome)
   }
 
-  report(lease: string, index: LogIndex, outcome: Outcome): void {
+  report(lease: string, index: LogIndex, outcome: Settlement): void {
     if (this.#settledTicket.n !== Infinity) this.#settled.clear()
     const key = `${outcome} ${lease}`
     if (this.#settled.get(key)?.push(index) !== undefined) return

@@ -3,6 +3,7 @@ import {
   count,
   flag,
   list,
+  maxGroupMembers,
   maxPositionTerms,
   maxSessionRules,
   maxTopicBytes,
@@ -63,6 +64,8 @@ export interface LeaseRow {
   readonly isSuspect?: boolean | undefined
   /** They wait for a member that may read this topic. */
   readonly topic?: string | undefined
+  /** The members' servers that no longer have them. */
+  readonly lackedBy?: readonly PublisherId[] | undefined
 }
 
 /** Where the root sends jobs. Without a member they wait; with `end` they are over. */
@@ -75,6 +78,9 @@ export interface Share {
 
 export const outcomes = ['done', 'failed', 'returned'] as const
 export type Outcome = (typeof outcomes)[number]
+/** Why a server could not hand a job to its member: it no longer has the message, or the ACLs forbid it. */
+const obstacles = ['lacked', 'denied'] as const
+export type Settlement = Outcome | (typeof obstacles)[number]
 
 /** `member` is a serial number of the server that publishes the operation. */
 export type Operation = { readonly group: string } & (
@@ -93,7 +99,7 @@ export type Operation = { readonly group: string } & (
       readonly does: 'settle'
       readonly member: number
       readonly lease: string
-      readonly outcome: Outcome
+      readonly outcome: Settlement
       readonly indexes: readonly LogIndex[]
     }
   /** The root's operations name log indexes, so they are void in any other term. */
@@ -147,6 +153,7 @@ export const leaseRowShape: Check<LeaseRow> = record({
   member: maybe(key),
   dueAt: maybe(count),
   isSuspect: maybe(flag),
+  lackedBy: maybe(list(publisherShape, maxGroupMembers)),
   topic: maybe(topic),
 })
 
@@ -161,7 +168,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   }),
   resize: record({ member: count, capacity: count }),
   leave: record({ member: count, isLost: flag }),
-  settle: record({ member: count, lease: key, outcome: oneOf(outcomes), indexes }),
+  settle: record({ member: count, lease: key, outcome: oneOf([...outcomes, ...obstacles]), indexes }),
   assign: record({ term: key, from: count, to: count, missed: count, shares }),
   retry: record({ term: key, lease: key, shares }),
   expire: record({ term: key }),

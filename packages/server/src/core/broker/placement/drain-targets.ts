@@ -40,6 +40,7 @@ export class DrainTargets implements LinkOwner {
   readonly #asked: Exchange[] = []
   #clients = 0
   #share = 0
+  #askedMs = 0
   #untilMs: number | undefined
 
   constructor(needs: DrainTargetsNeeds) {
@@ -54,6 +55,7 @@ export class DrainTargets implements LinkOwner {
     const takers = this.#asked.filter(({ places = 0 }) => places > 0).length
     this.#asked.length = 0
     this.#untilMs = undefined
+    this.#askedMs = time.nowMs
     this.#clients = clients
     const known = new Map<string, Address>()
     for (const address of [...loads.known().map((load) => load.address), ...serverList.addresses()])
@@ -104,6 +106,13 @@ export class DrainTargets implements LinkOwner {
     return (
       this.#exchanges.size === 0 || this.#untilMs === undefined || this.#needs.time.nowMs >= this.#untilMs
     )
+  }
+
+  /** This process has stalled since it asked, so servers that answered may be gone. */
+  get isStale(): boolean {
+    const { leaveWaitMs, silenceLimitMs } = this.#needs.options.timing
+    // The longest wait for answers, and the lateness of a timer that counts as a stall.
+    return this.#needs.time.nowMs > this.#askedMs + leaveWaitMs / 2 + silenceLimitMs / 4
   }
 
   nextDeadlineMs(): number | undefined {

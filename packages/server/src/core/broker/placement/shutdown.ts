@@ -9,7 +9,7 @@ import type { DrainTargets } from './drain-targets.js'
 export interface ShutdownNeeds {
   readonly sessions: Pick<Sessions, 'all' | 'count' | 'close'>
   readonly capacity: Pick<Capacity, 'close'>
-  readonly drainTargets: Pick<DrainTargets, 'ask' | 'isKnown' | 'take' | 'nextDeadlineMs'>
+  readonly drainTargets: Pick<DrainTargets, 'ask' | 'isKnown' | 'isStale' | 'take' | 'nextDeadlineMs'>
   readonly sessionJournal: { readonly hasPending: boolean }
   readonly groupJournal: { readonly hasPending: boolean }
   readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
@@ -19,6 +19,8 @@ export interface ShutdownNeeds {
 export class Shutdown {
   readonly #needs: ShutdownNeeds
   #hasClients = false
+  /** It asks again only once, so that the shutdown ends. */
+  #hasAskedAgain = false
 
   constructor(needs: ShutdownNeeds) {
     this.#needs = needs
@@ -41,11 +43,15 @@ export class Shutdown {
   /** @returns whether all clients are gone */
   advance(): boolean {
     const { sessions, drainTargets } = this.#needs
+    if (this.#hasClients && drainTargets.isStale && !this.#hasAskedAgain) {
+      this.#hasAskedAgain = true
+      drainTargets.ask(sessions.count)
+    }
     if (!this.#hasClients || !drainTargets.isKnown) return !this.#hasClients
     this.#hasClients = false
     const take = drainTargets.take()
     for (const client of [...sessions.all()]) {
-      const target = client.member === undefined ? undefined : take()
+      const target = client.member === undefined || drainTargets.isStale ? undefined : take()
       if (target !== undefined) redirect(this.#needs, client, target)
       else sessions.close(client)
     }

@@ -2,7 +2,6 @@
  * Graceful shutdown (SIGTERM, Ctrl-C): redirects clients, replicates the outbound queue, and tells the children to find
  * another parent before the sockets close. Polls go unanswered from the start.
  */
-import { earliest } from '../../earliest.js'
 import type { Commit } from '../log/commit.js'
 import type { Downlink } from '../log/downlink.js'
 import type { Log } from '../log/log.js'
@@ -74,7 +73,8 @@ export class Leaving {
   }
 
   nextDeadlineMs(): number | undefined {
-    return earliest(this.#needs.host.shutdown.nextDeadlineMs(), this.#deadlineMs)
+    // It does not stop before its clients are gone, which after a stall is later than its own deadline.
+    return this.#needs.host.shutdown.nextDeadlineMs() ?? this.#deadlineMs
   }
 
   /** A child's queue is safe once the parent holds it; a root's once all heirs have acknowledged it. */

@@ -1,0 +1,48 @@
+/** After a merge, the senior side assigns jobs that the junior side has run and evicted. */
+import { readFileSync } from 'node:fs'
+import { nodePlatform } from '@jwp/simulator'
+import { runPlan, type WorldPlan } from '@jwp/simulator/world'
+import test from 'ava'
+
+const file = new URL('../../kept-plans/a-members-server-has-evicted-its-jobs.json', import.meta.url)
+const plan = JSON.parse(readFileSync(file, 'utf8')) as WorldPlan
+
+interface Operation {
+  readonly outcome?: string
+  readonly indexes?: number[]
+  readonly shares?: { readonly end?: string; readonly indexes: number[] }[]
+}
+
+/** The indexes of the jobs that a member's server lacked, and of those that the root gave up. */
+function run(world: WorldPlan) {
+  const [lacked, missed] = [new Set<number>(), new Set<number>()]
+  const note = ({ outcome, indexes = [], shares = [] }: Operation): void => {
+    if (outcome === 'lacked') for (const index of indexes) lacked.add(index)
+    for (const share of shares)
+      if (share.end === 'missed') for (const index of share.indexes) missed.add(index)
+  }
+  const { violations } = runPlan(world, nodePlatform, () => ({
+    serverSends(_server, _link, message) {
+      for (const entries of message.type === 'LOG' ? message.runs : [])
+        for (let k = 0; entries.kind === 'group' && k < entries.count; k++)
+          (JSON.parse(nodePlatform.decodeUtf8(entries.bodyAt(k))) as Operation[]).forEach(note)
+    },
+  }))
+  return { violations, lacked, missed }
+}
+
+test("a job that no member's server has is missed", (t) => {
+  const { violations, lacked, missed } = run(plan)
+  t.deepEqual(violations, [])
+  t.true(lacked.size > 0)
+  t.deepEqual([...missed].sort(), [...lacked].sort())
+})
+
+test("a job that one member's server lacks runs at another", (t) => {
+  const junior = plan.workers![0]!
+  const senior = { ...junior, name: 'all1', servers: ['s2'], startAtMs: 3_000, concurrency: 1 }
+  const { violations, lacked, missed } = run({ ...plan, workers: [junior, senior] })
+  t.deepEqual(violations, [])
+  t.true(lacked.size > 0)
+  t.is(missed.size, 0)
+})
