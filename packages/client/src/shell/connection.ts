@@ -3,23 +3,13 @@ import {
   anonymous,
   answerTopicOf,
   inboxKindOf,
-  unixMsOfTimestamp,
   visibleText,
   type Activity,
   type Endpoint,
-  type Epoch,
-  type ReplayStart,
 } from '@jwp/protocol'
-import {
-  defaultClientLimits,
-  textOfSession,
-  type Broadcast as PositionedBroadcast,
-  type ClientEffect,
-  type ClientEvent,
-} from '@jwp/client/core'
+import { defaultClientLimits, textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
 import { endpointsFrom } from './addresses.js'
 import { shownBroadcast, type Broadcast } from './broadcast.js'
-import { BroadcastQueue } from './broadcast-queue.js'
 import {
   checkCloseOptions,
   checkConsume,
@@ -32,6 +22,7 @@ import {
   checkSubscribeOptions,
 } from './check-options.js'
 import { ClientDriver } from './client-driver.js'
+import { emitReport, type ConnectionEvents, type Emit } from './connection-events.js'
 import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
 import { Consumers } from './consumers.js'
 import { inTime } from './deadline.js'
@@ -43,53 +34,18 @@ import {
   whyNotSaved,
   type ConnectOptions,
 } from './connect-options.js'
-import { HandledMark } from './handled-mark.js'
 import { OpenPages, type HistoryPage } from './history.js'
 import type { HistoryOptions } from './history-options.js'
 import { emitGuarded, watchNewListeners } from './listeners.js'
-import { BadOption, LoginFailed, NotAllowed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
-import { afterThisCode, afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
+import { BadOption, LoginFailed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
+import { afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
 import { OpenSends, type Receipt } from './open-sends.js'
 import { rawActivityOf } from './raw-payload.js'
+import { Readers } from './readers.js'
 import { ReadingBrake } from './reading-brake.js'
 import { Requests } from './requests.js'
-import { ResumedFilters } from './resumed-filters.js'
 import { replayStartFrom, type SubscribeOptions } from './subscribe-options.js'
 import type { Subscription } from './subscription.js'
-import { Subscriptions } from './subscriptions.js'
-import { Unread } from './unread.js'
-
-/** How long what comes may pile up for the first reader, here and at the server, before the program counts as one that only publishes. */
-const firstReaderLimitMs = 30_000
-
-interface LogPlace {
-  readonly epoch: string
-  readonly index: number
-}
-
-/** What a connection emits, with what listeners get. */
-export interface ConnectionEvents {
-  broadcast: [Broadcast]
-  /** Online at this server; `resumed`: after a change of servers. */
-  connected: [Endpoint, { resumed: boolean }]
-  /** Lost a server, or could not reach one. The next one is being tried. */
-  disconnected: [Endpoint | undefined, string]
-  /**
-   * The server has sent this client on to that one, which has fewer clients: nothing is lost, and `connected` follows.
-   */
-  redirected: [Endpoint]
-  /**
-   * This client was away, or did not read, for longer than the network keeps messages: `missed` activities, with an
-   * `index` from `from` to `to`, are lost for it. Emitted as soon as it is known: broadcasts with a lower index may
-   * still wait to be read. Right after `connect`: so much of this user's backlog is no longer kept.
-   */
-  gap: [{ from: number; to: number; missed: number }]
-  /** A user has come or gone; `time` undefined: the time is unknown. Needs `presence: true`. */
-  presence: [{ username: string; online: boolean; time: Date | undefined }]
-  warning: [string]
-  /** The end. With an error if it was not asked for. */
-  closed: [Error | undefined]
-}
 
 /**
  * Publishes and receives activities, reconnecting to another server when one dies: nothing is lost, doubled or out of
@@ -101,7 +57,6 @@ export interface ConnectionEvents {
 export class Connection extends EventEmitter<ConnectionEvents> implements AsyncIterable<Broadcast> {
   readonly #driver: ClientDriver
   readonly #sends = new OpenSends()
-  readonly #queue: BroadcastQueue<Broadcast>
   readonly #brake = new ReadingBrake((paused, hasBytesLeft) =>
     this.#driver.handle({
       type: 'reading',
@@ -109,21 +64,13 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       hasReserve: hasBytesLeft && (this.#requests.isUsed || this.#pages.isUsed || this.#consumers.isUsed),
     }),
   )
-  readonly #subscriptions: Subscriptions
-  #hasSubscribed = false
-  readonly #resumed: ResumedFilters
+  readonly #readers: Readers
   readonly #forgetSignal: () => void
-  readonly #handled = new HandledMark<LogPlace>((last) => {
-    for (const [subscription, { epoch, index }] of this.#subscriptions.takeHandled())
-      this.#driver.handle({ type: 'handled', epoch: epoch as Epoch, index, subscription })
-    const { epoch, index } = this.#handledUpTo(last)
-    this.#driver.handle({ type: 'handled', epoch: epoch as Epoch, index })
-  })
   readonly #requests = new Requests({
     publisher: () => this.#driver.session?.publisher,
     subscribe: (filter) => {
       this.#brake.report()
-      return this.#open([filter], false)
+      return this.#readers.subscribe([filter], false)
     },
     publish: (activity, topic) => ({
       ticket: this.#sends.nextTicket,
@@ -142,22 +89,17 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     warn: (info) => this.#emit('warning', visibleText(info)),
   })
   #secretAnswered: ((failure: SecretNotChanged | undefined) => void) | undefined
-  #lastDelivered: Broadcast | undefined
   #username: string
   readonly #device: string | undefined
-  /** What has arrived before the first reader. */
-  readonly #unread = new Unread()
-  #iterating = false
   #server: Endpoint | undefined
-  #isClosing = false
   #ended = false
   #error: Error | undefined
   /** Calls of `close` that wait for the end. */
   readonly #closers: (() => void)[] = []
   readonly #onNewListener = (event: unknown): void => {
-    // It is not in the list of listeners yet.
-    if (event === 'broadcast' && this.#unread.isAwaited) afterThisCode(() => this.#giveToListeners())
+    if (event === 'broadcast') this.#readers.listenerComes()
   }
+  readonly #emit: Emit = (event, ...args) => emitGuarded(this, event, args)
 
   /** Use `connect`. */
   constructor(options: ConnectOptions) {
@@ -165,43 +107,18 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     const { username, secret, token } = credentialsFrom(options)
     this.#username = username
     this.#device = options.device
-    const bounds = {
-      maxWaiting: options.maxBuffered ?? connectDefaults.maxBuffered,
-      maxBytes: options.maxBufferedBytes ?? connectDefaults.maxBufferedBytes,
-    }
-    this.#queue = new BroadcastQueue(
-      bounds,
-      (isFull, hasBytesLeft) => {
-        this.#brake.set(this.#queue, isFull, hasBytesLeft)
-      },
-      () => {
-        this.#iterating = false
-      },
-      (broadcast) => {
-        this.#handled.done(broadcast)
-      },
-    )
-    this.#subscriptions = new Subscriptions({
-      limits: bounds,
-      onFull: (queue, isFull, hasBytesLeft) => this.#brake.set(queue, isFull, hasBytesLeft),
-      onHandled: (broadcast) => {
-        if (broadcast.past === undefined) this.#handled.done(broadcast)
-      },
-      onEnded: (filters, subscription) => {
-        this.#handled.flush()
-        this.#driver.handle({ type: 'unsubscribe', filters, subscription })
-        // What waited in it holds nothing back any more.
-        if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
-      },
-      onSuspended: (subscription, isSuspended) => {
-        this.#driver.handle({ type: isSuspended ? 'suspend' : 'resume', subscription })
-        if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
-      },
-    })
     const resumes = savedSessionFrom(options, username)
-    this.#resumed = new ResumedFilters(resumes?.filters, (filters) =>
-      this.#driver.handle({ type: 'unsubscribe', filters }),
-    )
+    this.#readers = new Readers({
+      limits: {
+        maxWaiting: options.maxBuffered ?? connectDefaults.maxBuffered,
+        maxBytes: options.maxBufferedBytes ?? connectDefaults.maxBufferedBytes,
+      },
+      resumedFilters: resumes?.filters,
+      brake: this.#brake,
+      handle: (input) => this.#driver.handle(input),
+      emit: this.#emit,
+      hasListeners: () => this.listenerCount('broadcast') > 0,
+    })
     this.#driver = new ClientDriver(
       {
         seeds: endpointsFrom(options),
@@ -274,18 +191,13 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   /** @internal */
   start(): void {
-    if (this.#resumed.filters.size > 0)
-      this.#driver.handle({ type: 'subscribe', filters: [...this.#resumed.filters] })
+    this.#readers.start()
     this.#driver.handle({ type: 'start' })
   }
 
   /** @internal Code that awaits the connection gets a turn to listen before the first broadcast is handed out. */
   pauseForOneTurn(): void {
-    this.#unread.begin(firstReaderLimitMs, () => this.#letGoIfFull())
-    if (this.#resumed.filters.size > 0) {
-      this.#hasSubscribed = true
-      this.#resumed.startTimer((warning) => this.#emit('warning', warning))
-    }
+    this.#readers.awaitFirst()
     this.#pauseOneTurn()
   }
 
@@ -379,11 +291,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   subscribe(filters: string | readonly string[], options: SubscribeOptions = {}): Subscription {
     const durable = checkSubscribeOptions(options, this.username, this.#device)
     const from = replayStartFrom(options.from)
-    const chosen = checkFilters(filters, this.#subscriptions.filters)
-    const subscription = this.#open(chosen, durable, from)
+    const chosen = checkFilters(filters, this.#readers.filters)
+    const subscription = this.#readers.subscribe(chosen, durable, from)
     // A program that reads topics need not read the rest, and must not wait for it.
-    this.#unread.endWait()
-    this.#letGoIfFull()
+    this.#readers.endWait()
     return subscription
   }
 
@@ -418,19 +329,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     const consumer = this.#consumers.start(...member)
     this.#brake.report()
     // As in `subscribe`: unread broadcasts must not hold up the jobs.
-    this.#unread.endWait()
-    this.#letGoIfFull()
+    this.#readers.endWait()
     return consumer
-  }
-
-  #open(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
-    const { subscription, number } = this.#subscriptions.add(filters, durable)
-    this.#hasSubscribed = true
-    const ongoing = filters.filter((filter) => this.#resumed.filters.has(filter))
-    if (this.#ended) this.#subscriptions.end(this.#error)
-    else this.#driver.handle({ type: 'subscribe', filters, durable, subscription: number, from, ongoing })
-    this.#resumed.release(filters)
-    return subscription
   }
 
   /**
@@ -496,13 +396,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     if (this.username !== anonymous) throw new BadOption(`save: ${whyNotSaved}`)
     if (this.#driver.session === undefined)
       throw new BadOption('save: a new session is starting; save after the `connected` event')
-    // What nobody reads needs no reader later.
-    if (this.#unread.isAwaited) this.#letGo()
-    this.#handled.flush()
+    this.#readers.confirm()
     // Another program has questions of its own.
-    const filters = [...new Set([...this.#subscriptions.filters.keys(), ...this.#resumed.filters])].filter(
-      (filter) => inboxKindOf(filter) !== 'session',
-    )
+    const filters = this.#readers.allFilters.filter((filter) => inboxKindOf(filter) !== 'session')
     return textOfSession({ ...this.#driver.session, filters })
   }
 
@@ -539,13 +435,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   async #close(now: boolean, withinMs: number): Promise<void> {
     if (this.#ended) return
-    this.#isClosing = true
-    if (!now) {
-      // A program that closes in order has had what waits here. A program that never read does not need it.
-      if (this.#unread.isAwaited) this.#letGo()
-      this.#queue.settle()
-      this.#subscriptions.settle()
-    }
+    if (!now) this.#readers.settle()
     this.#stopReading()
     await new Promise<void>((resolve) => {
       const met = inTime(withinMs, () => {
@@ -564,28 +454,15 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * one shares them.
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast> {
-    const gap = this.#unread.readerCame()
-    if (gap !== undefined) afterThisTurn(() => this.#emit('gap', gap))
-    this.#iterating = true
-    return this.#queue
+    return this.#readers.iterator()
   }
 
-  /** Ends the loops whose unread messages the next run gets, and confirms what they have handled. */
   #stopReading(): void {
-    this.#isClosing = true
-    if (this.#username !== anonymous) this.#queue.stop()
-    this.#subscriptions.stopDurable()
-    this.#handled.flush()
-  }
-
-  #emit<Event extends keyof ConnectionEvents>(event: Event, ...args: ConnectionEvents[Event]): boolean {
-    return emitGuarded(this, event, args)
+    this.#readers.stop(this.#username !== anonymous)
   }
 
   #observe(effect: ClientEffect): void {
     switch (effect.type) {
-      case 'deliver':
-        return this.#deliver(effect.broadcast, effect.bytes, effect.subscription)
       case 'answer':
         return this.#requests.cameEarly(shownBroadcast(effect.broadcast))
       case 'history':
@@ -594,15 +471,6 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       case 'job':
       case 'consumed':
         return this.#consumers.observe(effect)
-      case 'ready':
-        return this.#subscriptions.ready(effect.subscription)
-      case 'began':
-        return this.#subscriptions.began(effect.subscription)
-      case 'durable':
-        this.#hasSubscribed = true
-        return
-      case 'denied':
-        return this.#subscriptions.denied(effect.filters, new NotAllowed(effect.info))
       case 'settled':
         return this.#sends.settled(effect)
       case 'failed':
@@ -623,99 +491,17 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         return this.#end(new Failure(error.info, { code: error.code }))
       }
       default:
-        return
-    }
-  }
-
-  #deliver(positioned: PositionedBroadcast, bytes: number, subscription: number | undefined): void {
-    const broadcast = shownBroadcast(positioned)
-    const { topic } = broadcast
-    if (subscription !== undefined) return this.#subscriptions.deliverPast(subscription, broadcast, bytes)
-    this.#lastDelivered = broadcast
-    if (topic !== undefined) {
-      if (!this.#subscriptions.deliver(broadcast, bytes)) this.#handled.done(broadcast)
-      return
-    }
-    if (this.#unread.isAwaited && !this.#isClosing) {
-      this.#queue.push(broadcast, bytes)
-      return this.#letGoIfFull()
-    }
-    const isHeard = this.#emit('broadcast', broadcast)
-    if (this.#iterating) this.#queue.push(broadcast, bytes)
-    // What no listener wants is handled, too; but not what comes when the program is on its way out.
-    else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
-    if (!isHeard && !this.#iterating) this.#unread.letGo(broadcast)
-  }
-
-  /** Each subscription is read at its own pace: the slowest one tells how far all are. */
-  #handledUpTo(last: LogPlace): LogPlace {
-    if (!this.#hasSubscribed) return last
-    const open = [
-      ...this.#subscriptions.open(),
-      ...(this.#queue.oldest === undefined ? [] : [this.#queue.oldest]),
-    ]
-    const first = open.sort((a, b) => a.index - b.index)[0]
-    return first === undefined
-      ? (this.#lastDelivered ?? last)
-      : { epoch: first.epoch, index: first.index - 1 }
-  }
-
-  /** Listeners count as the first reader: they get what has waited for it. */
-  #giveToListeners(): void {
-    while (this.#unread.isAwaited && this.listenerCount('broadcast') > 0) {
-      const broadcast = this.#queue.take()
-      if (broadcast === undefined) {
-        this.#unread.readerCame()
-        return
-      }
-      this.#emit('broadcast', broadcast)
-      this.#handled.done(broadcast)
-    }
-  }
-
-  #letGoIfFull(): void {
-    if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isFull) this.#letGo()
-  }
-
-  /** The program does not read: what waits counts as handled, and so does what comes. */
-  #letGo(): void {
-    this.#unread.giveUp()
-    for (const broadcast of this.#queue.drop()) {
-      this.#unread.letGo(broadcast)
-      this.#handled.done(broadcast)
+        return this.#readers.observe(effect)
     }
   }
 
   #report(event: ClientEvent): void {
-    switch (event.event) {
-      case 'online':
-        this.#server = event.server
-        this.#username = event.username ?? this.#username
-        this.#requests.loggedIn()
-        this.#emit('connected', event.server, { resumed: event.resumed })
-        return
-      case 'offline':
-        this.#emit('disconnected', event.server, visibleText(event.info))
-        return
-      case 'gap': {
-        const gap = { from: event.from, to: event.to, missed: event.missed }
-        // A program that still awaits the connection cannot listen yet.
-        afterThisTurn(() => this.#emit('gap', gap))
-        return
-      }
-      case 'presence': {
-        const { username, online, timestamp } = event
-        const time = timestamp === undefined ? undefined : new Date(unixMsOfTimestamp(timestamp))
-        this.#emit('presence', { username, online, time })
-        return
-      }
-      case 'warning':
-        this.#emit('warning', visibleText(event.info))
-        return
-      case 'redirected':
-        this.#emit('redirected', event.to)
-        return
+    if (event.event === 'online') {
+      this.#server = event.server
+      this.#username = event.username ?? this.#username
+      this.#requests.loggedIn()
     }
+    emitReport(event, this.#emit)
   }
 
   #end(error: Error | undefined): void {
@@ -724,10 +510,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#stopReading()
     this.#requests.end(error)
     this.#consumers.end(error)
-    this.#unread.end()
-    this.#resumed.end()
-    this.#queue.end(error)
-    this.#subscriptions.end(error)
+    this.#readers.end(error)
     this.#forgetSignal()
     for (const resolve of this.#closers.splice(0)) resolve()
     this.#emit('closed', error)

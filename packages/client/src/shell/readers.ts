@@ -1,0 +1,251 @@
+/** Hands messages to a program's listeners, loops and subscriptions, and tells the core how far they are handled. */
+import type { Epoch, ReplayStart } from '@jwp/protocol'
+import type { Broadcast as PositionedBroadcast, ClientEffect, ClientInput } from '@jwp/client/core'
+import { shownBroadcast, type Broadcast } from './broadcast.js'
+import { BroadcastQueue } from './broadcast-queue.js'
+import type { Emit } from './connection-events.js'
+import { NotAllowed } from './errors.js'
+import { HandledMark } from './handled-mark.js'
+import { afterThisCode, afterThisTurn } from './platform.js'
+import type { ReadingBrake } from './reading-brake.js'
+import { ResumedFilters } from './resumed-filters.js'
+import type { Subscription } from './subscription.js'
+import { Subscriptions, type SubscriptionsNeeds } from './subscriptions.js'
+import { Unread } from './unread.js'
+
+/** How long what comes may pile up for the first reader, here and at the server, before the program counts as one that only publishes. */
+const firstReaderLimitMs = 30_000
+
+interface LogPlace {
+  readonly epoch: string
+  readonly index: number
+}
+
+export interface ReadersNeeds {
+  readonly limits: SubscriptionsNeeds['limits']
+  readonly resumedFilters: readonly string[] | undefined
+  readonly brake: ReadingBrake
+  readonly handle: (input: ClientInput) => void
+  readonly emit: Emit
+  /** Of `broadcast` events. */
+  readonly hasListeners: () => boolean
+}
+
+export class Readers {
+  readonly #needs: ReadersNeeds
+  /** Messages without a topic. */
+  readonly #queue: BroadcastQueue<Broadcast>
+  readonly #subscriptions: Subscriptions
+  readonly #resumed: ResumedFilters
+  /** What has arrived before the first reader. */
+  readonly #unread = new Unread()
+  readonly #handled = new HandledMark<LogPlace>((last) => {
+    for (const [subscription, { epoch, index }] of this.#subscriptions.takeHandled())
+      this.#needs.handle({ type: 'handled', epoch: epoch as Epoch, index, subscription })
+    const { epoch, index } = this.#handledUpTo(last)
+    this.#needs.handle({ type: 'handled', epoch: epoch as Epoch, index })
+  })
+  #hasSubscribed = false
+  #lastDelivered: Broadcast | undefined
+  #iterating = false
+  #isClosing = false
+  #end: { readonly error: Error | undefined } | undefined
+
+  constructor(needs: ReadersNeeds) {
+    this.#needs = needs
+    this.#queue = new BroadcastQueue(
+      needs.limits,
+      (isFull, hasBytesLeft) => {
+        needs.brake.set(this.#queue, isFull, hasBytesLeft)
+      },
+      () => {
+        this.#iterating = false
+      },
+      (broadcast) => {
+        this.#handled.done(broadcast)
+      },
+    )
+    this.#subscriptions = new Subscriptions({
+      limits: needs.limits,
+      onFull: (queue, isFull, hasBytesLeft) => needs.brake.set(queue, isFull, hasBytesLeft),
+      onHandled: (broadcast) => {
+        if (broadcast.past === undefined) this.#handled.done(broadcast)
+      },
+      onEnded: (filters, subscription) => {
+        this.#handled.flush()
+        needs.handle({ type: 'unsubscribe', filters, subscription })
+        // What waited in it holds nothing back any more.
+        if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
+      },
+      onSuspended: (subscription, isSuspended) => {
+        needs.handle({ type: isSuspended ? 'suspend' : 'resume', subscription })
+        if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
+      },
+    })
+    this.#resumed = new ResumedFilters(needs.resumedFilters, (filters) =>
+      needs.handle({ type: 'unsubscribe', filters }),
+    )
+  }
+
+  /** The filters of open subscriptions. */
+  get filters(): ReadonlyMap<string, unknown> {
+    return this.#subscriptions.filters
+  }
+
+  /** Also those of a resumed session that the program has not opened yet. */
+  get allFilters(): string[] {
+    return [...new Set([...this.filters.keys(), ...this.#resumed.filters])]
+  }
+
+  start(): void {
+    if (this.#resumed.filters.size > 0)
+      this.#needs.handle({ type: 'subscribe', filters: [...this.#resumed.filters] })
+  }
+
+  /** Starts the time in which the program is to begin reading. */
+  awaitFirst(): void {
+    this.#unread.begin(firstReaderLimitMs, () => this.#letGoIfFull())
+    if (this.#resumed.filters.size > 0) {
+      this.#hasSubscribed = true
+      this.#resumed.startTimer((warning) => this.#needs.emit('warning', warning))
+    }
+  }
+
+  /** From now on, broadcasts wait for their first reader only while there is room. */
+  endWait(): void {
+    this.#unread.endWait()
+    this.#letGoIfFull()
+  }
+
+  subscribe(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
+    const { subscription, number } = this.#subscriptions.add(filters, durable)
+    this.#hasSubscribed = true
+    const ongoing = filters.filter((filter) => this.#resumed.filters.has(filter))
+    if (this.#end !== undefined) this.#subscriptions.end(this.#end.error)
+    else this.#needs.handle({ type: 'subscribe', filters, durable, subscription: number, from, ongoing })
+    this.#resumed.release(filters)
+    return subscription
+  }
+
+  iterator(): AsyncIterator<Broadcast> {
+    const gap = this.#unread.readerCame()
+    if (gap !== undefined) afterThisTurn(() => this.#needs.emit('gap', gap))
+    this.#iterating = true
+    return this.#queue
+  }
+
+  listenerComes(): void {
+    // It is not in the list of listeners yet.
+    if (this.#unread.isAwaited) afterThisCode(() => this.#giveToListeners())
+  }
+
+  observe(effect: ClientEffect): void {
+    switch (effect.type) {
+      case 'deliver':
+        return this.#deliver(effect.broadcast, effect.bytes, effect.subscription)
+      case 'ready':
+        return this.#subscriptions.ready(effect.subscription)
+      case 'began':
+        return this.#subscriptions.began(effect.subscription)
+      case 'durable':
+        this.#hasSubscribed = true
+        return
+      case 'denied':
+        return this.#subscriptions.denied(effect.filters, new NotAllowed(effect.info))
+      default:
+        return
+    }
+  }
+
+  /** Tells the core at once what is handled. What nobody reads needs no reader later. */
+  confirm(): void {
+    if (this.#unread.isAwaited) this.#letGo()
+    this.#handled.flush()
+  }
+
+  /** A program that closes gracefully has handled what its loops hold. One that never read does not need what waits. */
+  settle(): void {
+    this.#isClosing = true
+    if (this.#unread.isAwaited) this.#letGo()
+    this.#queue.settle()
+    this.#subscriptions.settle()
+  }
+
+  /**
+   * Ends the loops whose unread messages the next run gets, and confirms what they have handled.
+   * @param hasBacklog the next run also gets those without a topic
+   */
+  stop(hasBacklog: boolean): void {
+    this.#isClosing = true
+    if (hasBacklog) this.#queue.stop()
+    this.#subscriptions.stopDurable()
+    this.#handled.flush()
+  }
+
+  end(error: Error | undefined): void {
+    this.#end = { error }
+    this.#unread.end()
+    this.#resumed.end()
+    this.#queue.end(error)
+    this.#subscriptions.end(error)
+  }
+
+  #deliver(positioned: PositionedBroadcast, bytes: number, subscription: number | undefined): void {
+    const broadcast = shownBroadcast(positioned)
+    const { topic } = broadcast
+    if (subscription !== undefined) return this.#subscriptions.deliverPast(subscription, broadcast, bytes)
+    this.#lastDelivered = broadcast
+    if (topic !== undefined) {
+      if (!this.#subscriptions.deliver(broadcast, bytes)) this.#handled.done(broadcast)
+      return
+    }
+    if (this.#unread.isAwaited && !this.#isClosing) {
+      this.#queue.push(broadcast, bytes)
+      return this.#letGoIfFull()
+    }
+    const isHeard = this.#needs.emit('broadcast', broadcast)
+    if (this.#iterating) this.#queue.push(broadcast, bytes)
+    // What no listener wants is handled, too; but not what comes when the program is on its way out.
+    else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
+    if (!isHeard && !this.#iterating) this.#unread.letGo(broadcast)
+  }
+
+  /** Each subscription is read at its own pace: the slowest one tells how far all are. */
+  #handledUpTo(last: LogPlace): LogPlace {
+    if (!this.#hasSubscribed) return last
+    const open = [
+      ...this.#subscriptions.open(),
+      ...(this.#queue.oldest === undefined ? [] : [this.#queue.oldest]),
+    ]
+    const first = open.sort((a, b) => a.index - b.index)[0]
+    return first === undefined
+      ? (this.#lastDelivered ?? last)
+      : { epoch: first.epoch, index: first.index - 1 }
+  }
+
+  /** Listeners count as the first reader: they get what has waited for it. */
+  #giveToListeners(): void {
+    while (this.#unread.isAwaited && this.#needs.hasListeners()) {
+      const broadcast = this.#queue.take()
+      if (broadcast === undefined) {
+        this.#unread.readerCame()
+        return
+      }
+      this.#needs.emit('broadcast', broadcast)
+      this.#handled.done(broadcast)
+    }
+  }
+
+  #letGoIfFull(): void {
+    if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isFull) this.#letGo()
+  }
+
+  /** The program does not read: what waits counts as handled, and so does what comes. */
+  #letGo(): void {
+    this.#unread.giveUp()
+    for (const broadcast of this.#queue.drop()) {
+      this.#unread.letGo(broadcast)
+      this.#handled.done(broadcast)
+    }
+  }
+}
