@@ -133,14 +133,17 @@ export const maxConnectionsPerUser = 64
 
 const recipient = text(1_024)
 const server = text(320) as Check<PublisherId>
-const position: Check<LogPosition> = list(pair(text(352) as Check<Epoch>, count), maxPositionTerms)
+export const logPositionShape: Check<LogPosition> = list(
+  pair(text(352) as Check<Epoch>, count),
+  maxPositionTerms,
+)
 
 const connections = list(pair(count, recipient), maxConnectionsPerEntry)
 
 export const loginBodyShape: Check<LoginBody> = record({ connections, again: maybe(flag) })
 export const logoutBodyShape: Check<LogoutBody> = record({
   connection: count,
-  at: position,
+  at: logPositionShape,
   moving: maybe(flag),
   recipient: maybe(recipient),
 })
@@ -152,19 +155,22 @@ export const goneBodyShape: Check<GoneBody> = record({
 })
 export const deliveredBodyShape: Check<DeliveredBody> = record({
   upTo: count,
-  at: position,
-  behind: list(pair(count, position), maxBehind),
+  at: logPositionShape,
+  behind: list(pair(count, logPositionShape), maxBehind),
 })
 
 export const durableBodyShape: Check<DurableBody> = record({
   device: recipient,
   filters: list(text(maxTopicBytes), maxFilters),
-  after: maybe(position),
+  after: maybe(logPositionShape),
 })
 
 export const cursorBodyShape: Check<CursorBody> = record({
   device: recipient,
-  cursors: list(record({ filter: text(maxTopicBytes), after: position, held: maybe(flag) }), maxFilters),
+  cursors: list(
+    record({ filter: text(maxTopicBytes), after: logPositionShape, held: maybe(flag) }),
+    maxFilters,
+  ),
 })
 
 const connection: Check<PresenceRow['connections'][number]> = (value, where) => {

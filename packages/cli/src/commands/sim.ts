@@ -1,5 +1,20 @@
 import { choice, count, toggle } from '@jwp/protocol/options'
+import type { FaultMix } from '@jwp/simulator'
 import { defineCommand } from '../flags/define-command.js'
+
+const mixes: Readonly<Record<FaultMix, string>> = {
+  none: '',
+  processes: 'server and clock crashes',
+  people: 'also partitions and user churn',
+  tokens: 'crashes, pauses and partitions while tokens expire',
+  'last-words': 'a client and its server crash right after an acknowledgement',
+  disk: 'whole-cluster crashes with disks intact',
+  far: 'crashes and partitions with up to 1 s of latency',
+  history: 'floods, retention policies, purges and damaged disks',
+  mqtt: 'crashes, pauses and partitions while MQTT clients reconnect and die',
+  groups: 'crashes, pauses and partitions while workers hang, stop and crash',
+  all: 'also slow networks, pauses and clock faults',
+}
 
 export default defineCommand({
   summary: 'Check the guarantees in a deterministic simulation.',
@@ -34,24 +49,11 @@ export default defineCommand({
     },
     faults: {
       flag: 'faults',
-      kind: {
-        ...choice(
-          'none',
-          'processes',
-          'people',
-          'tokens',
-          'last-words',
-          'disk',
-          'far',
-          'history',
-          'mqtt',
-          'groups',
-          'all',
-        ),
-        placeholder: '<mix>',
-      },
+      kind: { ...choice(...(Object.keys(mixes) as FaultMix[])), placeholder: '<mix>' },
       default: 'processes',
-      help: 'Fault mix: none; processes (server and clock crashes); people (also partitions and user churn); tokens (crashes, pauses and partitions while tokens expire); last-words (a client and its server crash right after an acknowledgement); disk (whole-cluster crashes with disks intact); far (crashes and partitions with up to 1 s of latency); history (floods, retention policies, purges and damaged disks); mqtt (crashes, pauses and partitions while MQTT clients reconnect and die); groups (crashes, pauses and partitions while workers hang, stop and crash); all (also slow networks, pauses and clock faults)',
+      help: `Fault mix: ${Object.entries(mixes)
+        .map(([name, what]) => (what === '' ? name : `${name} (${what})`))
+        .join('; ')}`,
     },
     trace: { flag: 'trace', kind: toggle, needs: ['seed'], help: 'Print every event' },
     open: {

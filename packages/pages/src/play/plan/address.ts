@@ -3,7 +3,7 @@
  * `#seed=1&servers=7&rate=10&acts=500.kill.b_3000.start.b&at=4200`
  */
 import { deeds, mostMessagesPerSecond, mostServers, type Act, type Deed } from '@jwp/simulator/play'
-import type { FaultMix } from '@jwp/simulator/world'
+import { faultMixes, type FaultMix } from '@jwp/simulator/world'
 import { missingRules } from './missing-rules.js'
 import { usualScene, type Place } from './place.js'
 import { tour } from './tour.js'
@@ -12,20 +12,7 @@ import { tour } from './tour.js'
 const latestMs = 1_800_000
 const mostActs = 500
 const nameShape = /^[a-z0-9]{1,12}$/
-
-const faultMixes: readonly FaultMix[] = [
-  'none',
-  'processes',
-  'people',
-  'tokens',
-  'last-words',
-  'disk',
-  'far',
-  'history',
-  'mqtt',
-  'groups',
-  'all',
-]
+const mixNames = Object.keys(faultMixes) as FaultMix[]
 
 export function addressOf({ scene, atMs, without, faults, step }: Place): string {
   const parts = new URLSearchParams()
@@ -76,10 +63,10 @@ export function placeAt(address: string): { readonly place: Place; readonly trou
   const place = { scene, atMs: number('at', 0, latestMs), step: number('tour', 1, tour.length) }
   if (without !== undefined && !isKnown) trouble.push(`unknown rule “${without}”`)
   const named = parts.get('faults')
-  const faults = faultMixes.find((mix) => mix === named)
+  const faults = mixNames.find((mix) => mix === named)
   if (faults !== undefined)
     return { place: { ...place, faults, without: undefined, step: undefined }, trouble }
-  if (named !== null) trouble.push(`faults must be one of ${faultMixes.join(', ')}, not “${named}”`)
+  if (named !== null) trouble.push(`faults must be one of ${mixNames.join(', ')}, not “${named}”`)
   return { place: { ...place, without: isKnown ? without : undefined }, trouble }
 }
 

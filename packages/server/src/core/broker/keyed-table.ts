@@ -3,7 +3,10 @@
  * and backups, which exists from feature level 3 on: no row may be added below that level.
  */
 import {
+  list,
   MalformedMessage,
+  oneOf,
+  record,
   type Check,
   type LogEntry,
   type LogIndex,
@@ -147,3 +150,19 @@ export function bodyOf<Body>(
     throw error
   }
 }
+
+/** A body of operations: each has the `common` fields, and those of what it `does`. */
+export function operationList<Operation extends { readonly does: string }>(
+  common: Check<object>,
+  fieldsOf: Readonly<Record<Operation['does'], Check<object>>>,
+): Check<Operation[]> {
+  const kind = record({ does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
+  return list((value, where) => {
+    const head = { ...common(value, where), ...kind(value, where) }
+    return { ...head, ...fieldsOf[head.does](value, where) } as Operation
+  }, Infinity)
+}
+
+/** Leaves out undefined fields, since a row must equal its stored form. */
+export const defined = <Row extends object>(row: Row): Row =>
+  Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined)) as Row

@@ -4,21 +4,12 @@ import type { Fault } from '../faults/fault.js'
 import { withBriefPartitions } from '../faults/partitions.js'
 import { drawWorkerFaults } from '../faults/worker-fault.js'
 import { longestPartitionMs } from '../simulated-timing.js'
+import { faultsAmong, joinedEarly, maxHarmMs } from './feature-run.js'
 import type { GroupPlan, WorkerPlan } from './worker-plan.js'
 import type { ClientPlan, WorldPlan } from './world-plan.js'
 
-const maxHarmMs = 12_000
 /** One worker with a concurrency of 1 needs this long for a whole run's jobs on slow disks. */
 const healWithinMs = 240_000
-/** Groups need the newest feature level; other mixes cover these faults. */
-const leftOut = new Set<Fault['kind']>([
-  'install',
-  'raise-level',
-  'old-newcomer',
-  'foreign',
-  'rush',
-  'long-line',
-])
 
 export function withGroups(plan: WorldPlan): WorldPlan {
   const { seed, network, maxChildren, codec, diskPaceMs, timing = {} } = plan
@@ -46,21 +37,11 @@ export function withGroups(plan: WorldPlan): WorldPlan {
     : random.chance(0.6)
       ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
       : plan.faults
-  const faults = drawn.flatMap((fault): Fault[] => {
-    if (leftOut.has(fault.kind)) return []
-    if (fault.kind !== 'partition' || fault.against !== undefined) return [fault]
-    const along = [...workers, ...publishers].filter(() => random.chance(0.4)).map(({ name }) => name)
-    return [{ ...fault, side: [...fault.side, ...along] }]
-  })
+  const faults = faultsAmong(drawn, [...workers, ...publishers], () => random.chance(0.4))
   return {
     ...{ seed, network, maxChildren, codec, timing, harmMs, healWithinMs, workers },
     ...(diskPaceMs !== undefined && { diskPaceMs }),
-    servers: plan.servers.map(({ name, remote, startAtMs, skewMs, disk = false }, k) => ({
-      ...{ name, skewMs, disk },
-      // They form one tree before the faults begin.
-      remote: k === 0 ? undefined : (remote ?? names[0]),
-      startAtMs: Math.min(startAtMs, 900),
-    })),
+    servers: joinedEarly(plan.servers),
     clients: [
       ...plan.clients.slice(0, 1).map((client) => ({ ...client, publishEveryMs: 500 })),
       ...publishers,

@@ -4,21 +4,12 @@ import type { Fault } from '../faults/fault.js'
 import { drawMqttFaults } from '../faults/mqtt-fault.js'
 import { withBriefPartitions } from '../faults/partitions.js'
 import { longestPartitionMs } from '../simulated-timing.js'
+import { faultsAmong, joinedEarly, maxHarmMs } from './feature-run.js'
 import type { MqttClientPlan } from './mqtt-plan.js'
 import type { WorldPlan } from './world-plan.js'
 
 /** Longer than a brief partition and its election, and shorter than the long ones. */
 const willGraceMs = 2_500
-const maxHarmMs = 12_000
-/** MQTT needs the newest feature level; other mixes cover these faults. */
-const leftOut = new Set<Fault['kind']>([
-  'install',
-  'raise-level',
-  'old-newcomer',
-  'foreign',
-  'rush',
-  'long-line',
-])
 
 export function withMqtt(plan: WorldPlan): WorldPlan {
   const { seed, network, maxChildren, codec, healWithinMs, diskPaceMs } = plan
@@ -33,21 +24,11 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
     : plan.faults
   const faults = isCutOff
     ? [drawCutOff(random, names)]
-    : drawn.flatMap((fault): Fault[] => {
-        if (leftOut.has(fault.kind)) return []
-        if (fault.kind !== 'partition' || fault.against !== undefined) return [fault]
-        const along = mqttClients.filter(() => random.chance(0.3)).map(({ name }) => name)
-        return [{ ...fault, side: [...fault.side, ...along] }]
-      })
+    : faultsAmong(drawn, mqttClients, () => random.chance(0.3))
   return {
     ...{ seed, network, maxChildren, codec, harmMs, healWithinMs, mqttClients },
     ...(diskPaceMs !== undefined && { diskPaceMs }),
-    servers: plan.servers.map(({ name, remote, startAtMs, skewMs, disk = false }, k) => ({
-      ...{ name, skewMs, disk },
-      // They form one tree before the faults begin.
-      remote: k === 0 ? undefined : (remote ?? names[0]),
-      startAtMs: Math.min(startAtMs, 900),
-    })),
+    servers: joinedEarly(plan.servers),
     clients: plan.clients.slice(0, 2).map((client) => ({ ...client, publishEveryMs: 300 })),
     faults: [...faults, ...drawMqttFaults(random, mqttClients, harmMs, !isCutOff)].sort(
       (a, b) => a.atMs - b.atMs,

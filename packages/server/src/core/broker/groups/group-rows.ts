@@ -1,6 +1,6 @@
 /** The storage of consumer groups: small rows under `GROUP/PART`, and an index of them by group. */
 import { count, type Check, type LogIndex, type PublisherId } from '@jwp/protocol'
-import { KeyedTable, keyedTable } from '../keyed-table.js'
+import { defined, KeyedTable, keyedTable } from '../keyed-table.js'
 import type { StoredTable } from '../projection.js'
 import { TopicTree } from '../topic-tree.js'
 import * as rows from './rows.js'
@@ -117,15 +117,13 @@ export abstract class GroupRows extends KeyedTable<unknown> {
     for (const groups of this.#byFilter.matchedBy(topic)) yield* groups
   }
 
-  /** Rows must equal their stored form, so undefined fields are left out. */
   protected set<Part extends keyof Parts>(
     index: LogIndex,
     id: string,
     [part, key = '']: readonly [Part, string?],
     row: Parts[Part] | undefined,
   ): void {
-    const stored = row && Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined))
-    this.put(index, `${id}/${part}${key}`, stored)
+    this.put(index, `${id}/${part}${key}`, row && defined(row))
   }
 
   protected override written(path: string, row: unknown): void {

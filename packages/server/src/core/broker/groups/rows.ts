@@ -3,25 +3,24 @@ import {
   count,
   flag,
   list,
+  logPositionShape,
   maxGroupMembers,
-  maxPositionTerms,
   maxSessionRules,
   maxTopicBytes,
   maybe,
   oneOf,
-  pair,
   publisherShape,
   record,
   sessionRuleShape,
   text,
   type Check,
-  type Epoch,
   type LogIndex,
   type LogPosition,
   type PublisherId,
   type SessionRule,
   type Timestamp,
 } from '@jwp/protocol'
+import { operationList } from '../keyed-table.js'
 
 /** By how long a group outlives its members: not beyond its last MQTT session, briefly, or until it is deleted. */
 export const lifetimes = ['shared', 'transient', 'durable'] as const
@@ -133,7 +132,6 @@ const login = {
   rules: maybe(list(sessionRuleShape, maxSessionRules)),
   capacity: count,
 }
-const position: Check<LogPosition> = list(pair(text(352) as Check<Epoch>, count), maxPositionTerms)
 const end = maybe(oneOf<NonNullable<Share['end']>>(['dead', 'missed', 'skipped']))
 const shares = list(record({ indexes, member: maybe(key), topic: maybe(topic), end }), 1_000_000)
 
@@ -162,7 +160,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
     ...identity,
     ...login,
     member: count,
-    at: position,
+    at: logPositionShape,
     maxAttempts: maybe(count),
     backoffMs: maybe(count),
   }),
@@ -174,9 +172,5 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   expire: record({ term: key }),
   delete: record({}),
 }
-const head = record({ group: text(32), does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
 
-export const operationsShape: Check<Operation[]> = list((value, where) => {
-  const checked = head(value, where)
-  return { ...checked, ...fieldsOf[checked.does](value, where) } as Operation
-}, Infinity)
+export const operationsShape = operationList<Operation>(record({ group: text(32) }), fieldsOf)

@@ -19,7 +19,7 @@ import {
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { Log } from '../../replication/log/log.js'
 import type { TurnTime } from '../../turn-time.js'
-import { bodyOf } from '../keyed-table.js'
+import { bodyOf, defined } from '../keyed-table.js'
 import { commonIndex } from './positions.js'
 import { isShared, operationsShape, type Operation, type OperationOf, type SessionRow } from './rows.js'
 import { SessionRows } from './session-rows.js'
@@ -272,7 +272,3 @@ export class PersistentSessions extends SessionRows {
     return true
   }
 }
-
-/** Rows must equal their stored form. */
-const defined = <Row extends object>(row: Row): Row =>
-  Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined)) as Row

@@ -3,22 +3,21 @@ import {
   count,
   flag,
   list,
+  logPositionShape,
   maxFinishedLineBytes,
-  maxPositionTerms,
   maxTopicBytes,
   maybe,
   oneOf,
-  pair,
   publisherShape,
   record,
   text,
   type Check,
-  type Epoch,
   type LogIndex,
   type LogPosition,
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
+import { operationList } from '../keyed-table.js'
 
 export interface SessionRow {
   readonly username: string
@@ -112,7 +111,6 @@ export type OperationOf<Does extends Operation['does']> = Extract<Operation, { r
 
 const maxExceptions = 65_536
 const topic = text(maxTopicBytes)
-const position: Check<LogPosition> = list(pair(text(352) as Check<Epoch>, count), maxPositionTerms)
 const identity = { username: text(1_024), clientId: text(256), expiryMs: count }
 const options = { qos: count, noLocal: maybe(flag), retainAsPublished: maybe(flag), identifier: maybe(count) }
 const assignment = record({
@@ -149,22 +147,14 @@ export const willRowShape: Check<WillRow> = record({
 
 const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   connect: record({ ...identity, isClean: flag, will: maybe(willRowShape) }),
-  subscribe: record({ ...options, filter: topic, at: position }),
+  subscribe: record({ ...options, filter: topic, at: logPositionShape }),
   unsubscribe: record({ filter: topic }),
   release: record({ id: count }),
-  progress: record({ ...progress, at: position }),
+  progress: record({ ...progress, at: logPositionShape }),
   end: record({ expiryMs: count, keepsWill: flag }),
   lose: record({ term: text(352) }),
   expire: record({}),
   alive: record({}),
 }
-const head = record({
-  key: text(64),
-  stamp: count,
-  does: oneOf(Object.keys(fieldsOf) as Operation['does'][]),
-})
 
-export const operationsShape: Check<Operation[]> = list((value, where) => {
-  const checked = head(value, where)
-  return { ...checked, ...fieldsOf[checked.does](value, where) } as Operation
-}, Infinity)
+export const operationsShape = operationList<Operation>(record({ key: text(64), stamp: count }), fieldsOf)

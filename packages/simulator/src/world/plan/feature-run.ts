@@ -1,0 +1,36 @@
+/** What the runs about MQTT and about consumer groups share. */
+import type { Fault } from '../faults/fault.js'
+import type { ServerPlan } from './world-plan.js'
+
+export const maxHarmMs = 12_000
+
+/** Both need the newest feature level; other mixes cover these faults. */
+const leftOut = new Set<Fault['kind']>([
+  'install',
+  'raise-level',
+  'old-newcomer',
+  'foreign',
+  'rush',
+  'long-line',
+])
+
+/** The faults that suit such a run. In a partition, each client that `goesAlong` is cut off too. */
+export function faultsAmong(
+  faults: readonly Fault[],
+  clients: readonly { readonly name: string }[],
+  goesAlong: () => boolean,
+): Fault[] {
+  return faults.flatMap((fault): Fault[] => {
+    if (leftOut.has(fault.kind)) return []
+    if (fault.kind !== 'partition' || fault.against !== undefined) return [fault]
+    return [{ ...fault, side: [...fault.side, ...clients.filter(goesAlong).map(({ name }) => name)] }]
+  })
+}
+
+/** They form one tree before the faults begin. */
+export const joinedEarly = (servers: readonly ServerPlan[]): ServerPlan[] =>
+  servers.map(({ name, remote, startAtMs, skewMs, disk = false }, k) => ({
+    ...{ name, skewMs, disk },
+    remote: k === 0 ? undefined : (remote ?? servers[0]!.name),
+    startAtMs: Math.min(startAtMs, 900),
+  }))
