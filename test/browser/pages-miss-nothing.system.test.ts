@@ -182,3 +182,25 @@ test.serial('a page that reads late has everything, and kept little', async (t) 
     '20 MB were not kept',
   )
 })
+
+test.serial('a page consumes jobs, retries one, and joins again when its server is killed', async (t) => {
+  const { network: servers, home, far } = await network(t)
+  const page = await ListenerPage.open(await (await startChromium(t)).newContext(), home)
+  await page.run(`connection.consume('jobs/#', { group: 'pages', backoffMs: 0 }, ({ activity, attempt }) => {
+    if (activity.job === 'retried' && attempt === 1) throw new Error('not yet')
+    got.push(activity.job)
+  }).then((consumer) => { window.consumer = consumer })`)
+  const { connection } = await ListenerInNode.join(t, far)
+  const handle = async (job: string): Promise<void> => {
+    await connection.send({ job }, { topic: 'jobs/a' })
+    await eventually(`the page handles: ${job}`, async () => (await page.got()).includes(job) || undefined)
+  }
+  await handle('retried')
+  await servers.kill('b')
+  await handle('after the failover')
+  await page.run('consumer.stop().then(() => consumer.ended)')
+  t.deepEqual(
+    (await page.events()).filter((event) => event.startsWith('warning attempt')),
+    ['warning attempt 1 at a job of the group pages has failed: not yet'],
+  )
+})
