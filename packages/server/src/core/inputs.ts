@@ -139,12 +139,12 @@ export type ServerInput =
   // Disk
   /** Changes up to this number are persisted. Only with `disk`. */
   | { readonly type: 'stored'; readonly number: number }
-  /** A write has failed, and so will all later ones. `info` says why. */
   | { readonly type: 'history-stored' }
   /** The history's store was lost, and is now empty. This also ends a write in progress. */
   | { readonly type: 'history-replaced' }
   /** The store has found that it cannot read these. */
   | { readonly type: 'history-damaged'; readonly chunks: readonly Chunk[] }
+  /** A write has failed, and so will all later ones. `info` says why. */
   | { readonly type: 'store-failed'; readonly info: string }
 
   /** An authenticated operator changes an ACL rule. Answered by `answer-operator`. */

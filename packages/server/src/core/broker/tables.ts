@@ -39,22 +39,6 @@ const projections = [
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)
 
-/** Validates the generic records of a snapshot or backup. @throws RangeError */
-export function withCheckedRecords<Rows extends Tables>(tables: Rows): Rows {
-  if (tables.records === undefined) return tables
-  const records = tables.records.map(([name, key, value]): TableRecord => {
-    const table = storedTables.find((each) => each.layout === 'records' && each.name === name)
-    if (table === undefined) throw new RangeError(`SNAPSHOT has an unknown table: ${JSON.stringify(name)}`)
-    try {
-      return [name, key, table.check(value, key)]
-    } catch (error) {
-      if (!(error instanceof MalformedMessage)) throw error
-      throw new RangeError(`SNAPSHOT has an invalid ${name} record: ${error.message}`, { cause: error })
-    }
-  })
-  return { ...tables, records }
-}
-
 export interface BrokerTablesNeeds
   extends Republish, Record<(typeof projections)[number][0], TableProjection> {
   readonly options: Pick<ServerOptions, 'limits'>
@@ -88,8 +72,20 @@ export class BrokerTables {
     return joinParts(this.#all.map((each) => each.changesFor(dropped, unstored ?? {})))
   }
 
+  /** Validates the generic records of a snapshot or backup. @throws RangeError */
   checked<Rows extends Tables>(tables: Rows): Rows {
-    return withCheckedRecords(tables)
+    if (tables.records === undefined) return tables
+    const records = tables.records.map(([name, key, value]): TableRecord => {
+      const table = storedTables.find((each) => each.layout === 'records' && each.name === name)
+      if (table === undefined) throw new RangeError(`SNAPSHOT has an unknown table: ${JSON.stringify(name)}`)
+      try {
+        return [name, key, table.check(value, key)]
+      } catch (error) {
+        if (!(error instanceof MalformedMessage)) throw error
+        throw new RangeError(`SNAPSHOT has an invalid ${name} record: ${error.message}`, { cause: error })
+      }
+    })
+    return { ...tables, records }
   }
 
   beforeSnapshot(): () => void {

@@ -8,8 +8,6 @@ import {
   accessRowShape,
   changedRule,
   list,
-  MalformedMessage,
-  type AccessBody,
   type AccessKey,
   type AccessRow,
   type LogEntry,
@@ -19,6 +17,7 @@ import {
 import { AccessRules } from './access-rules.js'
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import { bodyOf } from '../keyed-table.js'
 import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../projection.js'
 
 export interface PermissionsNeeds {
@@ -108,7 +107,7 @@ export class Permissions implements TableProjection {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const body = entry.kind === 'access' ? this.#read(entry) : undefined
+    const body = entry.kind === 'access' ? bodyOf(entry, accessBodyShape, this.#needs.platform) : undefined
     if (body === undefined) return
     this.#steps.push({ index, row: changedRule(this.rowOf(body), body, [entry.publisher, entry.n]) })
     this.#changed()
@@ -161,15 +160,5 @@ export class Permissions implements TableProjection {
     const table = new Map(this.#base)
     for (const { row } of this.#steps.slice(0, steps)) table.set(accessKeyOf(row), row)
     return table
-  }
-
-  /** Every server skips a malformed body, so that it cannot break the log. */
-  #read(entry: LogEntry): AccessBody | undefined {
-    try {
-      return accessBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(entry.body)), 'access')
-    } catch (error) {
-      if (error instanceof MalformedMessage || error instanceof SyntaxError) return undefined
-      throw error
-    }
   }
 }

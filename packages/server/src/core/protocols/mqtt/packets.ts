@@ -109,13 +109,11 @@ export const reasons = {
   takenOver: 0x8e,
   badFilter: 0x8f,
   badTopic: 0x90,
-  idNotFound: 0x92,
   receiveMaximumExceeded: 0x93,
   badTopicAlias: 0x94,
   tooLarge: 0x95,
   quotaExceeded: 0x97,
   administrativeAction: 0x98,
-  useAnotherServer: 0x9c,
 } as const
 
 export const varintLength = (value: number): number =>
