@@ -136,7 +136,8 @@ export class HistoryPages extends Checker implements Observer {
     if (topic === secretTopic || isRoom(topic) || timestamp <= purgedUpTo(entries, topic)) return false
     // The other side of a partition may have had stricter policies.
     const since = isOneHistory(this.run) ? index : 0
-    const { ageMs, messages } = limitsFrom(entries, since, topic, this.world.plan.limits!.retentionMs!)
+    const changes = since > 0 ? entries : this.run.shadow.policyChanges
+    const { ageMs, messages } = limitsFrom(changes, since, topic, this.world.plan.limits!.retentionMs!)
     if (atMs - (this.#publishedMs.get(key) ?? 0) >= ageMs) return false
     if (messages === Infinity) return true
     return since > 0 && entries.slice(index).filter((entry) => entry.topic === topic).length < messages
