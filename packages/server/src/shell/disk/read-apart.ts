@@ -3,10 +3,10 @@
  * Damage in LMDB's own pages can crash a process without a message. This process may crash. Nothing in the folder
  * changes.
  */
-import { writeSync } from 'node:fs'
 import { ABORT } from 'lmdb'
+import { endCheck } from './check-process.js'
 import { identify, verifyContents } from './read-state.js'
-import { DamagedData, damagedCode, encodeRecord } from './record.js'
+import { DamagedData, encodeRecord } from './record.js'
 import { isReadable, openEnvironment, openTables } from './tables.js'
 
 try {
@@ -34,11 +34,10 @@ try {
       return ABORT
     })
   }
-  process.exit(0)
+  endCheck({})
 } catch (error) {
   const { message } = error as Error
   const isDamaged = error instanceof DamagedData || /MDB_(?!MAP_FULL)/.test(message)
-  writeSync(1, message)
   // Any other error will come in the server as well, which reports it in words.
-  process.exit(isDamaged ? damagedCode : 0)
+  endCheck(isDamaged ? { flaw: message } : {})
 }

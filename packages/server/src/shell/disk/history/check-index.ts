@@ -1,17 +1,14 @@
-/**
- * A process of its own that reads the whole history index, because a damaged LMDB page can crash its reader. It prints
- * an empty line when the server may go on without waiting for the rest, and the reason if it finds damage.
- */
-import { writeSync } from 'node:fs'
+/** A process of its own that reads the whole history index: see `check-process.ts`. */
 import { setPriority } from 'node:os'
 import { setImmediate } from 'node:timers/promises'
 import { ABORT } from 'lmdb'
-import { DamagedData, damagedCode } from '../record.js'
+import { endCheck, releaseServer } from '../check-process.js'
+import { DamagedData } from '../record.js'
 import { IndexTables, tableNames } from './index-tables.js'
 
 const [folder, foregroundRows] = process.argv.slice(2)
 // Its standard input ends with the server.
-process.stdin.on('end', () => process.exit(1)).resume()
+process.stdin.on('end', () => endCheck()).resume()
 
 try {
   const index = await IndexTables.open(folder!, { sync: false })
@@ -28,20 +25,18 @@ try {
         throw new DamagedData('its rows are out of order')
       previous = key
       if (++count === Number(foregroundRows)) {
-        writeSync(1, '\n')
+        releaseServer()
         setPriority(10)
       }
       // Ends the read transaction, which would keep the server from reusing pages.
       if (count % 4_096 === 0) await setImmediate().then(() => index.root.resetReadTxn())
     }
   }
-  process.exit(0)
+  index.root.resetReadTxn()
+  endCheck({})
 } catch (error) {
   const { message } = error as Error
-  writeSync(1, message)
-  process.exit(
+  const isDamaged =
     error instanceof DamagedData || error instanceof RangeError || /MDB_(?!MAP_FULL)/.test(message)
-      ? damagedCode
-      : 1,
-  )
+  endCheck(isDamaged ? { flaw: message } : { failure: message })
 }

@@ -2,12 +2,11 @@
  * Checks the history index in a child process. A small index is checked before the server maps it. Of a large one only
  * the first rows are, and the rest while the server runs, so that the start does not depend on its size.
  */
-import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { crashes, isShort } from '../lmdb-file.js'
-import { DamagedData, damagedCode } from '../record.js'
+import { startCheck } from '../check-process.js'
+import { isShort } from '../lmdb-file.js'
+import { DamagedData } from '../record.js'
 import { segmentsIn } from './segment-files.js'
 
 /** Exists while a check runs in the background. If the server dies meanwhile, the next start waits for a full check. */
@@ -16,9 +15,6 @@ const uncheckedFile = 'unchecked'
 const damagedFile = 'damaged'
 
 const defaultForegroundRows = 20_000
-/** A damaged page can send LMDB into an endless loop. Far more than slow disks need. */
-const leastLimitMs = 120_000
-const limitMsPerMebibyte = 1_000
 
 export class IndexCheck {
   /** Why the index cannot be used, as far as is known before opening. */
@@ -58,42 +54,12 @@ export class IndexCheck {
     if (bytes === 0) return segmentsIn(folder).length > 0 ? 'data.mdb is missing or empty' : undefined
     // LMDB may leave free pages at the end unwritten, so a short file is only a suspicion.
     const isSuspect = isShort(path) || existsSync(join(folder, uncheckedFile))
-    const limitMs = leastLimitMs + (bytes / 1_048_576) * limitMsPerMebibyte
-    const flaw = await this.#read(isSuspect ? Infinity : foregroundRows, limitMs, release)
+    const rows = String(isSuspect ? Infinity : foregroundRows)
+    const { verdict, kill } = startCheck('@jwp/server/check-history', [folder, rows], bytes, release)
+    this.#kill = kill
+    const { flaw } = await verdict
     if (flaw === undefined) rmSync(join(folder, uncheckedFile), { force: true })
     return flaw
-  }
-
-  #read(foregroundRows: number, limitMs: number, release: () => void): Promise<string | undefined> {
-    const script = fileURLToPath(import.meta.resolve('@jwp/server/check-history'))
-    const reader = spawn(process.execPath, [script, this.#folder, String(foregroundRows)], {
-      stdio: ['pipe', 'pipe', 'ignore'],
-    })
-    this.#kill = () => void reader.kill('SIGKILL')
-    let said = ''
-    let isEndless = false
-    const limit = setTimeout(() => {
-      isEndless = true
-      this.#kill()
-    }, limitMs)
-    return new Promise<string | undefined>((resolve, reject) => {
-      reader.once('error', reject)
-      reader.stdout.setEncoding('utf8').on('data', (text: string) => {
-        const isRelease = said === '' && text.startsWith('\n')
-        said += text
-        if (!isRelease) return
-        // At its low priority, a busy machine may starve it for any length of time.
-        clearTimeout(limit)
-        release()
-      })
-      reader.once('close', (code, signal) => {
-        if (isEndless) resolve('reading it timed out')
-        else if (code === damagedCode) resolve(said.trim())
-        else resolve(crashes.has(signal) ? `reading it crashes with ${signal}` : undefined)
-      })
-    }).finally(() => {
-      clearTimeout(limit)
-    })
   }
 
   #mark(file: string, text: string): void {

@@ -1,0 +1,86 @@
+/**
+ * A child process that reads an LMDB file before the server trusts it. One wrong byte or a missing page can crash the
+ * reader or send it into an endless loop. The child prints its verdict as a line of JSON.
+ */
+import { spawn } from 'node:child_process'
+import { writeSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+
+export interface Verdict {
+  /** Why the file cannot be used. */
+  readonly flaw?: string
+  /** Why the check gave no answer, which proves no damage. */
+  readonly failure?: string
+}
+
+/** The time limit is far more than slow disks need. */
+const leastLimitMs = 120_000
+const limitMsPerMebibyte = 1_000
+
+const releaseLine = 'release'
+
+/** Signals that end a process which follows a bad pointer. Any other signal was sent from outside. */
+const crashes = new Set<string | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE', 'SIGTRAP'])
+
+export interface CheckProcess {
+  readonly verdict: Promise<Verdict>
+  readonly kill: () => void
+}
+
+/**
+ * @param specifier of the module to run
+ * @param bytes of the file, which set the time limit
+ * @param onRelease called when the child says that the server need not wait for the rest; the time limit ends
+ */
+export function startCheck(
+  specifier: string,
+  argv: readonly string[],
+  bytes: number,
+  onRelease?: () => void,
+): CheckProcess {
+  const script = fileURLToPath(import.meta.resolve(specifier))
+  const child = spawn(process.execPath, [script, ...argv], { stdio: ['pipe', 'pipe', 'ignore'] })
+  const kill = (): void => void child.kill('SIGKILL')
+  process.once('exit', kill)
+  let said: Verdict | undefined
+  const limit = setTimeout(
+    () => {
+      said ??= { flaw: 'reading it timed out' }
+      kill()
+    },
+    leastLimitMs + (bytes / 1_048_576) * limitMsPerMebibyte,
+  )
+  createInterface(child.stdout).on('line', (line) => {
+    if (line.startsWith('{')) said = JSON.parse(line) as Verdict
+    if (line !== releaseLine) return
+    clearTimeout(limit)
+    onRelease?.()
+  })
+  const verdict = new Promise<Verdict>((resolve) => {
+    child.once('error', ({ message }) => resolve({ failure: `could not start: ${message}` }))
+    child.once('close', (code, signal) => {
+      if (said !== undefined) resolve(said)
+      else if (crashes.has(signal)) resolve({ flaw: `reading it crashes with ${signal}` })
+      else resolve({ failure: `exited with ${signal ?? code}` })
+    })
+  }).finally(() => {
+    clearTimeout(limit)
+    process.off('exit', kill)
+  })
+  return { verdict, kill }
+}
+
+/** In the child: the server need not wait for the rest. */
+export function releaseServer(): void {
+  writeSync(1, `${releaseLine}\n`)
+}
+
+/** In the child. Not `process.exit`, which deadlocks in Node 24 if a compiler thread is waiting for a collection. */
+export function endCheck(verdict?: Verdict): void {
+  try {
+    if (verdict !== undefined) writeSync(1, `${JSON.stringify(verdict)}\n`)
+  } finally {
+    process.kill(process.pid, 'SIGKILL')
+  }
+}
