@@ -89,9 +89,10 @@ async function measure(network: BenchNetwork, messages: number): Promise<void> {
   const undisturbed = await liveP99(server.port, pause(10_000))
   report('live p99, undisturbed', undisturbed, 'ms')
   const replayed = Math.min(messages, maxReplayed)
-  const replaying = replay(server.port, replayed)
-  report('live p99 during a replay / undisturbed', (await liveP99(server.port, replaying)) / undisturbed, 'x')
-  const rate = await replaying
+  const whileReplaying = await liveP99(server.port, replay(server.port, replayed))
+  report('live p99 during a replay / undisturbed', whileReplaying / undisturbed, 'x')
+  // Without other traffic, as for JetStream.
+  const rate = await replay(server.port, replayed)
   report('replay', rate, 'messages/s')
 
   const copy = await network.startServer(1, flags('b'))

@@ -51,6 +51,18 @@ export class DiskLogStore implements LogStore {
     }
   }
 
+  /** Checks that the blocks are intact and leave no gap, without unpacking them. @throws DamagedData */
+  verify(): void {
+    for (let index = this.first; index <= this.last;) {
+      const [key = Infinity, nextKey = Infinity] = this.#blocks.keysFrom(index, 2)
+      const record = key <= index ? this.#borrow(key) : undefined
+      // A block begins with the number of its entries.
+      const end = record === undefined ? 0 : key + contentOf(record, key).readUInt32LE(0)
+      if (end <= index) throw new DamagedData(`log entry ${index} is missing`)
+      index = Math.min(end, nextKey)
+    }
+  }
+
   /** Reads into LMDB's reusable buffer, since allocation would dominate the time. */
   readonly #borrow = (key: LogIndex): Buffer | undefined => {
     const record = this.#table.getBinaryFast(key)
@@ -95,9 +107,12 @@ export class DiskLogStore implements LogStore {
   }
 }
 
+const contentOf = (record: Buffer, key: LogIndex): Buffer =>
+  decodeBlock(record, `the block of log entries at ${key}`)
+
 function runsIn(record: Buffer | undefined, key: LogIndex): LogRun[] {
   try {
-    return record === undefined ? [] : unpackLog(decodeBlock(record, `the block of log entries at ${key}`))
+    return record === undefined ? [] : unpackLog(contentOf(record, key))
   } catch (error) {
     throw error instanceof MalformedBytes ? new DamagedData(error.message) : error
   }

@@ -35,12 +35,10 @@ const seedAt = title.length
 const seedChecksumAt = seedAt + 4
 const framesFrom = seedChecksumAt + 4
 
-/**
- * A file that has come so far, in bytes, is to change places with the other. It is so long from the beginning, with a
- * hole that takes no room on the disk: one that was cut short is known by its length. Only the last frame may reach
- * further.
- */
-const fullAtBytes = 8_388_608
+/** A file is sparse and this long from the start, so truncation is detectable. Only the last frame may reach further. */
+const fileBytes = 8_388_608
+/** The other file takes over here. A checkpoint holds about four times as much memory. */
+const fullAtBytes = 4_194_304
 
 /** What is assembled in the same memory again and again, in bytes; a longer write gets memory of its own. */
 const keptBytes = 1_048_576
@@ -149,7 +147,7 @@ export function makeJournal(folder: string): void {
     ])
     head.writeUInt32LE(crc32(head.subarray(0, seedChecksumAt)), seedChecksumAt)
     writeSync(file, head)
-    ftruncateSync(file, fullAtBytes)
+    ftruncateSync(file, fileBytes)
     fsyncSync(file)
     closeSync(file)
   }
@@ -183,7 +181,7 @@ function framesIn(folder: string, file: string): FramesFile {
     throw new DamagedData(`${file} is not a journal`)
   if (bytes.readUInt32LE(seedChecksumAt) !== crc32(bytes.subarray(0, seedChecksumAt)))
     throw new DamagedData(`the header of ${file} is corrupt`)
-  if (bytes.length < fullAtBytes) throw new DamagedData(`the end of ${file} is missing`)
+  if (bytes.length < fileBytes) throw new DamagedData(`the end of ${file} is missing`)
   return { seed: bytes.readUInt32LE(seedAt), bytes: bytes.subarray(framesFrom) }
 }
 

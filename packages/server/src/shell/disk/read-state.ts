@@ -47,7 +47,7 @@ const baseFact = record({
 
 /** Reads everything, the log included, and keeps nothing. @throws DamagedData */
 export function verifyContents(tables: Tables): void {
-  for (const _ of readContents(tables).log.scan());
+  readContents(tables).log.verify()
 }
 
 /** Reads only the keys of the log's blocks. @throws DamagedData */

@@ -22,7 +22,7 @@ export interface FanOutNeeds {
     'all' | 'forgetSettledTimes' | 'isStuck' | 'partThoseBehind' | 'partThoseWithLittleRoom' | 'unite'
   >
   readonly reader: Pick<StreamReader, 'read'>
-  readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore'>
+  readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore' | 'resumeMs'>
   readonly control: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
 
@@ -74,7 +74,7 @@ export class FanOut {
     const { commit, options, streams, replays } = this.#needs
     const isPaced = options.timing.deliverEveryMs > 0
     if (isPaced && replays.count > 0) return this.#nextDeliveryMs
-    let nextMs: number | undefined
+    let nextMs = replays.resumeMs
     for (const stream of streams.all) {
       if (streams.isStuck(stream)) continue
       const { cursor, positionDueMs } = stream

@@ -8,14 +8,24 @@ import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
 import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'
+import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
+import type { Commit } from '../../replication/log/commit.js'
+import type { Log } from '../../replication/log/log.js'
+import type { TurnTime } from '../../turn-time.js'
 import type { Streams } from './streams.js'
 
 /** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
 const turnBytes = 1_048_576
 /** Budget per client in the round robin. */
 const clientBytes = 65_536
+/** A live message takes several turns. While one is under way, replays take a step only this often. */
+const yieldMs = 2
 
 export interface ReplaysNeeds extends ReplayNeeds {
+  readonly time: TurnTime
+  readonly log: ReplayNeeds['log'] & Pick<Log, 'last'>
+  readonly queue: Pick<OutboundQueue, 'size'>
+  readonly commit: Pick<Commit, 'applied'>
   readonly streams: Pick<Streams, 'hold' | 'isBlocked' | 'position' | 'release'>
 }
 
@@ -30,6 +40,9 @@ export class Replays implements LogProjection, SessionListener {
   /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
   #hasMore = false
+  #stepMs = -Infinity
+  #isYielding = false
+  #applied: LogIndex = 0
 
   constructor(needs: ReplaysNeeds) {
     this.#needs = needs
@@ -38,6 +51,11 @@ export class Replays implements LogProjection, SessionListener {
   /** A client can take more: schedule another turn at once. */
   get hasMore(): boolean {
     return this.#hasMore
+  }
+
+  /** When replays go on although live messages are under way. */
+  get resumeMs(): number | undefined {
+    return this.#isYielding ? this.#stepMs + yieldMs : undefined
   }
 
   /** Clients with a replay in progress. */
@@ -82,8 +100,18 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   flush(): void {
-    this.#hasMore = false
+    const { time, log, queue, commit } = this.#needs
+    const isLong = this.#hasMore || this.#isYielding
+    this.#hasMore = this.#isYielding = false
     if (this.#waiting.size === 0) return
+    const isDelivering = commit.applied !== this.#applied
+    this.#applied = commit.applied
+    if (isLong && time.nowMs < this.#stepMs + yieldMs) {
+      this.#isYielding = queue.size > 0 || commit.applied < log.last
+      this.#hasMore = isDelivering && !this.#isYielding
+      if (this.#isYielding || isDelivering) return
+    }
+    this.#stepMs = time.nowMs
     const turn = { bytes: turnBytes }
     for (const [client, replays] of [...this.#waiting]) {
       if (!this.#canTake(client, replays)) continue

@@ -24,6 +24,10 @@ import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
+/** Read from the disk per child and turn while the load is light, when a long turn would show in the latency. */
+const coldStepBytes = 131_072
+/** New entries per turn. */
+const lightLoad = 8
 
 interface Cursor {
   readonly link: LinkId
@@ -38,7 +42,7 @@ interface Cursor {
 }
 
 export interface DownlinkNeeds extends BaseSnapshotNeeds {
-  readonly log: Pick<Log, 'last' | 'base' | 'runsBetween' | 'baseline'>
+  readonly log: Pick<Log, 'last' | 'base' | 'coldEnd' | 'runsBetween' | 'baseline'>
   readonly commit: Pick<Commit, 'index'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly links: Pick<LinkTable, 'get' | 'send'>
@@ -54,6 +58,8 @@ export class Downlink implements TreeListener, LogFollower {
   readonly #needs: DownlinkNeeds
   readonly #cursors = new Map<LinkId, Cursor>()
   #hasMore = false
+  /** At the previous flush. */
+  #endBefore: LogIndex = 0
   /** Cached during one flush, since all up-to-date children get the same batch. */
   #lastBatch: { readonly from: LogIndex; readonly runs: readonly LogRun[] } | undefined
 
@@ -121,6 +127,7 @@ export class Downlink implements TreeListener, LogFollower {
       if (cursor.snapshot === undefined || this.#sendPart(cursor, cursor.snapshot)) this.#flushTo(cursor)
     }
     this.#lastBatch = undefined
+    this.#endBefore = this.end
   }
 
   /**
@@ -144,11 +151,11 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   /** As many entries as fit in one LOG. */
-  #batchBetween(from: LogIndex, to: LogIndex): readonly LogRun[] {
+  #batchBetween(from: LogIndex, to: LogIndex, maxBytes: number): readonly LogRun[] {
     if (from > to) return []
     if (this.#lastBatch?.from === from) return this.#lastBatch.runs
     const { log, options } = this.#needs
-    const limits = { maxEntries: options.limits.batchEntries, maxBytes: maxBatchBytes }
+    const limits = { maxEntries: options.limits.batchEntries, maxBytes }
     const [runs = []] = inBatches(log.runsBetween(from, to), limits)
     this.#lastBatch = { from, runs }
     return runs
@@ -157,8 +164,9 @@ export class Downlink implements TreeListener, LogFollower {
   #flushTo(cursor: Cursor): void {
     const { commit: committed, role, links, receipts, inSync, stable, demand, levelGuard } = this.#needs
     const { end } = this
-    for (let k = 0; k < batchesPerTurn; k++) {
-      const runs = this.#batchBetween(cursor.sent + 1, end)
+    const isPaced = cursor.sent < this.#needs.log.coldEnd && end - this.#endBefore <= lightLoad
+    for (let left = isPaced ? 1 : batchesPerTurn; left > 0; left--) {
+      const runs = this.#batchBetween(cursor.sent + 1, end, isPaced ? coldStepBytes : maxBatchBytes)
       if (!levelGuard.lets(cursor.link, runs)) return
       const from = cursor.sent + 1
       cursor.sent += countOf(runs)

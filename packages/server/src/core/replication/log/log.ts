@@ -70,6 +70,11 @@ export class Log {
     return this.#runs.last
   }
 
+  /** Entries after this index are in memory. */
+  get coldEnd(): LogIndex {
+    return this.#runs.coldEnd
+  }
+
   /** Size of the retained entries, in memory or in the store. */
   get bytes(): number {
     return this.#bytes

@@ -18,8 +18,8 @@ const dropEveryMs = 1_000
 const dropOftenMs = 100
 /** Dropped per turn, since these entries must be archived. */
 const stepBytes = 524_288
-/** On a disk each step costs an fsync, so steps grow with the excess: a quarter of it, up to this size. */
-const maxDiskStepBytes = 4_194_304
+/** On a disk each step costs an fsync, so steps grow with the excess: a quarter of it, up to what the cache holds. */
+const maxDiskStepBytes = 3_145_728
 
 /** Why an entry is still retained. */
 export type LogHold =

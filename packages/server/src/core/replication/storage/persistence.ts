@@ -29,7 +29,7 @@ import type { BaseAdvance, StoreChange, StoredBase, StoredState } from './store-
 import type { ReplicationHost } from '../host.js'
 
 /** Above this the disk is slower than the publishers: they are slowed, and a root orders nothing more. */
-const slowAtBytes = 33_554_432
+const slowAtBytes = 8_388_608
 /** Above this a disk cannot keep up with a stream that others have ordered: better to leave than to fill the memory. */
 const failAtBytes = 536_870_912
 

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { Location } from './rows.js'
 
 const maxOpenFiles = 32
+const readAheadBytes = 131_072
 
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? ''
 /** Other errors, such as a lack of descriptors, say nothing about the data. */
@@ -20,6 +21,8 @@ export class SegmentFiles {
   readonly #sync: boolean
   /** Descriptors for reading, least recently used first. */
   readonly #open = new Map<number, number>()
+  /** Where the last read ended, and what follows there if it was sequential. */
+  #ahead: (Location & { readonly bytes: Uint8Array }) | undefined
 
   constructor(folder: string, sync: boolean) {
     this.#folder = folder
@@ -41,10 +44,24 @@ export class SegmentFiles {
   }
 
   /** Undefined if the bytes are missing or unreadable. */
-  readSync({ segment, offset }: Location, length: number): Buffer | undefined {
-    const content = Buffer.allocUnsafeSlow(length)
+  readSync({ segment, offset }: Location, length: number): Uint8Array | undefined {
+    const ahead = this.#ahead
+    const isSequential = ahead?.segment === segment && ahead.offset === offset
+    const bytes =
+      isSequential && ahead.bytes.length >= length
+        ? ahead.bytes
+        : ((isSequential ? this.#readUpTo(segment, offset, length + readAheadBytes) : undefined) ??
+          this.#readUpTo(segment, offset, length))
+    if (bytes === undefined || bytes.length < length) return undefined
+    this.#ahead = { segment, offset: offset + length, bytes: bytes.subarray(length) }
+    return bytes.subarray(0, length)
+  }
+
+  #readUpTo(segment: number, offset: number, length: number): Uint8Array | undefined {
+    const { buffer } = Buffer.allocUnsafeSlow(length)
     try {
-      return readSync(this.#descriptor(segment), content, 0, length, offset) === length ? content : undefined
+      const bytes = new Uint8Array(buffer)
+      return bytes.subarray(0, readSync(this.#descriptor(segment), bytes, 0, length, offset))
     } catch (error) {
       if (isLoss(error)) return undefined
       throw error
@@ -73,6 +90,7 @@ export class SegmentFiles {
       if (this.#sync) await file.datasync()
     } finally {
       await file.close()
+      this.#ahead = undefined
     }
     if (offset > 0 || !this.#sync || process.platform === 'win32') return
     const folder = await open(this.#folder)
@@ -84,6 +102,7 @@ export class SegmentFiles {
     const path = this.pathOf(segment)
     if (length === 0) this.#close(segment)
     await (length === 0 ? rm(path, { force: true }) : truncate(path, length)).catch(() => undefined)
+    this.#ahead = undefined
   }
 
   close(): void {

@@ -36,7 +36,7 @@ const pollMs = 100
 /** Determines the pause after each part. */
 const bytesPerMs = 65_536
 /** Parts are written together, up to either limit. */
-const writeBytes = 4_194_304
+const writeBytes = 2_097_152
 const writeParts = 32
 const maxOmitted = 1_024
 
