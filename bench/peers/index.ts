@@ -5,15 +5,21 @@
 import { cpus } from 'node:os'
 import { parseArgs } from 'node:util'
 import { isMeasurable, untilQuiet } from './machine-use.js'
+import { pageRows, writePage } from './page.js'
 import { endRunningCell, runCell } from './run-cell.js'
 import { rows, whyMissing, type Row } from './rows.js'
 import { drawRow, linesOf, type Cell, type RowResult } from './table.js'
+import { defaultWarmUpSeconds } from './workloads/steady-state.js'
+
+/** Earlier versions compile differently, and their figures cannot be compared with the page's. */
+const nodeMajor = 24
 
 export const peersUsage = `npm run bench -- [peers] [options]                 JWP beside what is installed, with ratios
   --rows w1,w2      some rows (default: all; --list shows them)
   --systems jwp     some systems (default: all that are installed)
-  --runs N          rounds over all rows and systems, some 15 minutes each on a quiet machine (default: 1; what is to be
-                    believed takes 7)
+  --page            the rows of docs/reference/benchmarks.md; rewrites its table and plot (about 45 minutes)
+  --runs N          interleaved rounds over all rows and systems (default: 3)
+  --warm-up S       seconds of load before a cell measures (default: ${defaultWarmUpSeconds})
   --seconds S       how long each cell measures (default: what its row takes)
   --quiet S         wait so long, in seconds, for a quiet machine before each cell (default: 20)
   --cpu-prof DIR    servers of JWP write a profile there when they end
@@ -25,10 +31,12 @@ Progress goes to stderr.
 interface Plan {
   readonly rows: readonly Row[]
   readonly runs: number
+  readonly warmUpSeconds: number
   readonly seconds: number | undefined
   readonly quietSeconds: number
   readonly cpuProfiles: string | undefined
   readonly json: boolean
+  readonly isPage: boolean
 }
 
 /** @returns the exit code */
@@ -58,7 +66,10 @@ export async function runPeers(argv: readonly string[]): Promise<number> {
       : `${machine}\n\n${results.map(drawRow).join('\n\n')}\n`,
   )
   if (interruption.signal.aborted) return 130
-  return results.some(({ cells }) => cells.some(({ result }) => 'error' in result)) ? 1 : 0
+  if (results.some(({ cells }) => cells.some(({ result }) => 'error' in result))) return 1
+  if (plan.isPage)
+    writePage(results, `${machine}: median of ${plan.runs} runs, ${plan.warmUpSeconds} s of warm-up`)
+  return 0
 }
 
 /**
@@ -110,8 +121,9 @@ async function measureCell(
   round: number,
   beganQuiet: boolean,
 ): Promise<Cell> {
-  const { seconds, cpuProfiles } = plan
+  const { seconds, cpuProfiles, warmUpSeconds } = plan
   const result = await runCell(row, {
+    warmUpSeconds,
     ...row.options,
     system,
     ...(seconds === undefined ? {} : { seconds }),
@@ -129,7 +141,9 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
     options: {
       rows: text,
       systems: text,
-      runs: { ...text, default: '1' },
+      runs: { ...text, default: '3' },
+      'warm-up': { ...text, default: String(defaultWarmUpSeconds) },
+      page: flag,
       seconds: text,
       quiet: { ...text, default: '20' },
       'cpu-prof': text,
@@ -143,14 +157,29 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
   if (!isMeasurable()) throw new Error('peers are measured on Linux: /proc tells who uses the machine')
   const runs = numberFrom('--runs', values.runs)
   if (!Number.isSafeInteger(runs) || runs < 1) throw new Error('--runs is a whole number from 1 on')
+  if (values.page) checkPage(values.rows ?? values.systems)
   return {
-    rows: chosenRows(values.rows, values.systems),
+    rows: values.page ? pageRows : chosenRows(values.rows, values.systems),
+    isPage: values.page,
     runs,
+    warmUpSeconds: numberFrom('--warm-up', values['warm-up']),
     seconds: values.seconds === undefined ? undefined : numberFrom('--seconds', values.seconds),
     quietSeconds: numberFrom('--quiet', values.quiet),
     cpuProfiles: values['cpu-prof'],
     json: values.json,
   }
+}
+
+/** Before anything is measured. */
+function checkPage(choice: string | undefined): void {
+  if (choice !== undefined) throw new Error('--page has its own rows and systems')
+  if (Number.parseInt(process.versions.node, 10) < nodeMajor)
+    throw new Error(`--page needs Node ${nodeMajor} or later`)
+  for (const row of pageRows)
+    for (const system of row.systems) {
+      const why = whyMissing(row, system)
+      if (why !== undefined) throw new Error(`--page needs ${system.name}: ${why}`)
+    }
 }
 
 function chosenRows(ids: string | undefined, systems: string | undefined): Row[] {

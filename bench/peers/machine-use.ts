@@ -18,10 +18,13 @@ export interface Use {
   readonly idleShare: number
   /** Cores that anybody else took. */
   readonly othersCores: number
+  /** Per server, at the end. */
+  readonly residentMb: number
 }
 
-/** What each figure's cell says of its machine, in hundredths of a core. */
-export interface UsePercent {
+/** What every cell reports. Percentages are of one core. */
+export interface UseFigures {
+  readonly residentMb: number
   readonly serverCpuPct: number
   readonly hottestServerPct: number
   readonly generatorCpuPct: number
@@ -52,12 +55,21 @@ export function watchUse(processes: PeerProcesses): () => Use {
       hottest: Math.max(0, ...each),
       idleShare,
       othersCores: Math.max(0, busyCores - (generator + servers) / seconds),
+      residentMb: processes.residentMb(),
     }
   }
 }
 
-export function percent({ seconds, generator, servers, hottest, othersCores }: Use): UsePercent {
+export function figuresOf({
+  seconds,
+  generator,
+  servers,
+  hottest,
+  othersCores,
+  residentMb,
+}: Use): UseFigures {
   return {
+    residentMb,
     serverCpuPct: (100 * servers) / seconds,
     hottestServerPct: (100 * hottest) / seconds,
     generatorCpuPct: (100 * generator) / seconds,

@@ -74,8 +74,10 @@ export class PeerProcesses {
     return this.all.map((one) => (one.hasEnded ? one.cpuAtEnd : cpuSecondsOf(one.pid)))
   }
 
+  /** The mean of the running servers. */
   residentMb(): number {
-    return this.all.reduce((sum, one) => sum + (one.hasEnded ? 0 : residentMbOf(one.pid)), 0)
+    const running = this.all.filter(({ server, hasEnded }) => server !== undefined && !hasEnded)
+    return running.reduce((sum, { pid }) => sum + residentMbOf(pid), 0) / running.length
   }
 
   /** kill -9. */

@@ -108,7 +108,7 @@ const topicsRow = (id: string, title: string, options: Row['options']): Row => (
   ratios,
 })
 
-export const rows: readonly Row[] = [
+const workloadRows: readonly Row[] = [
   fanOutRow('w1', '60 readers', whole, { readers: 60 }),
   {
     ...fanOutRow('message', '6 readers: what a message costs', durable, { readers: 6 }),
@@ -149,7 +149,6 @@ export const rows: readonly Row[] = [
     columns: [
       column('jobsPerSecond', 'acknowledged jobs/s'),
       column('cpuPerMillionJobs', 'server CPU µs/job'),
-      column('residentMb', 'RSS MB'),
       column('lost', 'lost'),
       column('doubled', 'doubled'),
     ],
@@ -169,6 +168,7 @@ export const rows: readonly Row[] = [
     ratios: mqttRatios('-qos1'),
   },
   allToAllRow('w2', '2,000 messages/s', whole, { rate: 2_000 }),
+  allToAllRow('w2-cold', '2,000 messages/s, COLD: no warm-up', durable, { rate: 2_000, warmUpSeconds: 0.5 }),
   allToAllRow('w2-100', '100 messages/s', durable, { rate: 100 }),
   {
     id: 'w3',
@@ -215,7 +215,6 @@ export const rows: readonly Row[] = [
       column('cpuPctPerServer', '% of a core per server'),
       column('cpuPctMost', 'the busiest'),
       column('cpuPctHelpers', 'clock'),
-      column('residentMbPerServer', 'MB per server'),
     ],
     ratios: [['jwp-balance', 'nats']],
   })),
@@ -250,6 +249,11 @@ export const rows: readonly Row[] = [
     ratios: mqttRatios(''),
   },
 ]
+
+export const rows: readonly Row[] = workloadRows.map((row) => ({
+  ...row,
+  columns: [...row.columns, column('residentMb', 'RSS MB per server')],
+}))
 
 /** Why this row has no figure of this system; undefined: it can be measured. */
 export function whyMissing(row: Row, system: Measured): string | undefined {

@@ -23,7 +23,7 @@ export function runCell(row: Row, options: CellOptions): Promise<CellResult> {
   child.stdout.on('data', (chunk: Buffer) => {
     said += chunk.toString()
   })
-  const limitMs = (limitSeconds + (options.seconds ?? 0)) * 1_000
+  const limitMs = (limitSeconds + (options.seconds ?? 0) + (options.warmUpSeconds ?? 0)) * 1_000
   const impatience = setTimeout(() => {
     isLate = true
     endRunningCell()

@@ -114,7 +114,7 @@ function drawSpread(spread: Spread | undefined): string {
   return min === max ? drawNumber(median) : `${drawNumber(median)} (${drawNumber(min)}–${drawNumber(max)})`
 }
 
-function drawNumber(value: number): string {
+export function drawNumber(value: number): string {
   if (value === Infinity) return 'never'
   if (Math.abs(value) >= 100 || Number.isInteger(value)) return Math.round(value).toLocaleString('en')
   return value.toFixed(Math.abs(value) >= 10 ? 1 : Math.abs(value) >= 1 ? 2 : 3)

@@ -10,7 +10,8 @@ const onLinux = process.platform === 'linux' ? test : test.skip
 
 onLinux('a tiny cell of JWP and of the reference loses nothing and is in the table', async (t) => {
   t.timeout(600_000)
-  const argv = 'peers --rows message --systems jwp,ref-node-ordered --runs 1 --seconds 0.5 --quiet 0'
+  const argv =
+    'peers --rows message --systems jwp,ref-node-ordered --runs 1 --warm-up 0.5 --seconds 0.5 --quiet 0'
   const { stdout } = await promisify(execFile)(process.execPath, [bench, ...argv.split(' ')])
   const lines = stdout.split('\n').filter((line) => line.startsWith('|'))
   const [head, , ...rows] = lines.map((line) => line.split('|').map((word) => word.trim()))
@@ -20,13 +21,14 @@ onLinux('a tiny cell of JWP and of the reference loses nothing and is in the tab
     t.is(cell(system, 'lost'), '0', stdout)
     t.is(cell(system, 'out of order'), '0', stdout)
     t.regex(cell(system, 'messages/s') ?? '', /^[1-9]/, stdout)
+    t.regex(cell(system, 'RSS MB per server') ?? '', /^[1-9]/, stdout)
   }
   t.regex(cell('jwp ÷ ref-node-ordered', 'messages/s') ?? '', /^\d/, stdout)
 })
 
 onLinux('a clock answers the questions that benches ask', async (t) => {
   t.timeout(600_000)
-  const argv = '--rows w4 --systems jwp-clock --seconds 0.5 --quiet 0'
+  const argv = '--rows w4 --systems jwp-clock --runs 1 --seconds 0.5 --quiet 0'
   const { stdout } = await promisify(execFile)(process.execPath, [bench, ...argv.split(' ')])
   t.regex(stdout, /^\| jwp-clock +\| +[1-9]/m)
 })

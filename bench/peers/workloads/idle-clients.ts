@@ -1,6 +1,6 @@
 /** Clients of one server that say nothing: what each takes of its memory. */
 import { pause } from '../../processes.js'
-import { percent, watchUse } from '../machine-use.js'
+import { figuresOf, watchUse } from '../machine-use.js'
 import { cpuSecondsOf, residentMbOf } from '../peer-processes.js'
 import type { Connection } from '../system.js'
 import { named, systems } from '../systems/index.js'
@@ -32,7 +32,7 @@ export async function idleClients(options: CellOptions): Promise<Outcome> {
     const cpuBefore = cpuSecondsOf(pid)
     await pause(seconds * 1_000)
     const figures = {
-      ...percent(used()),
+      ...figuresOf(used()),
       kbPerClient: ((residentMbOf(pid) - mbBefore) * 1_024) / clients,
       loginMs,
       idleCpuPct: ((cpuSecondsOf(pid) - cpuBefore) / seconds) * 100,

@@ -1,7 +1,7 @@
 /** What servers cost while nothing happens. */
 import { pause } from '../../processes.js'
-import { percent, watchUse } from '../machine-use.js'
-import { cpuSecondsOf, residentMbOf } from '../peer-processes.js'
+import { figuresOf, watchUse } from '../machine-use.js'
+import { cpuSecondsOf } from '../peer-processes.js'
 import { named, systems } from '../systems/index.js'
 import { sum } from './warm-up.js'
 import type { CellOptions, Outcome } from './workload.js'
@@ -23,16 +23,14 @@ export async function idle({
     const each = processes.all.map(({ pid, server }, k) => ({
       server,
       pct: ((cpuSecondsOf(pid) - before[k]!) / seconds) * 100,
-      residentMb: residentMbOf(pid),
     }))
     const serving = each.filter(({ server }) => server !== undefined)
     return {
       figures: {
-        ...percent(used()),
+        ...figuresOf(used()),
         cpuPctPerServer: sum(serving.map(({ pct }) => pct)) / serving.length,
         cpuPctMost: Math.max(...serving.map(({ pct }) => pct)),
         cpuPctHelpers: sum(each.filter(({ server }) => server === undefined).map(({ pct }) => pct)),
-        residentMbPerServer: sum(serving.map(({ residentMb }) => residentMb)) / serving.length,
       },
     }
   } finally {

@@ -3,7 +3,7 @@
  * A silence is the longest time in which a client hears nothing from a publisher, around the kill and after it.
  */
 import { pause } from '../../processes.js'
-import { percent, watchUse } from '../machine-use.js'
+import { figuresOf, watchUse } from '../machine-use.js'
 import { nowUs, payload, template } from '../payload.js'
 import { named, systems } from '../systems/index.js'
 import { listen, sum, warmUp } from './warm-up.js'
@@ -97,7 +97,7 @@ export async function kill(options: CellOptions): Promise<Outcome> {
         doubled: sum(clients.map(({ doubled }) => doubled)),
         misplaced: sum(clients.map(({ misplaced }) => misplaced)),
         unacknowledged: sum(publishers.map(({ connection }) => connection.unacknowledged ?? 0)),
-        ...percent(use),
+        ...figuresOf(use),
       },
     }
   } finally {

@@ -64,6 +64,7 @@ export const starters: readonly Starter[] = [
 export async function startUp(options: CellOptions): Promise<Outcome> {
   const { command, prints } = named(starters, options.system)
   const times: number[] = []
+  let residentMb = 0
   const processes = await PeerProcesses.of('start', starts)
   const env = jwpEnvironment(processes.folder)
   try {
@@ -74,12 +75,14 @@ export async function startUp(options: CellOptions): Promise<Outcome> {
       if (prints) await once(started.running.child.stdout!, 'data')
       else await untilOpen(port, pollMs)
       times.push(performance.now() - startMs)
+      residentMb = Math.max(residentMb, processes.residentMb() || 0)
       processes.kill(k)
       await pause(100)
     }
     // The share of others is not told: what a process that has ended by itself has used is not known.
     return {
       figures: {
+        residentMb,
         startMs: quantile(
           times.sort((a, b) => a - b),
           0.5,

@@ -1,6 +1,6 @@
 /** Numbers that are unique and rise. A mode: so many connections, each with so many requests outstanding. */
 import { pause } from '../../processes.js'
-import { percent, watchUse } from '../machine-use.js'
+import { figuresOf, watchUse } from '../machine-use.js'
 import type { PeerProcesses } from '../peer-processes.js'
 import type { ClockConnection, ClockSystem } from '../system.js'
 import { clocks, named } from '../systems/index.js'
@@ -28,7 +28,7 @@ export async function timestamps({ system, seconds = 2 }: CellOptions): Promise<
       for (const [name, value] of Object.entries(measured))
         figures[`${name} ${connections}x${outstanding}`] = value
     }
-    return { figures: { ...figures, othersPct } }
+    return { figures: { ...figures, othersPct, residentMb: processes.residentMb() } }
   } finally {
     await processes.end()
   }
@@ -102,7 +102,7 @@ async function measureMode(
     cpuPerMillion: use.servers / (granted / 1e6),
     doubled: countDoubled(values.slice(0, kept).sort()),
     wentBack,
-    ...percent(use),
+    ...figuresOf(use),
   }
 }
 

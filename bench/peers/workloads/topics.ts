@@ -3,11 +3,12 @@
  * block leaves when so many deliveries have come as an older one makes.
  */
 import { pause } from '../../processes.js'
-import { bottleneck, percent } from '../machine-use.js'
+import { bottleneck, figuresOf } from '../machine-use.js'
 import { findKey, nowUs, payload, publisherOf, seqOf, template } from '../payload.js'
 import type { Connection } from '../system.js'
 import { named, systems } from '../systems/index.js'
-import { TimedBlocks } from './timed-blocks.js'
+import { drain } from './drain.js'
+import { measureSteadyState } from './steady-state.js'
 import { sum } from './warm-up.js'
 import type { CellOptions, Outcome } from './workload.js'
 
@@ -25,7 +26,7 @@ interface TopicReader {
 }
 
 export async function topics(options: CellOptions): Promise<Outcome> {
-  const { readers: readerCount = 60, seconds = 5, topics: topicCount = 1, hasWildcard = false } = options
+  const { readers: readerCount = 60, topics: topicCount = 1, hasWildcard = false } = options
   const system = named(systems, options.system)
   if (system.topics === undefined) throw new Error(`${system.name} has no topics here`)
   const { separator, wildcard } = system.topics
@@ -72,25 +73,26 @@ export async function topics(options: CellOptions): Promise<Outcome> {
       for (let k = 0; k < block; k++, sent++)
         publisher.publish(payload(plain, publisherNumber, sent, sentUs), nameOf(sent % topicCount))
     }
-    const timed = new TimedBlocks({ processes, seconds, publishBlock, delivered: () => delivered })
     let nextAt = block * perMessage
     onDelivery = () => {
       if (delivered < nextAt) return
       nextAt += block * perMessage
-      timed.arrived(() => delivered === sent * perMessage)
+      publishBlock()
     }
-    const { wallSeconds, use, hasStalled } = await timed.run(blocks)
+    for (let k = 0; k < blocks; k++) publishBlock()
+    const { count, use } = await measureSteadyState(processes, options, () => delivered)
+    nextAt = Infinity
+    const lost = await drain(() => sent * perMessage - delivered)
     for (const { connection } of [...readers, { connection: publisher }]) connection.close()
     return {
       figures: {
-        deliveriesPerSecond: delivered / wallSeconds,
-        cpuPerMillionDeliveries: use.servers / (delivered / 1e6),
-        lost: sent * perMessage - delivered,
+        deliveriesPerSecond: count / use.seconds,
+        cpuPerMillionDeliveries: use.servers / (count / 1e6),
+        lost,
         misplaced: sum(readers.map(({ misplaced }) => misplaced)),
-        residentMb: processes.residentMb(),
-        ...percent(use),
+        ...figuresOf(use),
       },
-      bottleneck: hasStalled ? 'stalled' : bottleneck(use),
+      bottleneck: lost > 0 ? 'stalled' : bottleneck(use),
     }
   } finally {
     await processes.end()

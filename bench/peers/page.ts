@@ -1,0 +1,102 @@
+/** The table and the plot of docs/reference/benchmarks.md, from one run. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import type { Spread } from '../spread.js'
+import { drawPlot } from './plot.js'
+import { rows, type Row } from './rows.js'
+import { drawNumber, linesOf, type RowResult } from './table.js'
+
+const pageFile = new URL('../../../docs/reference/benchmarks.md', import.meta.url)
+const plotFile = new URL('../../../docs/images/benchmarks.svg', import.meta.url)
+/** The page's first table, and the line below it. */
+const generated = /^\| Workload \|[^]*?\n\nMeasured with .*$/m
+
+type Comparison = readonly [row: string, figure: string, system: string, peer: string, title: string]
+
+const comparisons: readonly Comparison[] = [
+  ['w1', 'deliveriesPerSecond', 'jwp', 'nats', 'Fan-out, deliveries/s'],
+  ['w1', 'cpuPerMillionDeliveries', 'jwp', 'nats', 'Fan-out, CPU µs per delivery'],
+  ['w2', 'p50Ms', 'jwp', 'nats', 'Latency, p50 ms'],
+  ['w2', 'p99Ms', 'jwp', 'nats', 'Latency, p99 ms'],
+  ['w2', 'cpuPerMillionDeliveries', 'jwp', 'nats', 'Latency, CPU µs per delivery'],
+  ['w2', 'residentMb', 'jwp', 'nats', 'Latency, RSS MB'],
+  ['w2', 'p50Ms', 'jwp-data', 'nats-jetstream', 'Latency on disk, p50 ms'],
+  ['w2', 'p99Ms', 'jwp-data', 'nats-jetstream', 'Latency on disk, p99 ms'],
+  ['w2-cold', 'p50Ms', 'jwp', 'nats', 'Latency, cold start, p50 ms'],
+  ['w2-100', 'cpuPerMillionDeliveries', 'jwp', 'ref-node-ordered', 'Light load, CPU µs per delivery'],
+  ['ingest', 'messagesPerSecond', 'jwp', 'nats', 'Ingest, messages/s'],
+  ['ingest', 'messagesPerSecond', 'jwp-data', 'nats-jetstream', 'Ingest on disk, messages/s'],
+  ['topic-many', 'cpuPerMillionDeliveries', 'jwp', 'nats', 'Many topics, CPU µs per delivery'],
+  ['work-queue', 'jobsPerSecond', 'jwp-data', 'nats-jetstream', 'Work queue, jobs/s'],
+  ['mqtt-fan-out', 'deliveriesPerSecond', 'jwp-mqtt', 'mosquitto', 'MQTT fan-out, deliveries/s'],
+  ['mqtt-fan-out', 'deliveriesPerSecond', 'jwp-mqtt', 'aedes', 'MQTT fan-out, deliveries/s'],
+  ['mqtt-qos1', 'messagesPerSecond', 'jwp-mqtt-qos1', 'mosquitto-qos1', 'MQTT QoS 1, messages/s'],
+  ['mqtt-idle', 'kbPerClient', 'jwp-mqtt', 'mosquitto', 'Idle MQTT clients, kB each'],
+]
+
+const peerNames: Readonly<Record<string, string>> = {
+  nats: 'NATS',
+  'nats-jetstream': 'JetStream',
+  'ref-node-ordered': 'baseline',
+  mosquitto: 'Mosquitto',
+  'mosquitto-qos1': 'Mosquitto',
+  aedes: 'Aedes',
+}
+
+/** The rows and systems that the page needs. */
+export const pageRows: readonly Row[] = rows
+  .map((row) => ({
+    ...row,
+    systems: row.systems.filter(({ name }) =>
+      comparisons.some(([id, , system, peer]) => id === row.id && (name === system || name === peer)),
+    ),
+  }))
+  .filter(({ systems }) => systems.length > 0)
+
+/** @throws Error if a figure is missing, or a system has lost messages; nothing is written then */
+export function writePage(results: readonly RowResult[], method: string): void {
+  const lines = comparisons.map(([id, figure, system, peer, title]) => {
+    const of = (name: string, column = figure): Spread => spreadIn(results, id, name, column)
+    const [ratio, peerName] = [of(`${system} ÷ ${peer}`), peerNames[peer]!]
+    const isRate = figure.endsWith('PerSecond')
+    const isLoss = isRate ? ratio.median < 1 : ratio.median > 1
+    const cells = [
+      `${title} (\`${id}\`)`,
+      rounded(of(system).median),
+      `${peerName} ${rounded(of(peer).median)}`,
+      `${rounded(ratio.median)} (${rounded(ratio.min)}–${rounded(ratio.max)})`,
+      isLoss ? peerName : 'JWP',
+      [system, peer].map((name) => Math.round(of(name, 'residentMb').median)).join(' / '),
+    ]
+    const factors = [ratio.min, ratio.median, ratio.max].map((value) => (isRate ? value : 1 / value))
+    return { text: `| ${cells.join(' | ')} |`, bar: { title: `${title}, beside ${peerName}`, factors } }
+  })
+  const table = [
+    '| Workload | JWP | Peer | JWP ÷ peer | Better | RSS MB, JWP / peer |',
+    '|---|---|---|---|---|---|',
+    ...lines.map(({ text }) => text),
+  ]
+  const page = readFileSync(pageFile, 'utf8')
+  if (!generated.test(page)) throw new Error('the benchmark page has no table to replace')
+  writeFileSync(pageFile, page.replace(generated, `${table.join('\n')}\n\nMeasured with ${method}.`))
+  writeFileSync(plotFile, drawPlot(lines.map(({ bar }) => bar)))
+}
+
+function spreadIn(results: readonly RowResult[], id: string, name: string, figure: string): Spread {
+  const result = results.find(({ row }) => row.id === id)!
+  const isFaulty = result.cells.some(
+    ({ system, result: cell }) =>
+      system === name && 'figures' in cell && ['lost', 'misplaced'].some((key) => cell.figures[key]),
+  )
+  if (isFaulty) throw new Error(`${name} has lost or reordered messages in ${id}`)
+  const column = result.row.columns.findIndex((each) => each.figure === figure)
+  const spread = linesOf(result).find((line) => line.name === name)?.values[column]
+  if (spread === undefined) throw new Error(`${id} has no figure of ${name}`)
+  return spread
+}
+
+/** The runs differ by more than the third digit. */
+function rounded(value: number): string {
+  return value >= 100
+    ? drawNumber(Number(value.toPrecision(value >= 1_000 ? 2 : 3)))
+    : value.toPrecision(2).replace('1.0e+2', '100')
+}

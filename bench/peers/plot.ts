@@ -1,0 +1,61 @@
+/** Bars on a logarithmic axis, as an SVG for light and dark pages: to the right JWP is better, to the left its peer. */
+export interface Bar {
+  readonly title: string
+  /** How many times better JWP is, in the median run between the two extremes. */
+  readonly factors: readonly number[]
+}
+
+const [width, labelWidth, top, rowHeight] = [860, 330, 56, 22]
+/** The axis reaches 2 to this power, in both directions. */
+const octaves = 6
+const middle = (labelWidth + width) / 2
+const octaveWidth = (width - middle - 44) / octaves
+
+const style = `
+  .sheet { fill: #fffefb } text { fill: #1f2a33; font: 12px sans-serif } .grid { stroke: #dcd7cb }
+  .range { stroke: #1f2a33 } .better { fill: #1272a5 } .worse { fill: #c2570c }
+  @media (prefers-color-scheme: dark) {
+    .sheet { fill: #1a2227 } text { fill: #e9eeee } .grid { stroke: #2f3a41 }
+    .range { stroke: #e9eeee } .better { fill: #62bdf0 } .worse { fill: #ff9c52 }
+  }`
+
+const xOf = (factor: number): number =>
+  Math.round(middle + octaveWidth * Math.max(-octaves, Math.min(octaves, Math.log2(factor))))
+
+const times = (factor: number): string => `${Number(Math.max(factor, 1 / factor).toPrecision(2))}×`
+
+const text = (x: number, y: number, anchor: string, words: string): string =>
+  `<text x="${x}" y="${y}" text-anchor="${anchor}">${words}</text>`
+
+export function drawPlot(bars: readonly Bar[]): string {
+  const height = top + bars.length * rowHeight + 12
+  const grid = [1 / 64, 1 / 16, 1 / 4, 1, 4, 16, 64].flatMap((factor) => [
+    `<path class="grid" d="M${xOf(factor)} ${top - 6}V${height - 12}"/>`,
+    text(xOf(factor), top - 12, 'middle', times(factor)),
+  ])
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" role="img">`,
+    '<title>JWP beside its peers</title>',
+    `<style>${style}</style>`,
+    `<rect class="sheet" width="${width}" height="${height}"/>`,
+    text(middle - 16, 22, 'end', '← the peer is better'),
+    text(middle + 16, 22, 'start', 'JWP is better →'),
+    ...grid,
+    ...bars.flatMap((bar, k) => drawBar(bar, top + (k + 0.5) * rowHeight)),
+    '</svg>\n',
+  ].join('\n')
+}
+
+function drawBar({ title, factors }: Bar, y: number): string[] {
+  const [factor, xs] = [factors[1]!, factors.map(xOf)]
+  const [left, right] = [Math.min(middle, ...xs), Math.max(middle, ...xs)]
+  const kind = factor >= 1 ? 'better' : 'worse'
+  return [
+    text(labelWidth - 8, y + 4, 'end', title),
+    `<path class="${kind}" d="M${middle} ${y - 7}H${xOf(factor)}v14H${middle}z"/>`,
+    `<path class="range" d="M${xs[0]} ${y}H${xs[2]}"/>`,
+    factor >= 1
+      ? text(right + 6, y + 4, 'start', times(factor))
+      : text(left - 6, y + 4, 'end', times(factor)),
+  ]
+}

@@ -1,0 +1,25 @@
+/** Measures a load that is already running, after the same warm-up for every system. */
+import { pause } from '../../processes.js'
+import { watchUse, type Use } from '../machine-use.js'
+import type { PeerProcesses } from '../peer-processes.js'
+import type { CellOptions } from './workload.js'
+
+/** V8 takes about this long to optimise a server. */
+export const defaultWarmUpSeconds = 30
+
+export interface Measurement {
+  /** By how much the counter has risen. */
+  readonly count: number
+  readonly use: Use
+}
+
+export async function measureSteadyState(
+  processes: PeerProcesses,
+  { warmUpSeconds = defaultWarmUpSeconds, seconds = 5 }: CellOptions,
+  counter: () => number,
+): Promise<Measurement> {
+  await pause(warmUpSeconds * 1_000)
+  const [used, before] = [watchUse(processes), counter()]
+  await pause(seconds * 1_000)
+  return { count: counter() - before, use: used() }
+}
