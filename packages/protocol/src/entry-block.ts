@@ -85,6 +85,9 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
   const parts: Uint8Array[] = [noBytes]
   /** How many entries the run at hand has: what continues it is counted with it. */
   let count = 0
+  let bytes: Uint8Array = noBytes
+  let bodiesFrom = 0
+  let bodiesTo = 0
   before = undefined
   for (const run of runs) {
     if (before === undefined || !goesOn(before, run, isLog)) {
@@ -111,8 +114,15 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
       lengthAt += lengthBytes
       start = end
     }
-    parts.push(run.bodies)
+    // Neighbours in one buffer leave as one part.
+    if (run.bytes !== bytes || run.start !== bodiesTo) {
+      if (bodiesTo > bodiesFrom) parts.push(bytes.subarray(bodiesFrom, bodiesTo))
+      bytes = run.bytes
+      bodiesFrom = run.start
+    }
+    bodiesTo = start
   }
+  if (bodiesTo > bodiesFrom) parts.push(bodiesTo - bodiesFrom === bytes.length ? bytes : bytes.subarray(bodiesFrom, bodiesTo))
   parts[0] = written(lengthAt)
   return parts
 }
@@ -258,9 +268,10 @@ function nameAt(view: DataView, from: number, characters: number, width: number)
   place &= 0xff
   const known = lately[place]
   if (known?.length === characters && isAt(known, view, from, width)) return known
-  let name = ''
-  for (let at = from; at < end; at += width)
-    name += String.fromCharCode(width === 1 ? view.getUint8(at) : view.getUint16(at, true))
+  const codes = new Array<number>(characters)
+  for (let k = 0; k < characters; k++)
+    codes[k] = width === 1 ? view.getUint8(from + k) : view.getUint16(from + 2 * k, true)
+  const name = String.fromCharCode.apply(undefined, codes)
   lately[place] = name
   return name
 }

@@ -134,7 +134,8 @@ export class EntryRun {
     const { ends } = this
     const limit = this.bodyStart(from) + maxBytes
     if (ends[ends.length - 1]! <= limit) return ends.length
-    let [low, high] = [from + 1, ends.length]
+    let low = from + 1
+    let high = ends.length
     while (low < high) {
       const middle = (low + high) >>> 1
       if (ends[middle]! <= limit) low = middle + 1

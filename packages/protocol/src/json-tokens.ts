@@ -99,8 +99,13 @@ export function afterPlain(bytes: Uint8Array, from: number): number {
 
 /** Of such characters. */
 export function plainText(bytes: Uint8Array, from: number, to: number): string {
+  // Appending would make a string for each character.
   let text = ''
-  for (let at = from; at < to; at++) text += String.fromCharCode(bytes[at]!)
+  for (let at = from; at < to; at += 1_024) {
+    const codes = new Array<number>(Math.min(1_024, to - at))
+    for (let k = 0; k < codes.length; k++) codes[k] = bytes[at + k]!
+    text += String.fromCharCode.apply(undefined, codes)
+  }
   return text
 }
 

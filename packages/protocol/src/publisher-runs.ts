@@ -74,6 +74,12 @@ export class PublisherRuns {
 
   /** Removes what is here of the numbers from `firstN` up to before `endN`, and returns it. */
   take(firstN: number, endN: number): EntryRun[] {
+    const oldest = this.#runs[this.#first]
+    if (oldest?.firstN === firstN && oldest.count === endN - firstN) {
+      this.#runs[this.#first] = undefined
+      this.#beginAt(this.#first + 1)
+      return [oldest]
+    }
     const taken: EntryRun[] = []
     const from = this.#placeOf(firstN)
     let at = from
@@ -95,6 +101,10 @@ export class PublisherRuns {
     const first = to - left.length
     this.#runs.fill(undefined, this.#first, first)
     for (const [k, run] of left.entries()) this.#runs[first + k] = run
+    this.#beginAt(first)
+  }
+
+  #beginAt(first: number): void {
     this.#first = first
     if (first < reclaimedFrom || first < this.#runs.length / 2) return
     this.#runs.splice(0, first)
@@ -103,7 +113,8 @@ export class PublisherRuns {
 
   /** Of the first run that ends at or after `n`. */
   #placeOf(n: number): number {
-    let [low, high] = [this.#first, this.#runs.length]
+    let low = this.#first
+    let high = this.#runs.length
     // Most searches are for what is oldest.
     if (low < high && this.#runs[low]!.lastN >= n) return low
     while (low < high) {

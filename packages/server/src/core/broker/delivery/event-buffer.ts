@@ -50,9 +50,9 @@ export class EventBuffer {
       if (others === undefined) members.set(group, [client])
       else others.push(client)
     }
-    const deliveries = [...members].map(([{ chosen }, some]): Delivery => ({
+    const deliveries = [...members].map(([group, some]): Delivery => ({
       clients: some,
-      events: this.#eventsOf(chosen),
+      events: this.#eventsOf(chosenFor(group)),
     }))
     if (events.length > 0 && takers.size < clients.size)
       deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), events })
@@ -61,19 +61,17 @@ export class EventBuffer {
 
   /** Groups the clients that get more than the common events by their matching filters. */
   #takersAmong(clients: Readers): Map<ClientId, Group> {
-    const none = new Group([])
+    const none = new Group()
     const takers = new Map<ClientId, Group>()
-    for (const [readers, chosen] of this.#chosen) {
-      const [few, many] = readers.size < clients.size ? [readers, clients] : [clients, readers]
-      for (const client of few)
-        if (many.has(client)) takers.set(client, (takers.get(client) ?? none).with(readers, chosen))
-    }
+    this.#chosen.forEach((chosen, readers) => {
+      const few = readers.size < clients.size ? readers : clients
+      const many = few === readers ? clients : readers
+      for (const client of few) if (many.has(client)) takers.set(client, (takers.get(client) ?? none).with(chosen))
+    })
     return takers
   }
 
-  #eventsOf(lists: readonly (readonly Chosen[])[]): StreamEvent[] {
-    const chosen =
-      lists.length === 1 ? lists[0]! : [...new Set(lists.flat())].sort((a, b) => a.place - b.place)
+  #eventsOf(chosen: readonly Chosen[]): StreamEvent[] {
     const events: StreamEvent[] = []
     let at = 0
     for (const { after, event } of chosen) {
@@ -85,15 +83,25 @@ export class EventBuffer {
   }
 }
 
-/** Clients with the same matching filters in this turn. */
+/** Clients with the same matching filters in this turn: those of `before`, and one more. */
 class Group {
-  readonly #next = new Map<Readers, Group>()
+  /** All subscribers of one filter are visited before those of the next, so only the latest branch is asked for again. */
+  #latest: Group | undefined
 
-  constructor(readonly chosen: readonly (readonly Chosen[])[]) {}
+  constructor(
+    readonly before?: Group,
+    readonly chosen?: readonly Chosen[],
+  ) {}
 
-  with(readers: Readers, chosen: readonly Chosen[]): Group {
-    let next = this.#next.get(readers)
-    if (next === undefined) this.#next.set(readers, (next = new Group([...this.chosen, chosen])))
-    return next
+  with(chosen: readonly Chosen[]): Group {
+    return this.#latest?.chosen === chosen ? this.#latest : (this.#latest = new Group(this, chosen))
   }
+}
+
+/** In log order, each once. */
+function chosenFor(group: Group): readonly Chosen[] {
+  if (group.before!.chosen === undefined) return group.chosen!
+  const all: Chosen[] = []
+  for (let at = group; at.chosen !== undefined; at = at.before!) for (const one of at.chosen) all.push(one)
+  return all.sort((a, b) => a.place - b.place).filter((one, k) => k === 0 || one !== all[k - 1])
 }

@@ -1,6 +1,6 @@
 /**
- * The subscription index: a trie of filter levels, so a lookup depends on the topic's length, not on the number of
- * clients. Results are cached until a matching filter is added or removed.
+ * The subscription index: a map of exact filters and a trie of those with wildcards, so a lookup depends on the topic's
+ * length, not on the number of clients. Results from the trie are cached until a matching filter is added or removed.
  */
 import { isExactFilter, isReservedTopic, type ClientId } from '@jwp/protocol'
 
@@ -22,15 +22,19 @@ const nobody: readonly Readers[] = []
 
 export class TopicReaders {
   readonly #root: Level = { between: [], next: new Map(), readers: undefined }
+  /** Each value has the shape of a result. */
+  readonly #exact = new Map<string, readonly [Set<ClientId>]>()
   readonly #filters = new Map<ClientId, Set<string>>()
   readonly #found = new Map<string, readonly Readers[]>()
 
   /** The subscribers of each matching filter. A client may be in several sets. */
   of(topic: string): readonly Readers[] {
-    if (this.#filters.size === 0) return nobody
+    if (this.#root.next.size === 0) return this.#exact.get(topic) ?? nobody
     let found = this.#found.get(topic)
     if (found !== undefined) return found
     found = readersIn(this.#root, topic.split('/'), isReservedTopic(topic))
+    const exact = this.#exact.get(topic)
+    if (exact !== undefined) found = found === nobody ? exact : [...found, ...exact]
     if (this.#found.size >= maxRemembered) this.#found.clear()
     this.#found.set(topic, found)
     return found
@@ -53,7 +57,7 @@ export class TopicReaders {
     const own = this.#filters.get(client)
     if (own === undefined) return
     for (const filter of [...filters]) {
-      if (own.delete(filter) && removeFrom(this.#root, filter.split('/'), 0, client)) this.#changed(filter)
+      if (own.delete(filter) && this.#leave(filter, client)) this.#changed(filter)
     }
     if (own.size === 0) this.#filters.delete(client)
   }
@@ -62,7 +66,22 @@ export class TopicReaders {
     this.remove(client, this.filtersOf(client))
   }
 
+  /** @returns whether the filter has no subscribers left */
+  #leave(filter: string, client: ClientId): boolean {
+    const readers = this.#exact.get(filter)?.[0]
+    if (readers === undefined) return removeFrom(this.#root, filter.split('/'), 0, client)
+    readers.delete(client)
+    return readers.size === 0 && this.#exact.delete(filter)
+  }
+
   #readersOf(filter: string): Set<ClientId> {
+    if (isExactFilter(filter)) {
+      if (!this.#exact.has(filter)) {
+        this.#exact.set(filter, [new Set()])
+        this.#changed(filter)
+      }
+      return this.#exact.get(filter)![0]
+    }
     const levels = filter.split('/')
     let at = this.#root
     for (let k = 0; k < levels.length; k += 1 + at.between.length) at = levelBelow(at, levels, k)

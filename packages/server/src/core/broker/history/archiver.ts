@@ -162,7 +162,13 @@ export class Archiver implements LogProjection {
 
   /** The chunks that the rules keep. @param newer each topic's messages in the log after those seen so far */
   #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): Slice[][] {
-    return [...inChunks(slices)].flatMap(([topic, chunks]) => {
+    const admitted = slices.filter((slice) => {
+      const { topic = '', lastTimestamp: timestamp } = slice.run
+      if (this.#eviction.admits(topic, rules)) return true
+      this.#eviction.removed(topic, { index: lastOf(slice), timestamp }, rules)
+      return false
+    })
+    return [...inChunks(admitted)].flatMap(([topic, chunks]) => {
       const left =
         newer.get(topic) ?? newer.set(topic, { ...this.#needs.logTopics.totalsOf(topic) }).get(topic)!
       return chunks.filter((chunk) => {
@@ -171,7 +177,7 @@ export class Archiver implements LogProjection {
           left.bytes -= run.byteLength + run.count * entryOverheadBytes
         }
         const end = { index: lastOf(chunk.at(-1)!), timestamp: chunk.at(-1)!.run.lastTimestamp }
-        const isKept = rules.keeps(topic, end, left) && this.#eviction.admits(topic, rules)
+        const isKept = rules.keeps(topic, end, left)
         if (!isKept) this.#eviction.removed(topic, end, rules)
         return isKept
       })

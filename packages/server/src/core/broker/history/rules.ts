@@ -32,6 +32,8 @@ export class Rules {
   /** The lowest cursor of each durable filter that has messages pending up to `upTo`. */
   readonly durable = new Map<string, LogIndex>()
   readonly #durableTree = new TopicTree<LogIndex>()
+  /** By age. */
+  readonly #expired = new Map<number, Timestamp>()
 
   /** @param upTo only messages up to this index are asked about */
   constructor(
@@ -57,9 +59,8 @@ export class Rules {
 
   /** Whether a policy or a durable subscription asks for this topic. */
   isNamed(topic: string): boolean {
-    return (
-      this.needs.policies.of(topic) !== undefined || this.#durableTree.matchedBy(topic).next().done !== true
-    )
+    if (this.needs.policies.of(topic) !== undefined) return true
+    return this.durable.size > 0 && this.#durableTree.matchedBy(topic).next().done !== true
   }
 
   isPurged(topic: string, { timestamp }: Position): boolean {
@@ -96,7 +97,9 @@ export class Rules {
   }
 
   expiredUpTo(ageMs = this.needs.options.limits.retentionMs): Timestamp {
-    return this.ages.olderThan(ageMs)
+    let upTo = this.#expired.get(ageMs)
+    if (upTo === undefined) this.#expired.set(ageMs, (upTo = this.ages.olderThan(ageMs)))
+    return upTo
   }
 
   #isPending({ index, timestamp }: Position): boolean {

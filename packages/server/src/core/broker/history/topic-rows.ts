@@ -26,7 +26,10 @@ const fields = [
   ...(['removedIndex', 'removedTimestamp'] as const),
 ]
 
-const branchOf = (topic: string): string => topic.split('/', 1)[0]!
+function branchOf(topic: string): string {
+  const end = topic.indexOf('/')
+  return end === -1 ? topic : topic.slice(0, end)
+}
 
 export class TopicRows {
   readonly all = new Map<string, TopicRow>()
