@@ -45,7 +45,7 @@ export interface TurnNeeds {
   /** The subset whose deadlines traffic can bring forward. The simulator detects omissions. */
   readonly timedByTraffic: readonly Timed[]
   readonly housekeeping: Pick<Housekeeping, 'beforeTraffic' | 'afterTraffic' | 'hasMore' | 'areAtRest'>
-  readonly log: Pick<Log, 'runsBetween'>
+  readonly log: Pick<Log, 'compact' | 'runsBetween'>
   readonly queue: Pick<OutboundQueue, 'hasPublished'>
   readonly sequencer: Pick<Sequencer, 'order' | 'hasMore'>
   readonly commit: Pick<Commit, 'index' | 'applied' | 'advance' | 'advanceApplied'>
@@ -217,6 +217,7 @@ export class Turn {
     const from = commit.applied + 1
     const to = commit.advanceApplied(maxAppliedPerTurn)
     if (to < from) return false
+    log.compact(from - 1)
     let isNews = false
     let index = from
     for (const run of log.runsBetween(from, to)) {

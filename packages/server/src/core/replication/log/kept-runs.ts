@@ -1,12 +1,16 @@
 /** The log's retained runs, keyed by first index. Supports lookup, truncation and dropping at any index. */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
+import { isShort, RunPage } from './run-page.js'
 
 const recentRuns = 16
 
 export class KeptRuns {
   /** The first `#dead` slots are dropped runs, not yet reclaimed. */
-  #runs: (LogRun | undefined)[] = []
+  #runs: (LogRun | RunPage | undefined)[] = []
   #firsts: LogIndex[] = []
+  /** Of each slot that `compact` has passed: its run's place, if that is in a page. */
+  #places: number[] = []
+  #page: RunPage | undefined
   #dead = 0
   #last: LogIndex
   /** The slot of the last lookup; the next is usually nearby. */
@@ -27,7 +31,7 @@ export class KeptRuns {
   }
 
   get newest(): LogRun | undefined {
-    return this.isEmpty ? undefined : this.#runs.at(-1)
+    return this.isEmpty ? undefined : this.#runAt(this.#runs.length - 1)
   }
 
   append(run: LogRun): void {
@@ -36,16 +40,30 @@ export class KeptRuns {
     this.#last += run.count
   }
 
+  /** Moves the short runs up to this index into pages, where they take less memory and are slower to read. */
+  compact(upTo: LogIndex): void {
+    for (let slot = this.#places.length; slot < this.#runs.length && this.#lastOf(slot) <= upTo; slot++) {
+      const run = this.#runs[slot] as LogRun | undefined
+      if (run === undefined || !isShort(run)) {
+        this.#places.push(0)
+        continue
+      }
+      if (this.#page?.hasRoomFor(run) !== true) this.#page = new RunPage()
+      this.#places.push(this.#page.add(run))
+      this.#runs[slot] = this.#page
+    }
+  }
+
   /** `index` must be retained. */
   at(index: LogIndex): LogEntry {
     const slot = this.#slotOf(index)
-    return this.#runs[slot]!.entryAt(index - this.#firsts[slot]!)
+    return this.#runAt(slot).entryAt(index - this.#firsts[slot]!)
   }
 
   /** The entries from `index` up to `to` or the end of its run. Both indexes must be retained. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     const slot = this.#slotOf(index)
-    const run = this.#runs[slot]!
+    const run = this.#runAt(slot)
     const first = this.#firsts[slot]!
     return run.slice(index - first, Math.min(run.count, to - first + 1))
   }
@@ -53,14 +71,15 @@ export class KeptRuns {
   /** The run that contains `index`, up to that index, which must be retained. */
   runUpTo(index: LogIndex): LogRun {
     const slot = this.#slotOf(index)
-    return this.#runs[slot]!.slice(0, index - this.#firsts[slot]! + 1)
+    return this.#runAt(slot).slice(0, index - this.#firsts[slot]! + 1)
   }
 
   /** Removes the entries after `end`, and returns their runs, oldest first. */
   truncateTo(end: LogIndex): LogRun[] {
     const removed: LogRun[] = []
     while (this.#last > end) {
-      const run = this.#runs.pop()!
+      const run = this.#runAt(this.#runs.length - 1)
+      this.#runs.pop()
       const first = this.#firsts.pop()!
       if (first > end) {
         removed.push(run)
@@ -72,6 +91,7 @@ export class KeptRuns {
       this.#firsts.push(first)
       this.#last = end
     }
+    this.#places.length = Math.min(this.#places.length, this.#runs.length)
     return removed.reverse()
   }
 
@@ -79,7 +99,7 @@ export class KeptRuns {
   dropTo(index: LogIndex): LogRun[] {
     const dropped: LogRun[] = []
     while (!this.isEmpty && this.#firsts[this.#dead]! <= index) {
-      const run = this.#runs[this.#dead]!
+      const run = this.#runAt(this.#dead)
       const first = this.#firsts[this.#dead]!
       const count = Math.min(run.count, index - first + 1)
       dropped.push(run.slice(0, count))
@@ -92,9 +112,15 @@ export class KeptRuns {
     if (this.#dead > 1024 && this.#dead > this.#runs.length / 2) {
       this.#runs.splice(0, this.#dead)
       this.#firsts.splice(0, this.#dead)
+      this.#places.splice(0, this.#dead)
       this.#dead = 0
     }
     return dropped
+  }
+
+  #runAt(slot: number): LogRun {
+    const kept = this.#runs[slot]!
+    return kept instanceof RunPage ? kept.at(this.#places[slot]!) : kept
   }
 
   #slotOf(index: LogIndex): number {

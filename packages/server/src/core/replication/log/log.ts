@@ -149,6 +149,11 @@ export class Log {
     this.#runs.stored(index)
   }
 
+  /** The entries up to here are seldom read any more. */
+  compact(upTo: LogIndex): void {
+    this.#runs.compact(upTo)
+  }
+
   epochAt(index: LogIndex): Epoch | undefined {
     if (index < 1) return undefined
     return this.#lineage.find(([, end]) => index <= end)?.[0]

@@ -45,6 +45,11 @@ export class TieredRuns {
       this.#takeFromTail(this.#coldEnd + this.#tail.runFrom(this.#coldEnd + 1, this.#storedEnd).count)
   }
 
+  /** With a store, the tail is too short-lived to be worth it. */
+  compact(upTo: LogIndex): void {
+    if (this.#cold === undefined) this.#tail.compact(upTo)
+  }
+
   at(index: LogIndex): LogEntry {
     return this.#around(index).at(index)
   }
