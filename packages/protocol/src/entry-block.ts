@@ -122,7 +122,8 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
     }
     bodiesTo = start
   }
-  if (bodiesTo > bodiesFrom) parts.push(bodiesTo - bodiesFrom === bytes.length ? bytes : bytes.subarray(bodiesFrom, bodiesTo))
+  if (bodiesTo > bodiesFrom)
+    parts.push(bodiesTo - bodiesFrom === bytes.length ? bytes : bytes.subarray(bodiesFrom, bodiesTo))
   parts[0] = written(lengthAt)
   return parts
 }

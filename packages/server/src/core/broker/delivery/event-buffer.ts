@@ -66,7 +66,8 @@ export class EventBuffer {
     this.#chosen.forEach((chosen, readers) => {
       const few = readers.size < clients.size ? readers : clients
       const many = few === readers ? clients : readers
-      for (const client of few) if (many.has(client)) takers.set(client, (takers.get(client) ?? none).with(chosen))
+      for (const client of few)
+        if (many.has(client)) takers.set(client, (takers.get(client) ?? none).with(chosen))
     })
     return takers
   }
