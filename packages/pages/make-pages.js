@@ -83,6 +83,10 @@ const withoutThem = {
       onLoad({ filter: new RegExp(`${file}\\.js$`) }, () => ({
         contents: `export class ${name} { ${idleMembers} }`,
       }))
+    // Its logs are short.
+    onLoad({ filter: /run-page\.js$/ }, () => ({
+      contents: 'export class RunPage {}; export const isShort = () => false',
+    }))
     onLoad({ filter: leftOut }, ({ path }) => {
       const names = [...readFileSync(path, 'utf8').matchAll(/^export (?:class|const|function\*?) (\w+)/gm)]
       return { contents: names.map(([, name]) => `export class ${name} {}`).join('\n') }

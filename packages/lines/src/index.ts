@@ -17,7 +17,7 @@ export * from './modified-utf8.js'
 export { nodeAlarmClock, steadyUnixMs } from './node-time.js'
 export { openSocket, type SocketOutcome } from './open-socket.js'
 export * from './parse-json.js'
-export { readAtOnce } from './read-at-once.js'
+export * from './compat.js'
 export {
   fateOf,
   hasSeenEnd,

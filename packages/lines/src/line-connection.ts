@@ -20,7 +20,6 @@ import {
   readModifiedUtf8ClientLine,
   readUtf8ClientLine,
 } from './parse-json.js'
-import { readAtOnce } from './read-at-once.js'
 import { hostOf, reachedAtOf } from './socket-facts.js'
 import type { TurnReader, TurnShare } from './turn-share.js'
 import { writeAtOnce } from './write-at-once.js'
@@ -156,7 +155,7 @@ export class LineConnection implements TurnReader {
     this.#onError = options.onError
     this.#framing = options.framing
     socket.setNoDelay(true)
-    readAtOnce(socket, (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       if (this.#closed) return
       if (this.#framing === undefined) this.#chunks.push(chunk)
       else this.#framed.push(chunk)

@@ -15,7 +15,18 @@ export function writerUpTo(end: number): DataView {
   return view
 }
 
+/** Short copies share a buffer, since a buffer of its own costs more than the copy. */
+const poolBytes = 8_192
+let pool = new Uint8Array(poolBytes)
+let pooled = 0
+
 /** A copy of what was written. */
 export function written(end: number): Uint8Array {
-  return bytes.slice(0, end)
+  if (end > poolBytes / 16) return bytes.slice(0, end)
+  if (pooled + end > poolBytes) {
+    pool = new Uint8Array(poolBytes)
+    pooled = 0
+  }
+  for (let k = 0; k < end; k++) pool[pooled++] = bytes[k]!
+  return pool.subarray(pooled - end, pooled)
 }

@@ -276,3 +276,23 @@ test('the log tells how far every server has come, and up to where reports are t
   bench.write(['b'])
   t.deepEqual(said(), [[2, undefined]], 'nobody waits for that one')
 })
+
+test('entries from the disk leave in small steps while the load is light, and at full speed under load', (t) => {
+  const bench = rootWith(0)
+  const append = (count: number): void => {
+    for (let k = 0; k < count; k++) {
+      const entry = { ...pending('a', bench.log.last + 1), body: new Uint8Array(65_536) }
+      bench.log.append(LogRun.of({ ...entry, epoch: term(1), timestamp: bench.log.last + 1 }))
+    }
+  }
+  append(200)
+  Object.defineProperty(bench.log, 'coldEnd', { value: 190 })
+  bench.flush()
+  const child = bench.join('child')
+  bench.flush()
+  t.is(bench.downlink.sentTo(child), 2)
+  t.true(bench.downlink.hasMore)
+  append(20)
+  bench.flush()
+  t.is(bench.downlink.sentTo(child), 2 + (4 * maxBatchBytes) / 65_536)
+})

@@ -19,9 +19,10 @@ const step = fc.oneof(
   },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('cut' as const), share }) },
   { weight: 2, arbitrary: fc.record({ do: fc.constant('drop' as const), share }) },
+  { weight: 2, arbitrary: fc.record({ do: fc.constant('compact' as const), share }) },
 )
 
-test('after any appends, cuts and drops every entry that a plain array has is found, and no other', (t) => {
+test('after any appends, cuts, drops and compactions every entry that a plain array has is found, and no other', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(50), (steps, base) => {
       const kept = new KeptRuns(base)
@@ -37,7 +38,8 @@ test('after any appends, cuts and drops every entry that a plain array has is fo
         } else if (each.do === 'cut') {
           const end = dropped + Math.floor(each.share * list.length)
           t.deepEqual(entriesIn(kept.truncateTo(end)), list.splice(end - dropped))
-        } else {
+        } else if (each.do === 'compact') kept.compact(dropped + Math.ceil(each.share * list.length))
+        else {
           const index = dropped + Math.ceil(each.share * list.length)
           t.deepEqual(entriesIn(kept.dropTo(index)), list.slice(0, index - dropped))
           list = list.slice(index - dropped)
@@ -100,4 +102,22 @@ test('many thousand short runs are dropped bit by bit, and those that remain are
       t.is(kept.at(place).n, place)
   }
   t.true(kept.isEmpty)
+})
+
+test('compacted runs keep their topics, marks and bodies across pages and drops, and release their frames', (t) => {
+  const kept = new KeptRuns(0)
+  const runs = Array.from({ length: 5_000 }, (_, k) => {
+    const body = new Uint8Array([1, 30, 300, 2_048, 2_049][k % 5]!).fill(k)
+    const about = k % 7 === 0 ? { topic: 'state', retain: 'keep' as const } : k % 3 ? { topic: `t/${k}` } : {}
+    const run = EntryRun.of({ publisher, n: k + 1, kind: k % 33 ? 'activity' : 'access', body, ...about })
+    return LogRun.ordered(run, asEpoch(`${1 + (k >> 10)}.r`), 2 ** 50 + 3 * k)
+  })
+  for (const run of runs) {
+    kept.append(run)
+    kept.compact(kept.last - 2)
+    if (kept.last === 3_000) t.deepEqual(entriesIn(kept.dropTo(2_500)), entriesIn(runs.slice(0, 2_500)))
+  }
+  t.not(kept.runFrom(4_002, 4_002).bytes, runs[4_001]!.bytes)
+  t.is(kept.runFrom(4_005, 4_005), runs[4_004]!, 'a long run stays as it is')
+  t.deepEqual(entriesIn(kept.dropTo(5_000)), entriesIn(runs.slice(2_500)))
 })

@@ -1,6 +1,6 @@
 /** A link over net-ipc: one frame per flush, closed sockets noticed at once, memory bounded in both directions. */
 import type { Socket } from 'node:net'
-import { endSoon, hostOf, readAtOnce, writeAtOnce } from '@jwp/lines'
+import { endSoon, hostOf, writeAtOnce } from '@jwp/lines'
 import { maxFrameBytes } from '@jwp/protocol'
 import { packFrame, unpackFrame } from './frame.js'
 import { FrameSplitter } from './frame-splitter.js'
@@ -55,7 +55,7 @@ export class NetLink implements Link {
     this.remoteHost = hostOf(socket)
     socket.setNoDelay(true)
     socket.removeAllListeners('readable')
-    readAtOnce(socket, (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       if (!this.#closed) this.#read(chunk)
     })
     socket.on('end', () => {

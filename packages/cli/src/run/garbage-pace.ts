@@ -10,34 +10,27 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
-/**
- * Memory that may be garbage, in bytes. Raise: V8 looks for it less often. Lower: a server under load takes less memory (with
- * this value about 40 MB more than with V8's own pace).
- */
-const garbageBytes = 167_772_160
+/** How much may be garbage. With a data folder the log is not in memory, and a small footprint is expected. */
+const garbageBytes = { memory: 167_772_160, disk: 50_331_648 }
 /** Of what is in use: less than that is V8's own pace, and right for a large heap. */
 const leastPercent = 100
 const mostPercent = 1_600
 /** What is in use changes slowly. */
 const checkEveryMs = 30_000
 
-/**
- * For a server with a data folder, before it reads that: reading would grow the young generation to its maximum. Its
- * old generation keeps V8's pace, which costs little beside the disk and saves about 70 MB.
- */
+/** Before a data folder is read, which would grow the young generation to its maximum. */
 export function limitYoungGeneration(): void {
   setFlagsFromString('--semi-space-growth-factor=1')
 }
 
 /** After the start: with other flags V8 refuses what was compiled of Node's own modules. */
-export function paceGarbage(): void {
+export function paceGarbage(storage: keyof typeof garbageBytes): void {
+  const follow = (): void => {
+    const percent = Math.floor((100 * garbageBytes[storage]) / getHeapStatistics().used_heap_size)
+    const growing = percent < leastPercent ? 0 : Math.min(percent, mostPercent)
+    setFlagsFromString(`--heap-growing-percent=${growing}`)
+  }
   limitYoungGeneration()
   follow()
   setInterval(follow, checkEveryMs).unref()
-}
-
-function follow(): void {
-  const percent = Math.floor((100 * garbageBytes) / getHeapStatistics().used_heap_size)
-  const growing = percent < leastPercent ? 0 : Math.min(percent, mostPercent)
-  setFlagsFromString(`--heap-growing-percent=${growing}`)
 }

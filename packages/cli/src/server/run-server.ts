@@ -28,7 +28,7 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
     if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
     if (options.data !== undefined) limitYoungGeneration()
     const server = await startServer(options)
-    if (options.data === undefined) paceGarbage()
+    paceGarbage(options.data === undefined ? 'memory' : 'disk')
     return server
   } catch (error) {
     throw explainStart(error, options)

@@ -259,7 +259,7 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_BACKLOG_BYTES',
     group: groups.storage,
     core: 'limits.backlogBytes',
-    help: 'Quota of a durable subscription for pending messages that have left the log',
+    help: 'Quota of a durable subscription, per topic, for pending messages that have left the log',
     raise: 'more memory or disk space',
     lower: 'a busy subscription gets a gap sooner',
   },

@@ -33,6 +33,7 @@ export class LogBlocks {
   /** The last entries up to the end, which no block holds yet. */
   #gathered: LogRun[] = []
   #gatheredCount = 0
+  readonly #scratch = Buffer.allocUnsafeSlow(2 * blockLimits.maxBytes)
 
   constructor(tables: Tables, firsts: LogIndex[], base: LogIndex, end: LogIndex) {
     this.#tables = tables
@@ -97,7 +98,7 @@ export class LogBlocks {
   write(): void {
     let first = this.#end - this.#gatheredCount + 1
     for (const block of inBatches(this.#gathered, blockLimits)) {
-      void this.#tables.log.put(first, encodeBlock(packLog(block)))
+      this.#tables.log.putSync(first, encodeBlock(packLog(block), this.#scratch))
       this.#firsts.push(first)
       first += countOf(block)
     }

@@ -15,9 +15,18 @@ export function encodeRecord(value: unknown): Buffer {
   return record
 }
 
-/** Bytes as they are, instead of MessagePack. */
-export function encodeBlock(parts: readonly Uint8Array[]): Buffer {
-  const record = Buffer.concat([Buffer.alloc(checksumBytes), ...parts])
+/**
+ * Bytes as they are, instead of MessagePack.
+ * @param scratch holds the result, if it is large enough
+ */
+export function encodeBlock(parts: readonly Uint8Array[], scratch?: Buffer): Buffer {
+  const length = parts.reduce((sum, part) => sum + part.length, checksumBytes)
+  const record = length <= (scratch?.length ?? 0) ? scratch!.subarray(0, length) : Buffer.allocUnsafe(length)
+  let at = checksumBytes
+  for (const part of parts) {
+    record.set(part, at)
+    at += part.length
+  }
   record.writeUInt32LE(crc32(record.subarray(checksumBytes)), 0)
   return record
 }

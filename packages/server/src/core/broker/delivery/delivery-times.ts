@@ -30,9 +30,10 @@ export class DeliveryTimes {
     const last = moments.at(-1)!
     if (index <= last.index) return
     // A time that is recorded too late only settles it later.
-    if (moments.length > 1 && nowMs - moments.at(-2)!.atMs < spacingMs)
-      Object.assign(last, { index, atMs: nowMs })
-    else moments.push({ index, atMs: nowMs })
+    if (moments.length > 1 && nowMs - moments.at(-2)!.atMs < spacingMs) {
+      last.index = index
+      last.atMs = nowMs
+    } else moments.push({ index, atMs: nowMs })
     while (moments.length > 1 && moments[1]!.atMs <= nowMs - settledAfterMs) moments.shift()
   }
 

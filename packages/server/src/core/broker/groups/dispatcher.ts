@@ -69,7 +69,7 @@ export class Dispatcher {
   /** After each turn's entries have been applied. */
   flush(): void {
     const { groups, time, log, permissions } = this.#needs
-    if (!this.#isReady) return
+    if (groups.all.size + this.#timers.size + this.#changed.size === 0 || !this.#isReady) return
     const isSweep = time.nowMs >= this.#sweepMs
     if (isSweep) this.#sweepMs = time.nowMs + sweepEveryMs
     if (isSweep || this.#term !== log.lastEpoch || this.#rules !== permissions.now)

@@ -26,6 +26,8 @@ export class ClockChoice {
   /** Clocks tried since the last grant, or since the last full round. */
   readonly #tried = new Set<string>()
   readonly #distances = new Map<string, Distance>()
+  /** The latest lookup: each request makes several. */
+  #measured: { readonly clock: ClockAddress; readonly distance: Distance } | undefined
 
   constructor(clocks: ClockAddresses) {
     this.#known = clocks
@@ -102,6 +104,7 @@ export class ClockChoice {
   }
 
   get #distance(): Distance {
+    if (this.#measured?.clock === this.#current) return this.#measured.distance
     const key = keyOf(this.#current)
     let distance = this.#distances.get(key)
     if (distance === undefined) {
@@ -109,6 +112,7 @@ export class ClockChoice {
       if (this.#distances.size >= maxDistances) this.#distances.clear()
       this.#distances.set(key, (distance = { latencies: new LatencySamples(), ranOut: 0 }))
     }
+    this.#measured = { clock: this.#current, distance }
     return distance
   }
 }

@@ -7,7 +7,13 @@ import { isLoopbackHost } from '@jwp/protocol'
 
 /** @param peerHost the peer's host as seen from here; undefined if unknown */
 export function asSeenFrom(peerHost: string | undefined, message: ServerMessage): ServerMessage {
-  if (peerHost === undefined || isLoopbackHost(peerHost)) return message
+  const isTraffic = message.type === 'LOG' || message.type === 'UP' || message.type === 'ACK'
+  return isTraffic || peerHost === undefined || isLoopbackHost(peerHost)
+    ? message
+    : rewritten(peerHost, message)
+}
+
+function rewritten(peerHost: string, message: ServerMessage): ServerMessage {
   const seen = <Target extends { readonly host: string }>(target: Target): Target =>
     isLoopbackHost(target.host) ? { ...target, host: peerHost } : target
   const seenServer = <Server extends Ancestor>(server: Server): Server => ({

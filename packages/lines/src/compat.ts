@@ -1,0 +1,7 @@
+/** Names of release cc1a9ffd, kept for programs that were written against it. */
+import type { Socket } from 'node:net'
+
+/** @deprecated Use `socket.on('data', onChunk)`. */
+export function readAtOnce(socket: Socket, onChunk: (chunk: Buffer) => void): void {
+  socket.on('data', onChunk)
+}
