@@ -5,3 +5,8 @@ import type { Socket } from 'node:net'
 export function readAtOnce(socket: Socket, onChunk: (chunk: Buffer) => void): void {
   socket.on('data', onChunk)
 }
+
+/** @deprecated Use `socket.write(bytes)`. */
+export function writeAtOnce(socket: Socket, bytes: Uint8Array): void {
+  socket.write(bytes)
+}

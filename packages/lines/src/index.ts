@@ -42,5 +42,4 @@ export {
   type TlsIdentity,
 } from './tls.js'
 export { TurnShare, type TurnLimits, type TurnReader } from './turn-share.js'
-export { writeAtOnce } from './write-at-once.js'
 export * from './write-utf-splitter.js'

@@ -22,7 +22,6 @@ import {
 } from './parse-json.js'
 import { hostOf, reachedAtOf } from './socket-facts.js'
 import type { TurnReader, TurnShare } from './turn-share.js'
-import { writeAtOnce } from './write-at-once.js'
 import { WriteUtfSplitter } from './write-utf-splitter.js'
 
 export interface LineConnectionOptions {
@@ -197,7 +196,7 @@ export class LineConnection implements TurnReader {
   /** Finished lines, as bytes. The buffer is not copied: do not change it afterwards. */
   write(lines: Uint8Array): void {
     if (this.#closed) return
-    writeAtOnce(this.#socket, this.#framing === undefined ? lines : this.#framing.wrap(lines))
+    this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines))
     const unsentBytes = this.#socket.writableLength
     if (unsentBytes > mostUnsentMarks * this.#highWaterBytes) this.#isChoked = true
     if (this.#blocked || unsentBytes <= this.#highWaterBytes) return

@@ -1,6 +1,6 @@
 /** A link over net-ipc: one frame per flush, closed sockets noticed at once, memory bounded in both directions. */
 import type { Socket } from 'node:net'
-import { endSoon, hostOf, writeAtOnce } from '@jwp/lines'
+import { endSoon, hostOf } from '@jwp/lines'
 import { maxFrameBytes } from '@jwp/protocol'
 import { packFrame, unpackFrame } from './frame.js'
 import { FrameSplitter } from './frame-splitter.js'
@@ -97,7 +97,7 @@ export class NetLink implements Link {
     this.#queued = []
     this.#queuedBytes = 0
     const buffers = packFrame(messages)
-    if (buffers.length === 1) writeAtOnce(this.#socket, buffers[0]!)
+    if (buffers.length === 1) this.#socket.write(buffers[0]!)
     else {
       // One call of the system for all of them.
       this.#socket.cork()
