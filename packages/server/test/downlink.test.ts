@@ -292,7 +292,7 @@ test('entries from the disk leave in small steps while the load is light, and at
   bench.flush()
   t.is(bench.downlink.sentTo(child), 2)
   t.true(bench.downlink.hasMore)
-  append(20)
+  append(1)
   bench.flush()
   t.is(bench.downlink.sentTo(child), 2 + (4 * maxBatchBytes) / 65_536)
 })

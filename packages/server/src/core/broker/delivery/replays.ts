@@ -40,8 +40,10 @@ export class Replays implements LogProjection, SessionListener {
   /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
   #hasMore = false
+  /** The time of the last step. */
   #stepMs = -Infinity
   #isYielding = false
+  /** As of the previous flush: a turn that delivers live messages takes no step either. */
   #applied: LogIndex = 0
 
   constructor(needs: ReplaysNeeds) {

@@ -5,7 +5,7 @@
  * entries that an election may truncate.
  */
 import type { LinkId, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
-import { countOf, inBatches, maxBatchBytes } from '@jwp/protocol'
+import { bytesOf, countOf, inBatches, maxBatchBytes } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { Child } from '../tree/child.js'
 import type { LinkTable } from '../tree/link-table.js'
@@ -26,8 +26,8 @@ import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 const batchesPerTurn = 4
 /** Read from the disk per child and turn while the load is light, when a long turn would show in the latency. */
 const coldStepBytes = 131_072
-/** New entries per turn. */
-const lightLoad = 8
+/** What a turn adds at most under light load: far less than a step, so that the child catches up. */
+const lightLoad = { entries: 8, bytes: 16_384 }
 
 interface Cursor {
   readonly link: LinkId
@@ -161,10 +161,19 @@ export class Downlink implements TreeListener, LogFollower {
     return runs
   }
 
+  #isLoadLight(): boolean {
+    const { log } = this.#needs
+    const after = Math.max(this.#endBefore, log.base)
+    return (
+      this.end - after <= lightLoad.entries &&
+      bytesOf([...log.runsBetween(after + 1, this.end)]) <= lightLoad.bytes
+    )
+  }
+
   #flushTo(cursor: Cursor): void {
     const { commit: committed, role, links, receipts, inSync, stable, demand, levelGuard } = this.#needs
     const { end } = this
-    const isPaced = cursor.sent < this.#needs.log.coldEnd && end - this.#endBefore <= lightLoad
+    const isPaced = cursor.sent < this.#needs.log.coldEnd && this.#isLoadLight()
     for (let left = isPaced ? 1 : batchesPerTurn; left > 0; left--) {
       const runs = this.#batchBetween(cursor.sent + 1, end, isPaced ? coldStepBytes : maxBatchBytes)
       if (!levelGuard.lets(cursor.link, runs)) return
