@@ -32,9 +32,9 @@ interface Said {
   readonly mark: number
 }
 
-const runAt = (index: LogIndex, { topic, retain, mark }: Said): LogRun =>
+const runAt = (index: LogIndex, { topic, retain, mark }: Said, publisher = 'lamp', n = index): LogRun =>
   LogRun.of({
-    ...{ publisher: asPublisherId('lamp'), n: index, kind: 'activity', topic, retain },
+    ...{ publisher: asPublisherId(publisher), n, kind: 'activity', topic, retain },
     ...{ body: bytes(`${mark}: ${index}\n`), epoch: asEpoch(`${mark + 1}.root`), timestamp: index },
   })
 
@@ -139,6 +139,20 @@ const entryOf = (kind: EntryKind, body: Uint8Array): LogEntry => ({
   timestamp: 99,
 })
 
+function republishedBy(junior: Retained): LogEntry[] {
+  const sent: LogEntry[] = []
+  const publish = (kind: EntryKind, body: Uint8Array, then?: (index: LogIndex) => void): number => {
+    then?.(0)
+    return sent.push(entryOf(kind, body))
+  }
+  new RetainedMerge({
+    platform,
+    ownEntries: { publish },
+    levelGate: { needsOperator: () => false, open: () => undefined },
+  }).keep(junior)
+  return sent
+}
+
 test('a purge deletes matching values up to its bound, and a truncation restores them', (t) => {
   const retained = newTable()
   for (const [k, topic] of ['a/1', 'b', 'a/2'].entries())
@@ -154,7 +168,7 @@ test('in a merge the newest change of each topic wins, once, and purged values s
   const clears = newClears()
   const [senior, junior] = [newTable(purges), newTable(undefined, clears)]
   const say = (table: Retained, at: number, topic: string, retain: RetainMark = 'keep'): void =>
-    table.applyActivities(runAt(at, { topic, retain, mark: 0 }), at)
+    table.applyActivities(runAt(at, { topic, retain, mark: 0 }, table === senior ? 'left' : 'right'), at)
   for (const table of [senior, junior]) say(table, 1, 'cleared')
   say(junior, 2, 'cleared', 'clear')
   say(junior, 3, 'older')
@@ -172,17 +186,19 @@ test('in a merge the newest change of each topic wins, once, and purged values s
       common: 1,
       droppedBefore: [],
     })
-  const sent: LogEntry[] = []
-  const publish = (kind: EntryKind, body: Uint8Array, then?: (index: LogIndex) => void): number => {
-    then?.(0)
-    return sent.push(entryOf(kind, body))
-  }
-  new RetainedMerge({
-    platform,
-    ownEntries: { publish },
-    levelGate: { needsOperator: () => false, open: () => undefined },
-  }).keep(junior)
+  const sent = republishedBy(junior)
   for (const [k, entry] of [...sent, ...sent].entries()) senior.apply(entry, 11 + k)
   t.deepEqual(named(senior.rows()), ['older 0: 4', 'newer 0: 6'])
   t.true(senior.of('newer')!.index <= 10 + sent.length)
+})
+
+test("in a merge a publisher's later value wins, although the other side ordered its earlier one later", (t) => {
+  const [senior, junior] = [newTable(), newTable()]
+  const value = { topic: 'state', retain: 'keep', mark: 0 } as const
+  junior.applyActivities(runAt(2, value, 'lamp', 91), 2)
+  junior.settle(2)
+  junior.restart({ base: { ...nothingStored.base, index: 4 }, common: 1, droppedBefore: [] })
+  for (const table of [senior, junior]) table.applyActivities(runAt(5, value, 'lamp', 31), 5)
+  for (const [k, entry] of republishedBy(junior).entries()) senior.apply(entry, 6 + k)
+  t.is(senior.of('state')?.n, 91)
 })

@@ -225,6 +225,8 @@ export class Retained implements TableProjection {
   #isNewer({ topic, timestamp, message }: RetainedChange): boolean {
     const { clears, purges } = this.#needs
     const row = this.#rows.get(topic)
+    const lead = leadOf(message, row)
+    if (lead !== undefined) return lead > 0 && timestamp > purges.upTo(topic)
     if (row !== undefined && timestamp <= row.timestamp)
       return timestamp === row.timestamp && message === undefined
     return timestamp > Math.max(clears.rows.get(topic)?.timestamp ?? 0, purges.upTo(topic))
@@ -252,7 +254,9 @@ export class Retained implements TableProjection {
   #change(index: LogIndex, topic: string, row: RetainedRow | undefined, timestamp: number): void {
     if (row === undefined) this.#needs.clears.cleared(index, topic, timestamp)
     else this.#needs.clears.replaced(index, topic)
-    if (timestamp > (this.#unmerged.get(topic)?.timestamp ?? Infinity)) this.#unmerged.delete(topic)
+    const ours = this.#unmerged.get(topic)
+    if (ours !== undefined && (leadOf(row, ours.message) ?? timestamp - ours.timestamp) > 0)
+      this.#unmerged.delete(topic)
     this.#put(index, topic, row)
   }
 
@@ -302,6 +306,15 @@ export class Retained implements TableProjection {
     }
   }
 }
+
+type Numbered = Pick<RetainedRow, 'n' | 'publisher'> | undefined
+
+/**
+ * By how many messages one follows another of the same publisher. This outranks their timestamps: a publisher that
+ * changed sides may have had an old message ordered late.
+ */
+const leadOf = (one: Numbered, other: Numbered): number | undefined =>
+  one !== undefined && one.publisher === other?.publisher ? one.n - other.n : undefined
 
 function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined {
   if (run.retain === 'clear') return undefined
