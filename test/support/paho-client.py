@@ -40,6 +40,10 @@ lines = collections.deque()
 threading.Thread(target=lambda: [lines.append(line) for line in sys.stdin], daemon=True).start()
 # One thread, which publishes only after CONNACK: otherwise Paho sends new messages ahead of those that it must repeat.
 while True:
+    # After two reconnects without a CONNACK between them, Paho would send PUBLISH again instead of PUBREL.
+    for message in client._out_messages.values():
+        if message.state == mqtt.mqtt_ms_resend_pubrel:
+            message.state = mqtt.mqtt_ms_wait_for_pubcomp
     try:
         client.reconnect()
     except OSError:
