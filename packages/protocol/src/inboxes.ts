@@ -20,8 +20,8 @@ export function inboxOf(username: string): string {
 
 /** Whose inbox this topic or filter is of; undefined: of none. */
 export function inboxKindOf(name: string): InboxKind | undefined {
-  const [, kind] = /^\$(user|session)\//.exec(name) ?? []
-  return kind as InboxKind | undefined
+  if (name.startsWith('$user/')) return 'user'
+  return name.startsWith('$session/') ? 'session' : undefined
 }
 
 /**

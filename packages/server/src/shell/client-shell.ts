@@ -6,14 +6,13 @@ import { addressGroup, type AddressRanges } from '@jwp/transport'
 import type { ClientConnection } from './client-connection.js'
 import { PacedReader } from './paced-reader.js'
 import { nodePlatform } from './platform.js'
-
-const joined = (chunks: Uint8Array[]): Uint8Array =>
-  chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
+import { WriteBuffer } from './write-buffer.js'
 
 export class ClientShell {
   readonly #handle: (input: ServerInput) => void
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
+  readonly #buffer = new WriteBuffer()
   #maxRate: number | undefined
   readonly #silenceMs: number
   readonly #trusted: Pick<AddressRanges, 'has'>
@@ -127,8 +126,9 @@ export class ClientShell {
       this.counters.writes++
       if ('deliver' in connection) this.counters.bytesOut += connection.deliver(events)
       else {
-        lines ??= joined(encodeJsonLines(events, nodePlatform))
+        lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
         connection.write(lines)
+        if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length
       }
     }

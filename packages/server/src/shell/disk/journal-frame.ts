@@ -8,7 +8,7 @@
  * What is left may be the middle of a message, and somebody may publish what looks like a frame. So checksums begin
  * with a seed that only the file knows.
  */
-import { crc32 } from 'node:zlib'
+import { crc32 } from './checksum.js'
 import { DamagedData } from './record.js'
 
 /** `JWPf`, then a checksum of all that follows, the length of the content, and the number of the frame. */

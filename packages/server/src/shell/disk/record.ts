@@ -1,6 +1,6 @@
 /** A value on disk: MessagePack, or bytes, behind its checksum. LMDB checks the shape of its pages, not what is in them. */
-import { crc32 } from 'node:zlib'
 import { pack, unpack } from 'msgpackr'
+import { crc32 } from './checksum.js'
 
 const checksumBytes = 4
 

@@ -58,7 +58,7 @@ export interface Room {
 
 /** Cost of looking at a run or a retained message, and of a scan step, which may read a chunk. */
 const lookBytes = 128
-const stepBytes = 2_048
+const stepBytes = 8_192
 
 export class Replay {
   readonly #needs: ReplayNeeds
@@ -84,7 +84,8 @@ export class Replay {
   #reading:
     { readonly scan: OpenScan; readonly end: LogIndex; readonly lost: readonly Interval[] } | undefined
   /** Delivered together at the end of `advance`. */
-  readonly #events: MessageBatch[] = []
+  #events: MessageBatch[] = []
+  #unsentLines = 0
 
   /** @param end the last index to replay */
   constructor(
@@ -123,7 +124,7 @@ export class Replay {
     const { id, broadcasts } = this.#request
     this.isWaiting = false
     const isDone = !(broadcasts || this.#filters.length > 0) || this.#advance(room, position)
-    if (this.#events.length > 0) this.#needs.outbox.deliver([this.#client], this.#events.splice(0))
+    this.#send()
     if (!isDone) return false
     const about = {
       ...(id === undefined ? {} : { id }),
@@ -153,7 +154,7 @@ export class Replay {
 
   /** Free slots in the client's window. */
   get #lines(): number {
-    return this.#needs.clientWindows.roomOf(this.#client)
+    return this.#needs.clientWindows.roomOf(this.#client) - this.#unsentLines
   }
 
   #lookBack(room: Room, selection: Selection): void {
@@ -186,13 +187,14 @@ export class Replay {
     if (this.#reading?.scan.key !== history.revision) this.#reading = this.#open()
     const { scan, end, lost } = this.#reading
     while (room.bytes > 0 && this.#lines > 0) {
+      const { steps } = scan
       const found = scan.after(this.#cursor)
       if (found === undefined) {
         this.#reading = undefined
         break
       }
       const { run, index } = found
-      room.bytes -= run === undefined ? stepBytes : lookBytes
+      room.bytes -= lookBytes + stepBytes * (scan.steps - steps)
       this.#cursor = index - 1
       if (run === undefined) continue
       const part = run.slice(0, Math.min(run.endWithin(0, Math.max(1, room.bytes)), this.#lines))
@@ -251,7 +253,15 @@ export class Replay {
 
   #write(run: LogRun, first: LogIndex, past: PastMark): void {
     this.#events.push({ run, first, format: this.#format, past })
-    this.#needs.clientWindows.sent([this.#client], run.count)
+    this.#unsentLines += run.count
+  }
+
+  #send(): void {
+    if (this.#events.length === 0) return
+    this.#needs.outbox.deliver([this.#client], this.#events)
+    this.#needs.clientWindows.sent([this.#client], this.#unsentLines)
+    this.#events = []
+    this.#unsentLines = 0
   }
 
   #mayRead(topic: string | undefined, index: LogIndex): boolean {

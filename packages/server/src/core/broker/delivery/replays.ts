@@ -17,7 +17,7 @@ import type { Streams } from './streams.js'
 /** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
 const turnBytes = 1_048_576
 /** Budget per client in the round robin. */
-const clientBytes = 65_536
+const clientBytes = 262_144
 /** A live message takes several turns. While one is under way, replays take a step only this often. */
 const yieldMs = 2
 

@@ -5,7 +5,7 @@ import type { Log } from '../../replication/log/log.js'
 import { cut, type Slice } from '../history/chunks.js'
 import type { History } from '../history/history.js'
 import { countIn, type Losses } from '../history/losses.js'
-import { unbounded, type Query } from '../history/scan.js'
+import { timestampOf, unbounded, type Query } from '../history/scan.js'
 import type { Policies } from '../retention/policies.js'
 import type { GroupRow } from './rows.js'
 
@@ -86,8 +86,9 @@ export class JobsReader {
   #readArchived(query: Query, indexes: readonly LogIndex[]): Slice[] | undefined {
     const wanted = new Set(indexes)
     const slices: Slice[] = []
-    for (const { run, index, timestamp } of this.needs.history.inLogOrder(query)) {
-      if (timestamp === Infinity) return slices
+    for (const found of this.needs.history.inLogOrder(query)) {
+      if (timestampOf(found) === Infinity) return slices
+      const { run, index } = found
       for (let k = 0; k < (run?.count ?? 0); k++)
         if (wanted.has(index + k)) slices.push(cut({ run: run!, index }, k, k + 1))
     }

@@ -111,8 +111,11 @@ function* scanChunks(archive: Archive, chunks: Iterable<Chunk>, query: Query): G
     yield query.isBackward
       ? { index: chunk.last, timestamp: chunk.lastTimestamp }
       : { index: chunk.first, timestamp: chunk.firstTimestamp }
-    const parts = archive.read(chunk).flatMap((slice) => clip(slice, query) ?? [])
-    yield* query.isBackward ? parts.reverse() : parts
+    const slices = archive.read(chunk)
+    for (let k = 0; k < slices.length; k++) {
+      const part = clip(slices[query.isBackward ? slices.length - 1 - k : k]!, query)
+      if (part !== undefined) yield part
+    }
   }
 }
 

@@ -13,7 +13,7 @@ type Needs = Omit<
   ArchiverNeeds & HistoryNeeds & LossesNeeds & CopierNeeds,
   'archive' | 'archiver' | 'expected' | 'logTopics' | 'losses'
 > & {
-  readonly log: Pick<Log, 'runFrom'>
+  readonly log: Pick<Log, 'runFrom' | 'runUpTo'>
   readonly outbox: Pick<Outbox, 'report'>
 }
 

@@ -8,7 +8,7 @@ import { cut, decodeSlices } from './chunks.js'
 import type { LogTopics } from './log-topics.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
 import type { PolicyTable } from './rules.js'
-import { found, merge, type Found, type Query } from './scan.js'
+import { merge, timestampOf, type Found, type Query } from './scan.js'
 import { Selection } from './selection.js'
 import type { Chunk } from './store.js'
 
@@ -137,12 +137,12 @@ export class History {
     const skips = archive.skips.filter(([epoch, index]) => this.#isOurs(epoch, index))
     const expiredUpTo = toTimestamp - options.limits.sessionLifetimeMs * ticksPerMs
     for (const item of scan) {
-      const { run, index, timestamp } = item
-      if (run === undefined || timestamp <= expiredUpTo) yield item
+      const { run, index } = item
+      if (run === undefined || timestampOf(item) <= expiredUpTo) yield item
       else
         for (const [, , publisher, from, to] of skips) {
           const [start, end] = [run.countUpTo(from - 1), run.countUpTo(to)]
-          if (publisher === run.publisher && start < end) yield found(cut({ run, index }, start, end))
+          if (publisher === run.publisher && start < end) yield cut({ run, index }, start, end)
         }
     }
   }

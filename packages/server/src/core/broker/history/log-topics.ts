@@ -2,6 +2,7 @@
 import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import { entryOverheadBytes, type Log } from '../../replication/log/log.js'
+import { cut, type Slice } from './chunks.js'
 import { firstWhere } from './first-where.js'
 import { clip, type Found, type Query } from './scan.js'
 
@@ -33,7 +34,7 @@ export class LogTopics implements LogProjection {
   readonly #totals = new Map<string, TopicTotals>()
 
   constructor(
-    private readonly log: Pick<Log, 'runFrom'>,
+    private readonly log: Pick<Log, 'runFrom' | 'runUpTo'>,
     private readonly voids: ReadonlySet<LogIndex> = new Set(),
   ) {}
 
@@ -150,23 +151,26 @@ export class LogTopics implements LogProjection {
       for (let k = edge; k >= start && k <= last; k += step) {
         if (isEarly(page, k) || isLate(page, k)) continue
         if (timestamps[k]! + counts[k]! - 1 <= selection.floorOf(topics[k]!.topic)) continue
-        const parts = this.#read(indexes[k]!, counts[k]!, query)
-        yield* isBackward ? parts.reverse() : parts
+        // A run may span blocks of the log's store.
+        let from = Math.max(indexes[k]!, afterIndex + 1)
+        let to = Math.min(indexes[k]! + counts[k]!, beforeIndex) - 1
+        while (from <= to) {
+          const slice = this.#sliceOf(from, to, isBackward)
+          if (isBackward) to -= slice.run.count
+          else from += slice.run.count
+          const part = clip(slice, query)
+          if (part !== undefined) yield part
+        }
       }
     }
   }
 
-  /** A run may span blocks of the log's store. */
-  #read(first: LogIndex, count: number, query: Query): Found[] {
-    const parts: Found[] = []
-    const last = Math.min(first + count, query.beforeIndex) - 1
-    for (let index = Math.max(first, query.afterIndex + 1); index <= last;) {
-      const run = this.log.runFrom(index, last)
-      const part = clip({ run, index }, query)
-      if (part !== undefined) parts.push(part)
-      index += run.count
-    }
-    return parts
+  /** The first run of a range, or its last. */
+  #sliceOf(from: LogIndex, to: LogIndex, isLast: boolean): Slice {
+    if (!isLast) return { run: this.log.runFrom(from, to), index: from }
+    const run = this.log.runUpTo(to)
+    const index = to + 1 - run.count
+    return cut({ run, index }, Math.max(0, from - index))
   }
 
   /** Removes up to `count` messages from a run. @returns whether none are left */

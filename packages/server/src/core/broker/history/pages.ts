@@ -23,7 +23,7 @@ import { cut, type Slice } from './chunks.js'
 import { cursorAt, parseCursor, type Cursor } from './cursor.js'
 import type { History } from './history.js'
 import type { Losses } from './losses.js'
-import { unbounded } from './scan.js'
+import { timestampOf, unbounded } from './scan.js'
 import type { Selection } from './selection.js'
 
 export interface PagesNeeds {
@@ -182,13 +182,9 @@ export class Pages implements SessionListener {
     const bound = isBackward ? { beforeTimestamp: from } : { afterTimestamp: from }
     const sign = isBackward ? -1 : 1
     let last = from
-    for (const { run, index, timestamp } of history.inTimeOrder({
-      ...unbounded,
-      ...bound,
-      selection,
-      isBackward,
-    })) {
-      const next = isBackward ? (run?.lastTimestamp ?? timestamp) : timestamp
+    for (const found of history.inTimeOrder({ ...unbounded, ...bound, selection, isBackward })) {
+      const { run, index } = found
+      const next = timestampOf(found, isBackward)
       if (run === undefined && next === (isBackward ? 0 : Infinity)) return false
       // A cursor cannot separate equal timestamps, which the two sides of a partition may have issued.
       const isLater = sign * (next - last) > 0

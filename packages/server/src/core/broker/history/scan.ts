@@ -1,5 +1,5 @@
 /** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
-import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { cut, type Slice } from './chunks.js'
 import type { Selection } from './selection.js'
 
@@ -20,74 +20,87 @@ export const unbounded = {
   beforeTimestamp: Infinity,
 }
 
-/** Messages that begin at this position. Without a run: nothing is left before this position, in scan order. */
-export interface Found {
+/** Nothing is left before this position, in scan order. */
+export interface Progress {
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  readonly run?: LogRun
+  readonly run?: undefined
+}
+
+export type Found = Slice | Progress
+
+/** Where a result begins, in scan order. */
+export function timestampOf(found: Found, isBackward = false): Timestamp {
+  if (found.run === undefined) return found.timestamp
+  return isBackward ? found.run.lastTimestamp : found.run.firstTimestamp
 }
 
 /** The part of the slice that the query asks for. */
-export function clip(slice: Slice, query: Query): Found | undefined {
+export function clip(slice: Slice, query: Query): Slice | undefined {
   const { run, index } = slice
   const floor = Math.max(query.afterTimestamp, query.selection.floorOf(run.topic ?? ''))
   const from = Math.max(0, query.afterIndex + 1 - index, floor + 1 - run.firstTimestamp)
   const to = Math.min(run.count, query.beforeIndex - index, query.beforeTimestamp - run.firstTimestamp)
-  return from < to ? found(cut(slice, from, to)) : undefined
+  if (from >= to) return undefined
+  return to - from === run.count ? slice : cut(slice, from, to)
 }
 
-export const found = ({ run, index }: Slice): Found => ({ run, index, timestamp: run.firstTimestamp })
+/** A scan with its next result. */
+class Head {
+  key = 0
+  item!: Found
 
-interface Head {
-  readonly key: number
-  readonly item: Found
-  readonly rest: Iterator<Found>
+  constructor(
+    private readonly rest: Iterator<Found>,
+    private readonly isBackward: boolean,
+  ) {}
+
+  /** @returns false at the end of the scan */
+  moveTo(item = this.rest.next().value as Found | undefined): boolean {
+    if (item === undefined) return false
+    this.item = item
+    this.key = this.isBackward ? -timestampOf(item, true) : timestampOf(item)
+    return true
+  }
 }
 
 /** Merges ordered scans by timestamp. A scan is advanced only when it is first in line. */
 export function* merge(scans: Iterable<Iterator<Found>>, isBackward: boolean): Generator<Found> {
-  const heap: Head[] = []
-  const add = (item: Found | undefined, rest: Iterator<Found>): void => {
-    if (item === undefined) return
-    push(heap, {
-      key: isBackward ? -(item.run?.lastTimestamp ?? item.timestamp) : item.timestamp,
-      item,
-      rest,
-    })
-  }
-  const advance = (scan: Iterator<Found>): void => add(scan.next().value as Found | undefined, scan)
-  for (const scan of scans) advance(scan)
-  while (heap.length > 0) {
-    const { key, item, rest } = pop(heap)
+  // A sorted array is a heap.
+  const heap = Array.from(scans, (scan) => new Head(scan, isBackward))
+    .filter((head) => head.moveTo())
+    .sort((a, b) => a.key - b.key)
+  for (; heap.length > 0; sink(heap)) {
+    const head = heap[0]!
+    const { run, index } = head.item
     // Runs overlap in time only if they are from different sides of a partition.
-    const count = Math.max(1, (heap[0]?.key ?? Infinity) - key)
-    const { run, index } = item
+    const count = run === undefined || run.count === 1 ? 1 : Math.max(1, secondKey(heap) - head.key)
     if (run === undefined || count >= run.count) {
-      yield item
-      advance(rest)
-      continue
+      yield head.item
+      if (head.moveTo()) continue
+      heap[0] = heap[heap.length - 1]!
+      heap.pop()
+    } else {
+      const split = isBackward ? run.count - count : count
+      const [early, late] = [cut({ run, index }, 0, split), cut({ run, index }, split)]
+      yield isBackward ? late : early
+      head.moveTo(isBackward ? early : late)
     }
-    const split = isBackward ? run.count - count : count
-    const [early, late] = [found(cut({ run, index }, 0, split)), found(cut({ run, index }, split))]
-    yield isBackward ? late : early
-    add(isBackward ? early : late, rest)
   }
 }
 
-function push(heap: Head[], head: Head): void {
-  let at = heap.length
-  for (; at > 0 && heap[(at - 1) >> 1]!.key > head.key; at = (at - 1) >> 1) heap[at] = heap[(at - 1) >> 1]!
-  heap[at] = head
-}
+const secondKey = (heap: readonly Head[]): number =>
+  Math.min(heap[1]?.key ?? Infinity, heap[2]?.key ?? Infinity)
 
-function pop(heap: Head[]): Head {
-  const [first, last] = [heap[0]!, heap.pop()!]
+/** Moves the first head to its place. */
+function sink(heap: Head[]): void {
+  const head = heap[0]
+  if (head === undefined) return
   let at = 0
   for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
     if (child + 1 < heap.length && heap[child + 1]!.key < heap[child]!.key) child++
-    if (heap[child]!.key >= last.key) break
+    if (heap[child]!.key >= head.key) break
     heap[at] = heap[child]!
   }
-  if (heap.length > 0) heap[at] = last
-  return first
+  heap[at] = head
 }

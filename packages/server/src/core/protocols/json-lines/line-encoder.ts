@@ -1,22 +1,43 @@
 /** Encodes stream events as JSON lines. Stored messages are not copied or parsed. */
 import { commandLine, openLine, placesAfter, topicAfter, type Platform } from '@jwp/protocol'
-import { encodeOnce, type StreamEvent } from '../../broker/delivery/stream-event.js'
-
-const chunksOf = encodeOnce((event: StreamEvent, platform): Uint8Array[] => {
-  if (event.run === undefined) return [platform.encodeUtf8(commandLine(event.command))]
-  const { run, first, format, past } = event
-  if (format === 'plain' && run.topic === undefined && past === undefined) return [run.bodies]
-  const ending = format === 'plain' ? platform.encodeUtf8(topicAfter(run.topic, past)) : undefined
-  const positionOf = ending === undefined ? placesAfter(run, past) : undefined
-  const chunks: Uint8Array[] = []
-  for (let k = 0; k < run.count; k++)
-    chunks.push(openLine(run, k), ending ?? platform.encodeUtf8(positionOf!(k, first + k)))
-  return chunks
-})
+import { encodeOnce, type MessageBatch, type StreamEvent } from '../../broker/delivery/stream-event.js'
 
 /** @returns chunks whose concatenation is the lines */
 export function encodeJsonLines(events: readonly StreamEvent[], platform: Platform): Uint8Array[] {
   const chunks: Uint8Array[] = []
-  for (const event of events) for (const chunk of chunksOf(event, platform)) chunks.push(chunk)
+  for (const event of events)
+    // Only live events are shared between deliveries.
+    if (event.run !== undefined && event.past !== undefined) addLines(chunks, event, platform)
+    else for (const chunk of chunksOf(event, platform)) chunks.push(chunk)
   return chunks
+}
+
+const chunksOf = encodeOnce((event: StreamEvent, platform): Uint8Array[] => {
+  if (event.run === undefined) return [platform.encodeUtf8(commandLine(event.command))]
+  if (event.format === 'plain' && event.run.topic === undefined) return [event.run.bodies]
+  return addLines([], event, platform)
+})
+
+function addLines(chunks: Uint8Array[], batch: MessageBatch, platform: Platform): Uint8Array[] {
+  const { run, first, format, past } = batch
+  const ending = format === 'plain' ? endingOf(batch, platform) : undefined
+  const positionOf = ending === undefined ? placesAfter(run, past) : undefined
+  for (let k = 0; k < run.count; k++)
+    chunks.push(openLine(run, k), ending ?? platform.encodeUtf8(positionOf!(k, first + k)))
+  return chunks
+}
+
+const maxReplayEndings = 1_024
+/** By topic. A replay of interleaved topics needs one for every message. */
+const replayEndings = new Map<string | undefined, Uint8Array>()
+
+function endingOf({ run: { topic }, past }: MessageBatch, platform: Platform): Uint8Array {
+  if (past !== 'replayed') return platform.encodeUtf8(topicAfter(topic, past))
+  let ending = replayEndings.get(topic)
+  if (ending === undefined) {
+    if (replayEndings.size === maxReplayEndings) replayEndings.clear()
+    // A copy, since the platform may return a part of a larger buffer.
+    replayEndings.set(topic, (ending = new Uint8Array(platform.encodeUtf8(topicAfter(topic, past)))))
+  }
+  return ending
 }

@@ -102,7 +102,8 @@ export class Retention implements LogFollower {
 
   #dropOld(): void {
     const { host, log, time, options, persistence, projections } = this.#needs
-    const isFull = log.bytes > options.limits.retentionBytes
+    // On a disk each drop costs an fsync, and a small excess costs no memory.
+    const isFull = log.bytes > options.limits.retentionBytes + (options.disk === undefined ? 0 : stepBytes)
     this.#nextDropMs = time.nowMs + (isFull ? dropOftenMs : dropEveryMs)
     this.#ages.look(log.last, time.nowMs)
     const { retentionMs, backlogMs } = options.limits

@@ -45,6 +45,8 @@ export class ChunkIndex {
   readonly #epochs: Epoch[] = []
   readonly #epochIds = new Map<Epoch, number>()
   #savedEpochs: number
+  /** The chunks that scans have returned since the last commit, so that reading them needs no lookup. */
+  #scanned = new WeakMap<Chunk, StoredChunk>()
   readonly #epochOf = (id: number): Epoch => this.#epochs[id]!
 
   constructor(tables: IndexTables) {
@@ -75,7 +77,7 @@ export class ChunkIndex {
     const start = rows.topicKey(topic, timestamp, reverse ? rows.maxId : 0)
     const end = reverse ? start.subarray(0, -12) : rows.topicKey(topic, Infinity, rows.maxId)
     for (const [, row] of this.#tables.rows('by-topic', { start, end, reverse }))
-      yield rows.decodeChunk(row, topic, this.#epochOf).chunk
+      yield this.#chunkIn(row, topic)
   }
 
   *ofEpoch(epoch: Epoch, to: number, reverse: boolean): Generator<Chunk> {
@@ -84,7 +86,7 @@ export class ChunkIndex {
     const start = rows.epochKey(id, to, reverse ? Infinity : 0)
     const end = rows.idKey(reverse ? id : id + 1)
     for (const [key, row] of this.#tables.rows('by-epoch', { start, end, reverse }))
-      yield rows.decodeChunk(row, rows.topicInEpochKey(key), this.#epochOf).chunk
+      yield this.#chunkIn(row, rows.topicInEpochKey(key))
   }
 
   *all(): Generator<StoredChunk> {
@@ -92,7 +94,10 @@ export class ChunkIndex {
       yield rows.decodeChunk(row, rows.topicInEpochKey(key), this.#epochOf)
   }
 
-  find({ topic, lastTimestamp, batch }: Chunk): StoredChunk | undefined {
+  find(chunk: Chunk): StoredChunk | undefined {
+    const scanned = this.#scanned.get(chunk)
+    if (scanned !== undefined) return scanned
+    const { topic, lastTimestamp, batch } = chunk
     const id = this.#epochIds.get(batch.epoch)
     return id === undefined ? undefined : this.#at(rows.topicKey(topic, lastTimestamp, id))
   }
@@ -150,6 +155,13 @@ export class ChunkIndex {
       changes.push(['epochs', rows.idKey(id), pack(this.#epochs[id])])
     await this.#tables.commit(changes)
     this.#savedEpochs = known
+    this.#scanned = new WeakMap()
+  }
+
+  #chunkIn(row: Buffer, topic: string): Chunk {
+    const stored = rows.decodeChunk(row, topic, this.#epochOf)
+    this.#scanned.set(stored.chunk, stored)
+    return stored.chunk
   }
 
   #at(key: Buffer): StoredChunk | undefined {

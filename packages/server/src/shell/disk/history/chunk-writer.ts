@@ -1,7 +1,7 @@
 /** Changes segments and index together: append, fsync, one transaction, then delete the segments left empty. */
 import { setImmediate } from 'node:timers/promises'
-import { crc32 } from 'node:zlib'
 import type { Chunk } from '@jwp/server/core'
+import { crc32 } from '../checksum.js'
 import { segmentRow, type ChunkIndex, type SegmentSize } from './chunk-index.js'
 import type { RowChange } from './index-tables.js'
 import type { Location, StoredChunk } from './rows.js'

@@ -1,8 +1,8 @@
 /** The history of a server with `--data`: contents in segment files, indexes in LMDB. */
 import { statfs } from 'node:fs/promises'
-import { crc32 } from 'node:zlib'
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from '@jwp/server/core'
+import { crc32 } from '../checksum.js'
 import { describeTrouble } from '../disk-trouble.js'
 import { ChunkIndex, factRow, topicRow } from './chunk-index.js'
 import { ChunkWriter, type Addition } from './chunk-writer.js'

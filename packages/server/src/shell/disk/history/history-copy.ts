@@ -1,6 +1,6 @@
 /** The history as of one moment, in bounded parts, for a backup. */
-import { crc32 } from 'node:zlib'
 import type { Chunk, HistoryContents, TopicRecord } from '@jwp/server/core'
+import { crc32 } from '../checksum.js'
 import type { ChunkIndex } from './chunk-index.js'
 import type { SegmentFiles } from './segment-files.js'
 

@@ -31,7 +31,7 @@ type Row = readonly [key: Buffer, content: Buffer]
 const brokenOrder = (): Error => new DamagedData('rows are missing or out of order')
 
 const firstPageRows = 2
-const maxPageRows = 256
+const maxPageRows = 32
 
 export class IndexTables {
   readonly root: RootDatabase
@@ -42,6 +42,7 @@ export class IndexTables {
   /** Set in a snapshot. */
   readonly #at: { readonly transaction?: Transaction }
   #isReleased = false
+  #commits = 0
 
   private constructor(root: RootDatabase, tables: IndexTables['tables'], transaction?: Transaction) {
     this.root = root
@@ -78,16 +79,21 @@ export class IndexTables {
     })
   }
 
-  /** Fetches growing pages, and holds no cursor between them: the caller may abandon the iterator. */
+  /**
+   * Fetches growing pages, and holds no cursor between them: the caller may abandon the iterator. No row is older than
+   * the last commit.
+   */
   *rows(table: TableName, range: KeyRange = {}): Generator<Row> {
     let last: Buffer | undefined
     for (let limit = firstPageRows; ; limit = Math.min(4 * limit, maxPageRows)) {
+      const commits = this.#commits
       const page = this.#page(table, last === undefined ? range : { ...range, start: last }, limit)
-      const isLastPage = page.length < limit
-      if (last !== undefined && page[0]?.[0].equals(last) === true) page.shift()
-      yield* page
-      if (isLastPage) return
-      last = page.at(-1)![0]
+      let k = last !== undefined && page[0]?.[0].equals(last) === true ? 1 : 0
+      for (; k < page.length && commits === this.#commits; k++) {
+        last = page[k]![0]
+        yield page[k]!
+      }
+      if (k === page.length && k < limit) return
     }
   }
 
@@ -106,6 +112,7 @@ export class IndexTables {
       throw await reasonOf(error)
     }
     this.root.resetReadTxn()
+    this.#commits++
   }
 
   /**

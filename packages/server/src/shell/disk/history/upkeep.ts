@@ -1,6 +1,6 @@
 /** Background work on segments, one extent per step: compaction, and scrubbing for damage. */
-import { crc32 } from 'node:zlib'
 import type { Chunk } from '@jwp/server/core'
+import { crc32 } from '../checksum.js'
 import type { ChunkIndex, Extent } from './chunk-index.js'
 import type { Addition, ChunkWriter } from './chunk-writer.js'
 import type { Location } from './rows.js'

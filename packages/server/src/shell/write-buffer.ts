@@ -1,0 +1,28 @@
+/** Joins the chunks of large writes in the same memory again and again, which spares the allocator and the caches. */
+const capacity = 393_216
+/** A write that has to wait keeps the whole buffer, so small ones get their own. */
+const leastBytes = capacity / 8
+
+export class WriteBuffer {
+  #memory: Buffer | undefined
+
+  /** The result is valid until the next call, unless it is given up. */
+  join(chunks: readonly Uint8Array[]): Uint8Array {
+    if (chunks.length === 1) return chunks[0]!
+    let length = 0
+    for (const chunk of chunks) length += chunk.length
+    if (length < leastBytes || length > capacity) return Buffer.concat(chunks, length)
+    const memory = (this.#memory ??= Buffer.allocUnsafeSlow(capacity))
+    let at = 0
+    for (const chunk of chunks) {
+      memory.set(chunk, at)
+      at += chunk.length
+    }
+    return memory.subarray(0, length)
+  }
+
+  /** A socket still refers to these bytes. */
+  giveUp(bytes: Uint8Array): void {
+    if (this.#memory !== undefined && bytes.buffer === this.#memory.buffer) this.#memory = undefined
+  }
+}
