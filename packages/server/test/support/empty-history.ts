@@ -5,8 +5,8 @@ import { Selection } from '#dist/core/broker/history/selection.js'
 
 /** For tests of single components: everything that has left the log is lost. */
 export function emptyHistory(log: { readonly base: LogIndex }) {
-  const history: Pick<History, 'inLogOrder' | 'revision' | 'select'> = {
-    revision: '',
+  const history: Pick<History, 'inLogOrder' | 'revisionUpTo' | 'select'> = {
+    revisionUpTo: () => '',
     select: ({ filters, broadcasts }) => new Selection(filters, broadcasts, () => 0),
     *inLogOrder({ beforeIndex }) {
       yield { index: beforeIndex, timestamp: Infinity }

@@ -12,6 +12,7 @@ import { LevelGuard } from './log/level-guard.js'
 import { LogFollowers } from './log/log-follower.js'
 import { LogIntake } from './log/log-intake.js'
 import { LogProjections } from './log/log-projection.js'
+import { LiveTraffic } from './log/live-traffic.js'
 import { Log } from './log/log.js'
 import { NetworkLevel } from './log/network-level.js'
 import { OutboundQueue } from './log/outbound-queue.js'
@@ -110,13 +111,25 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const timers = new Timers({ ...shared, links, deadpool, children })
   const retry = new RetryBudget({ time, timers, deadpool })
   const log = new Log(platform, options.disk?.log, options.disk?.logCache)
+  const liveTraffic = new LiveTraffic({ time, log })
   const queue = new OutboundQueue()
   const clocks = new ClockChoice(options.clock)
   const calendar = new WallClock({ ...shared, log })
   const networkLevel = new NetworkLevel({ platform })
   const supportedLevels = new SupportedLevels({ ...shared, role, children, networkLevel })
   const tree = { role, terms, links, children, deadpool, timers, retry }
-  const base = { ...shared, ...tree, log, queue, clocks, calendar, networkLevel, supportedLevels, host }
+  const base = {
+    ...shared,
+    ...tree,
+    log,
+    liveTraffic,
+    queue,
+    clocks,
+    calendar,
+    networkLevel,
+    supportedLevels,
+    host,
+  }
 
   const lastSearch = new LastSearch(base)
   const liveness: Liveness = new Liveness({
@@ -293,6 +306,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     services: {
       ...tree,
       log,
+      liveTraffic,
       queue,
       commit,
       stable,
@@ -334,6 +348,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       receipts,
       persistence,
       commit,
+      downlink,
       retention,
       membership,
       expiry,
@@ -341,6 +356,6 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       leaving,
     ],
     /** Those whose deadlines a turn with nothing but messages can move. */
-    timedByTraffic: [sequencer, receipts, persistence, commit, retention, membership],
+    timedByTraffic: [sequencer, receipts, persistence, commit, downlink, retention, membership],
   }
 }

@@ -9,7 +9,7 @@ import { countBacklog } from '../presence/backlog.js'
 
 export interface ArchivedBacklogNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base'>
-  readonly history: Pick<History, 'inLogOrder' | 'revision' | 'select'>
+  readonly history: Pick<History, 'inLogOrder' | 'revisionUpTo' | 'select'>
   readonly losses: Pick<Losses, 'after' | 'readable' | 'skippedIn'>
 }
 
@@ -30,8 +30,10 @@ export class ArchivedBacklog {
   readonly #lost: readonly Interval[]
   readonly #lostDurable: readonly Interval[]
   readonly #scan: OpenScan
-  /** What follows this index is still being copied from another server, or is in the log. */
+  /** The log's base when the scan began, unless it ends at a hole. */
   readonly end: LogIndex
+  /** What follows the end is still being copied from another server. */
+  readonly endsAtHole: boolean
 
   constructor(
     needs: ArchivedBacklogNeeds,
@@ -47,6 +49,7 @@ export class ArchivedBacklog {
     this.#needs = needs
     this.#away = away
     this.end = losses.readable([after, log.base])[1]
+    this.endsAtHole = this.end < log.base
     this.#lost = losses.after(after, selection)
     this.#lostDurable =
       durable.length === 0
@@ -54,12 +57,16 @@ export class ArchivedBacklog {
         : losses.after(after, history.select({ filters: durable, broadcasts: false, obeysPolicies: false }))
     const bounds = { afterIndex: after, beforeIndex: this.end + 1 }
     const scan = history.inLogOrder({ ...unbounded, ...bounds, selection, isBackward: false })
-    this.#scan = new OpenScan(`${history.revision} ${filters.join('\n')}`, scan)
+    this.#scan = new OpenScan(this.#keyOf(filters), scan)
   }
 
   /** Whether it can be read on in a later turn, with these filters. */
   isValid(filters: readonly string[], cursor: LogIndex): boolean {
-    return cursor < this.end && this.#scan.key === `${this.#needs.history.revision} ${filters.join('\n')}`
+    return cursor < this.end && this.#scan.key === this.#keyOf(filters)
+  }
+
+  #keyOf(filters: readonly string[]): string {
+    return `${this.#needs.history.revisionUpTo(this.end)} ${filters.join('\n')}`
   }
 
   /** Nothing is missing after this index. */

@@ -22,7 +22,7 @@ export interface FanOutNeeds {
     'all' | 'forgetSettledTimes' | 'isStuck' | 'partThoseBehind' | 'partThoseWithLittleRoom' | 'unite'
   >
   readonly reader: Pick<StreamReader, 'read'>
-  readonly replays: Pick<Replays, 'count' | 'flush' | 'hasMore' | 'resumeMs'>
+  readonly replays: Pick<Replays, 'count' | 'flush' | 'nextStepMs'>
   readonly control: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
 
@@ -52,7 +52,7 @@ export class FanOut {
     }
     // Replays first, so that a stream can continue with live messages in the same turn.
     replays.flush()
-    this.#hasMore = replays.hasMore
+    this.#hasMore = (replays.nextStepMs ?? Infinity) <= time.nowMs
     streams.partThoseBehind(log.base)
     streams.partThoseWithLittleRoom(commit.applied)
     for (const stream of [...streams.all]) {
@@ -74,7 +74,7 @@ export class FanOut {
     const { commit, options, streams, replays } = this.#needs
     const isPaced = options.timing.deliverEveryMs > 0
     if (isPaced && replays.count > 0) return this.#nextDeliveryMs
-    let nextMs = replays.resumeMs
+    let nextMs = replays.nextStepMs
     for (const stream of streams.all) {
       if (streams.isStuck(stream)) continue
       const { cursor, positionDueMs } = stream

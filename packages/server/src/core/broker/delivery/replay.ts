@@ -27,7 +27,7 @@ import type { MessageBatch } from './stream-event.js'
 
 export interface ReplayNeeds {
   readonly log: Pick<Log, 'activitiesBetween' | 'base'>
-  readonly history: Pick<History, 'inLogOrder' | 'revision' | 'select'>
+  readonly history: Pick<History, 'inLogOrder' | 'revisionUpTo' | 'select'>
   readonly losses: Pick<Losses, 'after' | 'isIncomplete' | 'readable' | 'skippedIn'>
   readonly retained: ConstructorParameters<typeof RetainedReader>[0] & Pick<Retained, 'of'>
   readonly readingRights: Pick<ReadingRights, 'mayReadPast'>
@@ -56,6 +56,14 @@ export interface Room {
   bytes: number
 }
 
+interface Reading {
+  readonly scan: OpenScan
+  readonly end: LogIndex
+  /** What follows the end is being copied. */
+  readonly endsAtHole: boolean
+  readonly lost: readonly Interval[]
+}
+
 /** Cost of looking at a run or a retained message, and of a scan step, which may read a chunk. */
 const lookBytes = 128
 const stepBytes = 8_192
@@ -70,6 +78,8 @@ export class Replay {
   isStarted = false
   /** What it needs next is being copied from another server. */
   isWaiting = false
+  /** It pauses until then. */
+  nextStepMs = 0
   #filters: readonly string[]
   /** Matches that the backward scan has yet to find. */
   #toFind: number
@@ -81,8 +91,7 @@ export class Replay {
   /** Per topic, the index of the newest replayed message that was published as retained. */
   readonly #replayed = new Map<string, LogIndex>()
   #retained: RetainedReader | undefined
-  #reading:
-    { readonly scan: OpenScan; readonly end: LogIndex; readonly lost: readonly Interval[] } | undefined
+  #reading: Reading | undefined
   /** Delivered together at the end of `advance`. */
   #events: MessageBatch[] = []
   #unsentLines = 0
@@ -184,8 +193,9 @@ export class Replay {
   #readOn(room: Room): void {
     const { log, losses, history } = this.#needs
     const start = this.#cursor
-    if (this.#reading?.scan.key !== history.revision) this.#reading = this.#open()
-    const { scan, end, lost } = this.#reading
+    if (this.#reading === undefined || this.#reading.scan.key !== history.revisionUpTo(this.#reading.end))
+      this.#reading = this.#open()
+    const { scan, end, endsAtHole, lost } = this.#reading
     while (room.bytes > 0 && this.#lines > 0) {
       const { steps } = scan
       const found = scan.after(this.#cursor)
@@ -207,13 +217,15 @@ export class Replay {
     const read = [Math.max(start, this.#reportedUpTo), this.#cursor] as const
     this.#missed += countIn([...lost, ...this.past.lost], read, (from, to) => log.activitiesBetween(from, to))
     if (start < log.base) this.#missed += losses.skippedIn([start, Math.min(log.base, this.#cursor)])
-    this.isWaiting = this.#reading === undefined && this.#cursor === end && end < this.past.end
+    this.isWaiting = this.#reading === undefined && this.#cursor === end && endsAtHole
   }
 
-  #open(): { scan: OpenScan; end: LogIndex; lost: readonly Interval[] } {
-    const { history, losses } = this.#needs
+  /** The archive is read by itself, so that changes of the log do not invalidate its scan. */
+  #open(): Reading {
+    const { log, history, losses } = this.#needs
     const [selection, afterIndex] = [this.#select(), this.#cursor]
-    const [, end] = losses.readable([afterIndex, this.past.end])
+    const wanted = afterIndex < log.base ? Math.min(log.base, this.past.end) : this.past.end
+    const [, end] = losses.readable([afterIndex, wanted])
     const afterTimestamp = Math.max(0, (this.#request.since ?? 0) - 1)
     const query = {
       ...unbounded,
@@ -224,8 +236,9 @@ export class Replay {
       afterTimestamp,
     }
     return {
-      scan: new OpenScan(history.revision, this.past.scan(query)),
+      scan: new OpenScan(history.revisionUpTo(end), this.past.scan(query)),
       end,
+      endsAtHole: end < wanted,
       lost: losses.after(afterIndex, selection),
     }
   }

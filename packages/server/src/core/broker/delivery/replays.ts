@@ -8,24 +8,21 @@ import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
 import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'
-import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
+import type { LiveTraffic } from '../../replication/log/live-traffic.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Streams } from './streams.js'
 
 /** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
 const turnBytes = 1_048_576
-/** Budget per client in the round robin. */
-const clientBytes = 262_144
-/** A live message takes several turns. While one is under way, replays take a step only this often. */
-const yieldMs = 2
+/** A client's budget in the round robin, and its pause after it. Without pauses, live messages wait for a processor. */
+const paces = {
+  alone: { clientBytes: 262_144, restMs: 0 },
+  besideLive: { clientBytes: 65_536, restMs: 1 },
+}
 
 export interface ReplaysNeeds extends ReplayNeeds {
   readonly time: TurnTime
-  readonly log: ReplayNeeds['log'] & Pick<Log, 'last'>
-  readonly queue: Pick<OutboundQueue, 'size'>
-  readonly commit: Pick<Commit, 'applied'>
+  readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly streams: Pick<Streams, 'hold' | 'isBlocked' | 'position' | 'release'>
 }
 
@@ -39,25 +36,15 @@ export class Replays implements LogProjection, SessionListener {
   readonly #needs: ReplaysNeeds
   /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
-  #hasMore = false
-  /** The time of the last step. */
-  #stepMs = -Infinity
-  #isYielding = false
-  /** As of the previous flush: a turn that delivers live messages takes no step either. */
-  #applied: LogIndex = 0
+  #nextStepMs = Infinity
 
   constructor(needs: ReplaysNeeds) {
     this.#needs = needs
   }
 
-  /** A client can take more: schedule another turn at once. */
-  get hasMore(): boolean {
-    return this.#hasMore
-  }
-
-  /** When replays go on although live messages are under way. */
-  get resumeMs(): number | undefined {
-    return this.#isYielding ? this.#stepMs + yieldMs : undefined
+  /** When a client can take more; undefined: none can. */
+  get nextStepMs(): number | undefined {
+    return this.#nextStepMs === Infinity ? undefined : this.#nextStepMs
   }
 
   /** Clients with a replay in progress. */
@@ -102,30 +89,22 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   flush(): void {
-    const { time, log, queue, commit } = this.#needs
-    const isLong = this.#hasMore || this.#isYielding
-    this.#hasMore = this.#isYielding = false
+    const { time, liveTraffic } = this.#needs
+    this.#nextStepMs = Infinity
     if (this.#waiting.size === 0) return
-    const isDelivering = commit.applied !== this.#applied
-    this.#applied = commit.applied
-    if (isLong && time.nowMs < this.#stepMs + yieldMs) {
-      this.#isYielding = queue.size > 0 || commit.applied < log.last
-      this.#hasMore = isDelivering && !this.#isYielding
-      if (this.#isYielding || isDelivering) return
-    }
-    this.#stepMs = time.nowMs
-    const turn = { bytes: turnBytes }
+    const { clientBytes, restMs } = liveTraffic.isRecent ? paces.besideLive : paces.alone
+    let left = turnBytes
     for (const [client, replays] of [...this.#waiting]) {
       if (!this.#canTake(client, replays)) continue
-      if (turn.bytes <= 0) {
-        this.#hasMore = true
-        return
+      if (left > 0 && time.nowMs >= replays[0]!.nextStepMs) {
+        const room = { bytes: Math.min(clientBytes, left) }
+        left -= room.bytes
+        this.#advance(client, replays, room)
+        left += room.bytes
+        if (!this.#canTake(client, replays) || replays[0]!.isWaiting) continue
+        replays[0]!.nextStepMs = time.nowMs + restMs
       }
-      const room = { bytes: Math.min(clientBytes, turn.bytes) }
-      turn.bytes -= room.bytes
-      this.#advance(client, replays, room)
-      turn.bytes += room.bytes
-      if (this.#canTake(client, replays) && !replays[0]!.isWaiting) this.#hasMore = true
+      this.#nextStepMs = Math.min(this.#nextStepMs, replays[0]!.nextStepMs)
     }
   }
 

@@ -145,7 +145,7 @@ export class StreamReader {
       if (bytes >= archiveBytes) break
     }
     writer.write(stream, buffer)
-    return stream.cursor < backlog.end
+    return stream.cursor < backlog.end || !backlog.endsAtHole
   }
 
   /** Enters the backlog section at the cursor. @returns its last index */

@@ -1,6 +1,7 @@
 /** Scans the archived messages of one epoch, through the index that suits the query. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Archive } from './archive.js'
+import { bytesIn } from './fair-shares.js'
 import { clip, merge, type Found, type Query } from './scan.js'
 import type { Batch, Chunk, HistoryStore } from './store.js'
 import type { TopicRow } from './topic-rows.js'
@@ -15,6 +16,10 @@ export function fewTopicsOf({ topics }: Archive, { selection }: Query): TopicRow
     if (row.count > 0 && rows.add(row).size > maxSeeks) return undefined
   return [...rows].filter(({ topic, newestTimestamp }) => selection.floorOf(topic) < newestTimestamp)
 }
+
+/** Whether a long scan of these topics is cheaper batch by batch. */
+export const areMostOf = ({ topics }: Archive, rows: readonly TopicRow[] = []): boolean =>
+  rows.length > 8 && 2 * bytesIn(rows) > topics.bytes
 
 /** @throws DamagedChunk */
 export function* scanEpoch(
@@ -33,7 +38,8 @@ export function* scanEpoch(
     beforeTimestamp: Math.min(query.beforeTimestamp, newest.lastTimestamp + 1),
   }
   if (bounded.afterTimestamp + 1 >= bounded.beforeTimestamp) return
-  if (topics === undefined) yield* scanBatches(archive, epoch, bounded)
+  const isFromOldest = !query.isBackward && bounded.afterTimestamp < oldest.lastTimestamp
+  if (topics === undefined) yield* scanBatches(archive, epoch, bounded, isFromOldest ? oldest : undefined)
   else
     yield* merge(
       topics.map(({ topic }) => scanChunks(archive, chunksOf(store, topic, epoch, bounded), bounded)),
@@ -80,27 +86,41 @@ function* chunksOf(store: HistoryStore, topic: string, epoch: Epoch, query: Quer
 const mayFollow = (store: HistoryStore, epoch: Epoch, { lastTimestamp }: Chunk): boolean =>
   batchFrom(store, epoch, Infinity, true)!.lastTimestamp >= lastTimestamp
 
-function* scanBatches(archive: Archive, epoch: Epoch, query: Query): Generator<Found> {
+/** The chunks of each batch, in the order of `HistoryStore.ofEpoch`. */
+export function* batchesOf(
+  store: HistoryStore,
+  epoch: Epoch,
+  to: LogIndex,
+  isBackward: boolean,
+): Generator<Chunk[]> {
+  let chunks: Chunk[] = []
+  for (const chunk of store.ofEpoch(epoch, to, isBackward)) {
+    if (chunks.length > 0 && chunks[0]!.batch.to !== chunk.batch.to) {
+      yield chunks
+      chunks = []
+    }
+    chunks.push(chunk)
+  }
+  if (chunks.length > 0) yield chunks
+}
+
+/** @param first the batch in which the scan begins, if that is known */
+function* scanBatches(archive: Archive, epoch: Epoch, query: Query, first?: Batch): Generator<Found> {
   const { store } = archive
   const { isBackward, afterTimestamp, beforeTimestamp } = query
-  const start = isBackward ? beforeTimestamp - 1 : afterTimestamp + 1
-  let batch = batchAt(store, epoch, start)
-  while (batch !== undefined) {
-    if (isBackward ? batch.lastTimestamp <= afterTimestamp : batch.firstTimestamp >= beforeTimestamp) return
-    const { from, to, firstTimestamp, lastTimestamp } = batch
+  first ??= batchAt(store, epoch, isBackward ? beforeTimestamp - 1 : afterTimestamp + 1)
+  if (first === undefined) return
+  for (const chunks of batchesOf(store, epoch, first.to, isBackward)) {
+    const { from, to, firstTimestamp, lastTimestamp } = chunks[0]!.batch
+    if (isBackward ? lastTimestamp <= afterTimestamp : firstTimestamp >= beforeTimestamp) return
     yield isBackward
       ? { index: to, timestamp: lastTimestamp }
       : { index: from + 1, timestamp: firstTimestamp }
-    const scans: Generator<Found>[] = []
-    batch = undefined
-    for (const chunk of store.ofEpoch(epoch, to, isBackward)) {
-      if (chunk.batch.to !== to) {
-        batch = chunk.batch
-        break
-      }
-      if (isAskedFor(chunk, query)) scans.push(scanChunks(archive, [chunk], query))
-    }
-    yield* merge(scans, isBackward)
+    const asked = chunks.filter((chunk) => isAskedFor(chunk, query))
+    yield* merge(
+      asked.map((chunk) => scanChunks(archive, [chunk], query)),
+      isBackward,
+    )
   }
 }
 

@@ -30,7 +30,7 @@ export class Archive {
   readonly ages = new MessageAges()
   /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
   untracked: Timestamp = 0
-  /** Changes whenever the chunks or the coverage do. */
+  /** Changes whenever the chunks or the coverage do, except by appending to the end. */
   revision = 0
   /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
   #coverage: readonly Range[] = []
@@ -38,7 +38,8 @@ export class Archive {
   #staged: { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } | undefined
   /** The ranges of the write in progress. */
   #writing: readonly Range[] | undefined
-  #isChangingChunks = false
+  /** It does more than append. */
+  #isRewriting = false
 
   constructor(
     readonly store: HistoryStore,
@@ -150,8 +151,9 @@ export class Archive {
     const { add, remove, ranges } = this.#stage
     this.#staged = undefined
     this.#writing = ranges
-    this.#isChangingChunks = add.length + remove.length > 0
-    if (this.#isChangingChunks) this.revision++
+    this.#isRewriting =
+      remove.length > 0 || ranges.some(({ from }) => this.#coverage.some(({ to }) => to > from))
+    if (this.#isRewriting) this.revision++
     const state = { ...this.state, coverage: union(this.#coverage, ranges) }
     return { remove, add, topics: this.topics.takeChanges(), state }
   }
@@ -159,7 +161,7 @@ export class Archive {
   written(): void {
     if (this.#writing?.length) this.#coverage = union(this.#coverage, this.#writing)
     // A scan that was opened during the write may have lost its place in the store.
-    if (this.#writing?.length || this.#isChangingChunks) this.revision++
+    if (this.#isRewriting) this.revision++
     this.#writing = undefined
   }
 

@@ -119,6 +119,7 @@ export class Archiver implements LogProjection {
   restart({ common, commonWithRoot = common, base }: Restart): void {
     const { archive, log, time } = this.#needs
     this.#pausedUntilMs = time.nowMs + catchUpMs
+    archive.revision++
     if (common >= log.base) return
     // Entries that come again are covered already, so their removals would not be marked a second time.
     archive.topics.truncateTo(commonWithRoot)

@@ -2,7 +2,7 @@
 import { ticksPerMs, type Epoch, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { Log } from '../../replication/log/log.js'
-import { batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
+import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
 import { DamagedChunk, type Archive } from './archive.js'
 import { cut, decodeSlices } from './chunks.js'
 import type { LogTopics } from './log-topics.js'
@@ -39,10 +39,11 @@ export class History {
     this.#needs = needs
   }
 
-  /** A scan stays valid as long as this is unchanged. */
-  get revision(): string {
+  /** A forward scan that ends at this index stays valid as long as the result is unchanged. */
+  revisionUpTo(end: LogIndex): string {
     const { archive, logTopics, policies, log } = this.#needs
-    return `${archive.revision} ${logTopics.revision} ${policies.version} ${log.base}`
+    const ofArchive = `${archive.revision} ${policies.version}`
+    return end <= log.base ? ofArchive : `${ofArchive} ${logTopics.revision} ${log.base}`
   }
 
   select({ filters, broadcasts, obeysPolicies, mayRead }: Wanted): Selection {
@@ -74,7 +75,8 @@ export class History {
       afterIndex >= log.base ? [] : rangesOf(log.lineageUpTo(log.base), afterIndex, beforeIndex - 1)
     try {
       if (isBackward) yield* logTopics.scan(query)
-      const topics = ranges.length === 0 ? [] : fewTopicsOf(archive, query)
+      const few = ranges.length === 0 ? [] : fewTopicsOf(archive, query)
+      const topics = !isBackward && areMostOf(archive, few) ? undefined : few
       if (topics?.length !== 0)
         for (const range of isBackward ? ranges.reverse() : ranges)
           yield* scanRange(archive, range, query, topics)

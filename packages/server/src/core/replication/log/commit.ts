@@ -3,6 +3,7 @@
  * other servers receive the index with the log.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
 import type { AloneCheck } from '../tree/alone-check.js'
 import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
@@ -11,14 +12,24 @@ import type { InSyncChildren } from './in-sync-children.js'
 import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
 
+/** A lone root waits for its first child once that lacks no more than this share of the retention, and these bytes. */
+const nearShare = 1 / 256
+const nearBytes = 1_048_576
+
 export interface CommitNeeds {
-  readonly log: Pick<Log, 'last'>
+  readonly log: Pick<Log, 'base' | 'bytes' | 'last'>
+  readonly options: Pick<ServerOptions, 'limits'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly children: Pick<Children, 'count'>
   readonly news: Pick<TurnChanges, 'note' | 'noteTraffic'>
   readonly inSync: Pick<
     InSyncChildren,
-    'acknowledged' | 'acknowledgedByAll' | 'dropLaggards' | 'isInSync' | 'nextDeadlineMs'
+    | 'acknowledged'
+    | 'acknowledgedByAll'
+    | 'acknowledgedByAny'
+    | 'dropLaggards'
+    | 'isInSync'
+    | 'nextDeadlineMs'
   >
   readonly alone: Pick<AloneCheck, 'mayCommitAlone' | 'certainAtMs'>
   /** The highest index on our own disk. */
@@ -29,6 +40,8 @@ export class Commit implements LogFollower {
   readonly #needs: CommitNeeds
   #index: LogIndex = 0
   #applied: LogIndex = 0
+  /** This root commits without acknowledgements. */
+  #isAlone = false
 
   constructor(needs: CommitNeeds) {
     this.#needs = needs
@@ -78,7 +91,8 @@ export class Commit implements LogFollower {
   stored(): void {
     const { role, children, log, news } = this.#needs
     if (!role.isRoot) return
-    if (this.#index < (children.count === 0 ? log.last : this.#committable())) news.noteTraffic()
+    if (this.#index < (children.count === 0 || this.#isAlone ? log.last : this.#committable()))
+      news.noteTraffic()
   }
 
   /** The highest index on all in-sync children and on our own disk. */
@@ -90,16 +104,24 @@ export class Commit implements LogFollower {
   /** End of a turn: advances the commit index as far as the in-sync children allow. */
   advance(): void {
     const { role, children, log, inSync, alone, storedIndex } = this.#needs
+    this.#isAlone =
+      role.isRoot && (children.count === 0 ? alone.mayCommitAlone() : this.#isAlone && this.#areChildrenFar())
     if (!role.isRoot) return
     // Entries that are not on our disk could be lost if all servers crash at once.
     const ours = Math.min(log.last, storedIndex())
-    if (children.count === 0) {
-      if (alone.mayCommitAlone()) this.#index = Math.max(this.#index, ours)
-      return
-    }
+    if (this.#isAlone) this.#index = Math.max(this.#index, ours)
+    if (this.#isAlone || children.count === 0) return
     inSync.dropLaggards()
     const slowest = inSync.acknowledgedByAll()
     if (slowest !== undefined) this.#index = Math.max(this.#index, Math.min(slowest, ours))
+  }
+
+  /** Waiting for a child that has much of the log to fetch would stop all deliveries, and it cannot take over yet anyway. */
+  #areChildrenFar(): boolean {
+    const { log, inSync, options } = this.#needs
+    const lacking = this.#index - Math.max(log.base, inSync.acknowledgedByAny())
+    const limit = Math.min(nearBytes, nearShare * options.limits.retentionBytes)
+    return lacking * log.bytes > limit * (log.last - log.base)
   }
 
   nextDeadlineMs(): number | undefined {

@@ -6,15 +6,18 @@
  */
 import type { LinkId, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import { bytesOf, countOf, inBatches, maxBatchBytes } from '@jwp/protocol'
+import { earliest } from '../../earliest.js'
 import type { ServerOptions } from '../../options.js'
 import type { Child } from '../tree/child.js'
 import type { LinkTable } from '../tree/link-table.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { ChildJoined, TreeListener } from '../tree/tree-listener.js'
+import type { TurnTime } from '../../turn-time.js'
 import type { BatchReceipts } from './batch-receipts.js'
 import type { Commit } from './commit.js'
 import type { InSyncChildren } from './in-sync-children.js'
 import type { LevelGuard } from './level-guard.js'
+import type { LiveTraffic } from './live-traffic.js'
 import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
 import type { StabilityDemand } from './stability-demand.js'
@@ -24,8 +27,8 @@ import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
-/** Read from the disk per child and turn while the load is light, when a long turn would show in the latency. */
-const coldStepBytes = 131_072
+/** A child's pace through the log on disk beside light live traffic, in whose latency a faster one would show. */
+const coldStep = { bytes: 131_072, everyMs: 2 }
 /** What a turn adds at most under light load: far less than a step, so that the child catches up. */
 const lightLoad = { entries: 8, bytes: 16_384 }
 
@@ -39,9 +42,13 @@ interface Cursor {
   hasStaleTail: boolean
   /** The commit index that the child was last sent. */
   sentCommit: LogIndex
+  /** If it is paced, it gets nothing before this time. */
+  nextStepMs: number
 }
 
 export interface DownlinkNeeds extends BaseSnapshotNeeds {
+  readonly time: TurnTime
+  readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly log: Pick<Log, 'last' | 'base' | 'coldEnd' | 'runsBetween' | 'baseline'>
   readonly commit: Pick<Commit, 'index'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
@@ -58,6 +65,7 @@ export class Downlink implements TreeListener, LogFollower {
   readonly #needs: DownlinkNeeds
   readonly #cursors = new Map<LinkId, Cursor>()
   #hasMore = false
+  #nextStepMs: number | undefined
   /** At the previous flush. */
   #endBefore: LogIndex = 0
   /** Cached during one flush, since all up-to-date children get the same batch. */
@@ -76,6 +84,10 @@ export class Downlink implements TreeListener, LogFollower {
   /** An unblocked child has unsent data, so another turn is needed at once. */
   get hasMore(): boolean {
     return this.#hasMore
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#nextStepMs
   }
 
   /** The highest index sent to this child. */
@@ -99,7 +111,7 @@ export class Downlink implements TreeListener, LogFollower {
     const { base } = this.#needs.log
     const snapshot = needsSnapshot ? this.#snapshot() : undefined
     const sent = needsSnapshot ? base : common
-    this.#cursors.set(link, { link, snapshot, sent, hasStaleTail: false, sentCommit: 0 })
+    this.#cursors.set(link, { link, snapshot, sent, hasStaleTail: false, sentCommit: 0, nextStepMs: 0 })
   }
 
   childLost({ link }: Child): void {
@@ -121,6 +133,7 @@ export class Downlink implements TreeListener, LogFollower {
   /** Called at the end of a turn. */
   flush(): void {
     this.#hasMore = false
+    this.#nextStepMs = undefined
     for (const cursor of this.#cursors.values()) {
       const peer = this.#needs.links.get(cursor.link)
       if (peer === undefined || peer.blockedSinceMs !== undefined) continue
@@ -162,28 +175,43 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   #isLoadLight(): boolean {
-    const { log } = this.#needs
-    const after = Math.max(this.#endBefore, log.base)
+    const { log, commit, liveTraffic } = this.#needs
+    // Uncommitted entries count too, since they may be waiting for this very child.
+    const after = Math.max(Math.min(this.#endBefore, commit.index), log.base)
     return (
+      liveTraffic.isRecent &&
       this.end - after <= lightLoad.entries &&
       bytesOf([...log.runsBetween(after + 1, this.end)]) <= lightLoad.bytes
     )
   }
 
   #flushTo(cursor: Cursor): void {
+    const { time, log } = this.#needs
+    if (cursor.sent >= log.coldEnd || !this.#isLoadLight()) {
+      if (this.#send(cursor, batchesPerTurn, maxBatchBytes)) this.#hasMore = true
+      return
+    }
+    if (time.nowMs >= cursor.nextStepMs) {
+      cursor.nextStepMs = time.nowMs + coldStep.everyMs
+      if (!this.#send(cursor, 1, coldStep.bytes)) return
+    }
+    this.#nextStepMs = earliest(this.#nextStepMs, cursor.nextStepMs)
+  }
+
+  /** @returns whether more could be sent */
+  #send(cursor: Cursor, batches: number, maxBytes: number): boolean {
     const { commit: committed, role, links, receipts, inSync, stable, demand, levelGuard } = this.#needs
     const { end } = this
-    const isPaced = cursor.sent < this.#needs.log.coldEnd && this.#isLoadLight()
-    for (let left = isPaced ? 1 : batchesPerTurn; left > 0; left--) {
-      const runs = this.#batchBetween(cursor.sent + 1, end, isPaced ? coldStepBytes : maxBatchBytes)
-      if (!levelGuard.lets(cursor.link, runs)) return
+    for (let left = batches; left > 0; left--) {
+      const runs = this.#batchBetween(cursor.sent + 1, end, maxBytes)
+      if (!levelGuard.lets(cursor.link, runs)) return false
       const from = cursor.sent + 1
       cursor.sent += countOf(runs)
       // Capped at what this child was sent: with a partial log, the full index would commit a stale tail.
       const commit = Math.min(committed.index, cursor.sent)
       const cut = cursor.hasStaleTail && runs.length === 0
       cursor.hasStaleTail = false
-      if (runs.length === 0 && commit <= cursor.sentCommit && !cut) return
+      if (runs.length === 0 && commit <= cursor.sentCommit && !cut) return false
       cursor.sentCommit = commit
       if (runs.length > 0 && role.isRoot) inSync.awaitAck(cursor.link)
       const prompt = runs.length > 0 && from <= demand.upTo
@@ -198,8 +226,8 @@ export class Downlink implements TreeListener, LogFollower {
         cursor.link,
         prompt || cut ? { ...message, ...(prompt ? { prompt } : {}), ...(cut ? { cut } : {}) } : message,
       )
-      if (cursor.sent >= end) return
+      if (cursor.sent >= end) return false
     }
-    this.#hasMore = true
+    return true
   }
 }

@@ -104,6 +104,11 @@ export class InSyncChildren implements TreeListener, LogFollower {
     return slowest
   }
 
+  /** The highest acknowledgement of any child. */
+  acknowledgedByAny(): LogIndex {
+    return Math.max(0, ...Array.from(this.#states.values(), ({ acknowledged }) => acknowledged))
+  }
+
   /** The children that may replace the root, in order of succession. */
   heirs(): Ancestor[] {
     const isLate = ({ child }: SyncState): number => Number(this.#needs.isDraining(child.link))

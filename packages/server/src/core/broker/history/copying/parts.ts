@@ -1,12 +1,13 @@
 /** Exports a bounded part of an archived range, and imports it elsewhere. */
 import { MalformedBytes, type ServerMessageOf } from '@jwp/protocol'
 import type { Log } from '../../../replication/log/log.js'
+import { batchesOf } from '../archive-scan.js'
 import { DamagedChunk, type Archive } from '../archive.js'
 import { cut, decodeSlices, encodeSlices, inChunks, lastOf, type Slice } from '../chunks.js'
 import { later, origin, type Position } from '../forgotten.js'
 import { within, type Range } from '../ranges.js'
 import type { PolicyTable } from '../rules.js'
-import type { Chunk, HistoryStore } from '../store.js'
+import type { Chunk } from '../store.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 
@@ -24,8 +25,11 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
   if (range?.to !== wanted.to) return undefined
   const taken: Chunk[] = []
   let [bytes, rows, rest] = [0, 0, range]
-  for (const chunks of batchesBackwards(archive.store, range)) {
-    const { from, firstTimestamp } = chunks[0]!.batch
+  const [next] = archive.store.ofEpoch(range.epoch, range.to)
+  const newest = next !== undefined && next.batch.from < range.to ? next.batch.to : range.to
+  for (const chunks of batchesOf(archive.store, range.epoch, newest, true)) {
+    const { from, to, firstTimestamp } = chunks[0]!.batch
+    if (to <= range.from) break
     const kept = chunks.filter(({ topic }) => !omit.has(topic))
     const isFirst = rows === 0
     bytes += kept.reduce((sum, { length }) => sum + length, 0)
@@ -53,20 +57,6 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
     if (error instanceof DamagedChunk) return undefined
     throw error
   }
-}
-
-function* batchesBackwards(store: HistoryStore, { epoch, from, to }: Range): Generator<Chunk[]> {
-  const [next] = store.ofEpoch(epoch, to)
-  let chunks: Chunk[] = []
-  for (const chunk of store.ofEpoch(epoch, next && next.batch.from < to ? next.batch.to : to, true)) {
-    if (chunk.batch.to <= from) break
-    if (chunks.length > 0 && chunks[0]!.batch.to !== chunk.batch.to) {
-      yield chunks
-      chunks = []
-    }
-    chunks.push(chunk)
-  }
-  if (chunks.length > 0) yield chunks
 }
 
 /** Read together with the messages, since the source keeps evicting during a copy. */
