@@ -17,8 +17,8 @@ type Positions = readonly (readonly [string, { readonly index: LogIndex; readonl
 /** What a server has kept of a range, and what it knows to be gone. */
 interface Part {
   readonly range: Range
-  /** Absent: none are kept. */
-  readonly messages?: Uint8Array | undefined
+  /** Each holds consecutive messages of one topic. */
+  readonly chunks: readonly Uint8Array[]
   /** By topic. */
   readonly removed: Positions
   /** By policy. */
@@ -57,7 +57,7 @@ const ranges = list(range, maxRows)
 const positions = list(pair(topic, record({ index: count, timestamp: count })), maxRows)
 const part = record({
   range,
-  messages: maybe(bytes(maxFrameBytes)),
+  chunks: list(bytes(maxFrameBytes), maxRows),
   removed: positions,
   forgotten: positions,
   untracked: count,

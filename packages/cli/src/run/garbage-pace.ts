@@ -10,27 +10,25 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
-/** How much may be garbage. With a data folder the log is not in memory, and a small footprint is expected. */
-const garbageBytes = { memory: 167_772_160, disk: 50_331_648 }
-/** Of what is in use: less than that is V8's own pace, and right for a large heap. */
-const leastPercent = 100
-const mostPercent = 1_600
-/** What is in use changes slowly. */
-const checkEveryMs = 30_000
-
-/** Before a data folder is read, which would grow the young generation to its maximum. */
-export function limitYoungGeneration(): void {
-  setFlagsFromString('--semi-space-growth-factor=1')
+/**
+ * `garbageBytes` may pile up, unless that is less than `leastPercent` of what is in use: then V8's own pace is right.
+ * With a data folder the log is not in memory, and a small footprint is expected.
+ */
+const paces = {
+  memory: { garbageBytes: 167_772_160, leastPercent: 100, checkEveryMs: 30_000 },
+  disk: { garbageBytes: 25_165_824, leastPercent: 30, checkEveryMs: 1_000 },
 }
+const mostPercent = 1_600
 
-/** After the start: with other flags V8 refuses what was compiled of Node's own modules. */
-export function paceGarbage(storage: keyof typeof garbageBytes): void {
+/** From then on, V8 refuses what was compiled of Node's own modules, which therefore load more slowly. */
+export function paceGarbage(storage: keyof typeof paces): void {
+  const { garbageBytes, leastPercent, checkEveryMs } = paces[storage]
   const follow = (): void => {
-    const percent = Math.floor((100 * garbageBytes[storage]) / getHeapStatistics().used_heap_size)
+    const percent = Math.floor((100 * garbageBytes) / getHeapStatistics().used_heap_size)
     const growing = percent < leastPercent ? 0 : Math.min(percent, mostPercent)
     setFlagsFromString(`--heap-growing-percent=${growing}`)
   }
-  limitYoungGeneration()
+  setFlagsFromString('--semi-space-growth-factor=1')
   follow()
   setInterval(follow, checkEveryMs).unref()
 }

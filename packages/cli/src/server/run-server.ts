@@ -2,7 +2,7 @@
 import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
 import { isLoopbackHost } from '@jwp/protocol'
 import type { FromFiles } from '../reload/renewals.js'
-import { limitYoungGeneration, paceGarbage } from '../run/garbage-pace.js'
+import { paceGarbage } from '../run/garbage-pace.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { awaitLocalSecret } from './await-local-secret.js'
 import { explainStart, explainStop } from './explain-start.js'
@@ -26,9 +26,10 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
     // Waiting for the other server takes a while, and would be in vain.
     if (remote) await checkPort(options)
     if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
-    if (options.data !== undefined) limitYoungGeneration()
+    // Reading a data folder already makes much garbage.
+    if (options.data !== undefined) paceGarbage('disk')
     const server = await startServer(options)
-    paceGarbage(options.data === undefined ? 'memory' : 'disk')
+    if (options.data === undefined) paceGarbage('memory')
     return server
   } catch (error) {
     throw explainStart(error, options)

@@ -218,7 +218,13 @@ const range = fc.record({ epoch, from: count, to: count, fromTimestamp: count, t
 const ranges = fc.array(range, { maxLength: 3 })
 const positions = fc.array(fc.tuple(topic, fc.record({ index: count, timestamp: count })), { maxLength: 3 })
 const part = fc.record({
-  ...{ range, messages: body, removed: positions, forgotten: positions, untracked: count },
+  ...{
+    range,
+    chunks: fc.array(body, { maxLength: 3 }),
+    removed: positions,
+    forgotten: positions,
+    untracked: count,
+  },
   skips: fc.array(fc.record({ index: count, publisher, from: count, to: count }), { maxLength: 3 }),
   ages: fc.array(fc.tuple(count, count), { maxLength: 3 }),
 })

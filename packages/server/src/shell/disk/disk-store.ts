@@ -96,6 +96,7 @@ export class DiskStore {
       }
       tables = await openTables(path, { sync })
       let contents = readContents(tables)
+      contents.log.verify()
       if (version !== undefined && (await bringIntoTables(folder, tables, contents)))
         contents = readContents(tables)
       return new DiskStore(folder, tables, contents, sync)

@@ -7,6 +7,10 @@ const checksumBytes = 4
 /** What is on disk is not what was written there. */
 export class DamagedData extends Error {}
 
+/** LMDB's errors count, unless they are about its limits. */
+export const isDamage = (error: unknown): error is Error =>
+  error instanceof DamagedData || /MDB_(?!MAP_FULL|READERS_FULL)/.test((error as Error).message)
+
 export function encodeRecord(value: unknown): Buffer {
   const packed = pack(value)
   const record = Buffer.allocUnsafe(checksumBytes + packed.length)

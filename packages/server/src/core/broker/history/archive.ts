@@ -1,6 +1,6 @@
 /** The messages that have left the log. Changes are staged here, and go to the store as one write. */
 import type { Epoch, LogIndex, PublisherId, Timestamp } from '@jwp/protocol'
-import { chunkOf, decodeSlices, type Slice } from './chunks.js'
+import { chunkOf, decodeSlices, type ChunkContent, type Slice } from './chunks.js'
 import { Forgotten, type ForgottenRows } from './forgotten.js'
 import { MessageAges, type AgeMark } from './message-ages.js'
 import { union, without, type Range } from './ranges.js'
@@ -81,22 +81,22 @@ export class Archive {
 
   /**
    * Covers a range that is not covered yet, replacing what is left of it after damage.
-   * @param chunks the messages to keep, from `inChunks`
+   * @param chunks the messages to keep
    */
-  add(range: Range, chunks: readonly (readonly Slice[])[]): void {
+  add(range: Range, chunks: readonly ChunkContent[]): void {
     const { epoch, from, to } = range
     for (const chunk of this.store.ofEpoch(epoch, from + 1)) {
       if (chunk.batch.from >= to) break
       if (!this.#stage.ranges.some((other) => overlaps(chunk.batch, other))) this.delete(chunk)
     }
     let [firstTimestamp, lastTimestamp] = [Infinity, 0]
-    for (const slices of chunks) {
+    for (const { slices } of chunks) {
       firstTimestamp = Math.min(firstTimestamp, slices[0]!.run.firstTimestamp)
       lastTimestamp = Math.max(lastTimestamp, slices.at(-1)!.run.lastTimestamp)
     }
     const batch: Batch = { epoch, from, to, firstTimestamp, lastTimestamp }
-    for (const slices of chunks) {
-      const added = chunkOf(slices, batch)
+    for (const content of chunks) {
+      const added = chunkOf(content, batch)
       this.#stage.add.push(added)
       this.topics.added(added[0])
     }
@@ -115,9 +115,15 @@ export class Archive {
 
   /** @throws DamagedChunk, unless the damage is known */
   read(chunk: Chunk): readonly Slice[] {
+    const content = this.readEncoded(chunk)
+    return content === undefined ? [] : decodeSlices(content)
+  }
+
+  /** @throws DamagedChunk, unless the damage is known */
+  readEncoded(chunk: Chunk): Uint8Array | undefined {
     const content = this.store.read(chunk)
     if (content === 'damaged' && this.damaged(chunk)) throw new DamagedChunk()
-    return typeof content === 'string' ? [] : decodeSlices(content)
+    return typeof content === 'string' ? undefined : content
   }
 
   /** Uncovers the chunk's batch, so that it is fetched again. @returns whether that is news */

@@ -79,8 +79,19 @@ export function inChunks(slices: readonly Slice[]): Map<string, Slice[][]> {
   return topics
 }
 
-export function chunkOf(slices: readonly Slice[], batch: Batch): readonly [Chunk, Uint8Array] {
-  const [oldest, newest, content] = [slices[0]!, slices.at(-1)!, encodeSlices(slices)]
+/** The messages of one chunk, and their encoding. */
+export interface ChunkContent {
+  readonly slices: readonly Slice[]
+  readonly content: Uint8Array
+}
+
+export const contentOf = (slices: readonly Slice[]): ChunkContent => ({
+  slices,
+  content: encodeSlices(slices),
+})
+
+export function chunkOf({ slices, content }: ChunkContent, batch: Batch): readonly [Chunk, Uint8Array] {
+  const [oldest, newest] = [slices[0]!, slices.at(-1)!]
   const chunk: Chunk = {
     topic: oldest.run.topic ?? '',
     batch,

@@ -56,6 +56,8 @@ interface Request {
   /** The applied timestamp when the scan reached the end of the log; later messages are not on the page. */
   newest?: Timestamp
   isWaiting: boolean
+  /** Its last scan needs a copy of what lies between these timestamps. */
+  awaited?: readonly [after: Timestamp, before: Timestamp]
 }
 
 const maxPageBytes = 4_194_304
@@ -145,7 +147,8 @@ export class Pages implements SessionListener {
     // The history of a junior side whose clock was ahead reaches beyond this log.
     const isKnown = archive.coverage.some(({ toTimestamp }) => start <= toTimestamp + 1)
     const isAhead = isCursor && start > this.#newest + 1 && !isKnown
-    request.isWaiting = mayWait && (isAhead || log.last === 0)
+    const isCopying = request.awaited !== undefined && losses.isAwaited(...request.awaited)
+    request.isWaiting = mayWait && (isAhead || log.last === 0 || isCopying)
     if (request.isWaiting) return false
     const mayRead = (topic: string | undefined): boolean => readingRights.mayReadPast(client, topic, Infinity)
     const selection = history.select({ ...command, obeysPolicies: true, mayRead })
@@ -158,6 +161,7 @@ export class Pages implements SessionListener {
     const isAwaited = losses.isAwaited(after, before)
     if (isAwaited && mayWait) {
       Object.assign(request, { position: start, slices: [], count: 0, bytes: 0, isWaiting: true })
+      request.awaited = [after, before]
       return false
     }
     // The next page must not take removals that have happened by now for new ones.

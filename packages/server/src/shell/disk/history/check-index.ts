@@ -3,7 +3,7 @@ import { setPriority } from 'node:os'
 import { setImmediate } from 'node:timers/promises'
 import { ABORT } from 'lmdb'
 import { endCheck, releaseServer } from '../check-process.js'
-import { DamagedData } from '../record.js'
+import { DamagedData, isDamage } from '../record.js'
 import { IndexTables, tableNames } from './index-tables.js'
 
 const [folder, foregroundRows] = process.argv.slice(2)
@@ -36,7 +36,5 @@ try {
   endCheck({})
 } catch (error) {
   const { message } = error as Error
-  const isDamaged =
-    error instanceof DamagedData || error instanceof RangeError || /MDB_(?!MAP_FULL)/.test(message)
-  endCheck(isDamaged ? { flaw: message } : { failure: message })
+  endCheck(error instanceof RangeError || isDamage(error) ? { flaw: message } : { failure: message })
 }

@@ -1,7 +1,7 @@
 /** Opens `DATA/history`. A history whose index is unusable is set aside: other servers have copies of it. */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { DamagedData } from '../record.js'
+import { DamagedData, isDamage } from '../record.js'
 import { historyFolder, moveAside } from '../set-aside.js'
 import { ChunkIndex, factRow } from './chunk-index.js'
 import { DiskHistory, type DiskHistoryOptions } from './disk-history.js'
@@ -54,9 +54,6 @@ export async function replaceHistory(options: OpenHistoryOptions, flaw: string):
     warning: `the history index in ${join(path, historyFolder)} is unusable (${flaw}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
   }
 }
-
-export const isDamage = (error: unknown): error is Error =>
-  error instanceof DamagedData || /MDB_(?!MAP_FULL|READERS_FULL)/.test((error as Error).message)
 
 async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<OpenHistory> {
   const folder = join(options.path, historyFolder)

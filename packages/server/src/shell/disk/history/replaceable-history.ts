@@ -2,8 +2,9 @@
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Chunk, HistoryStore, HistoryWrite, ServerInput, TopicRecord } from '@jwp/server/core'
 import { describeTrouble } from '../disk-trouble.js'
+import { isDamage } from '../record.js'
 import type { HistoryCopy } from './history-copy.js'
-import { isDamage, replaceHistory, type OpenHistory, type OpenHistoryOptions } from './open-history.js'
+import { replaceHistory, type OpenHistory, type OpenHistoryOptions } from './open-history.js'
 
 export interface HistoryOwner {
   readonly handle: (input: ServerInput) => void

@@ -2,6 +2,7 @@
 import { closeSync, constants, openSync, readdirSync, readSync } from 'node:fs'
 import { open, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Prefetcher } from './prefetcher.js'
 import type { Location } from './rows.js'
 
 const maxOpenFiles = 32
@@ -23,6 +24,7 @@ export class SegmentFiles {
   readonly #open = new Map<number, number>()
   /** Where the last read ended, and what follows there if it was sequential. */
   #ahead: (Location & { readonly bytes: Uint8Array }) | undefined
+  readonly #prefetcher = new Prefetcher((segment) => this.pathOf(segment))
 
   constructor(folder: string, sync: boolean) {
     this.#folder = folder
@@ -47,11 +49,11 @@ export class SegmentFiles {
   readSync({ segment, offset }: Location, length: number): Uint8Array | undefined {
     const ahead = this.#ahead
     const isSequential = ahead?.segment === segment && ahead.offset === offset
-    const bytes =
-      isSequential && ahead.bytes.length >= length
-        ? ahead.bytes
-        : ((isSequential ? this.#readUpTo(segment, offset, length + readAheadBytes) : undefined) ??
-          this.#readUpTo(segment, offset, length))
+    let bytes = isSequential ? ahead.bytes : undefined
+    if (bytes !== undefined && bytes.length < length)
+      bytes = this.#readUpTo(segment, offset, length + readAheadBytes)
+    bytes ??= this.#readUpTo(segment, offset, length)
+    this.#prefetcher.noteRead({ segment, offset }, length)
     if (bytes === undefined || bytes.length < length) return undefined
     this.#ahead = { segment, offset: offset + length, bytes: bytes.subarray(length) }
     return bytes.subarray(0, length)
@@ -81,12 +83,15 @@ export class SegmentFiles {
   }
 
   async append({ segment, offset }: Location, contents: readonly Uint8Array[]): Promise<void> {
-    const bytes = Buffer.concat(contents)
     const file = await open(this.pathOf(segment), constants.O_WRONLY | constants.O_CREAT, 0o600)
     try {
+      const { bytesWritten } = await file.writev(contents, offset)
       // A write that fills the disk is short, and only the next one fails.
-      for (let at = 0; at < bytes.length;)
-        at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
+      if (bytesWritten < contents.reduce((sum, { length }) => sum + length, 0)) {
+        const bytes = Buffer.concat(contents)
+        for (let at = bytesWritten; at < bytes.length;)
+          at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
+      }
       if (this.#sync) await file.datasync()
     } finally {
       await file.close()

@@ -3,16 +3,17 @@ import { lineageEnd, type LinkId, type LogIndex, type ServerMessage, type Server
 import type { ServerOptions } from '../../../options.js'
 import type { Outbox } from '../../../outbox.js'
 import type { Commit } from '../../../replication/log/commit.js'
+import type { LiveTraffic } from '../../../replication/log/live-traffic.js'
 import type { Log } from '../../../replication/log/log.js'
 import type { SnapshotInstall } from '../../../replication/log/snapshot-install.js'
 import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/tree/tree-listener.js'
 import type { TurnTime } from '../../../turn-time.js'
 import type { Archiver } from '../archiver.js'
-import type { Slice } from '../chunks.js'
+import type { ChunkContent } from '../chunks.js'
 import type { Losses } from '../losses.js'
 import { rangesOf, union, within, without, type Range } from '../ranges.js'
 import type { PolicyTable } from '../rules.js'
-import { importPart, slicesOf, type ImportNeeds, type Part } from './parts.js'
+import { contentsOf, importPart, type ImportNeeds, type Part } from './parts.js'
 import { noOffer, Sources, type SourcesNeeds } from './sources.js'
 
 export interface CopierNeeds extends ImportNeeds, SourcesNeeds {
@@ -20,6 +21,7 @@ export interface CopierNeeds extends ImportNeeds, SourcesNeeds {
   readonly options: Pick<ServerOptions, 'contacts' | 'disk' | 'newestLevel' | 'remote'>
   readonly log: Pick<Log, 'base' | 'epochAt' | 'lastEpoch' | 'lastTimestamp' | 'lineage'>
   readonly commit: Pick<Commit, 'applied'>
+  readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>
   readonly policies: Pick<PolicyTable, 'isSettled' | 'purgedUpTo'>
   readonly archiver: Pick<Archiver, 'capacity' | 'isBusy' | 'write'>
@@ -34,7 +36,7 @@ const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100
 /** Determines the pause after each part. */
-const bytesPerMs = 65_536
+const bytesPerMs = { alone: 262_144, besideLive: 24_576 }
 /** Parts are written together, up to either limit. */
 const writeBytes = 2_097_152
 const writeParts = 32
@@ -55,7 +57,7 @@ export class Copier implements TreeListener {
   #graceUntilMs: number | undefined
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
-  #received: (readonly [Part, Slice[]])[] = []
+  #received: (readonly [Part, ChunkContent[]])[] = []
   #receivedBytes = 0
   #progress: { entries: number; bytes: number } | undefined
   #cache: { readonly key: readonly unknown[]; readonly lacking: Range[]; readonly news: Range[] } | undefined
@@ -217,7 +219,7 @@ export class Copier implements TreeListener {
   }
 
   #fetch(): void {
-    const { time } = this.#needs
+    const { time, liveTraffic } = this.#needs
     const [wanted, { disk }] = [this.#toFetch, this.#offer]
     const onDisk = within(wanted, disk)
     const range = [...onDisk, ...without(wanted, disk)].reduce((a, b) => (b.to > a.to ? b : a))
@@ -225,12 +227,13 @@ export class Copier implements TreeListener {
     this.#sources.fetch({ range, disk: onDisk.includes(range), omit: this.#evictedIn(range) }, (part) => {
       if (this.#request !== request) return
       this.#request = undefined
-      const bytes = part?.messages?.length ?? 0
-      this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : Math.ceil(bytes / bytesPerMs))
+      const bytes = part?.chunks.reduce((sum, { length }) => sum + length, 0) ?? 0
+      const pauseMs = Math.ceil(bytes / bytesPerMs[liveTraffic.isRecent ? 'besideLive' : 'alone'])
+      this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : pauseMs)
       if (part === undefined) return this.#outdate()
-      const slices = slicesOf(part, range)
-      if (slices === undefined) return this.#giveUp('a server sent invalid data')
-      this.#received.push([part, slices])
+      const contents = contentsOf(part, range)
+      if (contents === undefined) return this.#giveUp('a server sent invalid data')
+      this.#received.push([part, contents])
       this.#receivedBytes += bytes
     })
   }
@@ -257,8 +260,8 @@ export class Copier implements TreeListener {
 
   #write(): void {
     const { archive, archiver } = this.#needs
-    for (const [part, slices] of this.#received)
-      if (within([part.range], archive.coverage).length === 0) importPart(this.#needs, part, slices)
+    for (const [part, contents] of this.#received)
+      if (within([part.range], archive.coverage).length === 0) importPart(this.#needs, part, contents)
     if (this.#progress !== undefined) {
       this.#progress.entries += entriesIn(this.#receivedRanges)
       this.#progress.bytes += this.#receivedBytes

@@ -3,7 +3,7 @@ import { MalformedBytes, type ServerMessageOf } from '@jwp/protocol'
 import type { Log } from '../../../replication/log/log.js'
 import { batchesOf } from '../archive-scan.js'
 import { DamagedChunk, type Archive } from '../archive.js'
-import { cut, decodeSlices, encodeSlices, inChunks, lastOf, type Slice } from '../chunks.js'
+import { chunkOf, contentOf, cut, decodeSlices, lastOf, type ChunkContent, type Slice } from '../chunks.js'
 import { later, origin, type Position } from '../forgotten.js'
 import { within, type Range } from '../ranges.js'
 import type { PolicyTable } from '../rules.js'
@@ -42,25 +42,40 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
     rest = { ...range, from, fromTimestamp: firstTimestamp - 1 }
   }
   try {
-    const { from, to } = range
-    const slices = taken
-      .flatMap((chunk) => archive.read(chunk))
-      .filter((slice) => slice.index <= to && lastOf(slice) > from)
-      .map((it) => cut(it, Math.max(0, from + 1 - it.index), Math.min(it.run.count, to + 1 - it.index)))
-      .sort((a, b) => a.index - b.index)
+    const chunks: Uint8Array[] = []
+    let { fromTimestamp, toTimestamp } = range
+    for (const chunk of taken.sort((a, b) => a.first - b.first)) {
+      const inside = partOf(archive, chunk, range)
+      if (inside === undefined) continue
+      chunks.push(inside[1])
+      fromTimestamp = Math.min(fromTimestamp, inside[0].firstTimestamp - 1)
+      toTimestamp = Math.max(toTimestamp, inside[0].lastTimestamp)
+    }
     archive.assertIntact()
-    if (slices.length === 0) return lossesIn(archive, range)
-    const fromTimestamp = Math.min(range.fromTimestamp, slices[0]!.run.firstTimestamp - 1)
-    const toTimestamp = Math.max(range.toTimestamp, slices.at(-1)!.run.lastTimestamp)
-    return { ...lossesIn(archive, { ...range, fromTimestamp, toTimestamp }), messages: encodeSlices(slices) }
+    return { ...lossesIn(archive, { ...range, fromTimestamp, toTimestamp }), chunks }
   } catch (error) {
     if (error instanceof DamagedChunk) return undefined
     throw error
   }
 }
 
+/** The chunk's messages in the range, if it has any. */
+function partOf(
+  archive: Archive,
+  chunk: Chunk,
+  { from, to }: Range,
+): readonly [Chunk, Uint8Array] | undefined {
+  const content = archive.readEncoded(chunk)
+  if (content === undefined) return undefined
+  if (chunk.first > from && chunk.last <= to) return [chunk, content]
+  const slices = decodeSlices(content)
+    .filter((slice) => slice.index <= to && lastOf(slice) > from)
+    .map((it) => cut(it, Math.max(0, from + 1 - it.index), Math.min(it.run.count, to + 1 - it.index)))
+  return slices.length === 0 ? undefined : chunkOf(contentOf(slices), chunk.batch)
+}
+
 /** Read together with the messages, since the source keeps evicting during a copy. */
-function lossesIn(archive: Archive, range: Range): Part {
+function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   const removed: [string, Position][] = []
   let others = origin
   for (const { topic, removedIndex: index, removedTimestamp: timestamp } of archive.topics.withRemovals)
@@ -80,21 +95,32 @@ function lossesIn(archive: Archive, range: Range): Part {
   }
 }
 
-/** The part's messages; undefined unless it is a valid answer to a request for `wanted`. */
-export function slicesOf({ range, messages }: Part, wanted: Range): Slice[] | undefined {
+/** The part's chunks; undefined unless it is a valid answer to a request for `wanted`. */
+export function contentsOf({ range, chunks }: Part, wanted: Range): ChunkContent[] | undefined {
   const { epoch, from, to } = range
   if (epoch !== wanted.epoch || to !== wanted.to || from < wanted.from || from >= to) return undefined
   try {
-    const slices = messages === undefined ? [] : decodeSlices(messages)
-    const isValid = ({ run, index }: Slice, k: number): boolean =>
-      run.kind === 'activity' &&
-      run.epoch === epoch &&
-      Number.isSafeInteger(index) &&
-      index > (k === 0 ? from : lastOf(slices[k - 1]!)) &&
-      index + run.count - 1 <= to &&
-      run.firstTimestamp > (slices[k - 1]?.run.lastTimestamp ?? range.fromTimestamp) &&
-      run.lastTimestamp <= range.toTimestamp
-    return slices.every(isValid) ? slices : undefined
+    // Copies, since a store in memory would keep the whole frame for one chunk.
+    const contents = chunks
+      .map((bytes) => new Uint8Array(bytes))
+      .map((content) => ({ content, slices: decodeSlices(content) }))
+    const newest = new Map<string | undefined, Slice>()
+    const isValid = (slice: Slice, _k: number, all: readonly Slice[]): boolean => {
+      const { run, index } = slice
+      const before = newest.get(run.topic)
+      newest.set(run.topic, slice)
+      return (
+        run.kind === 'activity' &&
+        run.epoch === epoch &&
+        run.topic === all[0]!.run.topic &&
+        Number.isSafeInteger(index) &&
+        index > (before === undefined ? from : lastOf(before)) &&
+        lastOf(slice) <= to &&
+        run.firstTimestamp > (before?.run.lastTimestamp ?? range.fromTimestamp) &&
+        run.lastTimestamp <= range.toTimestamp
+      )
+    }
+    return contents.every(({ slices }) => slices.length > 0 && slices.every(isValid)) ? contents : undefined
   } catch (error) {
     if (error instanceof MalformedBytes || error instanceof RangeError) return undefined
     throw error
@@ -108,13 +134,21 @@ export interface ImportNeeds {
 }
 
 /** Stages a part whose range is not covered. */
-export function importPart({ archive, log, policies }: ImportNeeds, part: Part, slices: Slice[]): void {
+export function importPart(
+  { archive, log, policies }: ImportNeeds,
+  part: Part,
+  contents: readonly ChunkContent[],
+): void {
   const { epoch, to, toTimestamp } = part.range
-  const kept = slices.flatMap((slice) => {
-    const purged = Math.max(0, policies.purgedUpTo(slice.run.topic) + 1 - slice.run.firstTimestamp)
-    return purged < slice.run.count ? [cut(slice, purged)] : []
+  const kept = contents.flatMap((whole) => {
+    const purgedUpTo = policies.purgedUpTo(whole.slices[0]!.run.topic)
+    if (purgedUpTo < whole.slices[0]!.run.firstTimestamp) return whole
+    const slices = whole.slices
+      .filter(({ run }) => run.lastTimestamp > purgedUpTo)
+      .map((slice) => cut(slice, Math.max(0, purgedUpTo + 1 - slice.run.firstTimestamp)))
+    return slices.length === 0 ? [] : contentOf(slices)
   })
-  archive.add(part.range, [...inChunks(kept).values()].flat())
+  archive.add(part.range, kept)
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
   for (const [topic, { index, timestamp }] of part.removed)
     archive.topics.markRemoved(topic, {
