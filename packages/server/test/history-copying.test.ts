@@ -2,7 +2,7 @@
 import { asEpoch, asLinkId, asPublisherId, fromWire, LogRun, toWire, type ServerMessage } from '@jwp/protocol'
 import { defaultLimits, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
-import { contentOf, inChunks } from '#dist/core/broker/history/chunks.js'
+import { chunkOf, inChunks } from '#dist/core/broker/history/chunks.js'
 import { createHistory } from '#dist/core/broker/history/create-history.js'
 import { MemoryHistoryStore } from '#dist/core/broker/history/memory-store.js'
 import type { Range } from '#dist/core/broker/history/ranges.js'
@@ -60,7 +60,10 @@ function createNetwork() {
           const entry = { kind: 'activity', publisher: asPublisherId('p'), n, topic: `t/${n % 2}` } as const
           return { run: LogRun.of({ ...entry, body: new Uint8Array(10_000), epoch, timestamp: n }), index: n }
         })
-        past.archive.add(rangeOf(at, at + 10, epoch), [...inChunks(slices).values()].flat().map(contentOf))
+        past.archive.add(
+          rangeOf(at, at + 10, epoch),
+          [...inChunks(slices).values()].flat().map((chunk) => chunkOf(chunk)),
+        )
       }
       past.archiver.write()
     }

@@ -101,7 +101,8 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     expiry,
     host.logFollower,
   ])
-  const projections = new LogProjections(() => host.projections)
+  const liveTraffic = new LiveTraffic(time)
+  const projections = new LogProjections(() => [liveTraffic, ...host.projections])
 
   const role = new RoleKeeper()
   const terms = new Terms()
@@ -111,7 +112,6 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const timers = new Timers({ ...shared, links, deadpool, children })
   const retry = new RetryBudget({ time, timers, deadpool })
   const log = new Log(platform, options.disk?.log, options.disk?.logCache)
-  const liveTraffic = new LiveTraffic({ time, log })
   const queue = new OutboundQueue()
   const clocks = new ClockChoice(options.clock)
   const calendar = new WallClock({ ...shared, log })

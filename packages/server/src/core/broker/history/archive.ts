@@ -1,6 +1,6 @@
 /** The messages that have left the log. Changes are staged here, and go to the store as one write. */
 import type { Epoch, LogIndex, PublisherId, Timestamp } from '@jwp/protocol'
-import { chunkOf, decodeSlices, type ChunkContent, type Slice } from './chunks.js'
+import { decodeSlices, type LooseChunk, type Slice } from './chunks.js'
 import { Forgotten, type ForgottenRows } from './forgotten.js'
 import { MessageAges, type AgeMark } from './message-ages.js'
 import { union, without, type Range } from './ranges.js'
@@ -83,22 +83,22 @@ export class Archive {
    * Covers a range that is not covered yet, replacing what is left of it after damage.
    * @param chunks the messages to keep
    */
-  add(range: Range, chunks: readonly ChunkContent[]): void {
+  add(range: Range, chunks: readonly LooseChunk[]): void {
     const { epoch, from, to } = range
     for (const chunk of this.store.ofEpoch(epoch, from + 1)) {
       if (chunk.batch.from >= to) break
       if (!this.#stage.ranges.some((other) => overlaps(chunk.batch, other))) this.delete(chunk)
     }
     let [firstTimestamp, lastTimestamp] = [Infinity, 0]
-    for (const { slices } of chunks) {
-      firstTimestamp = Math.min(firstTimestamp, slices[0]!.run.firstTimestamp)
-      lastTimestamp = Math.max(lastTimestamp, slices.at(-1)!.run.lastTimestamp)
+    for (const [chunk] of chunks) {
+      firstTimestamp = Math.min(firstTimestamp, chunk.firstTimestamp)
+      lastTimestamp = Math.max(lastTimestamp, chunk.lastTimestamp)
     }
     const batch: Batch = { epoch, from, to, firstTimestamp, lastTimestamp }
-    for (const content of chunks) {
-      const added = chunkOf(content, batch)
-      this.#stage.add.push(added)
-      this.topics.added(added[0])
+    for (const [loose, content] of chunks) {
+      const chunk = { ...loose, batch }
+      this.#stage.add.push([chunk, content])
+      this.topics.added(chunk)
     }
     this.#stage.ranges.push(range)
   }

@@ -5,7 +5,7 @@ import type { OldEntries } from '../../replication/host.js'
 import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
 import { entryOverheadBytes, type Log } from '../../replication/log/log.js'
 import type { TurnTime } from '../../turn-time.js'
-import { contentOf, inChunks, lastOf, type Slice } from './chunks.js'
+import { chunkOf, inChunks, lastOf, type Slice } from './chunks.js'
 import { Eviction, type EvictionNeeds } from './eviction.js'
 import { MemoryHistoryStore } from './memory-store.js'
 import { rangesOf, without, type Range } from './ranges.js'
@@ -67,7 +67,10 @@ export class Archiver implements LogProjection {
     const newer = new Map<string, Totals>()
     for (const range of missing)
       for (const [batch, slices] of this.#batchesOf(range))
-        archive.add(batch, this.#keep(slices, rules, newer).map(contentOf))
+        archive.add(
+          batch,
+          this.#keep(slices, rules, newer).map((chunk) => chunkOf(chunk)),
+        )
     this.write()
     return archive.isWriting ? covered : upTo
   }

@@ -1,6 +1,6 @@
 /** Messages with their log indexes, and their encoding: a count, each message's index, and a block of log entries. */
 import { countOf, packLog, unpackLog, type LogIndex, type LogRun } from '@jwp/protocol'
-import type { Batch, Chunk } from './store.js'
+import type { Chunk } from './store.js'
 
 /** A run of messages, the first of them at `index`. */
 export interface Slice {
@@ -79,22 +79,14 @@ export function inChunks(slices: readonly Slice[]): Map<string, Slice[][]> {
   return topics
 }
 
-/** The messages of one chunk, and their encoding. */
-export interface ChunkContent {
-  readonly slices: readonly Slice[]
-  readonly content: Uint8Array
-}
+/** A chunk that has no batch yet, with its content. */
+export type LooseChunk = readonly [Omit<Chunk, 'batch'>, content: Uint8Array]
 
-export const contentOf = (slices: readonly Slice[]): ChunkContent => ({
-  slices,
-  content: encodeSlices(slices),
-})
-
-export function chunkOf({ slices, content }: ChunkContent, batch: Batch): readonly [Chunk, Uint8Array] {
+/** @param slices of one topic, in log order; at least one */
+export function chunkOf(slices: readonly Slice[], content = encodeSlices(slices)): LooseChunk {
   const [oldest, newest] = [slices[0]!, slices.at(-1)!]
-  const chunk: Chunk = {
+  const chunk = {
     topic: oldest.run.topic ?? '',
-    batch,
     first: oldest.index,
     last: lastOf(newest),
     firstTimestamp: oldest.run.firstTimestamp,

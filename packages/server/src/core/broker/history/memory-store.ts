@@ -62,7 +62,8 @@ export class MemoryHistoryStore implements HistoryStore {
 
   #add(chunk: Chunk, content: Uint8Array): void {
     const { epoch, to } = chunk.batch
-    this.#contents.set(chunk, content)
+    // A copied chunk would keep the whole frame that brought it.
+    this.#contents.set(chunk, content.length < content.buffer.byteLength ? new Uint8Array(content) : content)
     const chunks = listIn(this.#byTopic, chunk.topic)
     const place = firstWhere(chunks, ({ lastTimestamp }) => lastTimestamp > chunk.lastTimestamp)
     chunks.splice(place, 0, chunk)

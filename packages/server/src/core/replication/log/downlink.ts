@@ -28,7 +28,7 @@ import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
 /** A child's pace through the log on disk beside light live traffic, in whose latency a faster one would show. */
-const coldStep = { bytes: 131_072, everyMs: 4 }
+const coldStep = { bytes: 65_536, everyMs: 2 }
 /** What a turn adds at most under light load: far less than a step, so that the child catches up. */
 const lightLoad = { entries: 8, bytes: 16_384 }
 
@@ -42,8 +42,8 @@ interface Cursor {
   hasStaleTail: boolean
   /** The commit index that the child was last sent. */
   sentCommit: LogIndex
-  /** If it is paced, it gets nothing before this time. */
-  nextStepMs: number
+  /** While it is paced: it gets nothing before this time. */
+  nextStepMs: number | undefined
 }
 
 export interface DownlinkNeeds extends BaseSnapshotNeeds {
@@ -111,7 +111,14 @@ export class Downlink implements TreeListener, LogFollower {
     const { base } = this.#needs.log
     const snapshot = needsSnapshot ? this.#snapshot() : undefined
     const sent = needsSnapshot ? base : common
-    this.#cursors.set(link, { link, snapshot, sent, hasStaleTail: false, sentCommit: 0, nextStepMs: 0 })
+    this.#cursors.set(link, {
+      link,
+      snapshot,
+      sent,
+      hasStaleTail: false,
+      sentCommit: 0,
+      nextStepMs: undefined,
+    })
   }
 
   childLost({ link }: Child): void {
@@ -187,14 +194,14 @@ export class Downlink implements TreeListener, LogFollower {
 
   #flushTo(cursor: Cursor): void {
     const { time, log } = this.#needs
-    if (cursor.sent >= log.coldEnd || !this.#isLoadLight()) {
+    const isFar = cursor.sent < log.coldEnd || cursor.nextStepMs !== undefined
+    if (!isFar || !this.#isLoadLight()) {
+      cursor.nextStepMs = undefined
       if (this.#send(cursor, batchesPerTurn, maxBatchBytes)) this.#hasMore = true
       return
     }
-    if (time.nowMs >= cursor.nextStepMs) {
-      cursor.nextStepMs = time.nowMs + coldStep.everyMs
-      if (!this.#send(cursor, 1, coldStep.bytes)) return
-    }
+    if (time.nowMs >= (cursor.nextStepMs ?? 0))
+      cursor.nextStepMs = this.#send(cursor, 1, coldStep.bytes) ? time.nowMs + coldStep.everyMs : undefined
     this.#nextStepMs = earliest(this.#nextStepMs, cursor.nextStepMs)
   }
 

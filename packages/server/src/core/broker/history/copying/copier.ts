@@ -9,11 +9,11 @@ import type { SnapshotInstall } from '../../../replication/log/snapshot-install.
 import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/tree/tree-listener.js'
 import type { TurnTime } from '../../../turn-time.js'
 import type { Archiver } from '../archiver.js'
-import type { ChunkContent } from '../chunks.js'
+import type { LooseChunk } from '../chunks.js'
 import type { Losses } from '../losses.js'
 import { rangesOf, union, within, without, type Range } from '../ranges.js'
 import type { PolicyTable } from '../rules.js'
-import { contentsOf, importPart, type ImportNeeds, type Part } from './parts.js'
+import { chunksIn, importPart, type ImportNeeds, type Part } from './parts.js'
 import { noOffer, Sources, type SourcesNeeds } from './sources.js'
 
 export interface CopierNeeds extends ImportNeeds, SourcesNeeds {
@@ -36,9 +36,9 @@ const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100
 /** Determines the pause after each part. */
-const bytesPerMs = { alone: 262_144, besideLive: 24_576 }
+const bytesPerMs = { alone: 262_144, besideLive: 8_192 }
 /** Parts are written together, up to either limit. */
-const writeBytes = 2_097_152
+const writeBytes = 786_432
 const writeParts = 32
 const maxOmitted = 1_024
 
@@ -57,7 +57,7 @@ export class Copier implements TreeListener {
   #graceUntilMs: number | undefined
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
-  #received: (readonly [Part, ChunkContent[]])[] = []
+  #received: (readonly [Part, LooseChunk[]])[] = []
   #receivedBytes = 0
   #progress: { entries: number; bytes: number } | undefined
   #cache: { readonly key: readonly unknown[]; readonly lacking: Range[]; readonly news: Range[] } | undefined
@@ -231,9 +231,9 @@ export class Copier implements TreeListener {
       const pauseMs = Math.ceil(bytes / bytesPerMs[liveTraffic.isRecent ? 'besideLive' : 'alone'])
       this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : pauseMs)
       if (part === undefined) return this.#outdate()
-      const contents = contentsOf(part, range)
-      if (contents === undefined) return this.#giveUp('a server sent invalid data')
-      this.#received.push([part, contents])
+      const chunks = chunksIn(part, range)
+      if (chunks === undefined) return this.#giveUp('a server sent invalid data')
+      this.#received.push([part, chunks])
       this.#receivedBytes += bytes
     })
   }
@@ -260,8 +260,8 @@ export class Copier implements TreeListener {
 
   #write(): void {
     const { archive, archiver } = this.#needs
-    for (const [part, contents] of this.#received)
-      if (within([part.range], archive.coverage).length === 0) importPart(this.#needs, part, contents)
+    for (const [part, chunks] of this.#received)
+      if (within([part.range], archive.coverage).length === 0) importPart(this.#needs, part, chunks)
     if (this.#progress !== undefined) {
       this.#progress.entries += entriesIn(this.#receivedRanges)
       this.#progress.bytes += this.#receivedBytes

@@ -3,7 +3,7 @@ import { MalformedBytes, type ServerMessageOf } from '@jwp/protocol'
 import type { Log } from '../../../replication/log/log.js'
 import { batchesOf } from '../archive-scan.js'
 import { DamagedChunk, type Archive } from '../archive.js'
-import { chunkOf, contentOf, cut, decodeSlices, lastOf, type ChunkContent, type Slice } from '../chunks.js'
+import { chunkOf, cut, decodeSlices, lastOf, type LooseChunk, type Slice } from '../chunks.js'
 import { later, origin, type Position } from '../forgotten.js'
 import { within, type Range } from '../ranges.js'
 import type { PolicyTable } from '../rules.js'
@@ -60,18 +60,14 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
 }
 
 /** The chunk's messages in the range, if it has any. */
-function partOf(
-  archive: Archive,
-  chunk: Chunk,
-  { from, to }: Range,
-): readonly [Chunk, Uint8Array] | undefined {
+function partOf(archive: Archive, chunk: Chunk, { from, to }: Range): LooseChunk | undefined {
   const content = archive.readEncoded(chunk)
   if (content === undefined) return undefined
   if (chunk.first > from && chunk.last <= to) return [chunk, content]
   const slices = decodeSlices(content)
     .filter((slice) => slice.index <= to && lastOf(slice) > from)
     .map((it) => cut(it, Math.max(0, from + 1 - it.index), Math.min(it.run.count, to + 1 - it.index)))
-  return slices.length === 0 ? undefined : chunkOf(contentOf(slices), chunk.batch)
+  return slices.length === 0 ? undefined : chunkOf(slices)
 }
 
 /** Read together with the messages, since the source keeps evicting during a copy. */
@@ -96,31 +92,34 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
 }
 
 /** The part's chunks; undefined unless it is a valid answer to a request for `wanted`. */
-export function contentsOf({ range, chunks }: Part, wanted: Range): ChunkContent[] | undefined {
+export function chunksIn({ range, chunks }: Part, wanted: Range): LooseChunk[] | undefined {
   const { epoch, from, to } = range
   if (epoch !== wanted.epoch || to !== wanted.to || from < wanted.from || from >= to) return undefined
+  const newest = new Map<string | undefined, Slice>()
+  const isValid = (slice: Slice, topic: string | undefined): boolean => {
+    const { run, index } = slice
+    const before = newest.get(topic)
+    newest.set(topic, slice)
+    return (
+      run.kind === 'activity' &&
+      run.epoch === epoch &&
+      run.topic === topic &&
+      Number.isSafeInteger(index) &&
+      index > (before === undefined ? from : lastOf(before)) &&
+      lastOf(slice) <= to &&
+      run.firstTimestamp > (before?.run.lastTimestamp ?? range.fromTimestamp) &&
+      run.lastTimestamp <= range.toTimestamp
+    )
+  }
   try {
-    // Copies, since a store in memory would keep the whole frame for one chunk.
-    const contents = chunks
-      .map((bytes) => new Uint8Array(bytes))
-      .map((content) => ({ content, slices: decodeSlices(content) }))
-    const newest = new Map<string | undefined, Slice>()
-    const isValid = (slice: Slice, _k: number, all: readonly Slice[]): boolean => {
-      const { run, index } = slice
-      const before = newest.get(run.topic)
-      newest.set(run.topic, slice)
-      return (
-        run.kind === 'activity' &&
-        run.epoch === epoch &&
-        run.topic === all[0]!.run.topic &&
-        Number.isSafeInteger(index) &&
-        index > (before === undefined ? from : lastOf(before)) &&
-        lastOf(slice) <= to &&
-        run.firstTimestamp > (before?.run.lastTimestamp ?? range.fromTimestamp) &&
-        run.lastTimestamp <= range.toTimestamp
-      )
+    const valid: LooseChunk[] = []
+    for (const content of chunks) {
+      const slices = decodeSlices(content)
+      const topic = slices[0]?.run.topic
+      if (slices.length === 0 || !slices.every((slice) => isValid(slice, topic))) return undefined
+      valid.push(chunkOf(slices, content))
     }
-    return contents.every(({ slices }) => slices.length > 0 && slices.every(isValid)) ? contents : undefined
+    return valid
   } catch (error) {
     if (error instanceof MalformedBytes || error instanceof RangeError) return undefined
     throw error
@@ -137,16 +136,16 @@ export interface ImportNeeds {
 export function importPart(
   { archive, log, policies }: ImportNeeds,
   part: Part,
-  contents: readonly ChunkContent[],
+  chunks: readonly LooseChunk[],
 ): void {
   const { epoch, to, toTimestamp } = part.range
-  const kept = contents.flatMap((whole) => {
-    const purgedUpTo = policies.purgedUpTo(whole.slices[0]!.run.topic)
-    if (purgedUpTo < whole.slices[0]!.run.firstTimestamp) return whole
-    const slices = whole.slices
+  const kept = chunks.flatMap(([chunk, content]): LooseChunk[] => {
+    const purgedUpTo = policies.purgedUpTo(chunk.topic || undefined)
+    if (purgedUpTo < chunk.firstTimestamp) return [[chunk, content]]
+    const slices = decodeSlices(content)
       .filter(({ run }) => run.lastTimestamp > purgedUpTo)
       .map((slice) => cut(slice, Math.max(0, purgedUpTo + 1 - slice.run.firstTimestamp)))
-    return slices.length === 0 ? [] : contentOf(slices)
+    return slices.length === 0 ? [] : [chunkOf(slices)]
   })
   archive.add(part.range, kept)
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
