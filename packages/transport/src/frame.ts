@@ -40,6 +40,7 @@ export function packFrame(messages: readonly unknown[]): readonly Uint8Array[] {
       const bytes = pack(message)
       packed.push(bytes)
       length += bytes.length
+      if (bytes.length >= ownBufferBytes) ownBytes += bytes.length
     }
   }
   let tagBytes = 1
@@ -69,7 +70,7 @@ export function packFrame(messages: readonly unknown[]): readonly Uint8Array[] {
     const isPacked = message instanceof PackedMessage
     if (isPacked) at = writeHead(bytes, at, bytes32, message.byteLength)
     for (const part of isPacked ? message.parts : [message]) {
-      if (!isPacked || part.length < ownBufferBytes) {
+      if (part.length < ownBufferBytes) {
         bytes.set(part, at)
         at += part.length
       } else {

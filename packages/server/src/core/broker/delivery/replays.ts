@@ -17,7 +17,7 @@ const turnBytes = 1_048_576
 /** A client's budget in the round robin, and its pause after it. Without pauses, live messages wait for a processor. */
 const paces = {
   alone: { clientBytes: 262_144, restMs: 0 },
-  besideLive: { clientBytes: 131_072, restMs: 1 },
+  besideLive: { clientBytes: 65_536, restMs: 1 },
 }
 
 export interface ReplaysNeeds extends ReplayNeeds {

@@ -28,7 +28,7 @@ import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
 /** A child's pace through the log on disk beside light live traffic, in whose latency a faster one would show. */
-const coldStep = { bytes: 65_536, everyMs: 2 }
+const coldStep = { bytes: 131_072, everyMs: 2 }
 /** What a turn adds at most under light load: far less than a step, so that the child catches up. */
 const lightLoad = { entries: 8, bytes: 16_384 }
 

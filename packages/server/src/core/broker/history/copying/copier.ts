@@ -36,7 +36,7 @@ const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100
 /** Determines the pause after each part. */
-const bytesPerMs = { alone: 262_144, besideLive: 8_192 }
+const bytesPerMs = { alone: 262_144, besideLive: 12_288 }
 /** Parts are written together, up to either limit. */
 const writeBytes = 786_432
 const writeParts = 32
@@ -54,6 +54,8 @@ export class Copier implements TreeListener {
   #changes = 0
   #request: { readonly untilMs: number } | undefined
   #nextRequestMs = 0
+  /** The middle of the pause, so that no live message waits for both a part and its write. */
+  #nextWriteMs = 0
   #graceUntilMs: number | undefined
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
@@ -130,14 +132,14 @@ export class Copier implements TreeListener {
       this.#foreign = union(this.#foreign, this.#view.news)
       this.#sources.flood({ type: 'HISTORY_NEWS', foreign: this.#foreign })
     }
-    if (this.#isWriteDue && !archiver.isBusy) this.#write()
+    if (this.#isWriteDue && !archiver.isBusy && time.nowMs >= this.#nextWriteMs) this.#write()
     if (this.#hasRequest && time.nowMs >= this.#nextRequestMs) this.#ask()
     this.#report()
   }
 
   nextDeadlineMs(): number | undefined {
     const { time, archiver } = this.#needs
-    if (this.#isWriteDue && !archiver.isBusy) return time.nowMs
+    if (this.#isWriteDue && !archiver.isBusy) return Math.max(time.nowMs, this.#nextWriteMs)
     const askMs = this.#hasRequest ? Math.max(time.nowMs, this.#nextRequestMs) : Infinity
     const nextMs = Math.min(askMs, this.#request?.untilMs ?? Infinity, this.#graceUntilMs || Infinity)
     return nextMs === Infinity ? undefined : nextMs
@@ -230,6 +232,7 @@ export class Copier implements TreeListener {
       const bytes = part?.chunks.reduce((sum, { length }) => sum + length, 0) ?? 0
       const pauseMs = Math.ceil(bytes / bytesPerMs[liveTraffic.isRecent ? 'besideLive' : 'alone'])
       this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : pauseMs)
+      this.#nextWriteMs = time.nowMs + Math.floor(pauseMs / 2)
       if (part === undefined) return this.#outdate()
       const chunks = chunksIn(part, range)
       if (chunks === undefined) return this.#giveUp('a server sent invalid data')
