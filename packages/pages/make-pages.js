@@ -44,7 +44,7 @@ const leftOut = new RegExp(
   ].join('|')})\\.js$`,
 )
 
-/** Components that every server has, but that stay idle without MQTT clients, history pages and operators. */
+/** Components that every server has, but that stay idle without MQTT clients, topics, history pages and operators. */
 const idle = {
   'client/dist/core/consuming': 'Consuming',
   'client/dist/core/history-pages': 'HistoryPages',
@@ -53,6 +53,7 @@ const idle = {
   'server/dist/core/broker/accounts/external-accounts': 'ExternalAccounts',
   'server/dist/core/broker/accounts/secret-change': 'SecretChange',
   'server/dist/core/broker/acl/access-changes': 'AccessChanges',
+  'server/dist/core/broker/delivery/replays': 'Replays',
   'server/dist/core/broker/groups/groups': 'Groups',
   'server/dist/core/broker/groups/dispatcher': 'Dispatcher',
   'server/dist/core/broker/groups/members': 'Members',

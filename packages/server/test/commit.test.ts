@@ -2,12 +2,16 @@
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { asLinkId } from '@jwp/protocol'
+import { defaultLimits } from '@jwp/server/core'
 import { Commit } from '#dist/core/replication/log/commit.js'
+import { entryOverheadBytes } from '#dist/core/replication/log/log.js'
 import { Ground } from './support/pieces.js'
 
 class Bench extends Ground {
   /** What the children in sync have acknowledged; undefined: none is in sync. */
   slowest: number | undefined
+  /** What the most advanced child has acknowledged. */
+  fastest = 0
   stored = Infinity
   isAlone = false
   dropped = 0
@@ -17,10 +21,13 @@ class Bench extends Ground {
   readonly count = { count: 0 }
   readonly commit = new Commit({
     ...{ log: this.log, role: this.role, children: this.count },
+    // A child counts as near when it lacks up to three entries.
+    options: { limits: { ...defaultLimits, retentionBytes: 256 * 4 * entryOverheadBytes } },
     news: { note: () => this.news.push('news'), noteTraffic: () => this.news.push('traffic') },
     inSync: {
       acknowledged: (link, index, commit) => this.heard.push([link, index, commit]),
       acknowledgedByAll: () => this.slowest,
+      acknowledgedByAny: () => this.fastest,
       isInSync: () => this.inSync,
       dropLaggards: () => this.dropped++,
       nextDeadlineMs: () => 77,
@@ -81,6 +88,23 @@ test('a root without children commits only when it is certain to be alone, and w
   bench.isAlone = true
   bench.stored = 3
   t.is(bench.advanceTo(), 3)
+})
+
+test('a lone root goes on committing until its first child is near, and then waits for it', (t) => {
+  const bench = rootWith(0, 20)
+  bench.isAlone = true
+  t.is(bench.advanceTo(), 20)
+  bench.count.count = 1
+  bench.isAlone = false
+  bench.write(['a'])
+  bench.commit.stored()
+  t.deepEqual(bench.news, ['traffic'])
+  t.is(bench.advanceTo(), 21)
+  bench.fastest = 20
+  bench.write(['a'])
+  t.is(bench.advanceTo(), 21)
+  bench.fastest = 0
+  t.is(bench.advanceTo(), 21, 'the loss of that child does not make it alone again')
 })
 
 test('a child commits nothing by itself: it learns the index, as far as its log goes', (t) => {

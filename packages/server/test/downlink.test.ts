@@ -15,6 +15,7 @@ class Bench extends Ground {
   readonly demand = { upTo: 0 }
   /** Of the batches of any child. */
   receipt: number | undefined
+  readonly liveTraffic = { isRecent: true }
   readonly downlink: Downlink
 
   constructor(options: GroundOptions = {}) {
@@ -22,6 +23,7 @@ class Bench extends Ground {
     this.downlink = new Downlink({
       ...{ log: this.log, commit: this.commit, role: this.role, links: this.links, options: this.options },
       ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
+      ...{ time: this.time, liveTraffic: this.liveTraffic },
       inSync: { awaitAck: (link) => this.owing.push(link) },
       host: {
         tables: {
@@ -277,7 +279,8 @@ test('the log tells how far every server has come, and up to where reports are t
   t.deepEqual(said(), [[2, undefined]], 'nobody waits for that one')
 })
 
-test('entries from the disk leave in small steps while the load is light, and at full speed under load', (t) => {
+/** A child has got the first 2 of 200 committed entries of 64 KiB, most of which are only on the disk. */
+function catchingUp() {
   const bench = rootWith(0)
   const append = (count: number): void => {
     for (let k = 0; k < count; k++) {
@@ -286,13 +289,39 @@ test('entries from the disk leave in small steps while the load is light, and at
     }
   }
   append(200)
+  bench.commit.index = 200
   Object.defineProperty(bench.log, 'coldEnd', { value: 190 })
   bench.flush()
   const child = bench.join('child')
-  bench.flush()
-  t.is(bench.downlink.sentTo(child), 2)
-  t.true(bench.downlink.hasMore)
-  append(1)
-  bench.flush()
-  t.is(bench.downlink.sentTo(child), 2 + (4 * maxBatchBytes) / 65_536)
+  const sentAfterTurn = (): LogIndex => {
+    bench.flush()
+    return bench.downlink.sentTo(child)
+  }
+  sentAfterTurn()
+  return { bench, append, sentAfterTurn }
+}
+const fullTurn = (4 * maxBatchBytes) / 65_536
+
+test('beside light traffic, a child that is far behind gets a small step every 2 ms, up to the end', (t) => {
+  const { bench, sentAfterTurn } = catchingUp()
+  t.is(sentAfterTurn(), 2)
+  t.false(bench.downlink.hasMore)
+  for (let sent = 4; sent <= 200; sent += 2) {
+    t.is(bench.downlink.nextDeadlineMs(), (bench.time.nowMs += 2))
+    t.is(sentAfterTurn(), sent)
+  }
+  t.is(bench.downlink.nextDeadlineMs(), undefined)
+})
+
+test('it is not paced without traffic, under load, or while uncommitted entries pile up', (t) => {
+  const idle = catchingUp()
+  idle.bench.liveTraffic.isRecent = false
+  t.is(idle.sentAfterTurn(), 2 + fullTurn)
+  const loaded = catchingUp()
+  loaded.append(1)
+  loaded.bench.commit.index++
+  t.is(loaded.sentAfterTurn(), 2 + fullTurn)
+  const waiting = catchingUp()
+  waiting.bench.commit.index--
+  t.is(waiting.sentAfterTurn(), 2 + fullTurn)
 })

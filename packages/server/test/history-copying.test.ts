@@ -19,6 +19,7 @@ const rangeOf = (from: number, to: number, epoch = ours): Range => ({
 
 function createNetwork() {
   const time = { nowMs: 1 }
+  const liveTraffic = { isRecent: false }
   const inFlight: { from: number; to: number; message: ServerMessage }[] = []
   const sent: typeof inFlight = []
   const servers: ReturnType<typeof createHistory>[] = []
@@ -39,6 +40,7 @@ function createNetwork() {
       },
       log: { base, lineage: [[ours, base]], lastTimestamp: base, at: () => undefined, epochAt: () => ours },
       commit: { applied: base },
+      liveTraffic,
       snapshotInstall: { isWaiting: false },
       links: {
         get: () => undefined,
@@ -77,8 +79,8 @@ function createNetwork() {
     servers[b]!.copier.childJoined({ child: { link: a, speaks } } as never)
   }
 
-  const run = (change = (message: ServerMessage) => message): void => {
-    for (let step = 0; step < 500; step++, time.nowMs += 10) {
+  const run = (change = (message: ServerMessage) => message, steps = 500): void => {
+    for (let step = 0; step < steps; step++, time.nowMs += 10) {
       for (const { from, to, message } of inFlight.splice(0)) {
         sent.push({ from, to, message })
         servers[to]!.copier.handle(asLinkId(from), fromWire(toWire(change(message))) as ServerMessage)
@@ -86,7 +88,7 @@ function createNetwork() {
       for (const { copier } of servers) copier.advance()
     }
   }
-  return { add, join, run, sent }
+  return { add, join, run, sent, liveTraffic }
 }
 
 test('a server copies from a distant disk rather than from nearby memory, and is then silent', (t) => {
@@ -162,6 +164,50 @@ test('an invalid part is not stored, and nobody waits for it', (t) => {
     it.type === 'HISTORY_PART' ? { ...it, part: { ...it.part!, chunks: [new Uint8Array(5)] } } : it,
   )
   t.like(fresh.copier.status, { messages: 0, toCopy: 0, missing: 1 })
+})
+
+test('a chunk that comes twice in a part is refused', (t) => {
+  const { add, join, run } = createNetwork()
+  const [source, fresh] = [add('disk'), add('disk')]
+  source.fill(0, base)
+  join(0, 1)
+  run((it) =>
+    it.type === 'HISTORY_PART'
+      ? { ...it, part: { ...it.part!, chunks: [...it.part!.chunks, it.part!.chunks[0]!] } }
+      : it,
+  )
+  t.like(fresh.copier.status, { messages: 0, toCopy: 0, missing: 1 })
+})
+
+test('a range that begins and ends inside batches is copied exactly', (t) => {
+  const { add, join, run } = createNetwork()
+  const [source, fresh] = [add('disk'), add('disk')]
+  source.fill(0, base)
+  fresh.archive.add(rangeOf(0, 13), [])
+  fresh.archive.add(rangeOf(57, base), [])
+  fresh.archiver.write()
+  join(0, 1)
+  run()
+  const indexes = [...fresh.store.ofEpoch(ours, 0)]
+    .flatMap((chunk) => fresh.archive.read(chunk))
+    .map(({ index }) => index)
+  t.deepEqual(
+    indexes.sort((a, b) => a - b),
+    Array.from({ length: 44 }, (_, k) => 14 + k),
+  )
+})
+
+test('a copy is slower beside live traffic', (t) => {
+  const [alone, besideLive] = [false, true].map((isRecent) => {
+    const { add, join, run, sent, liveTraffic } = createNetwork()
+    liveTraffic.isRecent = isRecent
+    add('disk').fill(0, base)
+    add('disk')
+    join(0, 1)
+    run(undefined, 14)
+    return sent.filter(({ message }) => message.type === 'HISTORY_PART').length
+  })
+  t.true(0 < besideLive! && besideLive! < alone!, `${besideLive} parts against ${alone}`)
 })
 
 test('a neighbour below level 3 is sent nothing', (t) => {

@@ -68,6 +68,7 @@ const contract = test.macro(async (t, open: (t: ExecutionContext) => Promise<Sub
   const property = fc.asyncProperty(steps, async (all) => {
     const { store, close } = await open(t)
     const ever: Chunk[] = []
+    let scanned: Chunk[] = []
     const live = new Set<Chunk>()
     const records = new Map<string, TopicRecord>()
     // Each epoch counts on its own, so timestamps collide across epochs.
@@ -108,6 +109,14 @@ const contract = test.macro(async (t, open: (t: ExecutionContext) => Promise<Sub
           else records.set(topic, record)
 
         t.deepEqual(store.state(), state)
+        const isLive = ({ last, batch }: Chunk): boolean =>
+          [...live].some((chunk) => chunk.last === last && chunk.batch.epoch === batch.epoch)
+        t.is(
+          scanned.map((chunk) => conditionOf(store, chunk)).join(),
+          scanned.map((chunk) => (isLive(chunk) ? 'intact' : 'removed')).join(),
+          'what a scan returned before the write',
+        )
+        scanned = epochs.flatMap((each) => [...store.ofEpoch(each, 0)])
         t.deepEqual(new Map([...store.topics()].sort()), new Map([...records].sort()))
         t.is(
           ever.map((chunk) => conditionOf(store, { ...chunk })).join(),

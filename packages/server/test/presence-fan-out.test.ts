@@ -102,7 +102,7 @@ class Bench {
       readingRights: { begin: () => undefined, among: (takers) => takers },
       onAccessChanged: () => undefined,
     })
-    const replays = { count: 0, hasMore: false, resumeMs: undefined, flush: () => undefined }
+    const replays = { count: 0, nextStepMs: undefined, flush: () => undefined }
     this.#fanOut = new FanOut({ log, time, options, commit, streams, replays, reader, control })
   }
 

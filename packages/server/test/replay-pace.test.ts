@@ -1,29 +1,38 @@
-/** A long replay gives way to live messages, but only for a moment. */
+/** A long replay runs at full speed by itself, and in small steps with pauses beside live messages. */
 import test from 'ava'
 import { asClientId } from '@jwp/protocol'
 import type { ServerInput } from '@jwp/server/core'
 import { LoneCore } from './support/lone-core.js'
 
-test('a replay pauses while a live message waits for the clock, and goes on after 2 ms', (t) => {
+function replayAfter(quietMs: number) {
   const lone = new LoneCore()
-  const publish = lone.connect()
   const message = { command: 'ACTIVITY_MESSAGE', topic: 'a', activity: { text: 'x'.repeat(1_000) } }
-  publish(...new Array<object>(1_000).fill(message))
+  lone.connect()(...new Array<object>(1_000).fill(message))
   lone.connect()
-  lone.pass(1_000)
-  /** One turn, in which the clock does not answer. Returns the number of messages delivered. */
-  const turn = (input: ServerInput): number =>
+  lone.pass(quietMs)
+  /** Returns the number of messages delivered. */
+  const turn = (input: ServerInput = { type: 'tick' }): number =>
     [input, { type: 'turn-ended' } as const]
       .flatMap((each) => lone.core.handle(each, lone.nowMs))
       .flatMap((effect) => (effect.type === 'deliver' ? effect.events : []))
       .reduce((sum, { run }) => sum + (run?.count ?? 0), 0)
-  const say = (client: number, value: Record<string, unknown>): number =>
-    turn({ type: 'client-line', client: asClientId(client), value })
+  const value = { command: 'SUBSCRIBE', filters: ['a'], from: { time: 0 } }
+  return { lone, turn, first: turn({ type: 'client-line', client: asClientId(2), value }) }
+}
 
-  t.true(say(2, { command: 'SUBSCRIBE', filters: ['a'], from: { time: 0 } }) > 0)
-  t.true(turn({ type: 'tick' }) > 0)
-  t.is(say(1, message), 0)
-  t.is(lone.core.nextDeadlineMs(), lone.nowMs + 2)
-  lone.nowMs += 2
-  t.true(turn({ type: 'tick' }) > 0)
+test('by itself, a replay takes a large step in every turn', (t) => {
+  const { lone, turn, first } = replayAfter(1_000)
+  t.true(first > 200)
+  t.is(lone.core.nextDeadlineMs(), lone.nowMs)
+  t.true(turn() > 200)
+})
+
+test('beside live messages, it begins at once and pauses after each small step, until they stop', (t) => {
+  const { lone, turn, first } = replayAfter(10)
+  t.true(first > 0 && first < 64)
+  t.is(turn(), 0)
+  t.is(lone.core.nextDeadlineMs(), ++lone.nowMs)
+  t.true(turn() > 0)
+  lone.nowMs += 100
+  t.true(turn() > 200)
 })

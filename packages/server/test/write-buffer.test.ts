@@ -1,0 +1,23 @@
+import test from 'ava'
+import { WriteBuffer } from '#dist/shell/write-buffer.js'
+
+const chunks = (byte: number, length = 50_000): Uint8Array[] => [
+  new Uint8Array(length).fill(byte),
+  Uint8Array.of(10),
+]
+
+test('chunks of any size are joined', (t) => {
+  const buffer = new WriteBuffer()
+  for (const length of [0, 10, 50_000, 393_215, 393_216, 60_000])
+    t.true(Buffer.concat(chunks(7, length)).equals(buffer.join(chunks(7, length))))
+})
+
+test('large writes share memory, except those that a socket still holds', (t) => {
+  const buffer = new WriteBuffer()
+  const sent = buffer.join(chunks(1))
+  const waiting = buffer.join(chunks(2))
+  t.is(waiting.buffer, sent.buffer)
+  buffer.giveUp(waiting)
+  buffer.join(chunks(3))
+  t.true(Buffer.concat(chunks(2)).equals(waiting))
+})
