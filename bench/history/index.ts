@@ -1,16 +1,14 @@
 /** `npm run bench -- history [GB…]`: one server with `--data` that holds this much history, in messages of 1 kB. */
 import { execFile } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { Worker } from 'node:worker_threads'
 import { Random } from '@jwp/protocol'
 import { whyNotOnPath } from '../peers/system.js'
-import { BenchNetwork, jwpFile, pause, statusOf, until, type ServerProcess } from '../processes.js'
+import { BenchNetwork, isHealthy, jwpFile, pause, statusOf, until, type ServerProcess } from '../processes.js'
 import { quantile } from '../spread.js'
-import { replayJetStream } from './jetstream-replay.js'
 import { LineClient } from './line-client.js'
+import { replayJwp, withJetStream, type Replays, type Stream } from './replays.js'
 
 const rooms = 100
 const text = 'x'.repeat(990)
@@ -21,11 +19,9 @@ const maxReplayed = 500_000
 const report = (name: string, value: number, unit: string): void =>
   void process.stdout.write(`${name.padEnd(44)} ${value.toFixed(value < 100 ? 2 : 0).padStart(10)} ${unit}\n`)
 
-const p99 = (samples: number[]): number =>
-  quantile(
-    samples.sort((a, b) => a - b),
-    0.99,
-  )
+const sorted = (samples: readonly number[]): number[] => samples.toSorted((a, b) => a - b)
+const median = (samples: readonly number[]): number => quantile(sorted(samples), 0.5)
+const p99 = (samples: readonly number[]): number => quantile(sorted(samples), 0.99)
 
 const publishLine = (id: number, topic: string, more = ''): string =>
   `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"${topic}",${more}"activity":{"t":"${more ? '' : text}"}}\n`
@@ -36,6 +32,7 @@ export async function runHistory(argv: readonly string[]): Promise<void> {
     await inNetwork((network) => measure(network, gigabytes * 1_000_000))
   }
   process.stdout.write('\n')
+  await inNetwork(measureOneTopic)
   await inNetwork(measureRetained)
 }
 
@@ -49,25 +46,36 @@ async function inNetwork(work: (network: BenchNetwork) => Promise<void>): Promis
   }
 }
 
-async function measure(network: BenchNetwork, messages: number): Promise<void> {
-  const flags = (name: string): string[] => ['--data', join(network.folder, name), '--name', name]
-  let server = await network.startServer(undefined, flags('a'))
+const dataFlags = ({ folder }: BenchNetwork, name: string): string[] => [
+  '--data',
+  join(folder, name),
+  '--name',
+  name,
+]
+
+/** Starts a server and fills it with messages for these many rooms, in rotation. */
+async function fill(network: BenchNetwork, messages: number, topics: number) {
+  const server = await network.startServer(undefined, dataFlags(network, 'a'))
   const policy = ['retention', 'set', 'room/#', '--age', '30d', '-rp', String(server.port)]
   await promisify(execFile)(process.execPath, [jwpFile, ...policy], {
     env: { ...process.env, JWP_RUNTIME_DIR: network.folder },
   })
+  const startMs = Date.now()
+  await publish(server.port, messages, (id) => publishLine(id, `room/${id % topics}`))
+  return { server, startMs, endMs: Date.now() }
+}
+
+async function measure(network: BenchNetwork, messages: number): Promise<void> {
   let peakMb = 0
   const sampling = setInterval(() => (peakMb = Math.max(peakMb, ...network.servers.map(anonymousMbOf))), 100)
-  const startMs = Date.now()
-  await publish(server.port, messages, (id) => publishLine(id, `room/${id % rooms}`))
-  const endMs = Date.now()
+  const { server, startMs, endMs } = await fill(network, messages, rooms)
   report('ingest', messages / ((endMs - startMs) / 1_000), 'messages/s')
 
   network.kill(server)
   await until(async () => (await statusOf(server.port)) === undefined, 'the server has ended')
   const killedMs = performance.now()
-  server = await network.startServer(undefined, flags('a'))
-  const reader = await LineClient.toJwp(server.port, ['history'])
+  const { port } = await network.startServer(undefined, dataFlags(network, 'a'))
+  const reader = await LineClient.toJwp(port, ['history'])
   const page = (filter: string, before: number): Promise<string> =>
     reader.ask(
       JSON.stringify({ command: 'HISTORY', id: 1, filters: [filter], before, limit: 50 }),
@@ -85,38 +93,71 @@ async function measure(network: BenchNetwork, messages: number): Promise<void> {
   }
   report('page of 50 at a random time, p99', p99(latencies), 'ms')
 
-  await liveP99(server.port, pause(5_000))
-  const undisturbed = await liveP99(server.port, pause(10_000))
-  report('live p99, undisturbed', undisturbed, 'ms')
-  const replayed = Math.min(messages, maxReplayed)
-  const whileReplaying = await liveP99(server.port, replay(server.port, replayed))
-  report('live p99 during a replay / undisturbed', whileReplaying / undisturbed, 'x')
-  // Without other traffic, as for JetStream.
-  const rate = await replay(server.port, replayed)
-  report('replay', rate, 'messages/s')
-
-  const copy = await network.startServer(1, flags('b'))
-  const copyMs = performance.now()
-  const copier = await LineClient.toJwp(copy.port, ['history'])
-  const oldest = JSON.stringify({ command: 'HISTORY', id: 1, filters: ['room/0'], after: 0, limit: 1 })
-  const copying = until(
-    async () => !(await copier.ask(oldest, 'HISTORY_END')).includes('"gap"'),
-    'the copy',
-    patienceMs,
-  )
-  const whileCopying = await liveP99(server.port, copying)
-  report('copy to a new server', (performance.now() - copyMs) / 1_000, 's')
-  await pause(3_000)
-  report(
-    'live p99 during the copy / undisturbed',
-    whileCopying / (await liveP99(server.port, pause(10_000))),
-    'x',
-  )
+  const count = Math.min(messages, maxReplayed)
+  const all = { filters: ['room/#'], count }
+  await liveLatencies(port, pause(5_000))
+  await compareLive('a replay', port, await liveLatencies(port, replayJwp(port, all)))
+  const single = { filters: Array.from({ length: 5 }, (_, k) => `room/${k}`), count: count / rooms }
+  await compareReplays(port, { messages: count, rooms, payload: text }, [
+    ['all topics', all],
+    ['one topic among them', single],
+  ])
+  await measureCopy(network, port)
   clearInterval(sampling)
-  report('anonymous memory per server, at the end', Math.max(...network.servers.map(anonymousMbOf)), 'MB')
   report('anonymous memory per server, peak', peakMb, 'MB')
-  if (whyNotOnPath('nats-server') === undefined)
-    report('replay / JetStream with file storage', rate / (await replayJetStream(replayed, text)), 'x')
+}
+
+async function measureCopy(network: BenchNetwork, port: number): Promise<void> {
+  const startMs = performance.now()
+  const joining = network.startServer(1, dataFlags(network, 'b')).then(async (copy) => {
+    await until(() => isHealthy(copy.port), 'the new server is healthy', patienceMs)
+    return copy
+  })
+  const whileJoining = await liveLatencies(port, joining)
+  report('new server, until it takes clients', (performance.now() - startMs) / 1_000, 's')
+  report('longest live latency meanwhile', Math.max(...whileJoining), 'ms')
+  const copier = await LineClient.toJwp((await joining).port, ['history'])
+  const oldest = JSON.stringify({ command: 'HISTORY', id: 1, filters: ['room/0'], after: 0, limit: 1 })
+  const hasAll = async (): Promise<boolean> => !(await copier.ask(oldest, 'HISTORY_END')).includes('"gap"')
+  const whileCopying = await liveLatencies(port, until(hasAll, 'the copy', patienceMs))
+  report('new server, until it has all history', (performance.now() - startMs) / 1_000, 's')
+  await compareLive('the copy', port, whileCopying)
+}
+
+async function measureOneTopic(network: BenchNetwork): Promise<void> {
+  const { server } = await fill(network, maxReplayed, 1)
+  await pause(3_000)
+  await compareReplays(server.port, { messages: maxReplayed, rooms: 1, payload: text }, [
+    ['the only topic', { filters: ['room/#'], count: maxReplayed }],
+  ])
+}
+
+/** With what the same servers show afterwards. */
+async function compareLive(what: string, port: number, disturbed: number[]): Promise<void> {
+  await pause(3_000)
+  const undisturbed = p99(await liveLatencies(port, pause(20_000)))
+  report(`live p99 during ${what}`, p99(disturbed), 'ms')
+  report('  / undisturbed', p99(disturbed) / undisturbed, 'x')
+}
+
+/** Without other traffic: the median of three rounds, in each of which both systems take their turn. */
+async function compareReplays(
+  port: number,
+  stream: Stream,
+  cases: readonly (readonly [name: string, Replays])[],
+): Promise<void> {
+  const compare = async (replayPeer?: (replays: Replays) => Promise<number>): Promise<void> => {
+    for (const [name, replays] of cases) {
+      const [rates, ratios]: [number[], number[]] = [[], []]
+      for (let round = 0; round < 3; round++) {
+        rates.push(await replayJwp(port, replays))
+        if (replayPeer !== undefined) ratios.push(rates[round]! / (await replayPeer(replays)))
+      }
+      report(`replay of ${name}`, median(rates), 'messages/s')
+      if (ratios.length > 0) report('  / JetStream with file storage', median(ratios), 'x')
+    }
+  }
+  await (whyNotOnPath('nats-server') === undefined ? withJetStream(stream, compare) : compare())
 }
 
 async function publish(port: number, count: number, lineOf: (id: number) => string): Promise<void> {
@@ -130,15 +171,8 @@ async function publish(port: number, count: number, lineOf: (id: number) => stri
   client.socket.destroy()
 }
 
-/** @returns messages per second */
-async function replay(port: number, count: number): Promise<number> {
-  const reader = new Worker(new URL('replay-reader.js', import.meta.url), { workerData: { port, count } })
-  const [rate] = (await once(reader, 'message')) as [number]
-  return rate
-}
-
 /** From publishing to delivery, one message at a time, until `meanwhile` ends. */
-async function liveP99(port: number, meanwhile: Promise<unknown>): Promise<number> {
+async function liveLatencies(port: number, meanwhile: Promise<unknown>): Promise<number[]> {
   const client = await LineClient.toJwp(port)
   await client.ask('{"command":"SUBSCRIBE","filters":["live"]}', 'SUBSCRIBED')
   const state = { isOver: false }
@@ -151,7 +185,7 @@ async function liveP99(port: number, meanwhile: Promise<unknown>): Promise<numbe
     await pause(2)
   }
   client.socket.destroy()
-  return p99(latencies)
+  return latencies
 }
 
 async function measureRetained(network: BenchNetwork): Promise<void> {
@@ -166,8 +200,7 @@ async function measureRetained(network: BenchNetwork): Promise<void> {
       latencies.push(performance.now() - askedMs)
       await client.ask(`{"command":"UNSUBSCRIBE","filters":["dev/${k}/#"]}`, 'UNSUBSCRIBED')
     }
-    const warm = latencies.slice(2_000).sort((a, b) => a - b)
-    report(`one match among ${count} retained, median`, quantile(warm, 0.5), 'ms')
+    report(`one match among ${count} retained, median`, median(latencies.slice(2_000)), 'ms')
   }
 }
 

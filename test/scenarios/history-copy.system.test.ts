@@ -88,3 +88,27 @@ test('a new server copies the history through a diskless one, repairs it, and se
   t.deepEqual(await readAll(), all)
   t.like((await network.status('c'))!.history, { toCopy: 0, missing: 0 })
 })
+
+test('a lone server keeps delivering while its first child, not yet healthy, fetches the log', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  const { port } = await network.startServer('a', undefined, ['--data', join(network.folder, 'a')])
+  const writer = await connect({ servers: [`localhost:${port}`], ackLevel: 'logged' })
+  t.teardown(() => writer.close({ now: true }))
+  const text = 'x'.repeat(100_000)
+  for (let k = 0; k < 100; k++)
+    await Promise.all(Array.from({ length: 16 }, () => writer.send({ text }, { topic: 'bulk' })))
+
+  const health = async (): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${network.server('b').port}/healthz`)).text()
+  const state = { hasJoined: false }
+  const joining = network.startServer('b', 'a').then(() => (state.hasJoined = true))
+  const answers: string[] = []
+  while (answers.at(-1) !== 'ok\n') {
+    await writer.send({}, { topic: 'live' })
+    if (state.hasJoined) answers.push(await health())
+  }
+  await joining
+  // Between two such answers, a message was committed.
+  t.true(answers.filter((answer) => answer === 'catching up with the log\n').length >= 2)
+})

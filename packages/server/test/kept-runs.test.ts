@@ -47,7 +47,6 @@ test('after any appends, cuts, drops and compactions every entry that a plain ar
         }
         t.is(kept.last, dropped + list.length)
         t.is(kept.isEmpty, list.length === 0)
-        t.deepEqual(kept.newest?.entryAt(kept.newest.count - 1), list.at(-1))
         for (const [place, entry] of list.entries()) t.deepEqual(kept.at(dropped + 1 + place), entry)
       }
     }),
@@ -86,7 +85,7 @@ test('the beginning of a run goes with its entries, the rest of it stays', (t) =
   t.deepEqual(numbers(kept.truncateTo(14)), [15])
   t.deepEqual(numbers(kept.dropTo(12)), [], 'they are dropped already')
   t.deepEqual(numbers(kept.dropTo(99)), [13, 14], 'no more than there is')
-  t.deepEqual([kept.isEmpty, kept.last, kept.newest], [true, 14, undefined])
+  t.deepEqual([kept.isEmpty, kept.last], [true, 14])
   kept.append(logRun(15, 1, 2))
   t.is(kept.at(15).n, 15)
 })

@@ -36,3 +36,39 @@ test('beside live messages, it begins at once and pauses after each small step, 
   lone.nowMs += 100
   t.true(turn() > 200)
 })
+
+for (const topics of [1, 5, 20, 300])
+  test(`a replay of ${topics} topics is complete although the log moves into the history meanwhile`, (t) => {
+    const lone = new LoneCore({ limits: { retentionBytes: 200_000 } })
+    const [publish, read] = [lone.connect(), lone.connect()]
+    let count = 0
+    const publishSome = (length: number): void => {
+      const messages = Array.from({ length }, () => ({
+        command: 'ACTIVITY_MESSAGE',
+        topic: `t/${count % topics}`,
+        activity: { k: count++, text: 'x'.repeat(1_000) },
+      }))
+      publish(...messages)
+    }
+    for (let k = 0; k < 10; k++) {
+      publishSome(200)
+      lone.pass(1_000)
+    }
+    publishSome(1)
+    const lines = read({ command: 'SUBSCRIBE', filters: ['t/#'], from: { time: 0 } })
+    const { base } = lone.core.inspect().log
+    for (let step = 0; step < 30; step++) {
+      lone.nowMs += 50
+      publishSome(20)
+      lines.push(...read())
+    }
+    t.true(lone.core.inspect().log.base > base)
+    t.false(lines.some(({ command }) => command === 'REPLAYED'))
+    lone.pass(1_000)
+    lines.push(...read())
+    t.deepEqual(
+      lines.flatMap(({ activity }) => (activity as { k: number } | undefined)?.k ?? []),
+      Array.from({ length: count }, (_, k) => k),
+    )
+    t.false(lines.some((line) => 'missed' in line))
+  })

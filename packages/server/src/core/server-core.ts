@@ -119,6 +119,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return this.#components.role.isOrphan && this.isBehind(position)
   }
 
+  /** False until it has fetched the log after its start. Logins wait meanwhile. */
+  hasCaughtUp(): boolean {
+    return this.#components.loads.hasCaughtUp()
+  }
+
   hasPublisher(publisher: PublisherId): boolean {
     return this.#components.messageNumbers.hasPublisher(publisher)
   }

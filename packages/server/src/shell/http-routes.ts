@@ -14,6 +14,7 @@ export interface HttpRoutesOptions extends HttpAccessOptions {
   /** Answered besides. */
   readonly others: readonly HttpRoute[]
   readonly status: () => ServerStatus
+  readonly hasCaughtUp: () => boolean
   /** The library of the metrics is loaded after the start, because it would slow the start down. */
   readonly metrics: () => MetricsRegistry
 }
@@ -21,7 +22,7 @@ export interface HttpRoutesOptions extends HttpAccessOptions {
 export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
   const whyNot: HttpRoute['whyNot'] = (request) => whyNoAccess(request, options)
   return new HttpRouter([
-    { path: '/healthz', answer: () => healthOf(options.status()) },
+    { path: '/healthz', answer: () => healthOf(options.status(), options.hasCaughtUp()) },
     { path: '/status', whyNot, answer: () => jsonAnswer(withoutSecrets(options.status())) },
     {
       path: '/metrics',
@@ -35,10 +36,11 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
 }
 
 /** Healthy: in a tree, and clients are welcome. */
-function healthOf({ role, leaving, draining }: ServerStatus): HttpAnswer {
+function healthOf({ role, leaving, draining }: ServerStatus, hasCaughtUp: boolean): HttpAnswer {
   if (leaving) return { code: 503, text: 'leaving\n' }
   if (draining) return { code: 503, text: 'draining: clients are sent to other servers\n' }
   if (role === 'orphan') return { code: 503, text: 'looking for a parent\n' }
+  if (!hasCaughtUp) return { code: 503, text: 'catching up with the log\n' }
   return { text: 'ok\n' }
 }
 

@@ -100,6 +100,7 @@ export class HttpServer {
     const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
     const http = httpRoutes({
       status: () => server.core().status(),
+      hasCaughtUp: () => server.core().hasCaughtUp(),
       metrics: () => this.metrics(),
       get token() {
         return httpToken()

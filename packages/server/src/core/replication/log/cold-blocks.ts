@@ -11,6 +11,9 @@ interface CachedBlock {
   readonly bytes: number
 }
 
+/** Otherwise a sparse reader would leave thousands of single runs, which are slow to insert and to collect. */
+const maxBlocks = 128
+
 export class ColdBlocks {
   readonly #store: LogStore
   readonly #maxBytes: number
@@ -69,7 +72,7 @@ export class ColdBlocks {
       else runs.append(run)
     }
     runs.truncateTo(validUpTo)
-    return { first: stored.first, runs, bytes }
+    return { first: stored.first, runs, bytes: Math.max(bytes, this.#maxBytes / maxBlocks) }
   }
 
   #insert(block: CachedBlock): CachedBlock {

@@ -30,10 +30,6 @@ export class KeptRuns {
     return this.#last
   }
 
-  get newest(): LogRun | undefined {
-    return this.isEmpty ? undefined : this.#runAt(this.#runs.length - 1)
-  }
-
   append(run: LogRun): void {
     this.#runs.push(run)
     this.#firsts.push(this.#last + 1)

@@ -38,7 +38,7 @@ export interface LogCacheLimits {
   readonly coldBytes: number
 }
 
-export const defaultLogCache: LogCacheLimits = { tailBytes: 4_194_304, coldBytes: 524_288 }
+export const defaultLogCache: LogCacheLimits = { tailBytes: 4_194_304, coldBytes: 4_194_304 }
 
 /** The store failed to return a retained entry. */
 export class LogUnreadable extends Error {}
