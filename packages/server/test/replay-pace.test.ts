@@ -56,13 +56,13 @@ for (const topics of [1, 5, 20, 300])
     }
     publishSome(1)
     const lines = read({ command: 'SUBSCRIBE', filters: ['t/#'], from: { time: 0 } })
-    const { base } = lone.core.inspect().log
-    for (let step = 0; step < 30; step++) {
+    const { first } = lone.core.status().log
+    for (let step = 0; step < 12; step++) {
       lone.nowMs += 50
-      publishSome(20)
+      publishSome(50)
       lines.push(...read())
     }
-    t.true(lone.core.inspect().log.base > base)
+    t.true(lone.core.status().log.first > first)
     t.false(lines.some(({ command }) => command === 'REPLAYED'))
     lone.pass(1_000)
     lines.push(...read())
