@@ -67,8 +67,10 @@ for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as c
           t.deepEqual(entriesIn(block.runs), entries.slice(block.first - store.first, index - store.first))
         }
         let scanned = 0
-        for (const run of store.scan())
+        for (const run of store.scan()) {
+          store.read(store.last, true)
           t.deepEqual(entriesIn([run]), entries.slice(scanned, (scanned += run.count)))
+        }
         t.is(scanned, entries.length)
         for (const outside of [store.first - 1, store.last + 1])
           t.throws(() => store.read(outside), { message: `log entry ${outside} is missing` })

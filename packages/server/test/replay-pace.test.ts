@@ -50,15 +50,15 @@ for (const topics of [1, 5, 20, 300])
       }))
       publish(...messages)
     }
-    for (let k = 0; k < 10; k++) {
+    for (let k = 0; k < 20; k++) {
       publishSome(200)
       lone.pass(1_000)
     }
     publishSome(1)
     const lines = read({ command: 'SUBSCRIBE', filters: ['t/#'], from: { time: 0 } })
     const { first } = lone.core.status().log
-    for (let step = 0; step < 12; step++) {
-      lone.nowMs += 50
+    for (let step = 0; step < 14; step++) {
+      lone.nowMs += 90
       publishSome(50)
       lines.push(...read())
     }

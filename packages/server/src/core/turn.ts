@@ -54,7 +54,7 @@ export interface TurnNeeds {
   readonly downlink: Pick<Downlink, 'flush' | 'hasMore'>
   readonly retention: Pick<Retention, 'isDue' | 'tick'>
   readonly projections: Pick<LogProjections, 'applyRun' | 'endApply'>
-  readonly persistence: Pick<Persistence, 'collect'>
+  readonly persistence: Pick<Persistence, 'collect' | 'scanLog'>
   readonly membership: Pick<Membership, 'applied' | 'tick'>
   readonly leaving: Pick<Leaving, 'advance'>
   readonly fanOut: Pick<FanOut, 'flush' | 'hasMore'>
@@ -94,7 +94,14 @@ export class Turn {
 
   /** Before the first turn: replays the entries that the previous run committed. */
   begin(): void {
-    const { commit } = this.#needs
+    const { commit, persistence, projections } = this.#needs
+    // A scan allocates no memory for bodies, which projections keep only of retained messages and other entries.
+    for (const stored of persistence.scanLog()) {
+      if (commit.applied + stored.count >= commit.index) break
+      const run = stored.kind === 'activity' && stored.retain === undefined ? stored : stored.copy()
+      projections.applyRun(run, commit.advanceApplied(run.count) + 1 - run.count)
+      if (run.kind !== 'activity') projections.endApply()
+    }
     while (commit.applied < commit.index) this.#applyCommitted()
   }
 

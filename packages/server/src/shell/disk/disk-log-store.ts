@@ -44,8 +44,16 @@ export class DiskLogStore implements LogStore {
 
   /** @throws DamagedData */
   *scan(): Generator<LogRun> {
+    // The caller may read other entries meanwhile, which overwrites LMDB's buffer.
+    let memory = Buffer.alloc(0)
+    const recordAt = (key: LogIndex): Buffer | undefined => {
+      const record = this.#borrow(key)
+      if (record !== undefined && record.length > memory.length)
+        memory = Buffer.allocUnsafeSlow(2 * record.length)
+      return record && memory.subarray(0, record.copy(memory))
+    }
     for (let index = this.first; index <= this.last;) {
-      const { runs } = this.#block(index, this.#borrow)
+      const { runs } = this.#block(index, recordAt)
       index += countOf(runs)
       yield* runs
     }

@@ -18,7 +18,10 @@ export interface Restart {
 }
 
 export interface LogProjection {
-  /** The next committed entries, a run of activities. @param first the index of the first of them */
+  /**
+   * The next committed entries, a run of activities. Unless they are retained, their bodies are valid only during the call.
+   * @param first the index of the first of them
+   */
   applyActivities?(run: LogRun, first: LogIndex): void
   /** The next committed entry; no activity. */
   apply?(entry: LogEntry, index: LogIndex): void

@@ -41,11 +41,13 @@ export class MemoryLogStore implements LogStore {
     return { first, runs }
   }
 
+  /** Bodies are erased after use, so that a caller who keeps them fails here as it would on a disk. */
   *scan(): Generator<LogRun> {
     for (let index = this.first; index <= this.last;) {
-      const run = this.#runs.runFrom(index, this.last)
+      const run = this.#runs.runFrom(index, this.last).copy()
       index += run.count
       yield run
+      run.bytes.fill(0)
     }
   }
 

@@ -154,7 +154,7 @@ export class Persistence implements LogFollower {
       projections.restart({ base, common: 0, droppedBefore: [] })
       log.restart(base)
       followers.restartAt(base.index)
-      for (const run of this.#logStore?.scan() ?? []) log.appendStored(run)
+      for (const run of this.scanLog()) log.appendStored(run)
       for (const run of state.runs) log.append(run)
       this.#end = this.#storedIndex = log.last
       this.#commit = Math.min(state.commit, log.last)
@@ -173,6 +173,11 @@ export class Persistence implements LogFollower {
       if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
       if (inLog < run.count) queue.restored(run.slice(inLog))
     }
+  }
+
+  /** As `LogStore.scan`; empty without a store. */
+  scanLog(): Iterable<LogRun> {
+    return this.#logStore?.scan() ?? []
   }
 
   /** Lets the log evict the entries that have reached its store. */
