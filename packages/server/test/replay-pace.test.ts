@@ -7,7 +7,7 @@ import { LoneCore } from './support/lone-core.js'
 function replayAfter(quietMs: number) {
   const lone = new LoneCore()
   const message = { command: 'ACTIVITY_MESSAGE', topic: 'a', activity: { text: 'x'.repeat(1_000) } }
-  lone.connect()(...new Array<object>(1_000).fill(message))
+  lone.connect()(...new Array<object>(2_000).fill(message))
   lone.connect()
   lone.pass(quietMs)
   /** Returns the number of messages delivered. */
@@ -27,9 +27,10 @@ test('by itself, a replay takes a large step in every turn', (t) => {
   t.true(turn() > 200)
 })
 
-test('beside live messages, it begins at once and pauses after each small step, until they stop', (t) => {
+test('beside live messages, its steps are small, and after the first MiB it pauses between them', (t) => {
   const { lone, turn, first } = replayAfter(10)
   t.true(first > 0 && first < 64)
+  for (let step = 0; step < 16; step++) t.true(turn() > 0)
   t.is(turn(), 0)
   t.is(lone.core.nextDeadlineMs(), ++lone.nowMs)
   t.true(turn() > 0)
@@ -41,6 +42,8 @@ for (const topics of [1, 5, 20, 300])
   test(`a replay of ${topics} topics is complete although the log moves into the history meanwhile`, (t) => {
     const lone = new LoneCore({ limits: { retentionBytes: 200_000 } })
     const [publish, read] = [lone.connect(), lone.connect()]
+    const change = { filter: 't/#', by: 'test', does: 'set', limits: { ageMs: 3_600_000 } }
+    lone.turn({ type: 'change-retention', request: 1, change: change as never })
     let count = 0
     const publishSome = (length: number): void => {
       const messages = Array.from({ length }, () => ({
@@ -50,14 +53,14 @@ for (const topics of [1, 5, 20, 300])
       }))
       publish(...messages)
     }
-    for (let k = 0; k < 20; k++) {
+    for (let k = 0; k < 15; k++) {
       publishSome(200)
       lone.pass(1_000)
     }
     publishSome(1)
     const lines = read({ command: 'SUBSCRIBE', filters: ['t/#'], from: { time: 0 } })
     const { first } = lone.core.status().log
-    for (let step = 0; step < 14; step++) {
+    for (let step = 0; step < 12; step++) {
       lone.nowMs += 90
       publishSome(50)
       lines.push(...read())

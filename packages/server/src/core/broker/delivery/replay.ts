@@ -66,7 +66,7 @@ interface Reading {
 
 /** Cost of looking at a run or a retained message, and of a scan step, which may read a chunk. */
 const lookBytes = 128
-const stepBytes = 8_192
+const stepBytes = 2_048
 
 export class Replay {
   readonly #needs: ReplayNeeds
@@ -78,8 +78,8 @@ export class Replay {
   isStarted = false
   /** What it needs next is being copied from another server. */
   isWaiting = false
-  /** It pauses until then. */
-  nextStepMs = 0
+  /** The steps that it has taken, and the earliest time for the next. */
+  readonly pace = { steps: 0, nextMs: 0 }
   #filters: readonly string[]
   /** Matches that the backward scan has yet to find. */
   #toFind: number

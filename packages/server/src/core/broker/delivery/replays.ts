@@ -19,6 +19,8 @@ const paces = {
   alone: { clientBytes: 262_144, restMs: 0 },
   besideLive: { clientBytes: 65_536, restMs: 1 },
 }
+/** Most replays are short, and end before their first pause. */
+const stepsWithoutPause = 16
 
 export interface ReplaysNeeds extends ReplayNeeds {
   readonly time: TurnTime
@@ -96,15 +98,16 @@ export class Replays implements LogProjection, SessionListener {
     let left = turnBytes
     for (const [client, replays] of [...this.#waiting]) {
       if (!this.#canTake(client, replays)) continue
-      if (left > 0 && time.nowMs >= replays[0]!.nextStepMs) {
+      const { pace } = replays[0]!
+      if (left > 0 && time.nowMs >= pace.nextMs) {
         const room = { bytes: Math.min(clientBytes, left) }
         left -= room.bytes
         this.#advance(client, replays, room)
         left += room.bytes
         if (!this.#canTake(client, replays) || replays[0]!.isWaiting) continue
-        replays[0]!.nextStepMs = time.nowMs + restMs
+        if (++pace.steps > stepsWithoutPause) pace.nextMs = time.nowMs + restMs
       }
-      this.#nextStepMs = Math.min(this.#nextStepMs, replays[0]!.nextStepMs)
+      this.#nextStepMs = Math.min(this.#nextStepMs, Math.max(time.nowMs, pace.nextMs))
     }
   }
 
