@@ -198,6 +198,7 @@ export class Judge {
     this.#foreign,
     this.#levels,
     this.#history,
+    this.#readingRights,
     this.#wills,
     this.#jobs,
     new FairOffers(this.#run),
