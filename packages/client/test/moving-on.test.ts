@@ -112,6 +112,16 @@ test('a redirect is followed with the session, its port a number or a string', (
   t.like(lines(bench)[0], { command: 'LOGIN', resume: { publisher: 'me' } })
 })
 
+test('the end of the connection that brought a redirect does not abandon the next one', (t) => {
+  const bench = new CoreBench()
+  bench.logIn()
+  bench.say({ command: 'REDIRECT', hostname: 'jwp.test', port: 77 })
+  bench.give({ type: 'disconnected' })
+  t.deepEqual(dialledIn(bench.take()), [77])
+  bench.give({ type: 'connected' })
+  t.like(lines(bench)[0], { command: 'LOGIN' })
+})
+
 test('a server that gets nothing into the log is left, and the messages go to the next', (t) => {
   const bench = new CoreBench({ limits: { ackWaitMs: 5_000, pingEveryMs: 1_000 } })
   bench.logIn()

@@ -118,6 +118,8 @@ export class ServerSearch {
 
   /** The other end has closed the connection. */
   closed(info: string): void {
+    // That was the previous connection, whose end was queued behind the line that made us leave it.
+    if (this.#phase.is === 'dialling') return
     if (this.#phase.is === 'online') this.#route.closed(this.#phase.endpoint)
     this.lost(info)
   }
