@@ -29,8 +29,8 @@ test('by itself, a replay takes a large step in every turn', (t) => {
 
 test('beside live messages, its steps are small, and after the first MiB it pauses between them', (t) => {
   const { lone, turn, first } = replayAfter(10)
-  t.true(first > 0 && first < 64)
-  for (let step = 0; step < 16; step++) t.true(turn() > 0)
+  t.true(first > 0 && first < 41)
+  for (let step = 0; step < 24; step++) t.true(turn() > 0)
   t.is(turn(), 0)
   t.is(lone.core.nextDeadlineMs(), ++lone.nowMs)
   t.true(turn() > 0)

@@ -17,10 +17,10 @@ const turnBytes = 1_048_576
 /** A client's budget in the round robin, and its pause after it. Without pauses, live messages wait for a processor. */
 const paces = {
   alone: { clientBytes: 262_144, restMs: 0 },
-  besideLive: { clientBytes: 65_536, restMs: 1 },
+  besideLive: { clientBytes: 40_960, restMs: 1 },
 }
 /** Most replays are short, and end before their first pause. */
-const stepsWithoutPause = 16
+const stepsWithoutPause = 24
 
 export interface ReplaysNeeds extends ReplayNeeds {
   readonly time: TurnTime
