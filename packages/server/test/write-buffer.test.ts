@@ -21,3 +21,12 @@ test('large writes share memory, except those that a socket still holds', (t) =>
   buffer.join(chunks(3))
   t.true(Buffer.concat(chunks(2)).equals(waiting))
 })
+
+test('a copy has memory of its own size, and is made only once', (t) => {
+  const buffer = new WriteBuffer()
+  const copy = buffer.copyOut(buffer.join(chunks(1)))
+  buffer.join(chunks(2))
+  t.true(Buffer.concat(chunks(1)).equals(copy))
+  t.is(copy.buffer.byteLength, copy.length)
+  t.is(buffer.copyOut(copy), copy)
+})

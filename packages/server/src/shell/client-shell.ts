@@ -127,6 +127,7 @@ export class ClientShell {
       if ('deliver' in connection) this.counters.bytesOut += connection.deliver(events)
       else {
         lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
+        if (connection.unsentBytes > 0) lines = this.#buffer.copyOut(lines)
         connection.write(lines)
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length

@@ -21,8 +21,17 @@ export class WriteBuffer {
     return memory.subarray(0, length)
   }
 
+  /** For a write that is certain to wait, so that a stalled socket keeps at most one buffer. */
+  copyOut(bytes: Uint8Array): Uint8Array {
+    return this.#holds(bytes) ? Buffer.from(bytes) : bytes
+  }
+
   /** A socket still refers to these bytes. */
   giveUp(bytes: Uint8Array): void {
-    if (this.#memory !== undefined && bytes.buffer === this.#memory.buffer) this.#memory = undefined
+    if (this.#holds(bytes)) this.#memory = undefined
+  }
+
+  #holds(bytes: Uint8Array): boolean {
+    return this.#memory !== undefined && bytes.buffer === this.#memory.buffer
   }
 }
