@@ -229,3 +229,29 @@ test('a forged cursor fails only its request', (t) => {
     has(t, s.page('a', { before: forged }), { command: 'HISTORY_FAILED', code: 'malformed' })
   t.deepEqual(s.page('a').numbers, [0])
 })
+
+test('a message counts once against its policy while it is being archived', (t) => {
+  const store = new MemoryHistoryStore()
+  const disk = { isStalled: false }
+  const core = new LoneCore({ limits: { retentionBytes: 20_000 }, disk: { history: store } }, (effect) => {
+    if (effect.type !== 'store-history' || disk.isStalled) return []
+    store.write(effect.write)
+    return [{ type: 'history-stored' }]
+  })
+  const say = core.connect()
+  const change = { filter: 'a', by: 'test', does: 'set', limits: { messages: 45 } }
+  core.turn({ type: 'change-retention', request: 1, change: change as never })
+  for (const from of [0, 20, 40]) {
+    disk.isStalled = from === 40
+    const text = 'x'.repeat(1_000)
+    say(
+      ...range(from, from + 20).map((n) => ({
+        command: 'ACTIVITY_MESSAGE',
+        topic: 'a',
+        activity: { n, text },
+      })),
+    )
+    core.pass(1_000)
+  }
+  t.deepEqual(numbersOf(say({ command: 'HISTORY', id: 1, filters: ['a'], limit: 100 })), range(15, 60))
+})

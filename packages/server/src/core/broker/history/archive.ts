@@ -61,6 +61,11 @@ export class Archive {
     return this.#coverage
   }
 
+  /** Their messages count in `topics` already. */
+  get rangesInWrite(): readonly Range[] {
+    return this.#writing ?? []
+  }
+
   get skips(): readonly Skip[] {
     return this.#skips
   }

@@ -9,12 +9,13 @@ import type { LogTopics } from './log-topics.js'
 import type { PolicyTable, Rules } from './rules.js'
 import type { Chunk } from './store.js'
 import type { TopicRow } from './topic-rows.js'
+import { unarchivedOf } from './unarchived.js'
 
 export interface EvictionNeeds {
   readonly options: Pick<ServerOptions, 'disk' | 'limits'>
-  readonly log: Pick<Log, 'epochAt'>
+  readonly log: Pick<Log, 'base' | 'epochAt'>
   readonly archive: Archive
-  readonly logTopics: Pick<LogTopics, 'totalsOf'>
+  readonly logTopics: Pick<LogTopics, 'totalsAfter' | 'totalsOf'>
   readonly policies: Pick<PolicyTable, 'all' | 'of'>
 }
 
@@ -136,9 +137,9 @@ export class Eviction {
   }
 
   #expire(row: TopicRow, rules: Rules): void {
-    const { archive, logTopics } = this.#needs
+    const { archive } = this.#needs
     const { topic } = row
-    const inLog = logTopics.totalsOf(topic)
+    const inLog = unarchivedOf(this.#needs, topic)
     const keeps = (message: Position, count: number, bytes: number): boolean =>
       rules.keeps(topic, message, {
         count: inLog.count + row.count - count,

@@ -11,12 +11,16 @@ import type { PolicyTable } from './rules.js'
 import { merge, timestampOf, type Found, type Query } from './scan.js'
 import { Selection } from './selection.js'
 import type { Chunk } from './store.js'
+import { unarchivedOf } from './unarchived.js'
 
 export interface HistoryNeeds {
   readonly options: Pick<ServerOptions, 'limits'>
   readonly log: Pick<Log, 'base' | 'epochAt' | 'lineage' | 'lineageUpTo'>
   readonly archive: Archive
-  readonly logTopics: Pick<LogTopics, 'all' | 'revision' | 'scan' | 'timestampBehind' | 'totalsOf'>
+  readonly logTopics: Pick<
+    LogTopics,
+    'all' | 'revision' | 'scan' | 'timestampBehind' | 'totalsAfter' | 'totalsOf'
+  >
   readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo' | 'version'>
 }
 
@@ -162,7 +166,7 @@ export class History {
     const inLog = logTopics.totalsOf(topic).count
     if (inLog > policy.messages) return Math.max(expired, logTopics.timestampBehind(topic, policy.messages))
     const row = archive.topics.all.get(topic)
-    let excess = inLog + (row?.count ?? 0) - policy.messages
+    let excess = unarchivedOf(this.#needs, topic).count + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
     for (const chunk of excess === 0 ? [] : archive.store.ofTopic(topic, 0)) {
       // The store has evicted chunks until the next write, but the row no longer counts them.

@@ -47,6 +47,21 @@ export class LogTopics implements LogProjection {
     return this.#totals.get(topic) ?? { topic, count: 0, bytes: 0 }
   }
 
+  /** The same after an index. It visits all runs up to there, so the index should be near the base. */
+  totalsAfter(topic: string, index: LogIndex): TopicTotals {
+    const all = this.totalsOf(topic)
+    const totals = { ...all }
+    for (const { topics, start, indexes, counts, sizes } of this.#pages)
+      for (let k = start; k < topics.length; k++) {
+        if (indexes[k]! > index) return totals
+        if (topics[k] !== all) continue
+        const count = Math.min(counts[k]!, index + 1 - indexes[k]!)
+        totals.count -= count
+        totals.bytes -= Math.round((sizes[k]! * count) / counts[k]!)
+      }
+    return totals
+  }
+
   applyActivities(run: LogRun, first: LogIndex): void {
     if (!this.voids.has(first)) this.#add(run, first)
     else if (run.count > 1) this.#add(run.slice(1), first + 1)
