@@ -155,7 +155,7 @@ function awaitJobs(world: World): void {
 }
 
 /** Presence is settled: no server says anything more about it. */
-function watchPresence(world: World, judge: Judge, maySweep = world.workers.length > 0): void {
+function watchPresence(world: World, judge: Judge): void {
   // Who was sent on just now, and does not go there, is said to be gone only after a while.
   world.advanceUntil(() => !isAnybodyMoving(world), simulatedTiming.movedWithinMs)
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
@@ -164,12 +164,10 @@ function watchPresence(world: World, judge: Judge, maySweep = world.workers.leng
   const connections = world.eventSources[0]?.connections
   world.advance(presenceWithinMs)
   // An event stream may notice a dead connection only now, and its new login is logged.
-  if (world.eventSources[0]?.connections !== connections) return watchPresence(world, judge, maySweep)
+  if (world.eventSources[0]?.connections !== connections) return watchPresence(world, judge)
   const why = whyPresenceIsWrong(world)
   if (why !== undefined) judge.accuse('presence matches the connections', why)
   const after = world.alive().map((server) => server.core.inspect().lastIndex)
-  // The root moves an idle group's cursor past other messages once, at its next sweep.
-  if (maySweep && before.join() !== after.join()) return watchPresence(world, judge, false)
   if (world.plan.limits?.sessionLifetimeMs === undefined && before.join() !== after.join())
     judge.accuse('the log falls silent', `it grew from ${before.join(' ')} to ${after.join(' ')}`)
 }
