@@ -38,6 +38,8 @@ export interface Option<Value = unknown> {
   readonly negatable?: true
   /** It concerns one server only: a server that is started by this one does not get it. */
   readonly ownOnly?: true
+  /** All servers of a cluster need the same value. */
+  readonly mustMatch?: true
   /** Where a core finds it: `timing.silenceLimitMs`. */
   readonly core?: string
 }
@@ -168,9 +170,9 @@ export function rangeInWords({ min, max, kind }: Option): string | undefined {
 }
 
 /** One sentence or three: what it does, and what more and less of it costs. */
-export function helpInWords({ help, raise, lower }: Option): string {
+export function helpInWords({ help, mustMatch, raise, lower }: Option): string {
   return [
-    `${help}.`,
+    `${help}${mustMatch ? '; must match on all servers' : ''}.`,
     ...(raise === undefined ? [] : [`Higher: ${raise}.`]),
     ...(lower === undefined ? [] : [`Lower: ${lower}.`]),
   ].join(' ')

@@ -20,24 +20,16 @@ import {
   port,
   printableText,
   secretText,
-  secretUrl,
   shellCommand,
   size,
   text,
   toggle,
 } from '@jwp/protocol/options'
 import { accessPolicies } from './broker/acl/access-policy.js'
+import { accountOptions } from './flags/account-options.js'
+import { groups } from './flags/groups.js'
 import { levelPolicies } from './replication/log/level-policy.js'
 import { offlinePolicies } from './broker/presence/offline-policy.js'
-
-const groups = {
-  secrets: 'secret',
-  storage: 'storage',
-  tree: 'tree',
-  clients: 'client',
-  accounts: 'account',
-  growth: 'growth',
-} as const
 
 /** Per-server options: `jwp up` sets them separately for each server. */
 export const ownServerOptions = defineOptions({
@@ -155,7 +147,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_HEARTBEAT',
     group: groups.tree,
     core: 'timing.heartbeatEveryMs',
-    help: 'Heartbeat interval on idle server links; must match on all servers',
+    mustMatch: true,
+    help: 'Heartbeat interval on idle server links',
     raise: 'less idle traffic',
     lower: 'allows a lower --silence-limit',
   },
@@ -166,7 +159,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_SILENCE_LIMIT',
     group: groups.tree,
     core: 'timing.silenceLimitMs',
-    help: 'Heartbeat timeout between servers, at least two intervals; must match on all servers',
+    mustMatch: true,
+    help: 'Heartbeat timeout between servers, at least two intervals',
     raise: 'slower detection of silent failures',
     lower: 'busy servers are dropped with their subtrees',
   },
@@ -188,7 +182,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_LEVEL',
     group: groups.tree,
     core: 'limits.level',
-    help: 'When to raise the feature level, after which older servers are rejected: needed (on first use of a feature, if the cluster never had an older server); keep (only with "jwp level"); auto (as needed, or once all servers have supported it for a minute); newest (as soon as all support it); must match on all servers',
+    mustMatch: true,
+    help: 'When to raise the feature level, after which older servers are rejected: needed (on first use of a feature, if the cluster never had an older server); keep (only with "jwp level"); auto (as needed, or once all servers have supported it for a minute); newest (as soon as all support it)',
   },
   retentionMs: {
     flag: 'retention-age',
@@ -219,7 +214,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_OFFLINE',
     group: groups.storage,
     core: 'limits.offline',
-    help: 'Backlog for a returning user: missed (sent while connected but not delivered); all (also sent while offline); none; must match on all servers',
+    mustMatch: true,
+    help: 'Backlog for a returning user: missed (sent while connected but not delivered); all (also sent while offline); none',
   },
   access: {
     flag: 'access',
@@ -228,7 +224,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_ACCESS',
     group: groups.clients,
     core: 'limits.access',
-    help: 'Default policy when no ACL rule matches: open (allow) or closed (deny); must match on all servers',
+    mustMatch: true,
+    help: 'Default policy when no ACL rule matches: open (allow) or closed (deny)',
   },
   retainedBytes: {
     flag: 'retained-bytes',
@@ -237,7 +234,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_RETAINED_BYTES',
     group: groups.storage,
     core: 'limits.retainedBytes',
-    help: 'Maximum size of retained messages, including 256 bytes of overhead each; must match on all servers',
+    mustMatch: true,
+    help: 'Maximum size of retained messages, including 256 bytes of overhead each',
     raise: 'more memory, larger snapshots for joining servers',
     lower: 'retained publishes are rejected sooner',
   },
@@ -248,7 +246,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_BACKLOG_AGE',
     group: groups.storage,
     core: 'limits.backlogMs',
-    help: 'How long backlogs of offline users are kept; must match on all servers',
+    mustMatch: true,
+    help: 'How long backlogs of offline users are kept',
     raise: 'more memory',
     lower: 'users who are offline for longer get a gap notice',
   },
@@ -339,7 +338,8 @@ export const sharedServerOptions = defineOptions({
     env: 'JWP_SESSION_LIFETIME',
     group: groups.storage,
     core: 'limits.sessionLifetimeMs',
-    help: 'Expire sessions that are disconnected and inactive for this long; must match on all servers',
+    mustMatch: true,
+    help: 'Expire sessions that are disconnected and inactive for this long',
     raise: 'more memory, about 200 bytes per session on every server',
     lower: 'a client that returns later may duplicate messages that were logged but not acknowledged',
   },
@@ -430,17 +430,6 @@ export const sharedServerOptions = defineOptions({
     group: groups.clients,
     help: 'HTML file to serve at /; it can load the client library from /client.js',
   },
-  maxFailedLogins: {
-    flag: 'max-failed-logins',
-    kind: count('logins per minute'),
-    default: 60,
-    env: 'JWP_MAX_FAILED_LOGINS',
-    group: groups.clients,
-    core: 'limits.failedLoginsPerMinute',
-    help: 'Failed logins per minute, and burst, per user name and address; ten times as many per address',
-    raise: 'faster password guessing',
-    lower: 'users who mistype are throttled sooner',
-  },
   maxRate: {
     flag: 'max-rate',
     kind: count('messages per second'),
@@ -451,77 +440,7 @@ export const sharedServerOptions = defineOptions({
     raise: "one client can use more of the cluster's capacity",
     lower: 'fast publishers are throttled',
   },
-  authCommand: {
-    flag: 'auth-command',
-    kind: shellCommand,
-    otherwise: 'built-in accounts',
-    env: 'JWP_AUTH_COMMAND',
-    group: groups.accounts,
-    excludes: ['auth-url'],
-    help: 'Shell command for external authentication, answering one request per line (docs/operate/authentication.md); must match on all servers',
-  },
-  authUrl: {
-    flag: 'auth-url',
-    kind: secretUrl,
-    otherwise: 'built-in accounts',
-    env: 'JWP_AUTH_URL',
-    group: groups.accounts,
-    excludes: ['auth-command'],
-    help: 'URL of an external authentication service (docs/operate/authentication.md); must match on all servers',
-  },
-  authTimeoutMs: {
-    flag: 'auth-timeout',
-    kind: duration,
-    default: 5_000,
-    min: 1,
-    env: 'JWP_AUTH_TIMEOUT',
-    group: groups.accounts,
-    help: 'Timeout per authentication request; on expiry the command is killed and the client told to retry; a login takes at most 10 s',
-    raise: 'a hung command delays more logins',
-    lower: 'slow responses are discarded',
-  },
-  authCacheMs: {
-    flag: 'auth-cache',
-    kind: duration,
-    default: 60_000,
-    env: 'JWP_AUTH_CACHE',
-    group: groups.accounts,
-    help: 'How long a successful authentication is cached; 0 disables caching',
-    raise: 'revoked accounts keep access longer',
-    lower: 'more requests when many clients reconnect',
-  },
-  authJwtKey: {
-    flag: 'auth-jwt-key',
-    kind: text('<file|url>'),
-    otherwise: 'tokens are not accepted',
-    env: 'JWP_AUTH_JWT_KEY',
-    group: groups.accounts,
-    help: 'Accept tokens (JWT) signed with these keys: a JWKS URL, or a file of public keys or certificates (PEM or JWKS); reloaded automatically; must match on all servers',
-  },
-  authJwtIssuer: {
-    flag: 'auth-jwt-issuer',
-    kind: text('<text>'),
-    otherwise: 'any',
-    env: 'JWP_AUTH_JWT_ISSUER',
-    group: groups.accounts,
-    help: 'Required token issuer (iss)',
-  },
-  authJwtAudience: {
-    flag: 'auth-jwt-audience',
-    kind: text('<text>'),
-    otherwise: 'any',
-    env: 'JWP_AUTH_JWT_AUDIENCE',
-    group: groups.accounts,
-    help: 'Required token audience (aud); set it if the issuer also serves other services',
-  },
-  authJwtName: {
-    flag: 'auth-jwt-name',
-    kind: text('<claim>'),
-    default: 'sub',
-    env: 'JWP_AUTH_JWT_NAME',
-    group: groups.accounts,
-    help: 'Token claim that holds the user name, such as preferred_username',
-  },
+  ...accountOptions,
   // No environment variable: autoscaling sets one of that name for its command, to be passed on as a flag.
   maxClients: {
     flag: 'max-clients',
@@ -544,38 +463,7 @@ export const liveOptions = {
   ...{ maxChildren, retentionMs, retentionBytes },
 } as const
 
-/** Grouped as `remote`: the server to join. */
-export const remoteOptions = defineOptions({
-  port: {
-    flag: 'rp',
-    singleDash: true,
-    kind: port,
-    min: 1,
-    otherwise: 'start a new cluster; with --data, first try to rejoin the previous one',
-    ownOnly: true,
-    help: 'Port of a server to join',
-  },
-  host: {
-    flag: 'rh',
-    singleDash: true,
-    kind: host('<host>'),
-    default: defaultHost,
-    needs: ['rp'],
-    ownOnly: true,
-    help: 'Host of the server to join',
-  },
-  secret: {
-    flag: 's',
-    singleDash: true,
-    kind: secretText('<secret>'),
-    otherwise: 'from the local keyring',
-    env: 'JWP_PARENT_SECRET',
-    file: 'parent-secret-file',
-    group: groups.secrets,
-    ownOnly: true,
-    help: "Secret of the server to join; without -ms, also this server's secret, so a cluster can share one",
-  },
-})
+export { remoteOptions } from './flags/join-options.js'
 
 /** Grouped as `data`. */
 export const dataOptions = defineOptions({
