@@ -160,8 +160,8 @@ export class LoginAttempt {
 
   #requestSlot(owner: Member): void {
     const { capacity, numbered, outbox } = this.#needs
-    const { resume, device } = this.#request
-    const member = device === '' ? owner : { ...owner, device }
+    const { resume, device, clientId } = this.#request
+    const member = { ...owner, ...(device !== '' && { device }), ...(clientId !== '' && { clientId }) }
     this.#move('placing')
     if (!this.#checkDeviceLimit(member)) return
     capacity.ask({

@@ -68,14 +68,14 @@ export class LoginRenewal {
     })
   }
 
-  #apply(client: ClientState, { username, device, rules }: Member, renewed: Member): void {
+  #apply(client: ClientState, { username, device, clientId, rules }: Member, renewed: Member): void {
     const { ownRules, loginEnds, subscribing, outbox } = this.#needs
     if (renewed.username !== username)
       return this.#refuse(
         client,
         refusal('bad-credentials', `these credentials are for another user than ${username}`),
       )
-    client.member = device === undefined ? renewed : { ...renewed, device }
+    client.member = { ...renewed, ...(device && { device }), ...(clientId && { clientId }) }
     ownRules.begin(client)
     loginEnds.begin(client)
     subscribing.sessionRulesChanged(client, rules)

@@ -35,6 +35,8 @@ export interface LoginRequest extends LoginCredentials {
   readonly choice: TopicChoice | undefined
   /** The device whose backlog is used; empty: the one shared by unnamed devices. Needs `usesTopics`. */
   readonly device: string
+  /** The MQTT client id, or else the device; empty: neither. */
+  readonly clientId: string
   /** The client's protocol versions, and the negotiated one (undefined: none in common). */
   readonly versions: VersionRange
   readonly version: number | undefined

@@ -21,6 +21,8 @@ export interface Member {
   readonly account?: string | undefined
   /** The user's device, if named. */
   readonly device?: string
+  /** The MQTT client id, or else the device. */
+  readonly clientId?: string
   /** ACLs from the login, in addition to the cluster's. */
   readonly rules?: readonly SessionRule[]
   /** When the login expires; absent: never. */

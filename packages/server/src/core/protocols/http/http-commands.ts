@@ -10,6 +10,7 @@ export interface HttpLogin {
   readonly features: Partial<ClientFeatures>
   readonly filters?: readonly string[]
   readonly resume: Resume | undefined
+  readonly clientId?: string
   readonly placedUpTo?: number | undefined
 }
 
@@ -17,7 +18,7 @@ export const loginCommand = (
   login: Omit<HttpLogin, 'credentials'> & { readonly credentials: Partial<HttpLogin['credentials']> },
 ): Decoded<Command> =>
   attempt(
-    ({ credentials, features, filters = [], resume, placedUpTo }): Command => ({
+    ({ credentials, features, filters = [], resume, placedUpTo, clientId = '' }): Command => ({
       type: 'login',
       request: {
         ...credentialsOf(credentials),
@@ -32,6 +33,7 @@ export const loginCommand = (
         ticket: undefined,
         holder: '',
         device: '',
+        clientId,
         versions: clientProtocolVersions,
         version: clientProtocolVersions[1],
       },

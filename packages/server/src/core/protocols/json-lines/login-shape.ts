@@ -28,6 +28,7 @@ export function loginRequestOf(fields: Fields): LoginRequest {
   const versions = features.isNegotiated ? versionsOf(fields) : clientProtocolVersions
   return {
     ...{ username, secret, token, features, ackLevel, resume, holder, placedUpTo, choice, device, versions },
+    clientId: device,
     ticket: ticketOf(fields),
     version: highestInCommon(clientProtocolVersions, versions),
   }

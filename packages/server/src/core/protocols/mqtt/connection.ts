@@ -214,12 +214,17 @@ export class Connection {
     const start = (): void =>
       clients.receive(
         this.client.id,
-        loginCommand({ credentials, features, resume: undefined }),
+        loginCommand({ credentials, features, resume: undefined, clientId: this.#clientId }),
         valid<Command>,
       )
     if ('username' in credentials && credentials.username === anonymous) return start()
     this.#login = { address: this.client.addressGroup ?? '', start }
     this.logins.add(this.#login)
+  }
+
+  /** The client's own, or an assigned one. */
+  get #clientId(): string {
+    return this.#connect!.clientId || `jwp-${this.client.freshToken.slice(0, 19)}`
   }
 
   #leaveQueue(): void {
@@ -232,9 +237,7 @@ export class Connection {
 
   #loggedIn(): void {
     const { client } = this
-    const packet = this.#connect!
-    const clientId = packet.clientId === '' ? `jwp-${client.freshToken.slice(0, 19)}` : packet.clientId
-    this.connecting = new Connecting(this.needs, client.member!, packet, clientId)
+    this.connecting = new Connecting(this.needs, client.member!, this.#connect!, this.#clientId)
     const rejection = this.connecting.begin()
     if (rejection !== undefined) this.close(rejection)
   }
