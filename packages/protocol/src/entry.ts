@@ -29,6 +29,7 @@ import type { RetainMark } from './retained.js'
  * - `retained`: a retained message, or its removal, from the other side of a long partition. It is not delivered.
  * - `session`: body is the JSON of a list of operations on persistent sessions.
  * - `group`: body is the JSON of a list of operations on consumer groups.
+ * - `rule`: as `access`, for a rule that servers below feature level 4 would misread.
  * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
  */
 export type EntryKind =
@@ -54,6 +55,7 @@ export type EntryKind =
   | 'retained'
   | 'session'
   | 'group'
+  | 'rule'
 
 /** The order fixes the numbers on the wire: append only. A new one begins with a new level (`levels.ts`). */
 export const entryKinds: readonly EntryKind[] = [
@@ -79,6 +81,7 @@ export const entryKinds: readonly EntryKind[] = [
   'retained',
   'session',
   'group',
+  'rule',
 ]
 
 /** An entry on its way up: its identity is (publisher, n), and the log holds every publisher's n without gaps. */

@@ -10,13 +10,14 @@ import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
 /** The newest level that this software speaks. Raise it with each release that has new kinds of entries. */
-export const newestLevel = 3
+export const newestLevel = 4
 
 /**
  * The level with which entries of this kind begin.
  * - 1: what there was before there were levels.
  * - 2: `level`, `account`.
  * - 3: `cursor`, `policy`, `purge`, `retained`, `session`, `group`.
+ * - 4: `rule`.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,
@@ -41,6 +42,7 @@ export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   retained: 3,
   session: 3,
   group: 3,
+  rule: 4,
 }
 
 /** Body of a `level` entry: from here on the log may hold what begins with this level. */

@@ -118,6 +118,12 @@ test('state written by an older release counts as an older server', (t) => {
   t.regex(ban(started({ restored: nothingStored }))!, needsOperator)
 })
 
+test('a cluster upgraded from level 3 software raises its level only as far as a feature needs', (t) => {
+  const root = started({ restored: { ...nothingStored, oldestLevel: 3 } })
+  t.is(ban(root), 'done')
+  t.like(root.core.status().levels, { log: 2, speaks: newestLevel, oldest: 3 })
+})
+
 test('an orphan does not raise the level on first need', (t) => {
   t.regex(ban(started({ remote: address('parent') }))!, /not connected to its cluster/)
 })

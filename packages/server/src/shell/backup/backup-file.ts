@@ -28,6 +28,8 @@ const longestLineBytes = 4_096
 const checksumBytes = 32
 /** In this format, the history and its length follow the messages. A backup without history keeps the older format. */
 const historyFormat = 4
+/** For data of feature level 4, which older software cannot read. As format 4, but the history may have length 0. */
+const level4Format = 5
 const historyLengthBytes = 8
 
 export interface AboutBackup {
@@ -43,11 +45,11 @@ export interface AboutBackup {
 }
 
 export const aboutBackupOf = (
-  { name, users }: Pick<ServerStatus, 'name' | 'users'>,
+  { name, users, levels }: Pick<ServerStatus, 'name' | 'users' | 'levels'>,
   { retainedTopics }: Pick<ServerFigures, 'retainedTopics'>,
   unixMs: number,
 ): AboutBackup => ({
-  protocol: serverProtocolVersions[1],
+  protocol: (levels?.log ?? 1) >= 4 ? level4Format : serverProtocolVersions[1],
   software: softwareVersion,
   made: `${new Date(unixMs).toISOString().slice(0, 19)}Z`,
   server: name,
@@ -65,9 +67,8 @@ export async function* backupBytes(
   history?: Iterable<HistoryPart>,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
-  const line = Buffer.from(
-    `${title}${JSON.stringify(history === undefined ? about : { ...about, protocol: historyFormat })}\n`,
-  )
+  const protocol = history === undefined ? about.protocol : Math.max(about.protocol, historyFormat)
+  const line = Buffer.from(`${title}${JSON.stringify({ ...about, protocol })}\n`)
   hash.update(line)
   yield line
   for (const message of messages) {
@@ -77,8 +78,8 @@ export async function* backupBytes(
     }
     await setImmediate()
   }
-  if (history !== undefined)
-    for (const bytes of historyBytes(history)) {
+  if (protocol >= historyFormat)
+    for (const bytes of historyBytes(history ?? [])) {
       hash.update(bytes)
       yield bytes
       await setImmediate()
@@ -115,7 +116,7 @@ export async function openBackup(path: string): Promise<BackupFile> {
     for await (const chunk of createReadStream(path, range)) hash.update(chunk as Buffer)
     if (!hash.digest().equals(checksum)) throw new NoBackup(`${path} is truncated or corrupt`)
     const start = line.length + 1
-    if (about.protocol !== historyFormat)
+    if (about.protocol < historyFormat)
       return { about, messages: () => messagesIn(path, { ...range, start }) }
     const historyEnd = bytes - checksumBytes - historyLengthBytes
     const trailer = await buffer(createReadStream(path, { ...range, start: historyEnd }))
@@ -124,7 +125,7 @@ export async function openBackup(path: string): Promise<BackupFile> {
     return {
       about,
       messages: () => messagesIn(path, { start, end: historyStart - 1 }),
-      history: () => partsIn(path, historyStart, historyEnd),
+      ...(historyStart < historyEnd && { history: () => partsIn(path, historyStart, historyEnd) }),
     }
   } catch (error) {
     if (error instanceof NoBackup) throw error
@@ -166,7 +167,7 @@ function aboutFrom(path: string, line: Buffer): AboutBackup {
   }
   const { protocol = 0, software = '?', made = '?', server = '?' } = about
   const { names = 0, retainedTopics = 0 } = about
-  if (highestInCommon([serverProtocolVersions[0], historyFormat], [protocol, protocol]) !== undefined)
+  if (highestInCommon([serverProtocolVersions[0], level4Format], [protocol, protocol]) !== undefined)
     return { protocol, software, made, server, names, retainedTopics }
   const which = protocol > serverProtocolVersions[1] ? 'a newer' : 'an older'
   throw new NoBackup(
