@@ -3,6 +3,7 @@ import { connect, type ConnectOptions, type Connection } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 import { LineClient, type Line } from '../support/line-client.js'
+import { assertLevel3 } from './level-3.js'
 import type { Unpacked } from './unpacked.js'
 
 const last = { text: 'after the upgrade' }
@@ -26,6 +27,7 @@ export class Content {
     const activities = [...delivered.map((line) => line['activity']), ...[...queued, last].map(asZoes)]
     await this.#assertSavedSession(activities)
     await this.#assertShared(activities)
+    await this.#assertLevel3(false)
   }
 
   /** A backup has neither sessions nor a queue. */
@@ -36,6 +38,18 @@ export class Content {
       ...this.#fixture.manifest.delivered.map((line) => line['activity']),
       asZoes(last),
     ])
+    await this.#assertLevel3(true)
+  }
+
+  async #assertLevel3(isRestored: boolean): Promise<void> {
+    if (this.#fixture.manifest.hasLevel3 !== true) return
+    const port = this.#port()
+    await assertLevel3(
+      this.#t,
+      port,
+      (...argv) => this.#fixture.jwp(...argv, '-rp', String(port)),
+      isRestored,
+    )
   }
 
   async #assertShared(activities: readonly unknown[]): Promise<void> {

@@ -23,6 +23,8 @@ export interface Manifest {
   readonly hasTopics: boolean
   /** The feature level is 2, `ann` has changed her password, `mallory` is banned, and `ann`'s phone has durable mail. */
   readonly hasLevel2: boolean
+  /** The feature level is 3, with the data of `level-3.ts`. */
+  readonly hasLevel3?: boolean
   /** From `connection.save()`, before the first of `delivered`. */
   readonly savedSession?: string | undefined
 }

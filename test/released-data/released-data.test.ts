@@ -14,6 +14,7 @@ for (const name of [
   'format-5',
   'backup-2',
   'format-6-and-backup-3',
+  'format-7-and-backup-4',
 ])
   test.serial(`the data folders of ${name} open with all their content`, async (t) => {
     const fixture = new Unpacked(t, name)
@@ -24,6 +25,7 @@ for (const name of [
 for (const [name, protocol] of [
   ['backup-2', 2],
   ['format-6-and-backup-3', 3],
+  ['format-7-and-backup-4', 4],
 ] as const)
   test.serial(`backup ${protocol} is restored with all its content`, async (t) => {
     const fixture = new Unpacked(t, name)

@@ -1,7 +1,8 @@
 /**
  * Writes one fixture by running a built checkout of a release:
  *
- *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup] [--level-2]
+ *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup]
+ *       [--level-2] [--level-3]
  *
  * | NAME                  | CHECKOUT | flags                               |
  * | format-1-clean        | fe26327  |                                     |
@@ -9,7 +10,8 @@
  * | format-1-cluster      | fe26327  | --kill --cluster                    |
  * | format-5              | b8ee1cac | --kill --cluster --topics           |
  * | backup-2              | 244615e6 | --topics --backup                   |
- * | format-6-and-backup-3 | cc1a9ffd | all                                 |
+ * | format-6-and-backup-3 | cc1a9ffd | all but --level-3                   |
+ * | format-7-and-backup-4 | 2d5258b8 | all                                 |
  */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -23,11 +25,12 @@ import type { ExecutionContext } from 'ava'
 import { LineClient, type Line } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 import { fixtures, keepEverything, pack } from './fixture.js'
+import { writeLevel3 } from './level-3.js'
 
 const flag = { type: 'boolean', default: false } as const
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { kill: flag, cluster: flag, topics: flag, backup: flag, 'level-2': flag },
+  options: { kill: flag, cluster: flag, topics: flag, backup: flag, 'level-2': flag, 'level-3': flag },
 })
 const [checkout, name] = positionals
 if (checkout === undefined || name === undefined)
@@ -79,10 +82,11 @@ async function register(username: string): Promise<void> {
   client.say({ command: 'LOGOUT' })
 }
 
-async function jwp(...argv: string[]): Promise<void> {
+async function jwp(...argv: string[]): Promise<string> {
   const withPort = [...argv, '-rp', String(network.server(home).port)]
   const command = network.start(argv[0]!, 0, withPort, { JWP_AS: 'operator' }, { program })
   if ((await command.ended) !== 0) throw new Error(command.printed())
+  return command.printed()
 }
 
 async function writeFixture(name: string): Promise<void> {
@@ -92,8 +96,12 @@ async function writeFixture(name: string): Promise<void> {
   network.clock = network.start('clock', clockPort, clockArgv, {}, { program })
 
   // The first run compacts its log, so that one account exists only in the tables below the log.
-  await startServers(['--retention-age', '1s'])
+  await startServers(['--retention-age', '1s', ...(flags['level-3'] ? ['--backlog-age', '36500d'] : [])])
   await register('ann')
+  if (flags['level-3']) {
+    await jwp('level', '3')
+    await writeLevel3(context, network.server(home).port, jwp, 'old')
+  }
   await until('the log is compacted', ({ log }) => log.first > log.last)
   await stopServers()
 
@@ -101,7 +109,7 @@ async function writeFixture(name: string): Promise<void> {
   await register('zoë')
   const options = { servers: [`localhost:${network.server(home).port}`], broadcasts: false }
   if (flags['level-2']) {
-    await jwp('level', '2')
+    if (!flags['level-3']) await jwp('level', '2')
     await jwp('users', 'passwd', 'ann', '--new-secret', (accounts['ann'] = 'battery staple'))
     await library.register({ servers: options.servers, username: 'mallory', secret: 'mallory' })
     await jwp('users', 'ban', 'mallory')
@@ -129,6 +137,7 @@ async function writeFixture(name: string): Promise<void> {
     writer.say({ command: 'LOGOUT' })
     await jwp('access', 'deny', 'publish', 'secret/#')
   }
+  if (flags['level-3']) await writeLevel3(context, network.server(home).port, jwp, 'new')
   let savedSession: string | undefined
   if (flags['level-2']) {
     const reader = await library.connect({ ...options, broadcasts: true })
@@ -174,7 +183,12 @@ async function writeFixture(name: string): Promise<void> {
   else await stopServers()
 
   rmSync(join(fixtures, name), { recursive: true, force: true })
-  const features = { hasTopics: flags.topics, hasLevel2: flags['level-2'], savedSession }
+  const features = {
+    hasTopics: flags.topics,
+    hasLevel2: flags['level-2'],
+    hasLevel3: flags['level-3'],
+    savedSession,
+  }
   pack(out, name, { servers, accounts, login, delivered, confirmed, queued, ...features })
 }
 
