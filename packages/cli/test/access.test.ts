@@ -19,3 +19,20 @@ test('rules are made, listed and withdrawn on the machine of the server, without
   const wrong = await jwp.run('access deny eat news')
   t.is(wrong.exitCode, 2)
 })
+
+test('rules with placeholders, literal ones and reserved filters are listed as they are typed', async (t) => {
+  const jwp = new JwpSession()
+  t.teardown(() => jwp.close())
+  const [port, clock] = await freePorts(2)
+  await jwp.startUntil(`server -lp ${port} --clock localhost:${clock}`, /became root/)
+  const rules = [
+    'allow publish dev/{user}/# --who users',
+    'deny publish dev/{user}/# --who users --literal',
+    'allow subscribe $presence --who users',
+    'allow group mailer --who user:backend',
+  ]
+  for (const rule of rules) t.is((await jwp.run(`access ${rule}`)).exitCode, 0)
+  t.is((await jwp.run('access list')).stdout, `${rules.join('\n')}\n`)
+  const { exitCode, stderr } = await jwp.run('access allow publish dev/%u/# --who users')
+  t.deepEqual([exitCode, /write \{user\} as a whole level/.test(stderr)], [2, true])
+})

@@ -255,6 +255,8 @@ export type ServerCommand =
       readonly online?: readonly string[]
       /** …and there are more than are listed. */
       readonly onlineMore?: boolean
+      /** The ACLs deny presence: the list is empty, with `onlineMore`, until ONLINE brings one. */
+      readonly presenceDenied?: boolean
       /** Activities of this user's backlog that are no longer kept. */
       readonly missed?: number
       /** With `topics` and `device`: the durable filters of the device, if it has any. They hold. */
@@ -383,8 +385,13 @@ export type ServerCommand =
       readonly epoch?: Epoch
       readonly index?: LogIndex
     }
-  /** With `presence`: the users connected now, after a gap or a healing. Like the list in LOGIN_SUCCESS. */
-  | { readonly command: 'ONLINE'; readonly online: readonly string[]; readonly onlineMore?: boolean }
+  /** With `presence`: the users connected now, after a gap, a merge or an ACL change. Like the list in LOGIN_SUCCESS. */
+  | {
+      readonly command: 'ONLINE'
+      readonly online: readonly string[]
+      readonly onlineMore?: boolean
+      readonly presenceDenied?: boolean
+    }
   | { readonly command: 'PONG'; readonly nonce?: number }
   /** With any feature, after a long silence: are you there? */
   | { readonly command: 'PING' }

@@ -29,7 +29,7 @@ import type { RetainMark } from './retained.js'
  * - `retained`: a retained message, or its removal, from the other side of a long partition. It is not delivered.
  * - `session`: body is the JSON of a list of operations on persistent sessions.
  * - `group`: body is the JSON of a list of operations on consumer groups.
- * - `rule`: as `access`, for a rule that servers below feature level 4 would misread.
+ * - `rule`: as `access`, for a rule that servers below feature level 4 would misread; or reset rules to forget.
  * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
  */
 export type EntryKind =

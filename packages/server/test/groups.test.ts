@@ -92,18 +92,17 @@ test('leaving returns jobs at once, without an attempt', (t) => {
   t.like(second(), [{ command: 'JOBS', count: 1, attempt: 1 }, { activity: { name: 'y' } }])
 })
 
-test('a job that no member may read waits, without holding up the others', (t) => {
+test('a deny rule within the filter ends the membership, and the jobs wait', (t) => {
   const { connect, publish, deny, report } = setUp()
   const say = connect()
-  deny('jobs/secret')
   say(consume())
+  deny('jobs/secret')
   publish('jobs/secret', 'hidden')
   publish('jobs/a', 'open')
-  t.deepEqual(names(say()), ['open'])
-  t.deepEqual(names(say(settle({ done: [1] }))), [])
-  t.like(report(), { lag: 1, inFlight: 0 })
+  t.like(say(), [{ command: 'CONSUME_FAILED', code: 'forbidden' }])
+  t.like(report(), { lag: 2, inFlight: 0 })
   deny('jobs/secret', 'default')
-  t.deepEqual(names(say()), ['hidden'])
+  t.deepEqual(names(say(consume({ concurrency: 2 }))), ['hidden', 'open'])
 })
 
 test('a job that is denied just after its assignment waits, without an attempt', (t) => {
@@ -119,10 +118,14 @@ test('a job that is denied just after its assignment waits, without an attempt',
   changes.push({ type: 'change-access', request: 1, change })
   publish('jobs/a', 'x')
   lone.pass(5_000)
-  t.deepEqual(say(), [])
+  t.like(say(), [{ command: 'CONSUME_FAILED', code: 'forbidden' }])
   t.like(report(), { lag: 1, inFlight: 0, deadLetters: 0 })
   deny('jobs/a', 'default')
-  t.like(say(), [{ command: 'JOBS', attempt: 1 }, { activity: { name: 'x' } }])
+  t.like(say(consume()), [
+    { command: 'CONSUMING' },
+    { command: 'JOBS', attempt: 1 },
+    { activity: { name: 'x' } },
+  ])
 })
 
 for (const [which, topic] of [

@@ -1,4 +1,4 @@
-import { accessKinds, whyNobody, whyNoRuleFilter } from '@jwp/protocol'
+import { accessKinds, whyNoRule } from '@jwp/protocol'
 import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
@@ -12,32 +12,36 @@ interface Rule {
   readonly may: string
   readonly filter: string
   readonly verdict: string
+  readonly literal?: boolean
 }
 
 const verdicts: Readonly<Record<string, string>> = { allow: 'allow', deny: 'deny', reset: 'default' }
 
 export default operatorCommand({
-  summary: 'Manage ACLs: who may publish or subscribe to which topics.',
+  summary: 'Manage ACLs: who may publish or subscribe to which topics, and use which groups.',
   description:
-    'A rule names a principal, an operation (publish or subscribe) and a topic filter; $broadcast matches messages without a\ntopic. Deny rules win. Anything no rule matches is allowed, unless the servers run with --access closed. "reset" removes a\nrule. A change applies on all servers to everything after its log index.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
-  usage: 'access list | access allow|deny|reset publish|subscribe <filter> [--who <who>] [flags]',
+    'A rule names a principal, an operation (publish or subscribe) and a topic filter; $broadcast matches messages without a\ntopic, and $presence the list of online users. The levels {user} and {client} stand for the user name and the client id.\nDeny rules win. Anything no rule matches is allowed, unless the servers run with --access closed. "allow group NAME"\nreserves a consumer group name. "reset" removes a rule. A change applies on all servers to everything after its log index.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  usage: 'access list | access allow|deny|reset publish|subscribe|group <filter> [--who <who>] [flags]',
   examples: {
     'List all rules': 'jwp access list',
     'Stop anonymous clients from publishing news': "jwp access deny publish 'news/#' --who anonymous",
     'Hide a topic from one user': 'jwp access deny subscribe team/secret --who user:aaron',
+    'Give every user its own topics': "jwp access allow publish 'dev/{user}/#' --who users",
+    'Reserve a group name': 'jwp access allow group mailer --who user:backend',
   },
   args: {
     action: argument({ required: true, description: 'list, allow, deny or reset' }),
-    may: argument({ description: 'publish or subscribe' }),
-    filter: argument({ description: 'Topic filter, such as team/#, or $broadcast' }),
+    may: argument({ description: 'publish, subscribe or group' }),
+    filter: argument({ description: 'Topic filter, such as team/#; $broadcast; $presence; or a group name' }),
   },
   options: {
     who: {
       flag: 'who',
       kind: text('<who>'),
       default: 'everyone',
-      help: 'Principal of the rule: everyone, anonymous or user:NAME',
+      help: 'Principal of the rule: everyone, anonymous, users (all named ones) or user:NAME',
     },
+    literal: { flag: 'literal', kind: toggle, help: 'Take {user}, {client}, %u and the like as plain text' },
     as: operatorOptions.as,
     json: { flag: 'json', kind: toggle, help: 'Print the rules as one JSON object' },
   },
@@ -51,7 +55,9 @@ export default operatorCommand({
     const { rules } = await server.ask<{ rules: Rule[] }>('/access')
     if (settings.json) printJson({ rules })
     else if (rules.length === 0) print('no ACL rules')
-    else for (const { verdict, may, filter, who } of rules) print(`${verdict} ${may} ${filter} --who ${who}`)
+    else
+      for (const { verdict, may, filter, who, literal } of rules)
+        print(`${verdict} ${may} ${filter} --who ${who}${literal === true ? ' --literal' : ''}`)
   },
 })
 
@@ -60,21 +66,24 @@ function ruleOf({
   may,
   filter,
   who,
+  literal = false,
 }: {
   action: string
   may: string | undefined
   filter: string | undefined
   who: string
+  literal: boolean | undefined
 }): Rule {
   const verdict = Object.hasOwn(verdicts, action) ? verdicts[action] : undefined
   if (verdict === undefined)
     throw wrong(`unknown action ${JSON.stringify(action)}: expected list, allow, deny, reset`)
-  if (may === undefined || !accessKinds.some((kind) => kind === may))
-    throw wrong(`a rule requires an operation: ${accessKinds.join(', ')}`)
-  if (filter === undefined) throw wrong('a rule requires a topic filter')
-  const whyNot = whyNoRuleFilter(filter) ?? whyNobody(who)
+  const kind = accessKinds.find((each) => each === may)
+  if (kind === undefined) throw wrong(`a rule requires an operation: ${accessKinds.join(', ')}`)
+  if (filter === undefined)
+    throw wrong(`a rule requires a ${kind === 'group' ? 'group name' : 'topic filter'}`)
+  const whyNot = whyNoRule({ who, may: kind, filter }, literal || verdict === 'default')
   if (whyNot !== undefined) throw wrong(whyNot)
-  return { who, may, filter, verdict }
+  return { who, may: kind, filter, verdict, ...(literal && { literal }) }
 }
 
 const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp access deny subscribe 'team/#'")

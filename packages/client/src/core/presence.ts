@@ -16,6 +16,7 @@ export interface PresenceNeeds {
 export class Presence {
   readonly #needs: PresenceNeeds
   readonly #online = new OnlineUsers()
+  #isDenied = false
 
   constructor(needs: PresenceNeeds) {
     this.#needs = needs
@@ -46,6 +47,11 @@ export class Presence {
   listed(list: OnlineList | undefined): void {
     const { options, outbox } = this.#needs
     if (list === undefined || !options.presence) return
+    if (list.isDenied === true && !this.#isDenied) {
+      const info = 'no permission to read presence: an ACL rule must allow subscribing to $presence'
+      outbox.report({ event: 'warning', code: 'presence-denied', info })
+    }
+    this.#isDenied = list.isDenied === true
     for (const [username, online] of this.#online.replace(list))
       outbox.report({ event: 'presence', username, online, timestamp: undefined })
   }

@@ -66,6 +66,8 @@ export interface OnlineList {
   readonly names: readonly string[]
   /** There are more than are listed. */
   readonly isCut: boolean
+  /** The ACLs deny presence. */
+  readonly isDenied?: boolean
 }
 
 /** Undefined: that server does not speak the features that we asked for. */
@@ -188,9 +190,9 @@ export function epochOf(fields: Fields): { epoch: Epoch; index: LogIndex } | und
 }
 
 /** The names that a line lists as connected; undefined: it lists none. */
-export function onlineListOf({ online, onlineMore }: Fields): OnlineList | undefined {
+export function onlineListOf({ online, onlineMore, presenceDenied }: Fields): OnlineList | undefined {
   if (!Array.isArray(online) || !online.every((name) => typeof name === 'string')) return undefined
-  return { names: online, isCut: onlineMore === true }
+  return { names: online, isCut: onlineMore === true, ...(presenceDenied === true && { isDenied: true }) }
 }
 
 export interface PresenceLine {

@@ -55,7 +55,9 @@ export function emitReport(event: ClientEvent, emit: Emit): void {
       return
     }
     case 'warning':
-      emit('warning', visibleText(event.info))
+      // This one may come with the first login, before the program can listen.
+      if (event.code === 'presence-denied') afterThisTurn(() => emit('warning', event.info))
+      else emit('warning', visibleText(event.info))
       return
     case 'redirected':
       emit('redirected', event.to)

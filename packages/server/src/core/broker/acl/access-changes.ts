@@ -4,26 +4,25 @@ import {
   verdictOf,
   type AccessBody,
   type AccessKey,
-  type AccessKind,
   type AccessRow,
   type Platform,
   type Verdict,
 } from '@jwp/protocol'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { OwnEntries, WhenApplied } from '../../replication/log/own-entries.js'
 import type { Outbox } from '../../outbox.js'
+import { forgottenPerEntry, isKnown, keptResets, type ForgetBody } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
+import { entryKindFor, storedKeyOf, type ShownRule } from '../../replication/log/stored-rules.js'
 
-export interface AccessChange {
-  readonly who: string
-  readonly may: AccessKind
-  readonly filter: string
-  readonly verdict: Verdict
+export interface AccessChange extends ShownRule {
   /** The operator's self-declared name. */
   readonly by?: string | undefined
 }
 
 export interface AccessChangesNeeds {
-  readonly permissions: Pick<Permissions, 'rowOf' | 'size'>
+  readonly permissions: Pick<Permissions, 'forgottenUpTo' | 'resets' | 'rowOf' | 'size'>
+  readonly levelGate: Pick<LevelGate, 'open' | 'whyNot'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly outbox: Pick<Outbox, 'push'>
@@ -31,6 +30,7 @@ export interface AccessChangesNeeds {
 
 export class AccessChanges {
   readonly #needs: AccessChangesNeeds
+  #isForgetting = false
 
   constructor(needs: AccessChangesNeeds) {
     this.#needs = needs
@@ -41,46 +41,75 @@ export class AccessChanges {
    * since dropped, would be lost silently.
    */
   keep(before: readonly AccessRow[]): void {
-    const { ownEntries, platform } = this.#needs
     if (!before.some((row) => this.#isMissing(row))) return
     // The log after the snapshot may contain them, or changes that supersede them.
-    ownEntries.publish('barrier', new Uint8Array(0), () => {
+    this.#needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (const row of before.filter((each) => this.#isMissing(each))) {
-        const { who, may, filter, knows } = row
-        const body: AccessBody = {
-          who,
-          may,
-          filter,
-          verdict: verdictOf(row),
-          knows,
-          by: 'a server that was cut off',
-        }
-        ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(body)))
+        const { who, may, filter, hasPlaceholders, knows } = row
+        const by = 'a server that was cut off'
+        this.#publish({ who, may, filter, hasPlaceholders, verdict: verdictOf(row), knows, by })
       }
     })
   }
 
   #isMissing(row: AccessRow): boolean {
-    const known = new Map(this.#needs.permissions.rowOf(row)?.knows)
-    return row.heads.some(([by, n]) => (known.get(by) ?? 0) < n)
+    const { permissions } = this.#needs
+    const knows = [...(permissions.rowOf(row)?.knows ?? []), ...permissions.forgottenUpTo]
+    return row.heads.some((head) => !isKnown(head, knows))
   }
 
   /** @param request the shell's request id, repeated in the answer */
-  make(request: number, { who, may, filter, verdict, by }: AccessChange): void {
-    const { permissions, ownEntries, platform, outbox } = this.#needs
-    const key: AccessKey = { who, may, filter }
-    const row = permissions.rowOf(key)
-    if (row === undefined && permissions.size >= maxAccessRules) {
-      const info = `the limit of ${maxAccessRules} ACL rules is reached: combine rules with wildcards`
-      outbox.push({ type: 'answer-operator', request, info })
-      return
-    }
-    const body: AccessBody = { ...key, verdict, knows: row?.knows ?? [], ...(by === undefined ? {} : { by }) }
-    ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(body)), (index) => {
-      const holds = verdictOf(permissions.rowOf(key)!)
+  make(request: number, change: AccessChange): void {
+    const { permissions, levelGate, outbox } = this.#needs
+    const { verdict, by } = change
+    const key = this.#keyOf(change)
+    const whyNot = this.#whyNoRoom(key, verdict) ?? levelGate.open(entryKindFor(key))
+    if (whyNot !== undefined) return outbox.push({ type: 'answer-operator', request, info: whyNot })
+    this.#publish({ ...key, verdict, knows: permissions.rowOf(key)?.knows ?? [], by }, (index) => {
+      const holds = this.#verdictOf(key)
       // The operator may not know of the concurrent change.
       const info = `a concurrent, stricter change ("${holds}") won: repeat the command to override it`
       outbox.push({ type: 'answer-operator', request, ...(holds === verdict ? { index } : { info }) })
+      this.#forgetOldResets()
     })
+  }
+
+  /** A reset means the literal rule if only that one exists, as it does for releases without placeholders. */
+  #keyOf(change: AccessChange): AccessKey {
+    const [key, literal] = [storedKeyOf(change), storedKeyOf({ ...change, literal: true })]
+    const isLiteral = this.#verdictOf(key) === 'default' && this.#verdictOf(literal) !== 'default'
+    return change.verdict === 'default' && isLiteral ? literal : key
+  }
+
+  #verdictOf(key: AccessKey): Verdict {
+    const row = this.#needs.permissions.rowOf(key)
+    return row === undefined ? 'default' : verdictOf(row)
+  }
+
+  #whyNoRoom(key: AccessKey, verdict: Verdict): string | undefined {
+    const { permissions, levelGate } = this.#needs
+    if (verdict !== 'default' && this.#verdictOf(key) === 'default' && permissions.size >= maxAccessRules)
+      return `the limit of ${maxAccessRules} ACL rules is reached: reset some, or combine them with wildcards or {user}`
+    if (permissions.rowOf(key) !== undefined || permissions.resets.length < 2 * keptResets) return undefined
+    const whyNot = levelGate.whyNot('rule')
+    return whyNot && `too many reset rules are stored, and cannot be forgotten: ${whyNot}`
+  }
+
+  #forgetOldResets(): void {
+    const { permissions, levelGate, ownEntries, platform } = this.#needs
+    const { resets } = permissions
+    if (this.#isForgetting || resets.length < keptResets + forgottenPerEntry) return
+    if (levelGate.open('rule') !== undefined) return
+    this.#isForgetting = true
+    const body: ForgetBody = { forget: resets.slice(0, forgottenPerEntry) }
+    ownEntries.publish('rule', platform.encodeUtf8(JSON.stringify(body)), () => {
+      this.#isForgetting = false
+      this.#forgetOldResets()
+    })
+  }
+
+  #publish(body: AccessBody, whenApplied?: WhenApplied): void {
+    const { ownEntries, platform } = this.#needs
+    ownEntries.publish(entryKindFor(body), platform.encodeUtf8(JSON.stringify(body)), whenApplied)
   }
 }

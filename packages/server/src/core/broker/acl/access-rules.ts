@@ -1,39 +1,38 @@
-/** Evaluates the ACLs in effect at one log index. Deny rules win. */
+/** Evaluates the ACLs in effect at one log index, together with those of a login. Deny rules win. */
 import {
-  anonymous,
   broadcastFilter,
   eventsTopic,
   filterCovers,
   filterMatches,
   filtersOverlap,
   isDeadLetterTopic,
+  isReservedTopic,
   originOfDeadLetter,
   verdictOf,
-  type AccessKey,
+  whyNoRuleFilter,
   type AccessKind,
   type AccessRow,
   type SessionRule,
 } from '@jwp/protocol'
+import { RuleIndex } from './rule-index.js'
+import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
+import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../../replication/log/stored-rules.js'
 
-/** Size of the decision cache. */
-const maxCached = 65_536
-/** The same for a session with its own rules. */
-const maxCachedPerSession = 256
+/** A name stands for that user without a client id or rules of its own. */
+type Who = Subject | string
 
-interface Rule {
-  readonly filter: string
-  readonly isDenying: boolean
+interface Filters {
+  readonly allowed: readonly string[]
+  readonly denied: readonly string[]
 }
 
 export class AccessRules {
   readonly #isOpen: boolean
-  /** By access kind and subject. */
-  readonly #rules = new Map<string, Rule[]>()
+  readonly #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
   readonly #restricted = new Set<AccessKind>()
-  readonly #answers = new Map<string, boolean>()
-  /** The cluster's rules, if this instance belongs to a session. */
-  #shared: AccessRules | undefined
-  readonly #ofSessions = new WeakMap<readonly SessionRule[], AccessRules>()
+  /** The group names that allow rules mention, which only their subjects may use. */
+  readonly #reservedNames = new Set<string>()
+  #reservesAllNames = false
   /** Some rule allows subscribing to `$sys/events`. */
   readonly opensEvents: boolean
 
@@ -42,86 +41,148 @@ export class AccessRules {
     this.#isOpen = isOpen
     let opensEvents = false
     for (const row of rows) {
+      const { who, may, filter, hasPlaceholders = false } = row
       const verdict = verdictOf(row)
       if (verdict === 'default') continue
-      this.#add(row, verdict)
-      if (verdict === 'allow' && row.may === 'subscribe' && filterMatches(row.filter, eventsTopic))
-        opensEvents = true
+      this.#rules[may].add(who, ruleOf(filter, verdict, hasPlaceholders))
+      if (verdict === 'deny') this.#restricted.add(may)
+      else if (may === 'subscribe') opensEvents ||= filter === eventsTopic
+      else if (may === 'group' && (hasPlaceholders || isAnyName(filter))) this.#reservesAllNames = true
+      else if (may === 'group') this.#reservedNames.add(filter)
     }
     this.opensEvents = opensEvents
     // It stays forbidden to all other users.
     if (opensEvents) this.#restricted.add('subscribe')
   }
 
-  /** These rules combined with a session's own, which apply to its user. */
-  with(own: readonly SessionRule[] | undefined): AccessRules {
-    if (own === undefined || own.length === 0) return this
-    let rules = this.#ofSessions.get(own)
-    if (rules !== undefined) return rules
-    rules = new AccessRules([], this.#isOpen)
-    rules.#shared = this
-    for (const rule of own) rules.#add({ who: 'everyone', ...rule }, rule.verdict)
-    this.#ofSessions.set(own, rules)
-    return rules
-  }
-
-  /** Whether any access of this kind may be denied. */
-  restricts(may: AccessKind): boolean {
-    return !this.#isOpen || this.#restricted.has(may) || this.#shared?.restricts(may) === true
+  /** Whether any access of this kind may be denied. @param own the rules of a login */
+  restricts(may: AccessKind, own?: readonly SessionRule[]): boolean {
+    return !this.#isOpen || this.#restricted.has(may) || ownRules(own, may).some(isDenying)
   }
 
   /** @param topic undefined for a broadcast */
-  allows(username: string, may: AccessKind, topic: string | undefined): boolean {
-    if (!this.restricts(may)) return topic !== eventsTopic
+  allows(who: Who, may: 'publish' | 'subscribe', topic: string | undefined): boolean {
+    const subject = subjectOf(who)
+    if (!this.restricts(may, subject.rules)) return topic !== eventsTopic
     // Reading a dead letter also needs permission for its original topic.
     const origin = topic !== undefined && isDeadLetterTopic(topic) ? originOfDeadLetter(topic) : undefined
-    if (origin && !this.allows(username, may, origin)) return false
-    const key = `${may} ${topic ?? ''} ${username}`
-    let answer = this.#answers.get(key)
-    if (answer !== undefined) return answer
-    const about = this.#rulesFor(username, may).filter(({ filter }) =>
-      topic === undefined ? filter === broadcastFilter : filterMatches(filter, topic),
-    )
+    if (origin && !this.allows(subject, may, origin)) return false
+    const name = topic ?? broadcastFilter
+    const index = this.#rules[may]
+    const about = index.matching(subject.username, name)
+    for (const rules of [index.withPlaceholders(subject.username), ownRules(subject.rules, may)])
+      for (const rule of rules)
+        if (filtersOf(rule, subject).some((filter) => matches(filter, name))) about.push(rule)
     // If that topic was too long to keep, only a rule can allow it.
-    const isOpen = origin !== '' && this.#isOpenFor(topic)
-    answer = !about.some(({ isDenying }) => isDenying) && (isOpen || about.length > 0)
-    if (this.#answers.size >= (this.#shared === undefined ? maxCached : maxCachedPerSession))
-      this.#answers.clear()
-    this.#answers.set(key, answer)
-    return answer
+    return !about.some(isDenying) && (about.length > 0 || (origin !== '' && this.#isOpenFor(name)))
+  }
+
+  /**
+   * Without rules of its login, a client can read this topic only if its user name or client id is among these.
+   * Undefined: any client might.
+   */
+  readerNamesOf(topic: string): readonly string[] | undefined {
+    if (this.#isOpen || isReservedTopic(topic)) return undefined
+    return this.#rules.subscribe.usersOf(topic)?.concat(topic.split('/'))
   }
 
   /** Whether every topic that matches this filter is denied. */
-  shuts(username: string, filter: string): boolean {
-    if (!this.restricts('subscribe')) return filter === eventsTopic
-    const rules = this.#rulesFor(username, 'subscribe').filter((rule) => rule.filter !== broadcastFilter)
+  shuts(who: Who, filter: string): boolean {
+    const subject = subjectOf(who)
+    if (!this.restricts('subscribe', subject.rules)) return filter === eventsTopic
+    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
     return (
-      rules.some((rule) => rule.isDenying && filterCovers(rule.filter, filter)) ||
-      (!this.#isOpenFor(filter) &&
-        !rules.some((rule) => !rule.isDenying && filtersOverlap(rule.filter, filter)))
+      denied.some((each) => filterCovers(each, filter)) ||
+      (!this.#isOpenFor(filter) && !allowed.some((each) => filtersOverlap(each, filter)))
     )
   }
 
-  #add({ may, who, filter }: AccessKey, verdict: SessionRule['verdict']): void {
-    const rule: Rule = { filter, isDenying: verdict === 'deny' }
-    const key = `${may} ${who}`
-    const others = this.#rules.get(key)
-    if (others === undefined) this.#rules.set(key, [rule])
-    else others.push(rule)
-    if (rule.isDenying) this.#restricted.add(may)
+  /** Whether every topic that matches this filter may be read. The original topics of dead letters are not checked. */
+  opens(subject: Subject, filter: string): boolean {
+    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
+    return (
+      !denied.some((each) => filtersOverlap(each, filter)) &&
+      (this.#isOpenFor(filter) || coverTogether(allowed, filter))
+    )
+  }
+
+  allowsPresence(subject: Subject): boolean {
+    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
+    return !denied.includes(storedPresenceFilter) && (this.#isOpen || allowed.includes(storedPresenceFilter))
+  }
+
+  /** A name that no allow rule of the cluster mentions is free, also in a closed cluster. */
+  allowsGroup(subject: Subject, name: string): boolean {
+    const { allowed, denied } = this.#filtersFor(subject, 'group')
+    const isAbout = (filter: string): boolean => filter === name || isAnyName(filter)
+    const isReserved = this.#reservesAllNames || this.#reservedNames.has(name)
+    return !denied.some(isAbout) && (!isReserved || allowed.some(isAbout))
   }
 
   /** The default when no rule matches. */
-  #isOpenFor(name: string | undefined): boolean {
+  #isOpenFor(name: string): boolean {
     return this.#isOpen && name !== eventsTopic
   }
 
-  #rulesFor(username: string, may: AccessKind): readonly Rule[] {
-    const who = username === anonymous ? anonymous : `user:${username}`
-    return [
-      ...(this.#shared === undefined ? [] : this.#shared.#rulesFor(username, may)),
-      ...(this.#rules.get(`${may} ${who}`) ?? []),
-      ...(this.#rules.get(`${may} everyone`) ?? []),
-    ]
+  #filtersFor(subject: Subject, may: AccessKind): Filters {
+    const [allowed, denied]: [string[], string[]] = [[], []]
+    for (const rule of [...this.#rules[may].of(subject.username), ...ownRules(subject.rules, may)])
+      (rule.isDenying ? denied : allowed).push(...filtersOf(rule, subject))
+    return { allowed, denied }
   }
+}
+
+const subjectOf = (who: Who): Subject => (typeof who === 'string' ? { username: who } : who)
+const isDenying = (rule: Rule): boolean => rule.isDenying
+const isAnyName = (filter: string): boolean => filter === '+' || filter === '#'
+
+/** Rejects most filters by their text before the first wildcard, without splitting them. */
+function matches(filter: string, topic: string): boolean {
+  for (let k = 0; k < filter.length; k++) {
+    const character = filter[k]
+    if (character === '+' || character === '#') return filterMatches(filter, topic)
+    // `a/#` also matches `a`.
+    if (character !== topic[k]) return k === topic.length && filter.slice(k) === '/#'
+  }
+  return filter.length === topic.length
+}
+
+/** `a` and `a/+/#` together cover `a/#`. */
+function coverTogether(filters: readonly string[], filter: string): boolean {
+  if (filters.some((each) => filterCovers(each, filter))) return true
+  if (filter === '#') return coverTogether(filters, '+/#')
+  if (!filter.endsWith('/#')) return false
+  const parent = filter.slice(0, -2)
+  return coverTogether(filters, parent) && coverTogether(filters, `${parent}/+/#`)
+}
+
+const noRules: readonly Rule[] = []
+const ofLogins = new WeakMap<readonly SessionRule[], Record<AccessKind, Rule[]>>()
+
+function ownRules(own: readonly SessionRule[] | undefined, kind: AccessKind): readonly Rule[] {
+  if (own === undefined || own.length === 0) return noRules
+  let rules = ofLogins.get(own)
+  if (rules === undefined) {
+    ofLogins.set(own, (rules = { publish: [], subscribe: [], group: [] }))
+    for (const { may, filter, verdict } of own)
+      rules[may].push(ruleOf(storedFilterOf({ may, filter }), verdict, hasPlaceholderIn(filter)))
+  }
+  return rules[kind]
+}
+
+/** Whether the rules of a login allow this topic by themselves. */
+export const isAllowedByLogin = (subject: Subject, topic: string): boolean =>
+  noClusterRules.allows(subject, 'publish', topic)
+
+const noClusterRules = new AccessRules([], false)
+
+/** The subscribe rules of a login with their placeholders filled in, which servers of every level read alike. */
+export function expandedRules(subject: Subject): SessionRule[] | undefined {
+  if (subject.rules === undefined) return undefined
+  return ownRules(subject.rules, 'subscribe').flatMap((rule): SessionRule[] => {
+    // The root only chooses a member, whose server checks each job. So a deny rule may be left out or cut short.
+    const [filter] = filtersOf(rule, subject)
+    if (filter === undefined || whyNoRuleFilter(filter) !== undefined) return []
+    return [{ may: 'subscribe', filter, verdict: rule.isDenying ? 'deny' : 'allow' }]
+  })
 }

@@ -1,22 +1,67 @@
-/** Tracks local sessions that have their own ACL rules. Without any, subscribers need no individual checks. */
-import type { ClientId } from '@jwp/protocol'
+/** Indexes the local sessions by what ACLs depend on: their names, and rules of their own. */
+import { whyNoRule, type ClientId, type SessionRule } from '@jwp/protocol'
+import type { Outbox } from '../../outbox.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 
-export class OwnRules implements SessionListener {
-  readonly #clients = new Set<ClientId>()
+export interface OwnRulesNeeds {
+  readonly outbox: Pick<Outbox, 'report'>
+}
 
+export class OwnRules implements SessionListener {
+  readonly #needs: OwnRulesNeeds
+  /** Called when a login is renewed. */
+  readonly listeners: ((client: ClientState) => void)[] = []
+  readonly #clients = new Set<ClientId>()
+  /** By user name, and by client id. */
+  readonly #byName = new Map<string, Set<ClientId>>()
+  readonly #names = new Map<ClientId, readonly string[]>()
+  #hasWarned = false
+
+  constructor(needs: OwnRulesNeeds) {
+    this.#needs = needs
+  }
+
+  /** Without any, subscribers of an unrestricted cluster need no individual checks. */
   get exist(): boolean {
     return this.#clients.size > 0
   }
 
+  /** The clients that have one of these names, or rules of their own. */
+  namedOrOwning(names: readonly string[]): ReadonlySet<ClientId>[] {
+    return [this.#clients, ...names.flatMap((name) => this.#byName.get(name) ?? [])]
+  }
+
   /** Call after a login or renewal. */
-  begin({ id, member }: ClientState): void {
-    if ((member?.rules?.length ?? 0) > 0) this.#clients.add(id)
-    else this.#clients.delete(id)
+  begin(client: ClientState): void {
+    const { id } = client
+    const { username, clientId = username, rules = [] } = client.member!
+    const isRenewal = this.#names.has(id)
+    this.clientLeft(client)
+    if (rules.length > 0) this.#clients.add(id)
+    this.#warnOfLookalikes(rules)
+    this.#names.set(id, [username, clientId])
+    for (const name of [username, clientId])
+      this.#byName.set(name, (this.#byName.get(name) ?? new Set<ClientId>()).add(id))
+    if (isRenewal) for (const listener of this.listeners) listener(client)
   }
 
   clientLeft({ id }: ClientState): void {
     this.#clients.delete(id)
+    for (const name of this.#names.get(id) ?? []) {
+      const clients = this.#byName.get(name)
+      if (clients?.delete(id) === true && clients.size === 0) this.#byName.delete(name)
+    }
+    this.#names.delete(id)
+  }
+
+  /** Warns once. The rule stays as it is, since a provider may mean it literally. */
+  #warnOfLookalikes(rules: readonly SessionRule[]): void {
+    for (const rule of rules) {
+      const hint = this.#hasWarned ? undefined : whyNoRule({ who: 'everyone', ...rule }, false)
+      if (hint === undefined) continue
+      this.#hasWarned = true
+      this.#needs.outbox.report({ event: 'warning', info: `in the permissions of a login, ${hint}` })
+    }
   }
 }

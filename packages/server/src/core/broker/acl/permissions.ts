@@ -8,13 +8,17 @@ import {
   accessRowShape,
   changedRule,
   list,
+  verdictOf,
+  type AccessBody,
   type AccessKey,
   type AccessRow,
   type LogEntry,
   type LogIndex,
   type Platform,
+  type PublisherMark,
 } from '@jwp/protocol'
 import { AccessRules } from './access-rules.js'
+import { afterForgetting, forgetBodyShape, forgottenKey, isKnown, isReset } from './forgotten-rules.js'
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
 import { bodyOf } from '../keyed-table.js'
@@ -30,6 +34,8 @@ interface Step {
   readonly index: LogIndex
   /** The rule from that index on. */
   readonly row: AccessRow
+  /** The keys of the rows that end there. */
+  readonly forgotten?: readonly string[]
 }
 
 /** Changes that are remembered after they have left the log, for backlogs that are read from the history. */
@@ -52,28 +58,40 @@ export class Permissions implements TableProjection {
   #steps: Step[] = []
   /** The start of the retained log. */
   #settled: LogIndex = 0
-  #now: AccessRules
-  #size = 0
+  /** After all steps. */
+  #table = new Map<string, AccessRow>()
+  #now: AccessRules | undefined
   /** Cache of earlier rule sets, by number of steps applied. */
   readonly #past = new Map<number, AccessRules>()
 
   constructor(needs: PermissionsNeeds) {
     this.#needs = needs
-    this.#now = new AccessRules([], needs.isOpen)
   }
 
   get now(): AccessRules {
-    return this.#now
+    return (this.#now ??= new AccessRules(this.#table.values(), this.#needs.isOpen))
   }
 
-  /** Includes removed rules, which are kept because concurrent changes to them may still arrive. */
+  /** The number of rules in force. */
   get size(): number {
-    return this.#size
+    let size = 0
+    for (const row of this.#table.values()) if (verdictOf(row) !== 'default') size++
+    return size
+  }
+
+  /** Reset rules, oldest first. They are kept because concurrent changes to them may still arrive. */
+  get resets(): AccessRow[] {
+    return [...this.#table.values()].filter(isReset)
+  }
+
+  /** Of each server, the last change that is known to have ended in a forgotten reset. */
+  get forgottenUpTo(): readonly PublisherMark[] {
+    return this.rowOf(forgottenKey)?.knows ?? []
   }
 
   /** Whether reading may be denied at any index. */
   get mayForbidReading(): boolean {
-    return this.#steps.length > 0 || this.#now.restricts('subscribe')
+    return this.#steps.length > 0 || this.now.restricts('subscribe')
   }
 
   /** As `forMessageAt`, but no earlier than the retained log: streams are told only of the changes in it. */
@@ -84,7 +102,7 @@ export class Permissions implements TableProjection {
   /** The rules at this index, or the oldest known ones. */
   forMessageAt(index: LogIndex): AccessRules {
     const { length } = this.#steps
-    if (length === 0 || this.#steps[length - 1]!.index <= index) return this.#now
+    if (length === 0 || this.#steps[length - 1]!.index <= index) return this.now
     const before = this.#steps.findIndex((step) => step.index > index)
     let rules = this.#past.get(before)
     if (rules !== undefined) return rules
@@ -96,21 +114,40 @@ export class Permissions implements TableProjection {
   }
 
   rowOf(key: AccessKey): AccessRow | undefined {
-    const name = accessKeyOf(key)
-    return this.#steps.findLast(({ row }) => accessKeyOf(row) === name)?.row ?? this.#base.get(name)
+    return this.#table.get(accessKeyOf(key))
   }
 
   /** The table as it was at `index`. */
   rowsAt(index: LogIndex): AccessRow[] {
     const after = this.#steps.findIndex((step) => step.index > index)
-    return [...this.#tableAfter(after === -1 ? this.#steps.length : after).values()]
+    return [...(after === -1 ? this.#table : this.#tableAfter(after)).values()]
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const body = entry.kind === 'access' ? bodyOf(entry, accessBodyShape, this.#needs.platform) : undefined
-    if (body === undefined) return
-    this.#steps.push({ index, row: changedRule(this.rowOf(body), body, [entry.publisher, entry.n]) })
-    this.#changed()
+    if (entry.kind !== 'access' && entry.kind !== 'rule') return
+    const { platform } = this.#needs
+    const change = bodyOf(entry, accessBodyShape, platform)
+    const forget = entry.kind === 'rule' ? bodyOf(entry, forgetBodyShape, platform) : undefined
+    if (change !== undefined) this.#add({ index, row: this.#changedBy(change, [entry.publisher, entry.n]) })
+    else if (forget !== undefined) this.#add({ index, ...afterForgetting(this.#table, forget) })
+  }
+
+  /** An "allow" that builds on a forgotten rule may not have known of its reset, so the reset wins. */
+  #changedBy(change: AccessBody, mark: PublisherMark): AccessRow {
+    const row = this.rowOf(change)
+    const isStale = row === undefined && change.knows.some((known) => isKnown(known, this.forgottenUpTo))
+    return changedRule(
+      row,
+      isStale && change.verdict === 'allow' ? { ...change, verdict: 'default' } : change,
+      mark,
+    )
+  }
+
+  #add(step: Step): void {
+    this.#steps.push(step)
+    applyStep(this.#table, step)
+    this.#past.clear()
+    this.#now = undefined
   }
 
   truncateTo(end: LogIndex): void {
@@ -123,7 +160,7 @@ export class Permissions implements TableProjection {
     this.#settled = settled
     if ((this.#steps[maxSettledSteps]?.index ?? Infinity) > settled) return
     const excess = this.#steps.findLastIndex(({ index }) => index <= settled) + 1 - maxSettledSteps
-    for (const { row } of this.#steps.splice(0, excess)) this.#base.set(accessKeyOf(row), row)
+    for (const step of this.#steps.splice(0, excess)) applyStep(this.#base, step)
     this.#past.clear()
   }
 
@@ -132,7 +169,7 @@ export class Permissions implements TableProjection {
   }
 
   changesFor(dropped: DroppedEntries, { access }: Partial<TableChanges>): Partial<TableChanges> {
-    return { access: dropped.has('access') ? this.rowsAt(dropped.upTo) : access }
+    return { access: dropped.has('access', 'rule') ? this.rowsAt(dropped.upTo) : access }
   }
 
   /** ACL changes that the snapshot lacks are published again. */
@@ -151,14 +188,21 @@ export class Permissions implements TableProjection {
 
   #changed(): void {
     this.#past.clear()
-    const table = this.#tableAfter(this.#steps.length)
-    this.#size = table.size
-    this.#now = new AccessRules(table.values(), this.#needs.isOpen)
+    this.#table = this.#tableAfter(this.#steps.length)
+    this.#now = undefined
   }
 
   #tableAfter(steps: number): Map<string, AccessRow> {
     const table = new Map(this.#base)
-    for (const { row } of this.#steps.slice(0, steps)) table.set(accessKeyOf(row), row)
+    for (const step of this.#steps.slice(0, steps)) applyStep(table, step)
     return table
   }
+}
+
+function applyStep(table: Map<string, AccessRow>, { row, forgotten = [] }: Step): void {
+  const key = accessKeyOf(row)
+  for (const each of forgotten) table.delete(each)
+  // Resets stand in the order in which they were made.
+  if (isReset(row)) table.delete(key)
+  table.set(key, row)
 }

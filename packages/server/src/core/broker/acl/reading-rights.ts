@@ -2,10 +2,11 @@
  * Which subscribers may get a message of a stream. The ACLs at the message's index must allow it. A stream that is behind
  * (a backlog, a resumed session, a slow subscriber) needs the current ACLs as well. Without ACLs this costs nothing.
  */
-import { anonymous, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
+import { anonymous, eventsTopic, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
 import type { AccessRules } from './access-rules.js'
 import type { Permissions } from './permissions.js'
 import type { OwnRules } from './own-rules.js'
+import type { Subject } from './rule.js'
 import type { Directory } from '../accounts/directory.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -14,9 +15,14 @@ import type { Readers } from '../delivery/topic-readers.js'
 export interface ReadingRightsNeeds {
   readonly permissions: Pick<Permissions, 'forMessageAt' | 'mayForbidReading' | 'now'>
   readonly directory: Pick<Directory, 'heldSince'>
-  readonly ownRules: Pick<OwnRules, 'exist'>
+  readonly ownRules: Pick<OwnRules, 'exist' | 'listeners' | 'namedOrOwning'>
   readonly sessions: Pick<Sessions, 'get'>
 }
+
+/** For more subscribers than this, those that could be allowed are looked up by name. */
+const fewSubscribers = 16
+
+const notLoggedIn: Subject = { username: anonymous }
 
 export class ReadingRights {
   readonly #needs: ReadingRightsNeeds
@@ -27,6 +33,11 @@ export class ReadingRights {
 
   constructor(needs: ReadingRightsNeeds) {
     this.#needs = needs
+  }
+
+  /** @param listener called when a client's login is renewed, possibly with other rules */
+  onRenewal(listener: (client: ClientState) => void): void {
+    this.#needs.ownRules.listeners.push(listener)
   }
 
   /** Call when the stream or its subscribers change. */
@@ -43,17 +54,20 @@ export class ReadingRights {
     clients: Readers,
   ): 'all' | readonly Readers[] {
     const { permissions, ownRules } = this.#needs
-    if (subscribers.length === 0 || !(permissions.mayForbidReading || ownRules.exist)) return subscribers
+    const isChecked = ownRules.exist || topic === eventsTopic
+    if (subscribers.length === 0 || !(permissions.mayForbidReading || isChecked)) return subscribers
     const rules = permissions.forMessageAt(index)
     const current = this.#isBehind ? permissions.now : rules
-    if (!(rules.restricts('subscribe') || current.restricts('subscribe') || ownRules.exist))
-      return subscribers
+    if (!(rules.restricts('subscribe') || current.restricts('subscribe') || isChecked)) return subscribers
     if (rules !== this.#rules) this.#cache.clear()
     this.#rules = rules
     const key = topic ?? ''
     let found = this.#cache.get(key)
     if (found === undefined)
-      this.#cache.set(key, (found = this.#filterAllowed(subscribers, topic, [rules, current], clients)))
+      this.#cache.set(
+        key,
+        (found = this.#filterAllowed(subscribers, topic, [...new Set([rules, current])], clients)),
+      )
     return found
   }
 
@@ -68,10 +82,9 @@ export class ReadingRights {
 
   /** False: the client may read nothing that this filter matches. Another client's inbox is always denied. */
   mayUseFilter({ member, session }: ClientState, filter: string): boolean {
-    const { username = anonymous, rules } = member ?? {}
+    const subject = member ?? notLoggedIn
     return (
-      isOwnInbox(filter, username, session?.id) &&
-      !this.#needs.permissions.now.with(rules).shuts(username, filter)
+      isOwnInbox(filter, subject.username, session?.id) && !this.#needs.permissions.now.shuts(subject, filter)
     )
   }
 
@@ -83,17 +96,30 @@ export class ReadingRights {
   ): 'all' | readonly Readers[] {
     const allowed = new Set<ClientId>()
     for (const readers of subscribers === 'all' ? [clients] : subscribers) {
-      const [few, many] = readers.size < clients.size ? [readers, clients] : [clients, readers]
-      for (const client of few)
-        if (many.has(client) && ruleSets.every((rules) => this.#mayRead(client, topic, rules)))
-          allowed.add(client)
+      const few = readers.size < clients.size ? readers : clients
+      for (const candidates of this.#narrowed(few, topic, ruleSets[0]!))
+        for (const client of candidates)
+          if (
+            readers.has(client) &&
+            clients.has(client) &&
+            ruleSets.every((rules) => this.#mayRead(client, topic, rules))
+          )
+            allowed.add(client)
     }
     if (allowed.size === clients.size) return 'all'
     return allowed.size === 0 ? [] : [allowed]
   }
 
+  /** A fleet that subscribes to `dev/#` under a rule for `dev/{user}/#` then costs one check per message. */
+  #narrowed(subscribers: Readers, topic: string | undefined, rules: AccessRules): readonly Readers[] {
+    const names =
+      subscribers.size > fewSubscribers && topic !== undefined ? rules.readerNamesOf(topic) : undefined
+    if (names === undefined) return [subscribers]
+    const named = this.#needs.ownRules.namedOrOwning(names)
+    return named.reduce((sum, { size }) => sum + size, 0) < subscribers.size ? named : [subscribers]
+  }
+
   #mayRead(client: ClientId, topic: string | undefined, rules: AccessRules): boolean {
-    const member = this.#needs.sessions.get(client)?.member
-    return rules.with(member?.rules).allows(member?.username ?? anonymous, 'subscribe', topic)
+    return rules.allows(this.#needs.sessions.get(client)?.member ?? notLoggedIn, 'subscribe', topic)
   }
 }

@@ -86,7 +86,7 @@ export class StreamReader {
         writer.write(stream, buffer)
         buffer = new EventBuffer()
         gaps.tellSkipped(stream)
-      } else if (run.kind === 'access') {
+      } else if (run.kind === 'access' || run.kind === 'rule') {
         stream.cursor++
         writer.write(stream, buffer)
         buffer = new EventBuffer()

@@ -120,6 +120,15 @@ export class Streams implements SessionListener {
     return Math.min(settled, this.writtenUpTo(client))
   }
 
+  /** Starts presence with the whole list, or stops it. */
+  setPresence(client: ClientId, isOn: boolean): void {
+    const stream = this.#byClient.get(client)
+    if (stream === undefined) return
+    const own = stream.clients.size === 1 ? stream : this.#part(client, stream)
+    own.presenceAfter = isOn ? own.cursor : undefined
+    own.isListDue = isOn
+  }
+
   /** Pauses delivery until `release`. */
   hold(client: ClientId): void {
     const stream = this.#byClient.get(client)

@@ -75,7 +75,7 @@ export class Credit {
   }
 
   #mayRead({ username, rules }: MemberRow, topic: string): boolean {
-    return this.rules.with(rules).allows(username, 'subscribe', topic)
+    return this.rules.allows({ username, rules, isAnyClient: true }, 'subscribe', topic)
   }
 }
 

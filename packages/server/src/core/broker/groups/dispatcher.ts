@@ -1,5 +1,5 @@
 /** The root gives jobs to members with free capacity, retries them, and publishes dead letters. */
-import { deadLetterTopicOf, unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
+import { deadLetterTopicOf, isDeadLetterTopic, unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
 import type { Commit } from '../../replication/log/commit.js'
 import type { Log } from '../../replication/log/log.js'
@@ -11,11 +11,12 @@ import type { AccessRules } from '../acl/access-rules.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { MessageCodec } from '../message-codec.js'
 import { noWait, type Journal } from '../persistent/journal.js'
+import type { PersistentSessions } from '../persistent/persistent-sessions.js'
 import { Credit, Shares, type Job } from './credit.js'
 import type { Group } from './group-rows.js'
 import type { Groups } from './groups.js'
 import { indexesOf, type JobsReader } from './jobs-reader.js'
-import type { LeaseRow, Operation } from './rows.js'
+import type { GroupRow, LeaseRow, Operation } from './rows.js'
 import { SettledAhead, type SettledAheadNeeds } from './settled-ahead.js'
 
 export interface DispatcherNeeds {
@@ -29,6 +30,7 @@ export interface DispatcherNeeds {
   readonly ownEntries: Pick<OwnEntries, 'publishActivity'>
   readonly outbox: Pick<Outbox, 'report'>
   readonly groups: Pick<Groups, 'all' | 'isUnused' | 'listeners'>
+  readonly persistent: Pick<PersistentSessions, 'hasShare'>
   readonly groupJournal: Pick<Journal<Operation>, 'add' | 'committed'>
   readonly jobsReader: Pick<JobsReader, 'next' | 'read'>
 }
@@ -155,9 +157,17 @@ export class Dispatcher {
     const { topic } = job
     const member = credit.take(job)
     if (member !== undefined) shares.add(index, { member })
-    // As any MQTT subscription, a shared one leaves out what its sessions may not read.
-    else if (row.lifetime === 'shared' && !credit.isReadable(topic)) shares.add(index, { end: 'skipped' })
+    else if (!credit.isReadable(topic) && this.#skipsUnreadable(row)) shares.add(index, { end: 'skipped' })
     else shares.add(index, { topic })
+  }
+
+  /**
+   * As any MQTT subscription, a shared one leaves out what its sessions may not read. But while a denied member leaves,
+   * an offline session may still be owed the job.
+   */
+  #skipsUnreadable({ lifetime, name, filter }: GroupRow): boolean {
+    if (lifetime !== 'shared') return false
+    return isDeadLetterTopic(filter) || !this.#needs.persistent.hasShare(`$share/${name}/${filter}`)
   }
 
   /** @param credit undefined: its attempts are used up */

@@ -63,13 +63,16 @@ export class Groups extends GroupRows {
     return this.#needs.platform.sha256Hex(`${name}/${filter}`).slice(-16).replaceAll('/', '_')
   }
 
-  whyNotJoin(wish: Pick<GroupRow, 'filter' | 'lifetime' | 'name'>): Refusal | undefined {
+  whyNotJoin(
+    wish: Pick<GroupRow, 'filter' | 'lifetime' | 'name'>,
+    mayShow: (filter: string) => boolean = () => true,
+  ): Refusal | undefined {
     const { name, filter, lifetime } = wish
     for (const { row } of lifetime === 'shared' ? [] : this.all.values())
       if (row.name === name && row.filter !== filter && row.lifetime !== 'shared')
         return refusal(
           'group-conflict',
-          `the group ${JSON.stringify(name)} has the filter ${JSON.stringify(row.filter)}: use that filter, another name, or delete the group`,
+          `the group ${JSON.stringify(name)} has ${mayShow(row.filter) ? `the filter ${JSON.stringify(row.filter)}` : 'another filter'}: use that filter, another name, or delete the group`,
         )
     const group = this.all.get(this.idOf(wish))
     if (group === undefined && this.all.size >= maxGroups)

@@ -11,7 +11,7 @@ import type { Commit } from '../../replication/log/commit.js'
 import type { LevelGate } from '../../replication/log/level-gate.js'
 import type { Self } from '../../self.js'
 import type { TurnTime } from '../../turn-time.js'
-import type { AccessRules } from '../acl/access-rules.js'
+import { expandedRules, type AccessRules } from '../acl/access-rules.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Streams } from '../delivery/streams.js'
@@ -20,6 +20,7 @@ import type { ClientState } from '../sessions/client-state.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import { memberKey, type Group } from './group-rows.js'
+import { whyNoMember } from './group-rights.js'
 import type { Groups } from './groups.js'
 import { indexesOf, type JobsReader } from './jobs-reader.js'
 import { Membership, type Wish, type Worker } from './membership.js'
@@ -31,7 +32,7 @@ export interface MembersNeeds {
   readonly commit: Pick<Commit, 'applied'>
   readonly levelGate: Pick<LevelGate, 'needsOperator' | 'open'>
   readonly permissions: Pick<Permissions, 'now'>
-  readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter'>
+  readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter' | 'onRenewal'>
   readonly streams: Pick<Streams, 'isBlocked'>
   readonly readFlow: Pick<ReadFlow, 'isPausedByServer'>
   readonly groups: Pick<Groups, 'all' | 'idOf' | 'listeners' | 'onDeleting' | 'whyNotJoin'>
@@ -51,6 +52,10 @@ export class Members implements SessionListener {
   /** Those that may have something to be told. */
   readonly #due = new Set<Membership>()
   readonly #changed = new Set<string>()
+  /** Clients whose logins were renewed in this turn. */
+  readonly #renewed = new Set<ClientId>()
+  /** See `whenRulesChange`. */
+  readonly #waiting = new Map<ClientId, () => void>()
   #rules: AccessRules | undefined
   #serial = 0
   #timeoutMs = Infinity
@@ -59,6 +64,9 @@ export class Members implements SessionListener {
     this.#needs = needs
     needs.groups.listeners.push((id) => {
       if (this.#byGroup.has(id)) this.#changed.add(id)
+    })
+    needs.readingRights.onRenewal(({ id }) => {
+      if (this.#byClient.has(id)) this.#renewed.add(id)
     })
     needs.groups.onDeleting = ({ id, members }) => {
       for (const each of this.#byGroup.get(id) ?? []) each.isDeleted ||= members.has(this.#keyOf(each))
@@ -78,9 +86,11 @@ export class Members implements SessionListener {
       return refusal('malformed', 'a group cannot consume an inbox or $sys/events')
     if (filtersOverlap(wish.filter, `$dead/${wish.name}/#`))
       return refusal('malformed', 'a group cannot consume its own dead letters')
+    const denied = this.#whyDenied(client, wish)
+    if (denied !== undefined) return denied
     if ((this.#byClient.get(client.id)?.size ?? 0) >= maxPerClient)
       return refusal('no-room', `a connection joins at most ${maxPerClient} groups`)
-    const whyNot = groups.whyNotJoin(wish)
+    const whyNot = this.#whyNotJoin(client, wish)
     if (whyNot !== undefined) return whyNot
     const info = levelGate.open('group')
     if (info !== undefined)
@@ -102,18 +112,20 @@ export class Members implements SessionListener {
     return this.#needs.groupJournal.add({ does: 'leave', group, member, isLost })
   }
 
+  /** Calls `retry` once, after the next change of the ACLs. */
+  whenRulesChange(client: ClientId, retry: () => void): void {
+    this.#waiting.set(client, retry)
+  }
+
   clientLeft({ id }: ClientState): void {
+    this.#waiting.delete(id)
     for (const membership of this.#byClient.get(id) ?? []) this.leave(membership, true)
   }
 
   /** After each turn's entries have been applied. */
   flush(): void {
-    const { permissions, readingRights } = this.#needs
-    if (this.#byGroup.size === 0) return
-    if (this.#rules !== permissions.now)
-      for (const each of this.#all())
-        if (!readingRights.mayUseFilter(each.client, each.wish.filter)) this.#end(each, forbidden, false)
-    this.#rules = permissions.now
+    if (this.#byGroup.size + this.#waiting.size + this.#renewed.size === 0) return
+    this.#followRules()
     for (const id of this.#changed) for (const each of this.#byGroup.get(id) ?? []) this.#due.add(each)
     this.#changed.clear()
     for (const membership of this.#due) if (this.#advance(membership)) this.#due.delete(membership)
@@ -137,6 +149,36 @@ export class Members implements SessionListener {
     return this.#timeoutMs === Infinity ? undefined : this.#timeoutMs
   }
 
+  /** A member that has lost its permission leaves, and returns its jobs. */
+  #followRules(): void {
+    const { now } = this.#needs.permissions
+    const hasChanged = this.#rules !== now
+    if (!hasChanged && this.#renewed.size === 0) return
+    this.#rules = now
+    const renewed = [...this.#renewed].flatMap((id) => [...(this.#byClient.get(id) ?? [])])
+    this.#renewed.clear()
+    for (const each of hasChanged ? this.#all() : renewed) {
+      // Ending one membership may close its connection.
+      if (this.#byClient.get(each.client.id)?.has(each) !== true) continue
+      const denied = this.#whyDenied(each.client, each.wish)
+      if (denied !== undefined) this.#end(each, denied, false)
+    }
+    for (const [id, retry] of hasChanged ? [...this.#waiting] : []) {
+      this.#waiting.delete(id)
+      retry()
+    }
+  }
+
+  #whyDenied({ member }: ClientState, wish: Wish): Refusal | undefined {
+    return whyNoMember(this.#needs.permissions.now, this.#needs.groups, member!, wish)
+  }
+
+  /** A conflict names the group's filter only to a client that may read it. */
+  #whyNotJoin({ member }: ClientState, wish: Wish): Refusal | undefined {
+    const { groups, permissions } = this.#needs
+    return groups.whyNotJoin(wish, (filter) => permissions.now.opens(member!, filter))
+  }
+
   /** @returns false: call again after the next turn */
   #advance(membership: Membership): boolean {
     const { groups, groupJournal } = this.#needs
@@ -147,7 +189,7 @@ export class Members implements SessionListener {
     if (membership.ticket.n > groupJournal.committed) return false
     const group = groups.all.get(membership.group)
     if (group?.members.has(this.#keyOf(membership)) !== true) {
-      const whyNot = groups.whyNotJoin(membership.wish)
+      const whyNot = this.#whyNotJoin(membership.client, membership.wish)
       // Without a reason, this server was wrongly declared gone, or a snapshot has replaced the table.
       if (whyNot === undefined) this.#logJoin(membership)
       else this.#end(membership, whyNot, false)
@@ -206,7 +248,7 @@ export class Members implements SessionListener {
       maxAttempts,
       backoffMs,
       username,
-      rules,
+      rules: expandedRules(client.member!),
       capacity,
       at,
     })

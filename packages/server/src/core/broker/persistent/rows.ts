@@ -86,6 +86,15 @@ export interface WillRow {
   readonly delayMs: number
   /** Absent while its connection lives. */
   readonly dueAt?: Timestamp | undefined
+  /** For the ACL check when it is published. Absent: an older server has logged it. */
+  readonly author?: WillAuthor | undefined
+}
+
+export interface WillAuthor {
+  readonly username: string
+  readonly clientId: string
+  /** The rules of its login allow the will, so it needs no allow rule of the cluster. */
+  readonly hasOwnRule: boolean
 }
 
 /** Each names a session, and the connection that it comes from or is about. */
@@ -143,6 +152,7 @@ export const willRowShape: Check<WillRow> = record({
   retain: maybe(oneOf<'keep' | 'clear'>(['keep', 'clear'])),
   delayMs: count,
   dueAt: maybe(count),
+  author: maybe(record({ username: text(1_024), clientId: text(1_024), hasOwnRule: flag })),
 })
 
 const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {

@@ -1,12 +1,17 @@
 /** The journal of persistent sessions, which also publishes the messages that their projection judges. */
 import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { Permissions } from '../acl/permissions.js'
 import type { StoredMessage } from '../message-codec.js'
 import { Journal, type JournalNeeds, type Ticket } from './journal.js'
 import type { Operation, WillRow } from './rows.js'
 
 export interface SessionJournalNeeds extends JournalNeeds {
   readonly ownEntries: Pick<OwnEntries, 'publish' | 'publishActivity'>
+  readonly permissions: Pick<Permissions, 'now'>
 }
+
+/** Only its publication ends a will, so a denied one goes to the inbox of a session that cannot exist. */
+const deniedWillsTopic = '$session/$denied-will'
 
 export class SessionJournal extends Journal<Operation> {
   readonly #needs: SessionJournalNeeds
@@ -24,7 +29,15 @@ export class SessionJournal extends Journal<Operation> {
     return { n: ownEntries.publishActivity(message) }
   }
 
-  publishWill({ topic, body, retain }: WillRow): Ticket {
-    return this.publishJudged({ topic, retain, body: this.#needs.platform.encodeUtf8(body) })
+  publishWill(will: WillRow): Ticket {
+    const { topic, retain } = this.#isAllowed(will) ? will : { topic: deniedWillsTopic, retain: undefined }
+    return this.publishJudged({ topic, retain, body: this.#needs.platform.encodeUtf8(will.body) })
+  }
+
+  /** The ACLs may have changed since its CONNECT. */
+  #isAllowed({ author, topic }: WillRow): boolean {
+    if (author === undefined) return true
+    const rules = author.hasOwnRule ? [{ may: 'publish', filter: topic, verdict: 'allow' } as const] : []
+    return this.#needs.permissions.now.allows({ ...author, rules }, 'publish', topic)
   }
 }

@@ -21,15 +21,15 @@ export class MessageChecks {
 
   /** Whether this user's messages need individual ACL checks. */
   areNeededFor({ rules }: Member): boolean {
-    return this.#needs.permissions.now.with(rules).restricts('publish')
+    return this.#needs.permissions.now.restricts('publish', rules)
   }
 
   /** @throws RefusedMessage */
-  mustBeAllowed({ username, rules }: Member, { topic, retain, body }: StoredMessage): void {
-    if (!this.#needs.permissions.now.with(rules).allows(username, 'publish', topic)) {
+  mustBeAllowed(member: Member, { topic, retain, body }: StoredMessage): void {
+    if (!this.#needs.permissions.now.allows(member, 'publish', topic)) {
       const what = topic === undefined ? 'what has no topic' : `to ${JSON.stringify(topic)}`
       throw new RefusedMessage(
-        `the activity was not published: ${username} may not publish ${what}`,
+        `the activity was not published: ${member.username} may not publish ${what}`,
         'forbidden',
       )
     }

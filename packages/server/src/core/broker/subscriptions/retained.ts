@@ -130,9 +130,12 @@ export class Retained implements TableProjection {
     return [...this.#tree.matching(filter)].sort((a, b) => a.index - b.index)
   }
 
-  mayMatch(filter: string): boolean {
-    if (isExactFilter(filter)) return this.#rows.has(filter)
-    return this.#tree.matching(filter).next().done !== true
+  /** False: no readable topic matches. It gives up after a few hundred that are not. */
+  mayMatch(filter: string, mayRead: (topic: string) => boolean = () => true): boolean {
+    if (isExactFilter(filter)) return this.#rows.has(filter) && mayRead(filter)
+    let left = 256
+    for (const { topic } of this.#tree.matching(filter)) if (--left === 0 || mayRead(topic)) return true
+    return false
   }
 
   /** The total size if this line became its topic's retained message. */

@@ -88,9 +88,9 @@ export class Subscribing implements SessionListener {
     for (const id of clients) {
       const client = sessions.get(id)
       if (client === undefined) continue
-      const { username = anonymous, rules } = client.member ?? {}
+      const who = client.member ?? anonymous
       const lost = [...topicReaders.filtersOf(id)].filter(
-        (filter) => now.with(rules).shuts(username, filter) && !before.with(rules).shuts(username, filter),
+        (filter) => now.shuts(who, filter) && !before.shuts(who, filter),
       )
       if (lost.length > 0) this.#withdraw(client, lost, index)
     }
@@ -99,10 +99,10 @@ export class Subscribing implements SessionListener {
   /** A renewed login has brought other rules than `before`. */
   sessionRulesChanged(client: ClientState, before: readonly SessionRule[] | undefined): void {
     const { topicReaders, permissions, streams } = this.#needs
-    const { username = anonymous, rules } = client.member ?? {}
-    const [old, now] = [permissions.now.with(before), permissions.now.with(rules)]
+    const { now } = permissions
+    const member = client.member!
     const lost = [...topicReaders.filtersOf(client.id)].filter(
-      (filter) => now.shuts(username, filter) && !old.shuts(username, filter),
+      (filter) => now.shuts(member, filter) && !now.shuts({ ...member, rules: before }, filter),
     )
     if (lost.length > 0) this.#withdraw(client, lost, streams.position(client.id) ?? 0)
   }
@@ -137,10 +137,12 @@ export class Subscribing implements SessionListener {
     broadcasts: boolean,
     from: ReplayStart | undefined,
   ): Past | undefined {
-    const { replays, retained, streams } = this.#needs
+    const { replays, retained, streams, permissions } = this.#needs
+    const mayRead = (topic: string): boolean =>
+      permissions.now.allows(client.member ?? anonymous, 'subscribe', topic)
     const isWanted =
       from === undefined
-        ? filters.some((filter) => retained.mayMatch(filter))
+        ? filters.some((filter) => retained.mayMatch(filter, mayRead))
         : filters.length > 0 || broadcasts
     if (!isWanted) return undefined
     replays.mustTake(client.id, filters.length)
@@ -209,12 +211,13 @@ export class Subscribing implements SessionListener {
     filters: readonly string[],
     before?: AccessRules,
   ): readonly string[] {
-    const { username = anonymous, rules } = member ?? {}
-    const now = this.#needs.permissions.now.with(rules)
+    const who = member ?? { username: anonymous }
+    const { username } = who
+    const { now } = this.#needs.permissions
     return filters.filter(
       (filter) =>
         !isOwnInbox(filter, username, session?.id) ||
-        (now.shuts(username, filter) && before?.with(rules).shuts(username, filter) !== false),
+        (now.shuts(who, filter) && before?.shuts(who, filter) !== false),
     )
   }
 

@@ -1,5 +1,6 @@
 /** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
-import { unixMsOfTimestamp } from '@jwp/protocol'
+import { maxTopicBytes, unixMsOfTimestamp } from '@jwp/protocol'
+import { isAllowedByLogin } from '../../broker/acl/access-rules.js'
 import { isShared, type WillRow } from '../../broker/persistent/rows.js'
 import { noWait } from '../../broker/persistent/journal.js'
 import type { Member } from '../../broker/sessions/client-state.js'
@@ -112,6 +113,12 @@ export class Connecting implements Holder {
         body: platform.decodeUtf8(body),
         delayMs: 1_000 * will!.delaySeconds,
         ...(retain && { retain }),
+        author: {
+          username: member.username,
+          // A longer id matches no level of a topic either.
+          clientId: this.clientId.slice(0, maxTopicBytes + 1),
+          hasOwnRule: isAllowedByLogin(member, will!.topic),
+        },
       }
     }
     // An earlier attempt must not leave a will behind.

@@ -82,12 +82,13 @@ export class Session {
     )
     this.#shares = new Shares(needs, client, this.sending, receiveMaximum)
     for (const [filter, row] of persistent.all(key, 's'))
-      if (isShared(filter)) this.#shares.subscribe(filter, row)
+      if (isShared(filter)) this.#shares.resume(filter, row)
       else this.subscriptions.set(filter, row)
     for (const assignment of [...this.sending.resumed]) {
       if (assignment.retained === undefined) continue
       const row = retained.of(assignment.retained)
-      if (row?.index === assignment.index) this.#queueRetained(row, { qos: 2 }, assignment.id)
+      if (row?.index === assignment.index && needs.readingRights.mayReadPast(client.id, row.topic, row.index))
+        this.#queueRetained(row, { qos: 2 }, assignment.id)
       else this.sending.abandon(assignment)
     }
     topicReaders.add(client.id, this.subscriptions.all.keys())

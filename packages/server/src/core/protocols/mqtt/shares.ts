@@ -15,6 +15,8 @@ const maxCapacity = 64
 
 export class Shares {
   readonly #all = new Map<string, { options: SubscriptionOptions; readonly membership: Membership }>()
+  /** Stored subscriptions that the ACLs deny. */
+  readonly #suspended = new Map<string, SubscriptionOptions>()
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -22,6 +24,15 @@ export class Shares {
     private readonly sending: Sending,
     private readonly receiveMaximum: number,
   ) {}
+
+  /** For a stored subscription. Like any other, one that is denied delivers again once it is allowed. */
+  resume(shared: string, options: SubscriptionOptions): void {
+    if (this.subscribe(shared, options)[0] !== reasons.notAuthorized) return
+    this.#suspended.set(shared, options)
+    this.needs.members.whenRulesChange(this.client.id, () => {
+      for (const each of [...this.#suspended]) this.resume(...each)
+    })
+  }
 
   /** QoS 2 is granted as 1: a job moves to another member when its connection ends. @returns the reason code */
   subscribe(shared: string, asked: SubscriptionOptions): readonly [reason: number, Ticket] {
@@ -46,6 +57,7 @@ export class Shares {
       },
     )
     if (!(membership instanceof Membership)) return [subackReasonFor(membership), noWait]
+    this.#suspended.delete(shared)
     this.#all.set(shared, { options, membership })
     return [options.qos, membership.ticket]
   }
@@ -54,6 +66,7 @@ export class Shares {
   unsubscribe(shared: string): Ticket | undefined {
     const membership = this.#all.get(shared)?.membership
     this.#all.delete(shared)
+    this.#suspended.delete(shared)
     return membership && this.needs.members.leave(membership, false)
   }
 

@@ -13,6 +13,7 @@ import {
   type LogEntry,
   type Platform,
 } from '@jwp/protocol'
+import { shownRuleOf } from './stored-rules.js'
 
 /** Maximum length of a quoted body, in characters. */
 const longest = 200
@@ -25,6 +26,7 @@ export interface OperatorDeed {
 
 const operatorKinds: ReadonlySet<LogEntry['kind']> = new Set([
   'access',
+  'rule',
   'account',
   'level',
   'policy',
@@ -45,8 +47,9 @@ export function operatorDeedIn(
   if (!operatorKinds.has(kind)) return undefined
   try {
     const value: unknown = JSON.parse(platform.decodeUtf8(body))
-    if (kind === 'access') {
-      const { verdict, may, filter, who, by = '' } = accessBodyShape(value, kind)
+    if (kind === 'access' || kind === 'rule') {
+      const { by = '', ...change } = accessBodyShape(value, kind)
+      const { verdict, may, filter, who } = shownRuleOf(change, change.verdict)
       return { by, says: `${verdict === 'default' ? 'reset' : verdict} ${may} ${filter} --who ${who}` }
     }
     if (kind === 'policy') {

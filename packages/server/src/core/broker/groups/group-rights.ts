@@ -1,0 +1,41 @@
+/** Who may be a member of a group. A member takes jobs from the others, so a part of the filter is not enough. */
+import { filtersOverlap, isDeadLetterTopic, refusal, type Refusal } from '@jwp/protocol'
+import type { AccessRules } from '../acl/access-rules.js'
+import type { Subject } from '../acl/rule.js'
+import type { Groups } from './groups.js'
+import type { GroupRow } from './rows.js'
+
+/** Undefined: the ACLs allow it. */
+export function whyNoMember(
+  rules: AccessRules,
+  groups: Pick<Groups, 'all'>,
+  subject: Subject,
+  { name, filter }: Pick<GroupRow, 'filter' | 'name'>,
+): Refusal | undefined {
+  if (![filter, ...originsOf(filter, groups)].every((each) => rules.opens(subject, each)))
+    return refusal('forbidden', 'no permission to read this filter: a group needs permission for all of it')
+  if (rules.allowsGroup(subject, name)) return undefined
+  return refusal('forbidden', `no permission to use the group name ${JSON.stringify(name)}`)
+}
+
+/** The original topics of the dead letters that this filter selects from the existing groups. */
+function originsOf(filter: string, groups: Pick<Groups, 'all'>): string[] {
+  if (!isDeadLetterTopic(filter)) return []
+  const asked = filter.split('/').slice(2).join('/')
+  return [...groups.all.values()].flatMap(({ row }) => {
+    if (row.maxAttempts === 0 || !filtersOverlap(filter, `$dead/${row.name}/${row.filter}`)) return []
+    return [asked === '' || isDeadLetterTopic(row.filter) ? row.filter : common(asked, row.filter)]
+  })
+}
+
+/** What two overlapping filters both match. */
+function common(one: string, other: string): string {
+  const [first, second] = [one.split('/'), other.split('/')]
+  const levels: string[] = []
+  for (const [k, level] of first.entries()) {
+    if (level === '#') return [...levels, ...second.slice(k)].join('/')
+    if (second[k] === '#') return [...levels, ...first.slice(k)].join('/')
+    levels.push(level === '+' ? second[k]! : level)
+  }
+  return levels.join('/')
+}

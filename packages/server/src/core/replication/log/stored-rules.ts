@@ -1,0 +1,39 @@
+/** How rules are logged, so that servers below feature level 4 get only those that they read correctly. */
+import { presenceFilter, type AccessKey, type AccessKind, type Verdict } from '@jwp/protocol'
+
+/**
+ * Stands for `$presence`. Older servers accept it as the inbox of a session that cannot exist, so a closed cluster can
+ * allow presence during a rolling upgrade.
+ */
+export const storedPresenceFilter = '$session/$presence'
+
+export const isPlaceholder = (level: string): boolean => level === '{user}' || level === '{client}'
+
+export const hasPlaceholderIn = (filter: string): boolean => filter.split('/').some(isPlaceholder)
+
+/** A rule as operators write and see it. */
+export interface ShownRule {
+  readonly who: string
+  readonly may: AccessKind
+  readonly filter: string
+  readonly verdict: Verdict
+  /** Its levels `{user}` and `{client}` are text. */
+  readonly literal?: boolean | undefined
+}
+
+export const storedFilterOf = ({ may, filter }: Pick<AccessKey, 'filter' | 'may'>): string =>
+  may === 'subscribe' && filter === presenceFilter ? storedPresenceFilter : filter
+
+export function storedKeyOf({ who, may, filter, literal }: ShownRule): AccessKey {
+  const hasPlaceholders = literal !== true && hasPlaceholderIn(filter)
+  return { who, may, filter: storedFilterOf({ may, filter }), ...(hasPlaceholders && { hasPlaceholders }) }
+}
+
+export function shownRuleOf({ who, may, filter, hasPlaceholders }: AccessKey, verdict: Verdict): ShownRule {
+  const literal = hasPlaceholders !== true && hasPlaceholderIn(filter)
+  const isPresence = may === 'subscribe' && filter === storedPresenceFilter
+  return { who, may, filter: isPresence ? presenceFilter : filter, verdict, ...(literal && { literal }) }
+}
+
+export const entryKindFor = ({ who, may, hasPlaceholders }: AccessKey): 'access' | 'rule' =>
+  who === 'users' || may === 'group' || hasPlaceholders === true ? 'rule' : 'access'

@@ -1,0 +1,108 @@
+/** Who may be a member of a consumer group. */
+import test from 'ava'
+import type { SessionRule } from '@jwp/protocol'
+import { AclCore, publish, tokenOf, topicsIn, type Say } from './support/acl-core.js'
+
+let lastId = 0
+/** @returns `joined`, or the code of the refusal */
+function join(say: Say, filter: string, group = 'mailer', more: object = {}): unknown {
+  const [answer] = say({ command: 'CONSUME', id: ++lastId, group, filter, concurrency: 10, ...more })
+  return answer!['command'] === 'CONSUMING' ? 'joined' : answer!['code']
+}
+
+const reading = (filter: string): SessionRule[] => [{ may: 'subscribe', filter, verdict: 'allow' }]
+
+function closed(): AclCore {
+  const acl = new AclCore('closed')
+  acl.rule('allow', 'publish', '#')
+  acl.rule('allow', 'subscribe', 'room/#', 'user:backend')
+  return acl
+}
+
+test('a reader of one room can neither create nor join the group of all rooms, nor set its options', (t) => {
+  const acl = closed()
+  acl.rule('allow', 'subscribe', 'room/x/#', 'user:eve')
+  const [backend, eve] = [acl.connect('backend'), acl.connect('eve')]
+  t.is(join(eve, 'room/#'), 'forbidden')
+  t.deepEqual(acl.lone.core.groups(), [])
+  t.is(join(backend, 'room/#'), 'joined')
+  t.is(join(eve, 'room/#', 'mailer', { maxAttempts: 1 }), 'forbidden')
+  for (let k = 0; k < 4; k++) publish(eve, 'room/x/a')
+  t.is(topicsIn(backend()).length, 4)
+  const [conflict] = eve({ command: 'CONSUME', id: 0, group: 'mailer', filter: 'room/x/#' })
+  t.regex(conflict!['info'] as string, /"mailer" has another filter/)
+  t.is(join(eve, 'room/x/#', 'own'), 'joined')
+})
+
+test('a deny rule that overlaps the filter refuses, and allow rules count together', (t) => {
+  const open = new AclCore('open')
+  open.rule('deny', 'subscribe', '+/secret', 'user:eve')
+  t.deepEqual(
+    [join(open.connect('eve'), 'room/#'), join(open.connect('ann'), 'room/#')],
+    ['forbidden', 'joined'],
+  )
+  const acl = closed()
+  const eve = acl.connect('eve')
+  acl.rule('allow', 'subscribe', 'room/+/#', 'users')
+  t.is(join(eve, 'room/#'), 'forbidden')
+  acl.rule('allow', 'subscribe', 'room', 'user:eve')
+  t.is(join(eve, 'room/#'), 'joined')
+})
+
+for (const cause of ['an ACL change', 'a renewal'])
+  test(`a member that loses a part of the filter by ${cause} leaves, and the others get its jobs`, (t) => {
+    const acl = closed()
+    const [backend, eve] = [acl.connect('backend'), acl.connect('eve', {}, reading('room/#'))]
+    join(eve, 'room/#')
+    publish(backend, 'room/x')
+    join(backend, 'room/#')
+    t.deepEqual(topicsIn(eve()), ['room/x'])
+    if (cause === 'an ACL change') acl.rule('deny', 'subscribe', 'room/y', 'user:eve')
+    const lines =
+      cause === 'a renewal' ? eve({ command: 'RENEW', token: tokenOf('eve', reading('room/x')) }) : eve()
+    t.like(lines.at(-1), { command: 'CONSUME_FAILED', code: 'forbidden' })
+    t.like(backend(), [{ command: 'JOBS', attempt: 1 }, { topic: 'room/x' }])
+  })
+
+for (const access of ['open', 'closed'] as const)
+  test(`an allow rule reserves a group name with --access ${access}`, (t) => {
+    const acl = new AclCore(access)
+    acl.rule('allow', 'subscribe', '#')
+    const [backend, eve] = [acl.connect('backend'), acl.connect('eve')]
+    t.is(join(eve, 'a'), 'joined')
+    acl.rule('allow', 'group', 'mailer', 'user:backend')
+    t.like(eve(), [{ code: 'forbidden', info: 'no permission to use the group name "mailer"' }])
+    t.deepEqual(
+      [join(backend, 'a'), join(eve, 'a'), join(eve, 'a', 'free')],
+      ['joined', 'forbidden', 'joined'],
+    )
+    t.is(join(acl.connect('ann', {}, [{ may: 'group', filter: 'mailer', verdict: 'allow' }]), 'a'), 'joined')
+    acl.rule('allow', 'group', '{user}', 'users')
+    t.like(eve(), [{ code: 'forbidden' }])
+    t.deepEqual([join(eve, 'a', 'eve'), join(eve, 'a', '$x')], ['joined', 'forbidden'])
+    acl.rule('deny', 'group', '+', 'user:backend')
+    t.like(backend(), [{ code: 'forbidden' }])
+  })
+
+test('members get jobs and dead letters through placeholders, and need all original topics', (t) => {
+  const acl = closed()
+  acl.rule('allow', 'subscribe', 'room/{client}/#', 'users')
+  acl.rule('allow', 'subscribe', '$dead/#', 'users')
+  const [backend, eve] = [acl.connect('backend'), acl.connect('eve', { device: 'x' })]
+  const ann = acl.connect('ann', {}, [
+    ...reading('room/{user}'),
+    { may: 'group', filter: 'g', verdict: 'deny' },
+  ])
+  t.deepEqual([join(eve, 'room/x/#', 'x'), join(ann, 'room/ann', 'ann')], ['joined', 'joined'])
+  for (const topic of ['room/x/1', 'room/ann']) publish(backend, topic)
+  t.deepEqual([topicsIn(eve()), topicsIn(ann())], [['room/x/1'], ['room/ann']])
+  join(backend, 'room/#')
+  t.deepEqual(
+    [
+      join(backend, '$dead/mailer/#', 'd'),
+      join(eve, '$dead/mailer/#', 'd'),
+      join(eve, '$dead/mailer/+/x/#', 'e'),
+    ],
+    ['joined', 'forbidden', 'joined'],
+  )
+})

@@ -1,0 +1,115 @@
+/** ACLs for MQTT.js at real servers: client ids, wills and shared subscriptions. */
+import { once } from 'node:events'
+import test, { type ExecutionContext } from 'ava'
+import { connect, type IClientOptions, type MqttClient } from 'mqtt'
+import type { RunningServer } from '@jwp/server'
+import { eventually } from '@jwp/transport'
+import { askServer } from './support/ask-server.js'
+import { serve } from './support/server-under-test.js'
+
+const operatorToken = 'only operators know this'
+
+async function rule(server: RunningServer, words: string): Promise<void> {
+  const [verdict, may, filter] = words.split(' ')
+  const { code, body } = await askServer(server, '/access', operatorToken, {
+    who: 'everyone',
+    may,
+    filter,
+    verdict,
+  })
+  if (code !== 200) throw new Error(String(body['error']))
+}
+
+interface Device {
+  readonly mqtt: MqttClient
+  /** The topics received, up to and including this one. */
+  readonly upTo: (topic: string) => Promise<string[]>
+}
+
+async function device(
+  t: ExecutionContext,
+  server: RunningServer,
+  options: IClientOptions = {},
+): Promise<Device> {
+  const mqtt = connect({
+    host: '127.0.0.1',
+    port: server.port,
+    protocolVersion: 5,
+    reconnectPeriod: 0,
+    ...options,
+  })
+  t.teardown(() => void mqtt.end(true))
+  const topics: string[] = []
+  mqtt.on('message', (topic) => topics.push(topic))
+  await once(mqtt as never, 'connect')
+  const upTo = async (topic: string): Promise<string[]> => {
+    await eventually(topic, () => topics.includes(topic) || undefined)
+    return topics.splice(0)
+  }
+  return { mqtt, upTo }
+}
+
+const persistent = { clientId: 'lamp', clean: false, properties: { sessionExpiryInterval: 60 } }
+const willOf = (topic: string, willDelayInterval = 0): IClientOptions => ({
+  will: { topic, payload: Buffer.from('gone'), retain: true, properties: { willDelayInterval } },
+})
+
+test('{client} is the client id, for messages and wills', async (t) => {
+  const server = await serve(t, { operatorToken, access: 'closed' })
+  await rule(server, 'allow publish dev/{client}/#')
+  const { mqtt } = await device(t, server, { clientId: 'lamp', ...willOf('dev/lamp/state') })
+  await mqtt.publishAsync('dev/lamp/t', '', { qos: 1 })
+  await t.throwsAsync(mqtt.publishAsync('dev/fan/t', '', { qos: 1 }), { message: /Not authorized/ })
+  for (const clientId of ['fan', '+', '#', 'lamp/state'])
+    await t.throwsAsync(device(t, server, { clientId, ...willOf('dev/lamp/state') }), {
+      message: /Not authorized/,
+    })
+})
+
+for (const delay of [0, 1])
+  test(`a will with a delay of ${delay} s is not published once its permission is gone`, async (t) => {
+    const server = await serve(t, { operatorToken, access: 'closed' })
+    for (const words of ['allow subscribe #', 'allow publish dev/{client}', 'allow publish last'])
+      await rule(server, words)
+    const watcher = await device(t, server)
+    await watcher.mqtt.subscribeAsync('#')
+    const lamp = await device(t, server, { ...persistent, ...willOf('dev/lamp', delay) })
+    const fan = await device(t, server, { ...persistent, clientId: 'fan', ...willOf('last', delay) })
+    await rule(server, 'default publish dev/{client}')
+    for (const { mqtt } of [lamp, fan]) await mqtt.endAsync(false, { reasonCode: 4 })
+    t.deepEqual(await watcher.upTo('last'), ['last'])
+    await watcher.mqtt.subscribeAsync('#')
+    t.deepEqual(await watcher.upTo('last'), ['last'])
+  })
+
+test('a shared subscription needs its whole filter, also in a resumed session, which gets its jobs once allowed', async (t) => {
+  const server = await serve(t, { operatorToken })
+  const first = await device(t, server, persistent)
+  await first.mqtt.subscribeAsync(['$share/mailer/room/#', 'end'], { qos: 1 })
+  const closed = once(first.mqtt as never, 'close')
+  await rule(server, 'deny subscribe room/secret')
+  await closed
+  const { mqtt, upTo } = await device(t, server, persistent)
+  await t.throwsAsync(mqtt.subscribeAsync('$share/other/room/#'), { message: /Not authorized/ })
+  for (const topic of ['room/a', 'end']) await mqtt.publishAsync(topic, '', { qos: 1 })
+  t.deepEqual(await upTo('end'), ['end'])
+  await rule(server, 'default subscribe room/secret')
+  t.deepEqual(await upTo('room/a'), ['room/a'])
+})
+
+test('an unacknowledged retained message is not resent once it is denied', async (t) => {
+  const server = await serve(t, { operatorToken })
+  const publisher = await device(t, server)
+  await publisher.mqtt.publishAsync('a/secret', 'x', { qos: 2, retain: true })
+  const first = await device(t, server, { ...persistent })
+  const arrived = new Promise((resolve) => {
+    first.mqtt.options.customHandleAcks = resolve
+  })
+  await first.mqtt.subscribeAsync('a/#', { qos: 2 })
+  await arrived
+  first.mqtt.end(true)
+  await rule(server, 'deny subscribe a/secret')
+  const second = await device(t, server, persistent)
+  await publisher.mqtt.publishAsync('a/end', 'x', { qos: 2 })
+  t.deepEqual(await second.upTo('a/end'), ['a/end'])
+})

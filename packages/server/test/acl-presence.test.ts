@@ -1,0 +1,47 @@
+/** Presence follows the ACLs of `$presence`. */
+import test from 'ava'
+import { AclCore, tokenOf, type Say } from './support/acl-core.js'
+
+const features = ['presence', 'renewal']
+const denied = { online: [], onlineMore: true, presenceDenied: true }
+
+/** What it hears when this user logs in. */
+function heardOf(acl: AclCore, say: Say, username: string): unknown[] {
+  acl.connect(username)
+  acl.lone.pass(1_000)
+  return say().map((line) => line['username'])
+}
+
+test('a closed cluster tells nobody who is online until a rule allows it', (t) => {
+  const acl = new AclCore('closed')
+  acl.rule('allow', 'subscribe', '#')
+  acl.rule('allow', 'subscribe', '$session/#')
+  acl.connect('ann')
+  const say = acl.connect('anonymous', { features })
+  t.deepEqual(heardOf(acl, say, 'bob'), [])
+  acl.rule('allow', 'subscribe', '$presence', 'anonymous')
+  t.deepEqual(say(), [{ command: 'ONLINE', online: ['ann', 'bob'] }])
+  t.deepEqual(heardOf(acl, say, 'cy'), ['cy'])
+})
+
+test('a deny rule stops presence for its subject alone', (t) => {
+  const acl = new AclCore('open')
+  const [first, second] = [acl.connect('ann', { features }), acl.connect('bob', { features })]
+  heardOf(acl, first, 'cy')
+  second()
+  acl.rule('deny', 'subscribe', '$presence', 'user:ann')
+  t.deepEqual(first(), [{ command: 'ONLINE', ...denied }])
+  t.deepEqual([heardOf(acl, second, 'di'), first()], [['di'], []])
+})
+
+test('a renewal grants and withdraws presence', (t) => {
+  const acl = new AclCore('closed')
+  const say = acl.connect('ann', { features })
+  const renew = (token: string): unknown =>
+    say({ command: 'RENEW', token }).find(({ command }) => command === 'ONLINE')
+  t.like(renew(tokenOf('ann', [{ may: 'subscribe', filter: '$presence', verdict: 'allow' }])), {
+    online: ['ann'],
+  })
+  t.like(renew(tokenOf('ann')), denied)
+  t.deepEqual(heardOf(acl, say, 'bob'), [])
+})

@@ -1,0 +1,113 @@
+/** A reset frees a rule's slot, and old resets are forgotten without reviving anything. */
+import test from 'ava'
+import {
+  asEpoch,
+  asPublisherId,
+  maxAccessRules,
+  verdictOf,
+  type AccessRow,
+  type Verdict,
+} from '@jwp/protocol'
+import { nothingStored } from '@jwp/server/core'
+import { AccessChanges } from '#dist/core/broker/acl/access-changes.js'
+import { Permissions } from '#dist/core/broker/acl/permissions.js'
+import { AclCore } from './support/acl-core.js'
+import { platform } from './support/make-core.js'
+
+const rowOf = (filter: string, verdict: Verdict, n: number, by = 'a'): AccessRow => ({
+  ...{ who: 'everyone', may: 'publish', filter },
+  ...{ heads: [[asPublisherId(by), n, verdict]], knows: [[asPublisherId(by), n]] },
+})
+
+function startedWith(count: number, verdict: Verdict, oldestLevel: number): AclCore {
+  const access = Array.from({ length: count }, (_, k) => rowOf(`t/${k}`, verdict, k + 1))
+  return new AclCore('open', { ...nothingStored, base: { ...nothingStored.base, access }, oldestLevel })
+}
+
+test('a reset frees a slot, at any feature level', (t) => {
+  const acl = startedWith(maxAccessRules, 'deny', 3)
+  t.regex(acl.rule('deny', 'publish', 'new')!, /limit of 4096 ACL rules/)
+  t.is(acl.rule('allow', 'publish', 't/0'), 'done')
+  t.is(acl.rule('default', 'publish', 't/1'), 'done')
+  t.is(acl.rule('deny', 'publish', 'new'), 'done')
+  t.regex(acl.rule('deny', 'publish', 't/1')!, /limit of 4096 ACL rules/)
+  t.is(acl.lone.core.status().levels?.log, 1)
+})
+
+test('the table stays bounded while rules come and go, and a forgotten rule can be made again', (t) => {
+  const acl = startedWith(maxAccessRules, 'default', 4)
+  for (let k = 0; k < 50; k++)
+    for (const verdict of ['allow', 'default'] as const) acl.rule(verdict, 'publish', `n/${k}`)
+  const filters = acl.lone.core
+    .inspect()
+    .access()
+    .map(({ filter }) => filter)
+  t.true(filters.length <= maxAccessRules + 17)
+  t.deepEqual(
+    ['t/0', 't/100', 'n/0'].map((filter) => filters.includes(filter)),
+    [false, true, true],
+  )
+  t.is(acl.rule('allow', 'publish', 't/0'), 'done')
+})
+
+test('below level 4 nothing is forgotten, and the table has a limit of its own', (t) => {
+  const acl = startedWith(2 * maxAccessRules, 'default', 3)
+  t.regex(acl.rule('deny', 'publish', 'new')!, /too many reset rules.*jwp level 4/)
+  t.is(acl.rule('deny', 'publish', 't/0'), 'done')
+})
+
+/** `gone` was allowed by a:1, reset by a:2, and forgotten at index 1. */
+function afterForgetting(): {
+  permissions: Permissions
+  apply: (kind: 'access' | 'rule', body: object) => void
+} {
+  const permissions = new Permissions({ platform, isOpen: false })
+  const access = [rowOf('gone', 'default', 2), rowOf('changed', 'deny', 4)]
+  permissions.restart({ base: { ...nothingStored.base, access }, common: 0, droppedBefore: [] })
+  let n = 0
+  const apply = (kind: 'access' | 'rule', body: object): void => {
+    const entry = { publisher: asPublisherId('b'), n: ++n, epoch: asEpoch('1.a'), timestamp: n }
+    permissions.apply({ ...entry, kind, body: platform.encodeUtf8(JSON.stringify(body)) }, n)
+  }
+  apply('rule', { forget: [access[0], rowOf('changed', 'default', 3)] })
+  return { permissions, apply }
+}
+
+test('forgetting spares a rule that has changed meanwhile, and is undone by a truncation', (t) => {
+  const { permissions } = afterForgetting()
+  t.deepEqual([permissions.size, permissions.resets.length], [1, 0])
+  permissions.truncateTo(0)
+  t.deepEqual([permissions.resets.length, permissions.forgottenUpTo], [1, []])
+})
+
+test('a forgotten reset still wins against a concurrent allow, and loses to a deny', (t) => {
+  for (const [verdict, holds] of [
+    ['allow', 'default'],
+    ['deny', 'deny'],
+  ] as const) {
+    const { permissions, apply } = afterForgetting()
+    const stale = rowOf('gone', 'allow', 1)
+    apply('access', { ...stale, verdict })
+    t.is(verdictOf(permissions.rowOf(stale)!), holds)
+  }
+})
+
+test('a snapshot merge republishes the changes of the partition, but no rule that was reset and forgotten', (t) => {
+  const published: string[] = []
+  const changes = new AccessChanges({
+    permissions: afterForgetting().permissions,
+    levelGate: { open: () => undefined, whyNot: () => undefined },
+    outbox: { push: () => undefined },
+    platform,
+    ownEntries: {
+      publish: (kind, body, whenApplied) => {
+        if (kind !== 'barrier')
+          published.push(`${kind} ${(JSON.parse(platform.decodeUtf8(body)) as AccessRow).filter}`)
+        whenApplied?.(1)
+        return 1
+      },
+    },
+  })
+  changes.keep([rowOf('gone', 'allow', 1), { ...rowOf('a/{user}', 'deny', 1, 'c'), hasPlaceholders: true }])
+  t.deepEqual(published, ['rule a/{user}'])
+})
