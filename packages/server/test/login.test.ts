@@ -77,6 +77,7 @@ class Bench extends Ground {
     durableSubscriptions: { of: () => [] },
     clientWindows: { begin: () => undefined },
     ownRules: { begin: () => undefined },
+    presenceRights: { begin: () => true },
     loginEnds: { begin: () => undefined, expiryOf: () => ({}) },
     streams: {
       position: () => undefined,

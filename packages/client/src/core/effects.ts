@@ -159,7 +159,11 @@ export type ClientEvent =
       readonly online: boolean
       readonly timestamp: Timestamp | undefined
     }
-  | { readonly event: 'warning'; readonly info: string; readonly code?: 'replay-incomplete' | 'new-session' }
+  | {
+      readonly event: 'warning'
+      readonly info: string
+      readonly code?: 'replay-incomplete' | 'new-session' | 'presence-denied'
+    }
 
 export interface ClientStopError {
   readonly kind: 'login-failed' | 'refused' | 'taken-over'

@@ -27,6 +27,7 @@ import { Welcome } from './accounts/welcome.js'
 import { AccessChanges } from './acl/access-changes.js'
 import { OwnRules } from './acl/own-rules.js'
 import { Permissions } from './acl/permissions.js'
+import { PresenceRights } from './acl/presence-rights.js'
 import { ReadingRights } from './acl/reading-rights.js'
 import { FanOut } from './delivery/fan-out.js'
 import { Gaps } from './delivery/gaps.js'
@@ -152,7 +153,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const decisions: Decisions = new Decisions({ time, readFlow })
   const topicReaders = new TopicReaders()
   const clientWindows = new ClientWindows()
-  const ownRules = new OwnRules()
+  const ownRules = new OwnRules(base)
   const loginEnds = new LoginEnds(base)
   const readingRights = new ReadingRights({ ...base, ownRules })
   const streams = new Streams({ time, clientWindows })
@@ -172,6 +173,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   })
   const replays = new Replays({ ...base, clientWindows, streams, readingRights })
   const pages = new Pages({ ...base, streams, readingRights })
+  const presenceRights = new PresenceRights({ ...base, streams, readingRights })
   const fanOut = new FanOut({ ...base, streams, replays, reader, control })
   const durableSubscriptions = new DurableSubscriptions({ ...base, readFlow })
   const subscribing: Subscribing = new Subscribing({
@@ -259,6 +261,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     decisions,
     serverList,
     balance,
+    presenceRights,
     ownRules,
     loginEnds,
   })
@@ -337,6 +340,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     durableSubscriptions,
     clientWindows,
     acknowledgements,
+    presenceRights,
     ownRules,
     loginEnds,
     // Delivery can close connections too, which requires a full turn.
@@ -401,6 +405,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       directory,
       auditTrail,
       permissions,
+      presenceRights,
       networkLevel,
       policies,
       purges,

@@ -60,7 +60,7 @@ export class AuditTrail implements TableProjection {
 
   changesFor(dropped: DroppedEntries, { audit }: Partial<TableChanges>): Partial<TableChanges> {
     return {
-      audit: dropped.has('account', 'access', 'level', 'policy', 'purge')
+      audit: dropped.has('account', 'access', 'rule', 'level', 'policy', 'purge')
         ? unlessEmpty(this.rowsAt(dropped.upTo))
         : audit,
     }

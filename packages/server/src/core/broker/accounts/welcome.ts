@@ -13,6 +13,7 @@ import type { ClientState, Member, NumberedSession } from '../sessions/client-st
 import type { Decisions } from '../sessions/decisions.js'
 import type { LoginEnds } from '../sessions/login-ends.js'
 import type { OwnRules } from '../acl/own-rules.js'
+import { deniedList, type PresenceRights } from '../acl/presence-rights.js'
 import type { DurableSubscriptions } from '../subscriptions/durable-subscriptions.js'
 import type { DurableBacklog } from '../delivery/owed-section.js'
 import type { Taken } from '../delivery/stream.js'
@@ -61,6 +62,7 @@ export interface WelcomeNeeds extends ArchivedBacklogNeeds {
   readonly acknowledgements: Pick<Acknowledgements, 'positionsOf'>
   readonly decisions: Pick<Decisions, 'nextLines'>
   readonly ownRules: Pick<OwnRules, 'begin'>
+  readonly presenceRights: Pick<PresenceRights, 'begin'>
   readonly loginEnds: Pick<LoginEnds, 'begin' | 'expiryOf'>
   readonly durableSubscriptions: Pick<DurableSubscriptions, 'of'>
   readonly subscribing: Pick<Subscribing, 'begin'>
@@ -115,6 +117,7 @@ export class Welcome {
     client.registered = undefined
     ownRules.begin(client)
     loginEnds.begin(client)
+    const getsPresence = features.wantsPresence && this.#needs.presenceRights.begin(client)
     this.#warnOfLoopback(client)
     if (isNumbered(features) && client.session === undefined) numbered.begin(client, request)
     const durable = this.#needs.durableSubscriptions.of(client)
@@ -142,7 +145,7 @@ export class Welcome {
           }),
       ...(features.confirmsDelivery ? { at, lineage: log.lineageUpTo(at) } : {}),
       ...(features.wantsServers ? { servers: serverList.current(client) } : {}),
-      ...(features.wantsPresence ? onlineList(presence) : {}),
+      ...(getsPresence ? onlineList(presence) : features.wantsPresence ? deniedList : {}),
       ...(missed > 0 ? { missed } : {}),
       ...(durable.length > 0 ? { durable: durable.map(([filter]) => filter) } : {}),
       ...(features.tracksCursors
@@ -158,7 +161,7 @@ export class Welcome {
       streams.join(client.id, {
         format: features.confirmsDelivery ? 'positioned' : 'plain',
         taken: takenBy(client, request),
-        presenceAfter: features.wantsPresence ? presence.at : undefined,
+        presenceAfter: getsPresence ? presence.at : undefined,
         after: at,
         joinedAt: this.#needs.commit.applied,
         ...(durable.length === 0
