@@ -93,7 +93,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const subscribing = (this.#subscribing = new Subscribing({ ...shared, search, progress }))
     this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing })
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
-    const renewal = (this.#renewal = new Renewal(shared))
+    const renewal = (this.#renewal = new Renewal({
+      ...shared,
+      isOnline: () => this.isOnline,
+      logInAgain: (why) => search.comeBack(why),
+    }))
     const history = (this.#history = new HistoryPages(shared))
     const consuming = (this.#consuming = new Consuming(shared))
     this.#login = new Login({
@@ -147,7 +151,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     if (this.#search.phase.is !== 'stopped') this.#dispatch(input)
     else if (input.type === 'publish') this.#outbox.failed(input.ticket, false, 'the connection is closed')
     else if (input.type === 'change-secret') this.#ownSecret.isOver()
-    else if (input.type === 'history') {
+    else if (input.type === 'renew') {
+      this.#renewal.request(input.call)
+      this.#renewal.stop('the connection is closed')
+    } else if (input.type === 'history') {
       const outcome = { info: 'the connection is closed', code: undefined }
       this.#outbox.push({ type: 'history', id: input.request.id, outcome })
     }
@@ -206,6 +213,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#subscribing.resume(input.subscription)
       case 'change-secret':
         return this.#ownSecret.change(input.secret, input.newSecret)
+      case 'renew':
+        return this.#renewal.request(input.call)
       case 'give-up':
         return this.#publishing.giveUp(input.ticket, input.info)
       case 'handled':
@@ -294,8 +303,9 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   #tickOnline(): void {
     this.#progress.confirmIfDue()
-    this.#renewal.tick()
     this.#consuming.tick()
+    this.#renewal.tick()
+    if (!this.#search.isOnline) return
     const verdict = this.#liveness.verdict(this.#time.nowMs)
     if (verdict?.is === 'ping') this.#outbox.send({ command: 'PING' })
     else if (verdict?.is === 'leave') this.#search.leave(verdict.why)
@@ -341,6 +351,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const isAwaiting =
       !this.#own.isSettled ||
       this.#history.isAwaiting ||
+      this.#renewal.isAwaiting ||
       this.#consuming.isAwaiting ||
       (this.#readFlow.isFull && this.#subscribing.awaitsAnswers)
     const change = this.#readFlow.adjust(isAwaiting)
@@ -370,6 +381,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#search.stop()
     this.#history.fail(error?.info ?? 'the connection was closed')
     this.#ownSecret.stop(error?.info ?? 'the connection was closed')
+    this.#renewal.stop(error?.info ?? 'the connection was closed', error?.code)
     this.#publishing.fail(this.#own.abandon(), error?.info ?? 'the connection was closed', error?.code)
     this.#outbox.push({ type: 'stop', error })
   }

@@ -135,6 +135,12 @@ export type ClientEffect =
       readonly type: 'secret-answered'
       readonly failure: { readonly info: string; readonly mayHaveHappened: boolean } | undefined
     }
+  /** To `renew`. `failure` undefined: the new permissions apply. */
+  | {
+      readonly type: 'renewed'
+      readonly call: number
+      readonly failure: { readonly info: string; readonly code: RefusalCode | undefined } | undefined
+    }
   | { readonly type: 'history'; readonly id: number; readonly outcome: HistoryOutcome }
   | { readonly type: 'report'; readonly event: ClientEvent }
   /** The client is done. `error`: why it had to give up. */

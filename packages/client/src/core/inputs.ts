@@ -83,6 +83,8 @@ export type ClientInput =
     }
   /** Its user wants another secret. Answered by `secret-answered`. */
   | { readonly type: 'change-secret'; readonly secret: string; readonly newSecret: string }
+  /** Renews the login with fresh credentials. Answered by `renewed`. */
+  | { readonly type: 'renew'; readonly call: number }
   /** The caller no longer waits for this message. Answered by `failed`, unless it has settled. */
   | { readonly type: 'give-up'; readonly ticket: Ticket; readonly info: string }
   /** The program is done with the broadcast at this place, and with all before it. Need not be said of each. */

@@ -42,7 +42,7 @@ export interface LoginNeeds {
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
   readonly consuming: Pick<Consuming, 'loggedIn'>
-  readonly renewal: Pick<Renewal, 'granted'>
+  readonly renewal: Pick<Renewal, 'loggedIn' | 'loggingIn'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
   readonly subscribing: Pick<Subscribing, 'isEmpty' | 'takeForLogin' | 'loggedIn' | 'missed'>
@@ -87,6 +87,7 @@ export class Login {
     const { lineage } = progress
     const { settledUpTo } = own
     const filters = subscribing.takeForLogin(this.#session !== undefined)
+    this.#needs.renewal.loggingIn()
     outbox.send(
       loginCommand(options, this.#session, { lineage, settledUpTo, filters, ticket: ownSecret.ticket }),
     )
@@ -115,7 +116,6 @@ export class Login {
     }
     this.#tokenRetries.loggedIn()
     this.#needs.ownSecret.takeTicket(fields)
-    this.#needs.renewal.granted(fields)
     this.#serverHasTopics = welcome.hasTopics
     this.#serverHasRaw = welcome.hasRaw
     const lacking = this.#lacking(welcome)
@@ -127,6 +127,7 @@ export class Login {
     if (!resumed && progress.hasBegun) return search.comeBack('the new session begins')
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
     this.#goOn(phase, welcome, resumed)
+    this.#needs.renewal.loggedIn(fields)
   }
 
   /** What we cannot do without, and this server does not know. */

@@ -1,6 +1,11 @@
-/** Extends a login that expires, on the open connection. A server without the feature ends it, and we log in again. */
+/**
+ * Renews a login on the open connection, before it expires or when the program asks. A server without the feature ends
+ * an expired login, and we log in again.
+ */
+import type { RefusalCode } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
+import { refusalCodeOf } from './refusal-code.js'
 import { infoOf, isCount, type Fields } from './server-lines.js'
 
 /**
@@ -9,11 +14,15 @@ import { infoOf, isCount, type Fields } from './server-lines.js'
  */
 const longestLeadMs = 60_000
 const shortestWaitMs = 400
+/** A call of `renew` that takes longer, such as for a hung token function, gives way to a new login. */
+const answerWithinMs = 15_000
 
 export interface RenewalNeeds {
   readonly options: Pick<ClientOptions, 'secret' | 'username'>
   readonly time: { readonly nowMs: number }
-  readonly outbox: Pick<Outbox, 'report' | 'send'>
+  readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
+  readonly isOnline: () => boolean
+  readonly logInAgain: (why: string) => void
 }
 
 export class Renewal {
@@ -21,9 +30,41 @@ export class Renewal {
   #expiresMs = Infinity
   #dueMs = Infinity
   #hasWarned = false
+  #serverRenews = false
+  /** LOGINs and RENEWs without an answer. Answers carry no id, so calls of `renew` are sent only when there is none. */
+  #unanswered = 0
+  /** Calls that the next answer settles. */
+  #sent: number[] = []
+  /** Calls that need credentials which are yet to be fetched. */
+  #waiting: number[] = []
+  #timeoutMs = Infinity
 
   constructor(needs: RenewalNeeds) {
     this.#needs = needs
+  }
+
+  /** The program waits for an answer. */
+  get isAwaiting(): boolean {
+    return this.#sent.length + this.#waiting.length > 0
+  }
+
+  /** The program asks. While offline, the next login answers. */
+  request(call: number): void {
+    if (!this.isAwaiting) this.#timeoutMs = this.#needs.time.nowMs + answerWithinMs
+    this.#waiting.push(call)
+    this.#serveWaiting()
+  }
+
+  /** LOGIN is being sent. It takes over the calls of a lost connection. */
+  loggingIn(): void {
+    this.#sent.push(...this.#waiting.splice(0))
+    this.#unanswered = 1
+  }
+
+  loggedIn(fields: Fields): void {
+    const { features } = fields
+    this.#serverRenews = Array.isArray(features) && features.includes('renewal')
+    this.granted(fields)
   }
 
   /** LOGIN_SUCCESS or RENEW_SUCCESS. */
@@ -31,19 +72,50 @@ export class Renewal {
     this.#expiresMs = isCount(expiresInMs) ? this.#needs.time.nowMs + expiresInMs : Infinity
     this.#hasWarned = false
     this.#schedule()
+    this.#answer(undefined)
   }
 
   failed(fields: Fields): void {
-    if (this.#hasWarned) return
-    this.#hasWarned = true
-    this.#needs.outbox.report({ event: 'warning', info: `the login was not renewed: ${infoOf(fields)}` })
+    const [info, code] = [`the login was not renewed: ${infoOf(fields)}`, refusalCodeOf(fields)]
+    if (this.#sent.length === 0 && !this.#hasWarned) {
+      this.#hasWarned = true
+      this.#needs.outbox.report({ event: 'warning', info })
+    }
+    // `forbidden`: no provider has granted this login, so it has no permissions of its own that could be stale.
+    this.#answer(code === 'forbidden' ? undefined : { info, code })
   }
 
-  /** While online. The shell adds a token, or a secret that comes from a function. */
+  /** The connection is over. */
+  stop(info: string, code?: RefusalCode): void {
+    this.loggingIn()
+    this.#answer({ info: `the login was not renewed: ${info}`, code })
+  }
+
+  /** While online. */
   tick(): void {
+    const { time, logInAgain } = this.#needs
+    if (time.nowMs < this.nextDeadlineMs()) return
+    if (this.isAwaiting) logInAgain('the renewal of the login timed out')
+    else this.#send()
+  }
+
+  nextDeadlineMs(): number {
+    return this.isAwaiting ? this.#timeoutMs : this.#dueMs
+  }
+
+  #serveWaiting(): void {
+    if (this.#waiting.length === 0 || this.#unanswered > 0 || !this.#needs.isOnline()) return
+    if (this.#serverRenews) this.#send()
+    else this.#needs.logInAgain('reconnecting to renew the login')
+  }
+
+  /** The shell adds a token, or a secret that comes from a function. */
+  #send(): void {
     const { options, time, outbox } = this.#needs
-    if (time.nowMs < this.#dueMs) return
     const { username, secret } = options
+    this.#sent = this.#waiting.splice(0)
+    this.#unanswered++
+    this.#timeoutMs = time.nowMs + answerWithinMs
     outbox.send({
       command: 'RENEW',
       ...(username === '' ? {} : { username }),
@@ -52,8 +124,10 @@ export class Renewal {
     this.#schedule()
   }
 
-  nextDeadlineMs(): number {
-    return this.#dueMs
+  #answer(failure: { readonly info: string; readonly code: RefusalCode | undefined } | undefined): void {
+    this.#unanswered = Math.max(0, this.#unanswered - 1)
+    for (const call of this.#sent.splice(0)) this.#needs.outbox.push({ type: 'renewed', call, failure })
+    this.#serveWaiting()
   }
 
   #schedule(): void {

@@ -61,7 +61,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#driver.handle({
       type: 'reading',
       paused,
-      hasReserve: hasBytesLeft && (this.#requests.isUsed || this.#pages.isUsed || this.#consumers.isUsed),
+      hasReserve:
+        hasBytesLeft &&
+        (this.#renewalCount > 0 || this.#requests.isUsed || this.#pages.isUsed || this.#consumers.isUsed),
     }),
   )
   readonly #readers: Readers
@@ -89,6 +91,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     warn: (info) => this.#emit('warning', visibleText(info)),
   })
   #secretAnswered: ((failure: SecretNotChanged | undefined) => void) | undefined
+  readonly #renewals = new Map<number, (failure: LoginFailed | undefined) => void>()
+  #renewalCount = 0
   #username: string
   readonly #device: string | undefined
   #server: Endpoint | undefined
@@ -419,6 +423,22 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
+   * Calls the `token` or `secret` function now, and resolves once the permissions that it grants apply. While
+   * reconnecting, it waits for the next login.
+   * @throws LoginFailed: the login stays as it was, unless the connection has closed
+   * @example await connection.renew()
+   */
+  async renew(): Promise<void> {
+    const call = ++this.#renewalCount
+    const failure = await new Promise<LoginFailed | undefined>((resolve) => {
+      this.#renewals.set(call, resolve)
+      this.#brake.report()
+      this.#driver.handle({ type: 'renew', call })
+    })
+    if (failure !== undefined) throw failure
+  }
+
+  /**
    * Ends the connection. First stops its consumers and waits until everything that was sent is safe, unless `now` is
    * set. Resolves when it has ended.
    * @param options.withinMs how long to wait, in milliseconds; what has not settled then fails as `send` tells. Default: `closeDefaults`.
@@ -480,6 +500,12 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         const answered = this.#secretAnswered
         this.#secretAnswered = undefined
         return answered?.(failure && new SecretNotChanged(failure.info, failure.mayHaveHappened))
+      }
+      case 'renewed': {
+        const { call, failure } = effect
+        const answered = this.#renewals.get(call)
+        this.#renewals.delete(call)
+        return answered?.(failure && new LoginFailed(failure.info, { code: failure.code }))
       }
       case 'report':
         return this.#report(effect.event)

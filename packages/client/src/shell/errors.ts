@@ -28,7 +28,7 @@ export class BadOption extends TypeError {
   }
 }
 
-/** The network refused the name or the secret. Trying again does not help. */
+/** The cluster refused the credentials. Trying again helps only after `renew`, if `code` is temporary or absent. */
 export class LoginFailed extends RefusalError {
   override readonly name = 'LoginFailed'
 }
