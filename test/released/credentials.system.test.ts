@@ -3,7 +3,7 @@ import { createPrivateKey, generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect } from '@jwp/client'
+import { connect, register } from '@jwp/client'
 import { until } from '@jwp/transport'
 import test from 'ava'
 import { WebSocket } from 'ws'
@@ -38,6 +38,29 @@ test('at a server of cc1a9ffd the library reconnects when its token expires, eve
   await until(() => lifetimes.length === 0, 'the first token has expired')
   await ann.send({})
   t.is(reasons[0], 'not decided: your login has ended, log in again')
+})
+
+test('tickets cross a rolling upgrade from 2d5258b8 in both directions', async (t) => {
+  const { jwp, client } = await buildOf('2d5258b8')
+  const released = (await import(client)) as { connect: typeof connect }
+  const network = new RealNetwork(t)
+  const { port } = await network.startServer('a', undefined, [], { program: jwp })
+  await network.startServer('b', 'a')
+  const login = { servers: `localhost:${port}`, username: 'ann', secret: 'horse' }
+  await register(login)
+  const ann = await released.connect(login)
+  t.teardown(() => ann.close({ now: true }))
+  const failOver = async (from: string, to: string): Promise<number | undefined> => {
+    await ann.send({})
+    await network.kill(from)
+    await ann.send({})
+    return (await network.metrics(to))['jwp_password_hashes_total']
+  }
+  t.is(await failOver('a', 'b'), 0, 'a released ticket at a new server')
+  await network.startServer('c', 'b')
+  t.is(await failOver('b', 'c'), 0, 'a new ticket from the released library')
+  await network.startServer('d', 'c', [], { program: jwp })
+  t.is(await failOver('c', 'd'), 1, 'a new ticket at a released server')
 })
 
 test('a token signed with the key of the second certificate in a file is accepted', async (t) => {

@@ -59,6 +59,21 @@ test('a session resumes without a hash at a server that never saw it, also after
   await t.throwsAsync(old, { instanceOf: LoginFailed })
 })
 
+test('a session resumes without a hash at a server that joined after its login had left the log', async (t) => {
+  const first = await start(undefined, { retentionBytes: 1_048_576 })
+  const login = { servers: addressOf(first), username: 'ann', secret: 'horse' }
+  await register(login)
+  const ann = await join(t, { ...login, broadcasts: false })
+  for (let n = 0; n < 40; n++) await ann.send({ text: 'x'.repeat(100_000) })
+  const late = await start(first)
+  t.teardown(() => late.kill())
+  const watcher = await join(t, { servers: addressOf(late) })
+  for (const connection of [watcher, ann, watcher]) await connection.send({})
+  await first.leave()
+  await ann.send({})
+  t.is(await hashesAt(late), 0)
+})
+
 test('HTTP requests with the same password are hashed once', async (t) => {
   const [root, leaf] = (await startTree(2)) as [RunningServer, RunningServer]
   t.teardown(() => [root, leaf].forEach((server) => server.kill()))
@@ -114,6 +129,65 @@ test("a renewal applies the new token's permissions", async (t) => {
   await (await join(t, { servers })).send({}, { topic: 'old' })
   await ann.send({}, { topic: 'new' })
   t.like(await all[Symbol.asyncIterator]().next(), { value: { topic: 'new' } })
+})
+
+test('renew applies a new token at once, also to a login that does not expire', async (t) => {
+  const authCommand = `while read -r line; do case "$line" in *'"token":"bad"'*) echo '{"allowed":false}';;
+    *'"token":"room"'*) echo '{"allowed":true,"username":"ann","permissions":[{"may":"publish","filter":"room","verdict":"allow"}]}';;
+    *) echo '{"allowed":true,"username":"ann"}';; esac; done`
+  let token = 'lobby'
+  const ann = await join(t, {
+    servers: await serve(t, { authCommand, access: 'closed' }),
+    token: () => token,
+  })
+  const trouble = troubleOf(ann)
+  await t.throwsAsync(ann.send({}, { topic: 'room' }), { message: /may not publish/ })
+  const earlier = ann.renew()
+  token = 'room'
+  await Promise.all([earlier, ann.renew()])
+  await ann.send({}, { topic: 'room' })
+  token = 'bad'
+  await t.throwsAsync(ann.renew(), { instanceOf: LoginFailed, code: 'bad-credentials' })
+  await ann.send({}, { topic: 'room' })
+  t.deepEqual(trouble, [])
+  await ann.close()
+  await t.throwsAsync(ann.renew(), { instanceOf: LoginFailed, message: /closed/ })
+})
+
+test('renew outlasts a failover, and has nothing to do for anonymous', async (t) => {
+  const root = await start(undefined, { authJwtKey })
+  t.teardown(() => root.kill())
+  const leaf = await start(root, { authJwtKey })
+  let rules = [{ may: 'publish', filter: 'room', verdict: 'deny' }]
+  const ann = await join(t, {
+    servers: addressOf(leaf),
+    token: () => tokenFor(600, { jwp_permissions: rules }),
+  })
+  rules = []
+  const whileAway = new Promise((resolve) => ann.once('disconnected', () => resolve(ann.renew())))
+  leaf.kill()
+  await Promise.all([ann.renew(), whileAway])
+  t.is(ann.server?.port, root.port)
+  await ann.send({}, { topic: 'room' })
+  await t.notThrowsAsync((await join(t, { servers: addressOf(root) })).renew())
+})
+
+test('renew is answered behind messages that the program has not read', async (t) => {
+  const servers = await serve(t)
+  const ann = await join(t, { servers, token: () => tokenFor(600), maxBuffered: 2 })
+  const room = ann.subscribe('room')
+  await room.ready
+  const writer = await join(t, { servers })
+  await Promise.all(Array.from({ length: 50 }, (_, n) => writer.send({ n }, { topic: 'room' })))
+  await ann.renew()
+  let count = 0
+  for await (const { activity } of room) if ((t.is(activity['n'], count), ++count === 50)) break
+})
+
+test('a locked cluster refuses anonymous clients and registrations permanently', async (t) => {
+  const servers = await serve(t, { anonymous: 'deny', registration: 'closed' })
+  await t.throwsAsync(connect({ servers }), { instanceOf: LoginFailed, code: 'not-logged-in' })
+  await t.throwsAsync(register({ servers, username: 'ann', secret: 'horse' }), { code: 'forbidden' })
 })
 
 test("a provider's login with a lifetime is renewed, past the server's cache", async (t) => {

@@ -19,6 +19,7 @@ export { openSocket, type SocketOutcome } from './open-socket.js'
 export * from './parse-json.js'
 export * from './compat.js'
 export {
+  certificateOf,
   fateOf,
   hasSeenEnd,
   hostOf,
@@ -26,13 +27,17 @@ export {
   copyOrigin,
   hasOrigin,
   nameOf,
+  setCertificate,
   setOrigin,
   reachedAtOf,
+  type PeerCertificate,
 } from './socket-facts.js'
 export {
   asClient,
   asServer,
+  certificatesIn,
   certificateWarning,
+  isSignedBy,
   tlsFailureInfo,
   contextOf,
   whyUntrusted,

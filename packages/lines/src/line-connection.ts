@@ -20,7 +20,7 @@ import {
   readModifiedUtf8ClientLine,
   readUtf8ClientLine,
 } from './parse-json.js'
-import { hostOf, reachedAtOf } from './socket-facts.js'
+import { certificateOf, hostOf, reachedAtOf, type PeerCertificate } from './socket-facts.js'
 import type { TurnReader, TurnShare } from './turn-share.js'
 import { WriteUtfSplitter } from './write-utf-splitter.js'
 
@@ -102,6 +102,7 @@ export class LineConnection implements TurnReader {
   readonly remoteHost: string
   /** By which address of this machine it has reached us. */
   readonly reachedAt: string
+  readonly certificate: PeerCertificate | undefined
   readonly #socket: Socket
   readonly #splitter: Splitter
   /** The same, if the other end sends plain lines. */
@@ -142,6 +143,7 @@ export class LineConnection implements TurnReader {
     this.dialect = options.dialect
     this.remoteHost = hostOf(socket)
     this.reachedAt = reachedAtOf(socket)
+    this.certificate = certificateOf(socket)
     const limit = options.maxLineBytes ?? maxLineBytes
     this.#maxLineBytes = limit
     this.#passesLongLines = options.passesLongLines ?? false

@@ -13,10 +13,26 @@ export function setOrigin(socket: object, host: string): void {
 /** It came with a PROXY protocol header. */
 export const hasOrigin = (socket: object): boolean => origins.has(socket)
 
+/** What a client's TLS certificate proves. */
+export type PeerCertificate =
+  | { readonly name: string; readonly expiresUnixMs: number }
+  /** `isForLogin` is false for a server's certificate, and where no client certificates are accepted. */
+  | { readonly flaw: string; readonly isForLogin: boolean }
+
+const certificates = new WeakMap<object, PeerCertificate>()
+
+export function setCertificate(socket: object, certificate: PeerCertificate | undefined): void {
+  if (certificate !== undefined) certificates.set(socket, certificate)
+}
+
+/** Undefined: the peer has presented none. */
+export const certificateOf = (socket: object): PeerCertificate | undefined => certificates.get(socket)
+
 /** `layer` is the same connection: what TLS or HTTP makes of a socket. */
 export function copyOrigin(socket: object, layer: object): void {
   const host = origins.get(socket)
   if (host !== undefined) origins.set(layer, host)
+  setCertificate(layer, certificateOf(socket))
 }
 
 /**

@@ -21,9 +21,12 @@ export interface DialTls {
   readonly checksHost: boolean
 }
 
-/** The CA of the servers' certificates; undefined: those that this system trusts. */
 export interface ClientTls {
+  /** The CA of the servers' certificates; undefined: those that this system trusts. */
   readonly ca?: Pem | undefined
+  /** A client certificate to log in with, followed by any intermediate CAs. Needs `key`. */
+  readonly cert?: Pem | undefined
+  readonly key?: Pem | undefined
 }
 
 /** @throws Error of OpenSSL when this is no certificate, no key, or not the key of the certificate. */
@@ -38,11 +41,11 @@ export const asServer = (identity: TlsIdentity): DialTls => ({
   checksHost: false,
 })
 
-/** A client knows servers by name only, so the name is what must be right. @throws Error when `ca` is none. */
-export function asClient({ ca }: ClientTls): DialTls {
+/** A client knows servers by name only, so the name is what must be right. @throws Error for invalid PEM. */
+export function asClient({ ca, cert, key }: ClientTls): DialTls {
   // OpenSSL takes a text without any certificate for an empty list, and then trusts no CA.
   if (ca !== undefined) void new X509Certificate(ca)
-  return { context: createSecureContext(ca === undefined ? {} : { ca }), checksHost: true }
+  return { context: createSecureContext({ ca, cert, key }), checksHost: true }
 }
 
 /** So long before its end a certificate is worth a word, in milliseconds: two weeks. */
@@ -66,8 +69,6 @@ export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string 
   if (Date.parse(ours.validTo) <= unixMs) return `it has expired (${ours.validTo})`
   if (Date.parse(ours.validFrom) > unixMs) return `it is not valid yet (${ours.validFrom})`
   const trusted = certificatesIn(ca)
-  const isSignedBy = (signed: X509Certificate, signer: X509Certificate): boolean =>
-    signed.checkIssued(signer) && signed.verify(signer.publicKey)
   let at: X509Certificate | undefined = ours
   while (at !== undefined) {
     const signed: X509Certificate = at
@@ -79,9 +80,13 @@ export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string 
   return "it is not signed by the cluster's CA"
 }
 
-function certificatesIn(pem: Pem): X509Certificate[] {
-  const blocks = String(pem).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
-  return blocks.map((block) => new X509Certificate(block))
+export const isSignedBy = (signed: X509Certificate, signer: X509Certificate): boolean =>
+  signed.checkIssued(signer) && signed.verify(signer.publicKey)
+
+/** Line breaks and indentation do not matter. @throws Error if one is damaged */
+export function certificatesIn(pem: Pem): X509Certificate[] {
+  const blocks = String(pem).matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g)
+  return [...blocks].map(([, base64]) => new X509Certificate(Buffer.from(base64!, 'base64')))
 }
 
 /** Options for `tls.connect`. */

@@ -47,14 +47,14 @@ class Guarded {
   }
 
   /** Begins a login on a connection of its own; returns the job of hashing that it costs, if any. */
-  begin(remoteHost: string, username = 'ann'): number | undefined {
+  begin(remoteHost: string, username = 'ann', secret = `guess ${this.#next}`): number | undefined {
     const client = this.connect(remoteHost)
-    return this.#jobs(this.say(client, { command: 'LOGIN', username, secret: 'x' }))[0]
+    return this.#jobs(this.say(client, { command: 'LOGIN', username, secret }))[0]
   }
 
   /** The words of the answer to one login. */
-  logIn(remoteHost: string, ok: boolean, username = 'ann'): string {
-    const job = this.begin(remoteHost, username)
+  logIn(remoteHost: string, ok: boolean, username = 'ann', secret?: string): string {
+    const job = this.begin(remoteHost, username, secret)
     if (job === undefined) return this.answer
     this.server.turn({ type: 'secret-checked', job, ok })
     if (!ok) return this.answer
@@ -136,6 +136,27 @@ test('at a trusted address each name has its own limit, and the address has none
   t.regex(guarded.logIn(school, true, 'guest0'), /too many failed logins as guest0 from 192\.0\.2\.3/)
   t.is(guarded.logIn(school, true, 'bob'), 'logged in as user bob')
   for (let i = 0; i < 5; i++) t.not(guarded.begin(school, 'bob'), undefined, 'more than 3 at once')
+})
+
+test('devices that retry old passwords are throttled, and do not lock out the current one', (t) => {
+  for (const address of [home, school]) {
+    const guarded = new Guarded()
+    const retries = Array.from({ length: 200 }, (_, i) =>
+      guarded.logIn(address, false, 'ann', `old ${i % 5}`),
+    )
+    t.is(retries.filter((answer) => answer === 'wrong secret for ann').length, 10)
+    t.is(guarded.logIn(address, true, 'ann', 'new'), 'logged in as user ann')
+    const guesses = Array.from({ length: 20 }, () => guarded.logIn(address, false))
+    t.is(guesses.filter((answer) => answer === 'wrong secret for ann').length, 5, 'guessing is still limited')
+  }
+})
+
+test('a password that has failed and becomes right is not throttled with the wrong ones', (t) => {
+  const guarded = new Guarded()
+  guarded.logIn(home, false, 'ann', 'next')
+  t.is(guarded.logIn(home, true, 'ann', 'next'), 'logged in as user ann')
+  for (let i = 0; i < 20; i++) guarded.logIn(home, false, 'ann', 'old')
+  t.is(guarded.logIn(home, true, 'ann', 'next'), 'logged in as user ann')
 })
 
 test('who is right is not counted', (t) => {

@@ -92,14 +92,18 @@ class Bench extends Ground {
     streams: { isBlocked: () => this.isBlocked },
     loginGuard: {
       whyNot: () => this.guardSays,
+      succeeded: () => undefined,
       failed: (_, username, isThere) =>
         this.told.push(`failed at ${isThere ? 'a known' : 'an unknown'} name, ${username}`),
     },
     authentication: {
       whyNot: () => undefined,
+      isProven: () => false,
       check: (credentials) => (this.credentials = credentials),
     },
-    outsideAccounts: { decide: () => false, check: () => undefined },
+    outsideAccounts: { decide: () => false, check: () => undefined, admit: () => undefined },
+    tickets: { announce: () => undefined, rowOf: (ticket, { username }) => [username, ticket] },
+    loads: { hasCaughtUp: () => true },
     presence: { hasRoomFor: () => this.hasRoomForDevice },
     capacity: {
       ask: (request) => {

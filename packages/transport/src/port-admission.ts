@@ -5,7 +5,7 @@ import { hostOf, nameOf } from '@jwp/lines'
 import { Admission, type AdmissionLimits } from './admission.js'
 import type { Dialect } from './first-bytes.js'
 import { FullPools } from './full-pools.js'
-import { ignoreError, refuseSocket, type Refusal } from './refuse-socket.js'
+import { ignoreError, type refuseSocket, type Refusal } from './refuse-socket.js'
 
 export interface PortAdmissionNeeds {
   readonly hasTls: boolean
@@ -13,6 +13,7 @@ export interface PortAdmissionNeeds {
   readonly awaitDialect: (socket: Socket, onKnown: (dialect: Dialect) => void) => void
   /** For the log, at most once a minute for each limit. */
   readonly onFull: (info: string) => void
+  readonly refuse: typeof refuseSocket
 }
 
 /**
@@ -140,7 +141,7 @@ export class PortAdmission {
     this.#needs.awaitDialect(socket, (dialect) => {
       // A server would take words for a final no.
       if (dialect === 'net-ipc') socket.destroy()
-      else refuseSocket(socket, dialect, busy(info))
+      else this.#needs.refuse(socket, dialect, busy(info))
     })
   }
 

@@ -1,4 +1,5 @@
 /** Finds out what a new connection speaks, through the PROXY protocol and TLS, and puts its first bytes back. */
+import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { hostOf, type TlsIdentity } from '@jwp/lines'
 import { firstByteTimeoutMs, type RefusalCode } from '@jwp/protocol'
@@ -8,10 +9,12 @@ import type { PortAdmission } from './port-admission.js'
 import { isProxyHeader } from './proxy-header.js'
 import { ignoreError, noTlsHere } from './refuse-socket.js'
 import { headerWithinMs, takeProxyHeader } from './take-proxy-header.js'
-import { flawOfPeer, TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
+import { TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
 
 export interface ProtocolDetectionNeeds {
   readonly tls?: TlsIdentity | undefined
+  readonly clientCa?: readonly X509Certificate[] | undefined
+  readonly onFailedHandshake: (address: string, info: string) => void
   readonly handshakes?: HandshakeLimits | undefined
   readonly firstByteTimeoutMs?: number
   readonly admission: Pick<PortAdmission, 'admit' | 'isTrusted' | 'report'>
@@ -31,12 +34,19 @@ export class ProtocolDetection {
 
   constructor(needs: ProtocolDetectionNeeds) {
     this.#needs = needs
-    const onSecure = (socket: Parameters<typeof flawOfPeer>[0]): void =>
+    const onSecure = (socket: Socket, flaw: string | undefined): void =>
       this.awaitDialect(socket, (dialect) =>
-        needs.handOver(socket, dialect, dialect === 'net-ipc' ? flawOfPeer(socket) : undefined),
+        needs.handOver(socket, dialect, dialect === 'net-ipc' ? flaw : undefined),
       )
     const onFull = (pool: string): void => needs.admission.report(pool)
-    this.tls = needs.tls && new TlsHandshakes(needs.tls, { onSecure, onFull }, needs.handshakes)
+    this.tls =
+      needs.tls &&
+      new TlsHandshakes(
+        needs.tls,
+        { onSecure, onFull, onFailed: needs.onFailedHandshake },
+        needs.handshakes,
+        needs.clientCa,
+      )
   }
 
   closeUndecided(): void {

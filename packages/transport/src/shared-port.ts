@@ -1,4 +1,5 @@
 /** One TCP port for three protocols: looks at a connection's first bytes, puts them back, and hands it over. */
+import type { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import {
   createServer as createHttpServer,
@@ -49,6 +50,13 @@ export interface SharedPortHandlers {
    * in words that it understands; the link is closed afterwards.
    */
   onRefusedLink?(link: Link, info: string): void
+  /** A client was refused before it was handed over. `tls`: in its handshake. */
+  onRefusedClient?(refusal: {
+    readonly address: string
+    readonly dialect: Exclude<Dialect, 'net-ipc'> | 'tls'
+    readonly code: RefusalCode
+    readonly info: string
+  }): void
   /** A pool is full, and a connection was refused: words for the log, once a minute at most for each pool. */
   onFull?(info: string): void
   /**
@@ -85,6 +93,8 @@ export interface SharedPortOptions {
   readonly proxies?: Pick<AddressRanges, 'has'> | undefined
   /** With it nothing but TLS is spoken, and links must show a certificate of its CA. Undefined: nothing but plain. */
   readonly tls?: TlsIdentity | undefined
+  /** With `tls`: the CAs of client certificates, which name users and never admit a link. */
+  readonly clientCa?: readonly X509Certificate[] | undefined
   /** Of TLS handshakes; the usual ones by default. */
   readonly handshakes?: HandshakeLimits | undefined
 }
@@ -131,10 +141,13 @@ export class SharedPort {
       onAdmitted: (socket) => this.#detection.detect(socket),
       awaitDialect: (socket, onKnown) => this.#detection.awaitDialect(socket, onKnown),
       onFull: (info) => handlers.onFull?.(info),
+      refuse: this.#refuseClient,
     })
     this.#detection = new ProtocolDetection({
       ...options,
       admission: this.#admission,
+      onFailedHandshake: (address, info) =>
+        handlers.onRefusedClient?.({ address, dialect: 'tls', code: 'malformed', info }),
       handOver: (socket, dialect, flaw) => this.#handOver(socket, dialect, flaw),
       refuse: (socket, dialect, info, code) => this.#refuse(socket, dialect, info, code),
       contain: (socket, handle) => this.#contain(socket, handle),
@@ -211,8 +224,8 @@ export class SharedPort {
   }
 
   /** Shown from now on. Only where TLS is spoken already. */
-  renewTls(identity: TlsIdentity): void {
-    this.#detection.tls?.renew(identity)
+  renewTls(identity: TlsIdentity, clientCa = this.#options.clientCa): void {
+    this.#detection.tls?.renew(identity, clientCa)
   }
 
   /** For connections that come from now on. */
@@ -295,9 +308,7 @@ export class SharedPort {
         )
         return
       case 'http':
-        this.#http.emit('connection', new HttpGate(socket, this.#turns, this.#reportError))
-        socket.resume()
-        return
+        return this.#takeHttp(socket)
       case 'mqtt':
       case 'lines':
       case 'write-utf': {
@@ -306,9 +317,28 @@ export class SharedPort {
           this.#takeClient(socket, {
             dialect: dialect === 'mqtt' && !this.#handlers.onMqtt ? 'write-utf' : dialect,
           })
-        else refuseSocket(socket, dialect, refusal)
+        else this.#refuseClient(socket, dialect, refusal)
       }
     }
+  }
+
+  readonly #refuseClient: typeof refuseSocket = (socket, dialect, refusal) => {
+    const { code = 'malformed', info } = refusal
+    this.#handlers.onRefusedClient?.({ address: hostOf(socket), dialect, code, info })
+    refuseSocket(socket, dialect, refusal)
+  }
+
+  #takeHttp(socket: Socket): void {
+    const address = hostOf(socket)
+    const gate = new HttpGate(socket, this.#turns, this.#reportError)
+    // Node's server answers a request that it cannot parse, and destroys the connection with the parser's error.
+    gate.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
+      if (!code.startsWith('HPE_')) return
+      const info = `invalid HTTP request (${code})`
+      this.#handlers.onRefusedClient?.({ address, dialect: 'http', code: 'malformed', info })
+    })
+    this.#http.emit('connection', gate)
+    socket.resume()
   }
 
   #takeClient(
@@ -344,7 +374,8 @@ export class SharedPort {
         : info === undefined
           ? this.#admission.whyNoClient(socket)
           : { status: '403 Forbidden' as const, info, code: 'forbidden' as const }
-    if (refusal !== undefined) return refuseSocket(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
+    if (refusal !== undefined)
+      return this.#refuseClient(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
     socket.write(answer as string)
     pingOften(socket, this.#options.pingEveryMs)
     const framing =
@@ -360,7 +391,7 @@ export class SharedPort {
 
   #refuse(socket: Socket, dialect: Dialect, info: string, code?: RefusalCode): void {
     if (dialect !== 'net-ipc')
-      return refuseSocket(socket, dialect, {
+      return this.#refuseClient(socket, dialect, {
         command: 'INVALID_MESSAGE',
         status: '400 Bad Request',
         info,

@@ -1,10 +1,11 @@
 /** The TLS side of the shared port: handshakes, so many at once, from one address and in all, and no longer than they may take. */
-import { constants } from 'node:crypto'
+import { constants, type X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls'
-import { copyOrigin, hostOf, nameOf, type TlsIdentity } from '@jwp/lines'
+import { copyOrigin, hostOf, nameOf, setCertificate, type TlsIdentity } from '@jwp/lines'
 import { addressGroup } from './address-group.js'
+import { PeerTrust } from './peer-trust.js'
 
 export interface HandshakeLimits {
   /** From our first answer to the end of the handshake, in milliseconds. */
@@ -43,8 +44,10 @@ interface Handshake {
 }
 
 export interface TlsHandshakeHandlers {
-  /** Every connection whose handshake is done. Whether it has shown a good certificate is `flawOfPeer`'s to say. */
-  onSecure(socket: TLSSocket): void
+  /** Every connection whose handshake is done. `flaw`: why it is not a server or tool of this cluster. */
+  onSecure(socket: TLSSocket, flaw: string | undefined): void
+  /** A peer has broken the protocol, or has rejected our certificate. */
+  onFailed?(address: string, info: string): void
   /** A connection was refused because this pool is full. */
   onFull(pool: string): void
 }
@@ -60,16 +63,23 @@ export class TlsHandshakes {
   /** By address. The one whose turn is next is first; no set is empty. */
   readonly #waiting = new Map<string, Set<Socket>>()
   readonly #ours = new Set<string>()
+  #trust: PeerTrust
   #newestIsNext = false
   #nextLook: NodeJS.Immediate | undefined
   #laterLook: NodeJS.Timeout | undefined
 
-  constructor(identity: TlsIdentity, handlers: TlsHandshakeHandlers, limits = defaultHandshakeLimits) {
+  constructor(
+    identity: TlsIdentity,
+    handlers: TlsHandshakeHandlers,
+    limits = defaultHandshakeLimits,
+    clientCa?: readonly X509Certificate[],
+  ) {
+    this.#trust = new PeerTrust(identity, clientCa)
     this.#handlers = handlers
     this.#limits = limits
     this.#server = createServer(
       {
-        ...contextOptions(identity),
+        ...contextOptions(identity, this.#trust),
         // Clients need no certificate, so it is judged when it is known whether the peer needs one.
         requestCert: true,
         rejectUnauthorized: false,
@@ -82,16 +92,24 @@ export class TlsHandshakes {
         if (handshake === undefined) return void socket.destroy()
         copyOrigin(handshake.socket, socket)
         this.#ended(name)
-        handlers.onSecure(socket)
+        const { flaw, certificate } = this.#trust.judge(socket)
+        setCertificate(socket, certificate)
+        handlers.onSecure(socket, flaw)
       },
     )
     // What it was closes with it, and its place is free then.
-    this.#server.on('tlsClientError', (_error, socket) => socket.destroy())
+    this.#server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, socket) => {
+      const address = hostOf(this.#underWay.get(nameOf(socket))?.socket ?? socket)
+      if (code.startsWith('ERR_SSL_')) handlers.onFailed?.(address, `the TLS handshake failed (${code})`)
+      socket.destroy()
+    })
   }
 
   /** From the next handshake on. Connections that are open stay as they are. */
-  renew(identity: TlsIdentity): void {
-    this.#server.setSecureContext(contextOptions(identity))
+  renew(identity: TlsIdentity, clientCa?: readonly X509Certificate[]): void {
+    const trust = new PeerTrust(identity, clientCa)
+    this.#server.setSecureContext(contextOptions(identity, trust))
+    this.#trust = trust
   }
 
   /**
@@ -220,31 +238,9 @@ export class TlsHandshakes {
   }
 }
 
-const contextOptions = (identity: TlsIdentity): SecureContextOptions => ({
+const contextOptions = (identity: TlsIdentity, { ca }: PeerTrust): SecureContextOptions => ({
   ...identity,
+  ca,
   // In TLS 1.3 Node takes a peer that resumes a session for authorized, even if no certificate was ever shown.
   secureOptions: constants.SSL_OP_NO_TICKET,
 })
-
-/** Undefined: it has proved to belong to this network. Else what is missing, in words. */
-export function flawOfPeer(socket: TLSSocket): string | undefined {
-  const hasShownNone = Object.keys(socket.getPeerCertificate()).length === 0
-  if (hasShownNone) return "a certificate from the cluster's CA is required (--tls-cert, --tls-key)"
-  if (socket.authorized) return undefined
-  // Node calls it an Error and gives its code.
-  switch (String(socket.authorizationError)) {
-    case 'UNABLE_TO_GET_ISSUER_CERT':
-    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
-    case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
-    case 'DEPTH_ZERO_SELF_SIGNED_CERT':
-    case 'SELF_SIGNED_CERT_IN_CHAIN':
-    case 'CERT_SIGNATURE_FAILURE':
-      return "your certificate is not signed by the cluster's CA"
-    case 'CERT_HAS_EXPIRED':
-      return 'your certificate has expired'
-    case 'CERT_NOT_YET_VALID':
-      return 'your certificate is not valid yet'
-    default:
-      return `your certificate is invalid (${String(socket.authorizationError)})`
-  }
-}

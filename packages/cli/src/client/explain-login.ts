@@ -7,6 +7,7 @@ export interface Who {
   readonly username: string | undefined
   /** Chosen for them, and not shown yet. */
   readonly newSecret: string | undefined
+  readonly hasCertificate?: boolean
 }
 
 /** What was thrown, as a failure that a user can read; what is none of ours as it is. */
@@ -40,14 +41,19 @@ function afterRegister(code: RefusalCode | undefined, { username, newSecret }: W
   if (code === 'outcome-unknown')
     return `-u ${username} -s ${newSecret}; if that user is not registered, retry with only -u ${username}`
   if (code === 'bad-name') return 'choose another name (-u)'
+  if (code === 'forbidden')
+    return `log in with -u ${username} -s <password>, or ask an operator to run jwp users add ${username}`
   if (code === 'external-accounts')
     return `-u ${username} -s <password> with your external password, or --token-file <file>`
   if (code === 'unavailable') return 'retry later'
   return 'retry; jwp tree shows the state of the cluster'
 }
 
-function afterLogin(code: RefusalCode | undefined, { username }: Who): string {
+function afterLogin(code: RefusalCode | undefined, { username, hasCertificate }: Who): string {
   if (code === 'banned') return "contact the cluster's operator"
+  if (code === 'not-logged-in') return 'log in with -u <name> -s <password>, --token-file or --tls-cert'
+  if (hasCertificate === true && (code === 'bad-credentials' || code === 'bad-name'))
+    return "pass a valid certificate from the server's --client-ca as --tls-cert, without -u or a token"
   if (code === 'bad-name') return 'pass the name exactly as registered (-u)'
   if (code === 'not-registered')
     return `check the spelling, or register with jwp client -u ${username} and no password`

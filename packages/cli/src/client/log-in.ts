@@ -14,7 +14,7 @@ export interface LoginSettings {
   readonly server: Endpoint
   /** Undefined: anonymous. */
   readonly username: string | undefined
-  /** Undefined, with a name and without a token: register it. */
+  /** Undefined, with a name and without a token or certificate: register it. */
   readonly secret: string | undefined
   /** In place of a secret, asked for at each login; undefined: there is none. */
   readonly token?: (() => string) | undefined
@@ -35,7 +35,8 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
   const address = { host: server.hostname, port: server.port }
   const stop = new AbortController()
   const limit = setTimeout(() => stop.abort(), onlineLimitMs).unref()
-  const isNew = username !== undefined && settings.secret === undefined && settings.token === undefined
+  const hasCertificate = tls?.cert !== undefined
+  const isNew = username !== undefined && (settings.secret ?? settings.token) === undefined && !hasCertificate
   const newSecret = isNew ? randomBytes(12).toString('base64url') : undefined
   try {
     if (newSecret !== undefined) await registerWith(newSecret, username!, address, tls)
@@ -51,7 +52,9 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
       signal: stop.signal,
     })
   } catch (error) {
-    throw stop.signal.aborted ? notOnline(server) : explainLogin(error, { username, newSecret })
+    throw stop.signal.aborted
+      ? notOnline(server)
+      : explainLogin(error, { username, newSecret, hasCertificate })
   } finally {
     clearTimeout(limit)
   }

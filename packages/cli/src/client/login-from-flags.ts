@@ -1,5 +1,6 @@
 /** What was typed, as the login takes it: secrets and certificates are read from where they are. */
 import type { Settings } from '@jwp/protocol/options'
+import { CliFailure } from '../failure/cli-failure.js'
 import { loginOptions, type usualPort } from '../options/login-options.js'
 import { givenSecret } from '../secrets/given-secret.js'
 import { readPem } from '../secrets/tls-files.js'
@@ -7,11 +8,29 @@ import type { LoginSettings } from './log-in.js'
 
 /** @throws CliFailure when a file cannot be used */
 export function loginFromFlags(
-  { host, port, username, device, tls, tlsCaFile }: Settings<typeof loginOptions & typeof usualPort>,
+  {
+    host,
+    port,
+    username,
+    device,
+    tls,
+    tlsCaFile,
+    tlsCertFile,
+    tlsKeyFile,
+  }: Settings<typeof loginOptions & typeof usualPort>,
   flags: Readonly<Record<string, unknown>>,
 ): Pick<LoginSettings, 'server' | 'username' | 'secret' | 'token' | 'device' | 'tls'> {
   const token = givenSecret(loginOptions.token, flags)
   const hasSecret = username !== undefined && token === undefined
+  if (device !== undefined && (username ?? token ?? tlsCertFile) === undefined)
+    throw CliFailure.usage('--device needs a user', 'add -u <name>, a token or --tls-cert')
+  const files = {
+    ...(tlsCaFile !== undefined && { ca: readPem(tlsCaFile) }),
+    ...(tlsCertFile !== undefined && {
+      cert: readPem(tlsCertFile),
+      key: readPem(tlsKeyFile!, { isKey: true }),
+    }),
+  }
   return {
     server: { hostname: host, port },
     username,
@@ -19,6 +38,6 @@ export function loginFromFlags(
     // Whoever has written the file may write a new token there before the old one ends.
     token: token === undefined ? undefined : () => givenSecret(loginOptions.token, flags) ?? token,
     device,
-    tls: tlsCaFile !== undefined ? { ca: readPem(tlsCaFile) } : tls ? {} : undefined,
+    tls: tls || Object.keys(files).length > 0 ? files : undefined,
   }
 }

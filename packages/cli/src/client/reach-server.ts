@@ -54,11 +54,17 @@ function tlsAdvice(code: string): string {
     : "ask the server's operator to install a valid certificate"
 }
 
-/** @throws CliFailure when the CA is none. */
+/** @throws CliFailure when a file is invalid. */
 function dialTlsFrom(tls: ClientTls): DialTls {
   try {
     return asClient(tls)
   } catch (error) {
-    throw CliFailure.usage(`--tls-ca is not a certificate: ${(error as Error).message}`, 'pass a PEM file')
+    const { message } = error as Error
+    if (tls.cert === undefined)
+      throw CliFailure.usage(`--tls-ca is not a certificate: ${message}`, 'pass a PEM file')
+    throw CliFailure.usage(
+      `invalid --tls-cert, --tls-key or --tls-ca: ${message}`,
+      'pass a certificate and its key as PEM files',
+    )
   }
 }

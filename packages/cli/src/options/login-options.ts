@@ -51,7 +51,6 @@ export const loginOptions = defineOptions({
     flag: 'device',
     kind: text('<name>'),
     otherwise: "one backlog shared by the user's clients without a device",
-    needs: ['u'],
     help: 'Device name, such as phone; each device has its own backlog and durable subscriptions',
   },
   tls: {
@@ -64,6 +63,20 @@ export const loginOptions = defineOptions({
     kind: text('<file>'),
     otherwise: "the system's CAs, with --tls",
     help: 'Connect with TLS, trusting this CA certificate (PEM)',
+  },
+  tlsCertFile: {
+    flag: 'tls-cert',
+    kind: text('<file>'),
+    otherwise: 'none',
+    needs: ['tls-key'],
+    help: "Connect with TLS, and log in under this client certificate's common name (PEM)",
+  },
+  tlsKeyFile: {
+    flag: 'tls-key',
+    kind: text('<file>'),
+    otherwise: 'none',
+    needs: ['tls-cert'],
+    help: 'Private key of the client certificate (PEM); must not be readable by other users',
   },
 })
 

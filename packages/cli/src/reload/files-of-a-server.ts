@@ -47,7 +47,8 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
     ...secretFrom('the server secret', secret, options.secret, () => {
       throw new Error('other servers use it, so changing it requires a restart')
     }),
-    ...keysRenewal(options.authJwtKey, server),
+    ...fileRenewal('the JWT keys', options.authJwtKey, (keys) => server.renew({ authJwtKeys: String(keys) })),
+    ...fileRenewal('the client CA', options.clientCa, (clientCa) => server.renew({ clientCa })),
     ...(limitsFile === undefined || isPipe(limitsFile)
       ? []
       : [
@@ -61,12 +62,11 @@ export function filesOfServer(from: StartedFrom, server: RunningServer): FromFil
   ]
 }
 
-function keysRenewal(file: string | undefined, server: RunningServer): FromFiles[] {
+function fileRenewal(what: string, file: string | undefined, put: (contents: Buffer) => void): FromFiles[] {
   // A pipe can be read only once.
   if (file === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return []
-  const read = (): string => readFileSync(file, 'utf8')
   // Not compared with a first reading: the file may have changed since the server has read it.
-  return [renewalOf('the JWT keys', undefined, read, (authJwtKeys) => server.renew({ authJwtKeys }))]
+  return [renewalOf(what, undefined, () => readFileSync(file), put)]
 }
 
 /** What was typed counts for more than a file, and nobody can type it again. */

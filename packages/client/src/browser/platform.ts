@@ -80,7 +80,10 @@ export function homeServers(needsTls: boolean): readonly string[] {
 }
 
 /** @throws Error for a CA: a page cannot choose whom its browser trusts. */
-export function dialTlsOf(tls: { readonly ca?: unknown } | undefined): true | undefined {
+export function dialTlsOf(
+  tls: { readonly ca?: unknown; readonly cert?: unknown } | undefined,
+): true | undefined {
+  if (tls?.cert !== undefined) throw new Error('browsers choose the client certificate themselves')
   if (tls?.ca !== undefined) throw new Error('browsers trust only the system CAs')
   // From a page that came over TLS nothing else is allowed.
   return tls !== undefined || (typeof location !== 'undefined' && location.protocol === 'https:')

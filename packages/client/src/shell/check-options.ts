@@ -222,10 +222,19 @@ const signal: Check = (value, option) => {
 const tls: Check = (value, option) => {
   if (!isObject(value)) throw new BadOption(`${option} must be an object: { ca } or {}, not ${shown(value)}`)
   for (const [name, pem] of Object.entries(value)) {
-    if (name !== 'ca') throw new BadOption(`${option} has no option ${name}; it has ca`)
+    if (!['ca', 'cert', 'key'].includes(name))
+      throw new BadOption(`${option} has no option ${name}; it has ca, cert, key`)
     if (pem !== undefined && typeof pem !== 'string' && !(pem instanceof Uint8Array))
-      throw new BadOption(`${option}.ca must be a PEM certificate, not ${shown(pem)}`)
+      throw new BadOption(
+        name === 'key'
+          ? `${option}.key must be a PEM key`
+          : `${option}.${name} must be a PEM certificate, not ${shown(pem)}`,
+      )
+    if (name !== 'ca' && (pem as { length: number } | undefined)?.length === 0)
+      throw new BadOption(`${option}.${name} is empty`)
   }
+  if ((value['cert'] === undefined) !== (value['key'] === undefined))
+    throw new BadOption(`${option}.cert and ${option}.key must be given together`)
 }
 
 const limits: Check = (value, option) => {

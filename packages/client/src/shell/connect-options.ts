@@ -41,7 +41,8 @@ export interface ConnectOptions {
   readonly maxBufferedBytes?: number | undefined
   /**
    * Speak TLS, and trust servers whose certificate names their host and is signed by `ca` (PEM); `{}`: by the CAs
-   * that this system trusts. Needed if the servers speak TLS (default: plain).
+   * that this system trusts. Needed if the servers speak TLS (default: plain). With `cert` and `key`, in Node, the client
+   * logs in under the certificate's common name.
    */
   readonly tls?: ClientTls | undefined
   /** Ask which users come and go: `'presence'` events, and `connection.online`. Without, it costs nothing. */
@@ -78,18 +79,20 @@ export function savedSessionFrom({ resume }: ConnectOptions, username: string): 
 
 export const whyNotSaved = 'only anonymous sessions can be saved; named users resume with a device'
 
-/** @throws BadOption when `ca` is no certificate. */
+/** @throws BadOption for invalid PEM, or a key that is not the certificate's. */
 export function dialTlsFrom(tls: ClientTls | undefined): DialTls | undefined {
   try {
     return dialTlsOf(tls)
   } catch (error) {
-    throw new BadOption(`tls.ca is not a certificate: ${(error as Error).message}`)
+    const what =
+      tls?.cert === undefined ? 'tls.ca is not a certificate' : 'invalid tls.cert, tls.key or tls.ca'
+    throw new BadOption(`${what}: ${(error as Error).message}`)
   }
 }
 
 /** @throws BadOption when a name comes without its secret, or a device without a name. */
-export function credentialsFrom({ username, secret, token, device }: ConnectOptions): {
-  /** Empty: the token tells. */
+export function credentialsFrom({ username, secret, token, device, tls }: ConnectOptions): {
+  /** Empty: the token or certificate tells. */
   username: string
   secret: ConnectOptions['secret']
   token: ConnectOptions['token']
@@ -97,6 +100,11 @@ export function credentialsFrom({ username, secret, token, device }: ConnectOpti
   if (token !== undefined) {
     if (secret !== undefined) throw new BadOption('token: pass either a token or a secret, not both')
     if (username === anonymous) throw new BadOption(`token: not allowed for ${anonymous}; omit the username`)
+    return { username: username ?? '', secret, token }
+  }
+  if (tls?.cert !== undefined && secret === undefined) {
+    if (username === anonymous)
+      throw new BadOption(`tls.cert: not allowed for ${anonymous}; omit the username`)
     return { username: username ?? '', secret, token }
   }
   if (username === undefined || username === anonymous) {

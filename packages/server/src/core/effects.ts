@@ -6,6 +6,7 @@ import type {
   LinkId,
   LogIndex,
   PublisherId,
+  RefusalCode,
   ServerCommand,
   ServerId,
   ServerMessage,
@@ -55,6 +56,8 @@ export type ServerEffect =
   | { readonly type: 'send-to-client'; readonly client: ClientId; readonly command: ServerCommand }
   /** Close after what was sent has left. Nothing of this client is reported any more. */
   | { readonly type: 'close-client'; readonly client: ClientId }
+  /** For the log and metrics, before the connection is closed. The client has been told. */
+  | ({ readonly type: 'client-refused'; readonly client: ClientId } & ClientRefusal)
   /** Write these events to each of these clients, in the encoding of its protocol. */
   | {
       readonly type: 'deliver'
@@ -115,8 +118,10 @@ export type ServerEffect =
       readonly secret: string
       readonly salt: string
       readonly verifier: string
-      /** From the client. If it is that of this secret and verifier, no hash is needed; any other is ignored. */
+      /** From the client. One that release 2d5258b8 has issued may spare the hash; any other is ignored. */
       readonly ticket?: string | undefined
+      /** The client's ticket has proved that the secret is right. */
+      readonly isProven?: boolean
     }
   /** Ask whoever keeps accounts outside of the network who this is. Answered by `accounts-answered` or `job-failed`. */
   | {
@@ -149,6 +154,15 @@ export type ServerEffect =
   | { readonly type: 'report'; readonly event: ServerEvent }
   /** The server is done: it has left in order, or it cannot go on. Exit with this code. */
   | { readonly type: 'stop'; readonly exitCode: number; readonly info: string; readonly code?: StopCode }
+
+/** What a client was refused, or that it has broken the protocol. Holds no password or token. */
+export interface ClientRefusal {
+  readonly kind: 'login' | 'registration' | 'renewal' | 'password change' | 'protocol'
+  readonly code: RefusalCode
+  readonly info: string
+  readonly username?: string | undefined
+  readonly clientId?: string | undefined
+}
 
 export type ServerEffectType = ServerEffect['type']
 export type ServerEffectOf<Type extends ServerEffectType> = Extract<ServerEffect, { type: Type }>

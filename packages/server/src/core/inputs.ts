@@ -18,6 +18,7 @@ import type { AccountAnswer } from './broker/accounts/account-answer.js'
 import type { Command } from './broker/commands.js'
 import type { Chunk } from './broker/history/store.js'
 import type { Decoded } from './broker/invalid-command.js'
+import type { ClientCertificate } from './broker/sessions/client-state.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
 import type { ClientPacket } from './protocols/mqtt/packets.js'
 import type { LiveLimits } from './live-limits.js'
@@ -87,6 +88,7 @@ export type ServerInput =
       readonly isTrusted?: boolean
       /** The local address that the client connected to, if known. */
       readonly reachedAt?: string
+      readonly certificate?: ClientCertificate | undefined
       readonly freshToken: SessionToken
       readonly dialect: 'lines' | 'write-utf' | 'mqtt'
       /** Publish-only: it receives no messages, and its user does not count as online. */
@@ -118,7 +120,7 @@ export type ServerInput =
   | { readonly type: 'client-drained'; readonly client: ClientId }
 
   // Jobs
-  /** `salt` and `verifier` are hex. */
+  /** `salt` and `verifier` are hex. `ticket`: a fresh random token, for the client's next login. */
   | {
       readonly type: 'secret-hashed'
       readonly job: number

@@ -10,7 +10,7 @@ import {
 } from '@jwp/protocol'
 import type { Adapter } from './broker/adapter.js'
 import type { StreamEvent } from './broker/delivery/stream-event.js'
-import type { ServerEffect, ServerEvent } from './effects.js'
+import type { ClientRefusal, ServerEffect, ServerEvent } from './effects.js'
 
 type RefusalCommand = Extract<ServerCommand, { command: `${string}_FAIL${string}` | 'INVALID_MESSAGE' }>
 /** Every refusal has a code. */
@@ -43,6 +43,19 @@ export class Outbox {
     const command = 'info' in given ? withVisibleInfo(given) : given
     if (this.adapter?.owns(client) === true) this.adapter.command(client, command)
     else this.#effects.push({ type: 'send-to-client', client, command })
+  }
+
+  /** Reports a refusal, by default under the client's login. An adapter reports those of its own clients. */
+  refused(
+    {
+      id,
+      member,
+    }: { readonly id: ClientId; readonly member: Pick<ClientRefusal, 'clientId' | 'username'> | undefined },
+    refusal: ClientRefusal,
+  ): void {
+    if (this.adapter?.owns(id) === true) return
+    const { username, clientId } = member ?? {}
+    this.#effects.push({ type: 'client-refused', client: id, username, clientId, ...refusal })
   }
 
   deliver(all: readonly ClientId[], events: readonly StreamEvent[]): void {

@@ -28,6 +28,7 @@ export type ClientTransport = {
   | 'dialect'
   | 'remoteHost'
   | 'reachedAt'
+  | 'certificate'
   | 'unsentBytes'
   | 'keepAlive'
   | 'pause'

@@ -4,8 +4,10 @@ import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
 import { encodeJsonLines, type ServerEffectOf, type ServerInput } from '@jwp/server/core'
 import { addressGroup, type AddressRanges } from '@jwp/transport'
 import type { ClientConnection } from './client-connection.js'
+import { certificateForCore } from './accounts/client-ca.js'
 import { PacedReader } from './paced-reader.js'
 import { nodePlatform } from './platform.js'
+import type { RefusedClient } from './refusal-log.js'
 import { WriteBuffer } from './write-buffer.js'
 
 export class ClientShell {
@@ -91,6 +93,7 @@ export class ClientShell {
       addressGroup: addressGroup(remoteHost),
       isTrusted: this.#trusted.has(remoteHost),
       reachedAt,
+      certificate: certificateForCore(connection.certificate, Date.now()),
       freshToken,
       dialect,
       isVisitor,
@@ -112,6 +115,13 @@ export class ClientShell {
   /** Where the client is; undefined: it is gone. */
   remoteHostOf(client: ClientId): string | undefined {
     return this.#connections.get(client)?.remoteHost
+  }
+
+  sourceOf(client: ClientId): Pick<RefusedClient, 'address' | 'protocol'> {
+    const connection = this.#connections.get(client)
+    const isHttp = connection !== undefined && 'onCommand' in connection
+    const protocol = isHttp ? 'http' : connection?.dialect === 'mqtt' ? 'mqtt' : 'json'
+    return { address: connection?.remoteHost ?? '', protocol }
   }
 
   tell({ client, command }: ServerEffectOf<'send-to-client'>): void {

@@ -10,6 +10,7 @@ import type { LinkShell } from './link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
 import type { TraceRoute } from './operator/trace-route.js'
 import type { MqttClients } from './protocols/mqtt/mqtt-clients.js'
+import type { RefusalLog } from './refusal-log.js'
 import type { SecretHashing } from './secret-hashing.js'
 
 /** What executes the effects. */
@@ -17,6 +18,7 @@ export interface EffectHandlers {
   readonly links: LinkShell
   readonly clients: ClientShell
   readonly mqtt: MqttClients
+  readonly refusals: Pick<RefusalLog, 'add'>
   readonly clock: ClockLine
   readonly hashing: SecretHashing
   readonly accounts: ExternalAccounts
@@ -45,6 +47,8 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
       return by.clients.tell(effect)
     case 'close-client':
       return by.clients.close(effect)
+    case 'client-refused':
+      return by.refusals.add({ ...effect, ...by.clients.sourceOf(effect.client) })
     case 'deliver':
       return by.clients.deliver(effect)
     case 'mqtt-send':

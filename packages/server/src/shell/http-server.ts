@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
-import type { DialTls } from '@jwp/lines'
+import { hostOf, type DialTls } from '@jwp/lines'
 import type { Address } from '@jwp/protocol'
 import type { ServerCore, ServerEvent, ServerInput } from '@jwp/server/core'
 import { whyForeign, type MetricsRegistry, type SharedPort, type WebAccessOptions } from '@jwp/transport'
@@ -34,6 +34,7 @@ import { Passes } from './watch/passes.js'
 import { watchFrom } from './watch/server-watch.js'
 import type { TreeWatch } from './watch/tree-watch.js'
 import { WatchDoor, whyNoTree } from './watch/watch-door.js'
+import type { RefusalLog } from './refusal-log.js'
 import type { Renewal } from './renewal.js'
 import type { ServerProcessOptions } from './server-process-options.js'
 
@@ -48,6 +49,7 @@ export interface HttpServerNeeds {
   readonly contacts: () => readonly Address[]
   readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
   readonly clients: ClientShell
+  readonly refusals: RefusalLog
   readonly takesTokens: boolean
   readonly tls: DialTls | undefined
 }
@@ -125,6 +127,9 @@ export class HttpServer {
         server.clients.opened(connection, options)
       },
       takesTokens: server.takesTokens,
+      httpToken,
+      onRefused: ({ socket }, refusal) =>
+        server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal }),
       lineageTo: (place) => server.core().lineageTo(place),
       isBehind: (position) => server.core().isBehind(position),
       isStranded: (position) => server.core().isStranded(position),
@@ -180,7 +185,7 @@ export class HttpServer {
 
   /** @throws Error when the metrics library cannot be loaded. The next request tries again. */
   metrics(): MetricsRegistry {
-    const { core, clients, hashCounters } = this.#server
+    const { core, clients, hashCounters, refusals } = this.#server
     return (this.#metrics ??= serverMetrics(() => ({
       status: core().status(),
       figures: core().figures(),
@@ -190,6 +195,7 @@ export class HttpServer {
         unsentBytes: clients.unsentBytes,
         ...hashCounters(),
         events: this.#eventCounts,
+        refusals,
       },
     })))
   }

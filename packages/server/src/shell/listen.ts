@@ -1,4 +1,5 @@
 /** Opens the one port of a server, with the configured limits. */
+import type { X509Certificate } from 'node:crypto'
 import { createServer } from 'node:net'
 import { settingsFrom } from '@jwp/protocol/options'
 import { serverOptions } from '@jwp/server/options'
@@ -29,6 +30,7 @@ export async function checkPort(
 export async function listen(
   options: ServerProcessOptions,
   handlers: Parameters<typeof SharedPort.listen>[1],
+  clientCa?: readonly X509Certificate[],
 ): Promise<SharedPort> {
   const { listenPort, bindHost, tls } = options
   const proxies = rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
@@ -49,6 +51,7 @@ export async function listen(
         advertisedPort: options.advertisedPort,
         host: bindHost,
         tls,
+        clientCa,
         admission,
         proxies,
       },

@@ -2,6 +2,7 @@
 import type { GroupReport, ServerStatus } from '@jwp/protocol'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
+import type { RefusalCounts } from './refusal-log.js'
 import { describeGroups } from './group-metrics.js'
 
 export interface ShellCounters {
@@ -15,6 +16,7 @@ export interface ShellCounters {
   readonly hashes: number
   /** How often each thing that the log tells of has happened. */
   readonly events: ReadonlyMap<string, number>
+  readonly refusals: RefusalCounts
 }
 
 /** What one scrape shows, all of one moment. */
@@ -53,6 +55,18 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
     'Events by name: orphaned, child-lost, clock-lost, entries-cut, late-timers, ...',
     'event',
     () => now.counters.events,
+  )
+  registry.counters(
+    'jwp_login_failures_total',
+    'Refused logins, MQTT CONNECTs, registrations, renewals and password changes, by error code',
+    'reason',
+    () => now.counters.refusals.loginFailures,
+  )
+  registry.counters(
+    'jwp_protocol_errors_total',
+    'Client connections closed for a protocol error',
+    'protocol',
+    () => now.counters.refusals.protocolErrors,
   )
   describeLog(figures)
   describeClients(figures)

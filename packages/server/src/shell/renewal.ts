@@ -6,6 +6,8 @@ import type { liveOptions } from '@jwp/server/options'
 export interface Renewal {
   /** For connections from now on. A server that speaks plain, or TLS, goes on doing so. */
   readonly tls?: TlsIdentity | undefined
+  /** The contents of the file of `clientCa`. Open connections keep their users. */
+  readonly clientCa?: Buffer | undefined
   readonly operatorToken?: string | undefined
   readonly httpToken?: string | undefined
   /** What the file of `authJwtKey` holds now. Who is logged in stays until the token ends. */

@@ -1,13 +1,12 @@
 /**
  * Salted scrypt verifiers, off the event loop. Two at a time at most: a storm of logins waits in line, and deliveries
- * do not wait for it. A password that comes with its ticket (`scrypt-steps.ts`), or whose ticket this process has cached,
- * is checked at once.
+ * do not wait for it. Right passwords are cached, so clients without tickets, such as MQTT devices, are not hashed at
+ * every login.
  */
-import { randomBytes, timingSafeEqual } from 'node:crypto'
+import { createHmac, randomBytes } from 'node:crypto'
 import PQueue from 'p-queue'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
-import { verifierOf } from './passwords/scrypt-steps.js'
-import { computeTicket } from './passwords/scrypt-threads.js'
+import { isReleasedTicket, isSameVerifier, verifierOf } from './passwords/scrypt.js'
 
 type Check = ServerEffectOf<'check-secret'>
 
@@ -22,15 +21,19 @@ const maxWaiting = 256
  * while, all hashes would else be made for clients that have given up, and nobody would get in any more.
  */
 const longestWaitMs = 5_000
-/** About 1.5 kB each. */
-const maxCachedTickets = 10_000
+/** About 200 bytes each. */
+const maxCached = 10_000
 
 export class SecretHashing {
   readonly #queue = new PQueue({ concurrency: 2 })
   readonly #done: (input: ServerInput) => void
   readonly #nowMs: () => number
+  /** The cache holds HMACs of verifier and password. Their key is local to this process. */
+  readonly #key = randomBytes(32)
   /** By verifier; the least recently used is first. */
-  readonly #tickets = new Map<string, string>()
+  readonly #right = new Map<string, string>()
+  /** Concurrent checks of the right password share a hash. */
+  readonly #pending = new Map<string, Promise<boolean>>()
   #computed = 0
 
   constructor(done: (input: ServerInput) => void, nowMs = () => performance.now()) {
@@ -48,74 +51,85 @@ export class SecretHashing {
   }
 
   hash({ job, secret, salt: given }: ServerEffectOf<'hash-secret'>): void {
-    this.#run(job, async () => {
-      const salt = given ?? randomBytes(saltBytes).toString('hex')
-      const ticket = await this.#compute(secret, salt)
-      const verifier = verifierOf(secret, Buffer.from(ticket, 'base64')).toString('hex')
+    const salt = given ?? randomBytes(saltBytes).toString('hex')
+    const hashed = this.#enqueue(async (): Promise<ServerInput> => {
+      const verifier = (await this.#compute(secret, salt)).toString('hex')
       // With a given salt, the password is a login's and may be wrong.
-      if (given === undefined) this.#cache(verifier, ticket)
-      return { type: 'secret-hashed', job, salt, verifier, ticket }
+      if (given === undefined) this.#keep(verifier, this.#macOf(verifier, secret))
+      return { type: 'secret-hashed', job, salt, verifier, ticket: newTicket() }
     })
+    this.#answer(job, hashed)
   }
 
   check(check: Check): void {
-    const { job, secret, salt, verifier } = check
-    const known = matches(check, check.ticket) ? check.ticket : this.#cachedTicket(check)
-    // Before the next socket is read, so that such logins do not add up to the limit of concurrent ones per address.
-    if (known !== undefined)
-      return queueMicrotask(() => this.#done({ type: 'secret-checked', job, ok: true, ticket: known }))
-    this.#run(job, async () => {
-      const ticket = this.#cachedTicket(check) ?? (await this.#compute(secret, salt))
-      if (!matches(check, ticket)) return { type: 'secret-checked', job, ok: false }
-      this.#cache(verifier, ticket)
-      return { type: 'secret-checked', job, ok: true, ticket }
-    })
+    const { job } = check
+    const checked = this.#isRight(check).then((ok): ServerInput => ({
+      type: 'secret-checked',
+      job,
+      ok,
+      ...(ok && { ticket: newTicket() }),
+    }))
+    this.#answer(job, checked)
   }
 
-  #compute(password: string, salt: string): Promise<string> {
+  /** A known result comes before the next socket is read, so it does not count against concurrent logins. */
+  async #isRight(check: Check): Promise<boolean> {
+    const { secret, verifier, ticket, isProven = false } = check
+    const mac = this.#macOf(verifier, secret)
+    const isKnown =
+      isProven || this.#right.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
+    // Otherwise the absence of a quick answer would test guesses without a hash.
+    if (!isKnown) this.#right.delete(verifier)
+    const isRight = isKnown || (await this.#hashOrJoin(check, mac))
+    if (isRight) this.#keep(verifier, mac)
+    return isRight
+  }
+
+  async #hashOrJoin({ secret, salt, verifier }: Check, mac: string): Promise<boolean> {
+    const hash = (): Promise<boolean> =>
+      this.#enqueue(
+        async () =>
+          this.#right.get(verifier) === mac || isSameVerifier(await this.#compute(secret, salt), verifier),
+      )
+    const pending = this.#pending.get(mac)
+    if (pending !== undefined) return (await pending) || hash()
+    const own = hash().finally(() => this.#pending.delete(mac))
+    this.#pending.set(mac, own)
+    return own
+  }
+
+  #keep(verifier: string, mac: string): void {
+    this.#right.delete(verifier)
+    this.#right.set(verifier, mac)
+    const [oldest] = this.#right.keys()
+    if (this.#right.size > maxCached) this.#right.delete(oldest!)
+  }
+
+  #compute(password: string, salt: string): Promise<Buffer> {
     this.#computed++
-    return computeTicket({ password, salt })
+    return verifierOf(password, salt)
   }
 
-  /** A wrong password evicts the ticket. Otherwise the absence of a quick answer would test guesses without a hash. */
-  #cachedTicket(check: Check): string | undefined {
-    const ticket = this.#tickets.get(check.verifier)
-    this.#tickets.delete(check.verifier)
-    if (!matches(check, ticket)) return undefined
-    this.#cache(check.verifier, ticket)
-    return ticket
+  #macOf(verifier: string, password: string): string {
+    return createHmac('sha256', this.#key).update(`${verifier} ${password}`).digest('base64')
   }
 
-  #cache(verifier: string, ticket: string): void {
-    this.#tickets.set(verifier, ticket)
-    const [oldest] = this.#tickets.keys()
-    if (this.#tickets.size > maxCachedTickets) this.#tickets.delete(oldest!)
-  }
-
-  #run(job: number, work: () => Promise<ServerInput>): void {
-    const refused = { type: 'job-failed', job, info: 'too many logins at once' } as const
-    if (this.#queue.size >= maxWaiting) {
-      setImmediate(() => {
-        this.#done(refused)
-      })
-      return
-    }
+  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    const refuse = (): Promise<never> => Promise.reject(new Error('too many logins at once'))
+    if (this.#queue.size >= maxWaiting) return refuse()
     const untilMs = this.#nowMs() + longestWaitMs
-    this.#queue
-      .add(async () => (this.#nowMs() > untilMs ? refused : work()))
+    return this.#queue.add(() => (this.#nowMs() > untilMs ? refuse() : work()))
+  }
+
+  #answer(job: number, result: Promise<ServerInput>): void {
+    result
       .catch((error: unknown): ServerInput => ({ type: 'job-failed', job, info: (error as Error).message }))
-      .then((input) => {
-        this.#done(input)
-      }, rethrowLater)
+      .then(this.#done)
+      .catch(rethrowLater)
   }
 }
 
-function matches({ secret, verifier }: Check, ticket: string | undefined): ticket is string {
-  if (ticket === undefined) return false
-  const expected = Buffer.from(verifier, 'hex')
-  const actual = verifierOf(secret, Buffer.from(ticket, 'base64'))
-  return expected.length === actual.length && timingSafeEqual(expected, actual)
-}
+const newTicket = (): string => randomBytes(32).toString('base64url')
 
 /** A defect in the core must end the process loudly, not vanish in a promise. */
 function rethrowLater(error: unknown): void {

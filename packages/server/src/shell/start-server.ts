@@ -1,11 +1,12 @@
 /** A server process: makes the pieces of the shell, starts the core, and hands its effects out. */
-import { randomBytes } from 'node:crypto'
+import { randomBytes, type X509Certificate } from 'node:crypto'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
 import type { ServerEvent, ServerOptions } from '@jwp/server/core'
 import { liveOptions, serverOptions } from '@jwp/server/options'
 import { asServer, certificateWarning, steadyUnixMs, type DialTls, type TlsIdentity } from '@jwp/lines'
 import type { SharedPort } from '@jwp/transport'
+import { authoritiesIn, checkSeparate, openClientCa } from './accounts/client-ca.js'
 import { openAccounts } from './accounts/open-accounts.js'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
 import { execute, type EffectHandlers } from './execute.js'
@@ -29,6 +30,7 @@ import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
 import { openData } from './open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
+import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
 import type { Renewal } from './renewal.js'
 import { SecretHashing } from './secret-hashing.js'
@@ -112,6 +114,9 @@ class ServerShell implements RunningServer {
   /** All who dial have this object. Undefined: plain. */
   readonly #dialTls: DialTls | undefined
   readonly #handle: CoreDriver['handle'] = (input) => this.#driver.handle(input)
+  readonly #refusals = new RefusalLog((message, fields) => this.#log.warn(message, fields))
+  #tls: TlsIdentity | undefined
+  #clientCa: readonly X509Certificate[] | undefined
   #log!: ServerLog
   #port!: SharedPort
   #listenPort = 0
@@ -144,6 +149,8 @@ class ServerShell implements RunningServer {
       settingsFrom(serverOptions, options).mqttMaxPacketBytes,
     )
     const identity = dialIdentityOf(options)
+    this.#tls = options.tls
+    this.#clientCa = openClientCa(options)
     this.#machine = new MachineWatch(options.data?.path)
     this.#links = new LinkShell(handle, identity, () => this.#machine.facts())
     this.#clock = new ClockLine(handle, identity)
@@ -159,6 +166,7 @@ class ServerShell implements RunningServer {
       contacts: () => this.#met,
       hashCounters: () => ({ hashes: this.#hashing.computed, waitingHashes: this.#hashing.waiting }),
       clients: this.#clients,
+      refusals: this.#refusals,
       takesTokens: this.#accounts.exist,
       tls: identity.tls,
     })
@@ -182,30 +190,39 @@ class ServerShell implements RunningServer {
     let port: SharedPort | undefined
     try {
       const parent = this.#parent()
-      port = await listen(this.#options, {
-        onLink: (link) => {
-          this.#links.accepted(link)
+      port = await listen(
+        this.#options,
+        {
+          onLink: (link) => {
+            this.#links.accepted(link)
+          },
+          onRefusedLink: (link, info) => {
+            this.#links.refused(link, info)
+          },
+          onLines: (connection, isProxied) => {
+            this.#machine.clientCame(connection.remoteHost)
+            this.#clients.opened(connection, { isPinned: isProxied })
+          },
+          onMqtt: (connection) => {
+            this.#machine.clientCame(connection.remoteHost)
+            this.#mqtt.opened(connection)
+          },
+          onFull: (info) => {
+            this.#log.warn(info)
+          },
+          onRefusedClient: ({ dialect, ...refusal }) => {
+            const isViolation = refusal.code === 'malformed' || refusal.code === 'tls-required'
+            const protocol = dialect === 'lines' || dialect === 'write-utf' ? 'json' : dialect
+            this.#refusals.add({ kind: isViolation ? 'protocol' : 'login', protocol, ...refusal })
+          },
+          onError: (error) => {
+            this.#logClientError(error)
+          },
+          whyNoWebSocket: this.#http.whyForeign,
+          onHttp: this.#http.answer,
         },
-        onRefusedLink: (link, info) => {
-          this.#links.refused(link, info)
-        },
-        onLines: (connection, isProxied) => {
-          this.#machine.clientCame(connection.remoteHost)
-          this.#clients.opened(connection, { isPinned: isProxied })
-        },
-        onMqtt: (connection) => {
-          this.#machine.clientCame(connection.remoteHost)
-          this.#mqtt.opened(connection)
-        },
-        onFull: (info) => {
-          this.#log.warn(info)
-        },
-        onError: (error) => {
-          this.#logClientError(error)
-        },
-        whyNoWebSocket: this.#http.whyForeign,
-        onHttp: this.#http.answer,
-      })
+        this.#clientCa,
+      )
       this.#port = port
       this.#begin(parent)
     } catch (error) {
@@ -314,6 +331,7 @@ class ServerShell implements RunningServer {
       links: this.#links,
       clients: this.#clients,
       mqtt: this.#mqtt,
+      refusals: this.#refusals,
       clock: this.#clock,
       hashing: this.#hashing,
       accounts: this.#accounts,
@@ -393,13 +411,21 @@ class ServerShell implements RunningServer {
   renew(renewal: Renewal): void {
     const { tls, authJwtKeys, limits } = renewal
     if (authJwtKeys !== undefined) this.#accounts.renewKeys(authJwtKeys)
-    if (tls !== undefined && this.#dialTls !== undefined) {
-      Object.assign(this.#dialTls, asServer(tls))
-      this.#port.renewTls(tls)
-      this.#lookAtCertificate(tls)
-    }
+    if (tls !== undefined || renewal.clientCa !== undefined) this.#renewTls(renewal)
     this.#http.renew(renewal)
     if (limits !== undefined) this.#limit(settingsFrom(liveOptions, limits))
+  }
+
+  #renewTls(renewal: Renewal): void {
+    const tls = renewal.tls ?? this.#tls
+    if (tls === undefined || this.#dialTls === undefined) return
+    const clientCa = this.#clientCa && (renewal.clientCa ? authoritiesIn(renewal.clientCa) : this.#clientCa)
+    if (clientCa !== undefined) checkSeparate(clientCa, tls)
+    Object.assign(this.#dialTls, asServer(tls))
+    this.#port.renewTls(tls, clientCa)
+    this.#tls = tls
+    this.#clientCa = clientCa
+    this.#lookAtCertificate(renewal.tls)
   }
 
   #limit(limits: Settings<typeof liveOptions>): void {
@@ -437,6 +463,7 @@ class ServerShell implements RunningServer {
 
   #stopComponents(): void {
     this.#driver.stop()
+    this.#refusals.flush()
     this.#http.close()
     this.#accounts.end()
     this.#clock.close()

@@ -36,6 +36,8 @@ export interface Observer {
   /** It begins to handle a grant of the clock. */
   serverGranted?(server: ServerProcess, start: Timestamp, count: number): void
   serverSends?(server: ServerProcess, link: LinkId, message: ServerMessage): void
+  /** A ticket has vouched for a password. */
+  serverSkipsHash?(server: ServerProcess, isPasswordRight: boolean): void
   serverTells?(server: ServerProcess, client: ClientId, command: ServerCommand): void
   /** To what an operator has asked of it. */
   serverAnswersOperator?(server: ServerProcess, answer: OperatorAnswer): void
@@ -116,6 +118,7 @@ export class Observers {
   }
   serverGranted = this.#hook('serverGranted')
   serverSends = this.#hook('serverSends')
+  serverSkipsHash = this.#hook('serverSkipsHash')
   serverTells = this.#hook('serverTells')
   serverAnswersOperator = this.#hook('serverAnswersOperator')
   serverDelivers = this.#hook('serverDelivers')

@@ -38,20 +38,24 @@ export class TestAuthority {
   readonly #name: string
   #issued = 0
 
-  constructor(name = 'a CA for tests') {
+  /** @param parent signs it; without one it is a root */
+  constructor(name = 'a CA for tests', parent?: TestAuthority) {
     this.#name = name
     const isCa = extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }))
-    writeFileSync(this.ca, this.#sign(name, this.#keys.publicKey, 30, isCa))
+    writeFileSync(this.ca, (parent ?? this).#sign(name, this.#keys.publicKey, 30, isCa))
   }
 
   /** @param days until it expires; negative for an expired certificate. */
-  issue({ days = 2, names = 'DNS:localhost,IP:127.0.0.1,IP:::1' } = {}): CertificateFiles {
+  issue({ days = 2, names = 'DNS:localhost,IP:127.0.0.1,IP:::1', subject = '' } = {}): CertificateFiles {
     const name = `issued-${++this.#issued}`
     const [key, cert] = [join(this.folder, `${name}.key`), join(this.folder, `${name}.crt`)]
     const { publicKey, privateKey } = newKeys()
     const altNames = new x509.SubjectAlternativeName(names.split(',').map(generalName))
     writeFileSync(key, privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 })
-    writeFileSync(cert, this.#sign(name, publicKey, days, extension(x509.id_ce_subjectAltName, altNames)))
+    writeFileSync(
+      cert,
+      this.#sign(subject || name, publicKey, days, extension(x509.id_ce_subjectAltName, altNames)),
+    )
     return { cert, key, ca: this.ca }
   }
 

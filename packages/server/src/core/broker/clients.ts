@@ -12,7 +12,7 @@ import type { DurableCursors } from './presence/durable-cursors.js'
 import type { PresenceTracker } from './presence/presence-tracker.js'
 import type { SessionCursors } from './sessions/session-cursors.js'
 import type { TurnTime } from '../turn-time.js'
-import { noFeatures, type ClientFeatures, type ClientState } from './sessions/client-state.js'
+import { noFeatures, type ClientState } from './sessions/client-state.js'
 import { InvalidCommand, valid } from './invalid-command.js'
 import type { Decisions } from './sessions/decisions.js'
 import type { Streams } from './delivery/streams.js'
@@ -52,7 +52,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
  * Called just before the input runs, since an earlier login decides the features.
  * @throws InvalidCommand
  */
-export type Decoder<Input> = (input: Input, features: ClientFeatures) => Command
+export type Decoder<Input> = (input: Input, client: Pick<ClientState, 'certificate' | 'features'>) => Command
 
 export class Clients {
   readonly #needs: ClientsNeeds
@@ -64,7 +64,7 @@ export class Clients {
   opened(
     connection: Pick<
       ClientState,
-      'id' | 'freshToken' | 'capabilities' | 'addressGroup' | 'isTrusted' | 'reachedAt'
+      'id' | 'freshToken' | 'capabilities' | 'addressGroup' | 'isTrusted' | 'reachedAt' | 'certificate'
     >,
   ): void {
     this.#needs.sessions.add({
@@ -130,7 +130,7 @@ export class Clients {
 
   #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>): void {
     try {
-      this.#dispatch(client, decode(input, client.features))
+      this.#dispatch(client, decode(input, client))
     } catch (error) {
       if (!(error instanceof InvalidCommand)) throw error
       this.#invalid(client, error.message, error.code)
@@ -204,12 +204,14 @@ export class Clients {
 
   #invalid(client: ClientState, info: string, code: RefusalCode = 'malformed'): void {
     this.#needs.outbox.sendToClient(client.id, { command: 'INVALID_MESSAGE', info, code })
+    this.#needs.outbox.refused(client, { kind: 'protocol', code, info })
     this.#needs.sessions.close(client)
   }
 
   /** Rejects a command that only servers may send. */
   #deny(client: ClientState, info: string): void {
     this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info, code: 'forbidden' })
+    this.#needs.outbox.refused(client, { kind: 'protocol', code: 'forbidden', info })
     this.#needs.sessions.close(client)
   }
 }

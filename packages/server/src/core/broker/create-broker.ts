@@ -22,6 +22,7 @@ import { ExternalAccounts } from './accounts/external-accounts.js'
 import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
 import { Registration } from './accounts/registration.js'
 import { SecretChange } from './accounts/secret-change.js'
+import { Tickets } from './accounts/tickets.js'
 import { Users } from './accounts/users.js'
 import { Welcome } from './accounts/welcome.js'
 import { AccessChanges } from './acl/access-changes.js'
@@ -242,7 +243,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const loginGuard = new LoginGuard({ ...base, provisional, decisions })
   const jobs = new Jobs(outbox)
   const barrier = new Barrier(base)
-  const authentication = new Authentication({ ...base, provisional, loginFlood, barrier, jobs })
+  const tickets = new Tickets(base)
+  const authentication = new Authentication({ ...base, provisional, loginFlood, barrier, jobs, tickets })
   const memberRights = new MemberRights(base)
   const dismissals = new Dismissals({ ...base, memberRights, tracker })
   const catchingUp = new CatchingUp({ ...base, loads, decisions })
@@ -270,6 +272,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     ...base,
     loginGuard,
     authentication,
+    tickets,
+    loads,
     outsideAccounts,
     decisions,
     capacity,
@@ -301,7 +305,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const accessChanges = new AccessChanges(base)
   const retentionChanges = new RetentionChanges(base)
   const accountChanges = new AccountChanges({ ...base, jobs, registration })
-  const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs })
+  const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs, tickets })
   const clients = new Clients({
     ...base,
     durableCursors,
@@ -421,6 +425,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       ownEntries,
       tracker,
       takeovers,
+      tickets,
     ],
   }
   return {
@@ -446,6 +451,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       decisions,
       catchingUp,
       loginFlood,
+      tickets,
       serverList,
       balance,
       capacity,

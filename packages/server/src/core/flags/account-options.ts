@@ -1,8 +1,38 @@
 /** The options that decide who may log in. */
-import { count, defineOptions, duration, secretUrl, shellCommand, text } from '@jwp/protocol/options'
+import { choice, count, defineOptions, duration, secretUrl, shellCommand, text } from '@jwp/protocol/options'
 import { groups } from './groups.js'
 
 export const accountOptions = defineOptions({
+  anonymous: {
+    flag: 'anonymous',
+    kind: choice('allow', 'deny'),
+    default: 'allow',
+    env: 'JWP_ANONYMOUS',
+    group: groups.accounts,
+    core: 'limits.anonymous',
+    mustMatch: true,
+    help: 'Whether clients may log in without credentials',
+  },
+  registration: {
+    flag: 'registration',
+    kind: choice('open', 'closed'),
+    default: 'open',
+    env: 'JWP_REGISTRATION',
+    group: groups.accounts,
+    core: 'limits.registration',
+    mustMatch: true,
+    help: 'Whether clients may register names, or only "jwp users add"; always closed with --client-ca or external authentication',
+  },
+  clientCa: {
+    flag: 'client-ca',
+    kind: text('<file>'),
+    otherwise: 'client certificates are not accepted',
+    env: 'JWP_CLIENT_CA',
+    group: groups.accounts,
+    core: 'limits.clientCa',
+    mustMatch: true,
+    help: 'Log in clients with a certificate from these CAs (PEM) under its common name; needs TLS, and a CA unrelated to --tls-ca',
+  },
   maxFailedLogins: {
     flag: 'max-failed-logins',
     kind: count('logins per minute'),
@@ -10,7 +40,7 @@ export const accountOptions = defineOptions({
     env: 'JWP_MAX_FAILED_LOGINS',
     group: groups.clients,
     core: 'limits.failedLoginsPerMinute',
-    help: 'Failed logins per minute, and burst, per user name and address; ten times as many per address',
+    help: 'Different wrong passwords per minute, and burst, per user name and address; ten times as many per address',
     raise: 'faster password guessing',
     lower: 'users who mistype are throttled sooner',
   },
@@ -70,6 +100,7 @@ export const accountOptions = defineOptions({
     otherwise: 'any',
     env: 'JWP_AUTH_JWT_ISSUER',
     group: groups.accounts,
+    mustMatch: true,
     help: 'Required token issuer (iss)',
   },
   authJwtAudience: {
@@ -78,6 +109,7 @@ export const accountOptions = defineOptions({
     otherwise: 'any',
     env: 'JWP_AUTH_JWT_AUDIENCE',
     group: groups.accounts,
+    mustMatch: true,
     help: 'Required token audience (aud); set it if the issuer also serves other services',
   },
   authJwtName: {
@@ -86,6 +118,7 @@ export const accountOptions = defineOptions({
     default: 'sub',
     env: 'JWP_AUTH_JWT_NAME',
     group: groups.accounts,
+    mustMatch: true,
     help: 'Token claim that holds the user name, such as preferred_username',
   },
 })

@@ -14,10 +14,11 @@ import { InvalidCommand, RefusedMessage, type Decoded } from '../broker/invalid-
 
 export type Fields = Readonly<Record<string, unknown>>
 
-/** @throws InvalidCommand */
-export function credentialsOf(fields: Fields): LoginCredentials {
+/** A token or a certificate may supply the name. @throws InvalidCommand */
+export function credentialsOf(fields: Fields, hasCertificate = false): LoginCredentials {
   const given = tokenOf(fields)
-  const username = given !== undefined && isAbsent(fields['username']) ? '' : usernameOf(fields)
+  const username =
+    (given !== undefined || hasCertificate) && isAbsent(fields['username']) ? '' : usernameOf(fields)
   const [secret, token] = username === anonymous ? [undefined, undefined] : [secretOf(fields), given]
   return { username, secret, token }
 }

@@ -1,6 +1,6 @@
 /**
- * A session with a password resumes with its ticket. A login with a token is renewed before it expires, lasts as long as
- * its client was told, and no longer.
+ * A session with a password resumes with its ticket, which vouches only for the current password. A login with a token
+ * is renewed before it expires, lasts as long as its client was told, and no longer.
  */
 import type { ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
@@ -29,9 +29,14 @@ export class Credentials extends Checker implements Observer {
     if (command.command === 'RENEW' || command.command === 'LOGIN') this.#unrenewed.delete(client)
     if (command.command !== 'LOGIN' || command.features?.includes('tickets') !== true) return
     if (command.resume === undefined || command.secret === undefined) return
-    this.judged.tickets++
     if (command.ticket === undefined)
       this.accuse('a session resumes without a password hash', `${client.host} has no ticket`)
+  }
+
+  serverSkipsHash(server: ServerProcess, isPasswordRight: boolean): void {
+    this.judged.tickets++
+    if (!isPasswordRight)
+      this.accuse('a ticket does not replace the password', `${server.id} accepts a wrong one`)
   }
 
   clientHears(client: ClientProcess, command: ServerCommand): void {

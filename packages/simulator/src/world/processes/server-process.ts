@@ -90,6 +90,7 @@ export interface ServerWatch {
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void
   serverAnswersOperator(server: ServerProcess, answer: OperatorAnswer): void
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void
+  serverSkipsHash(server: ServerProcess, isPasswordRight: boolean): void
   serverReports(server: ServerProcess, event: ServerEvent): void
   serverTraces(server: ServerProcess, word: TraceWord): void
   serverEnded(server: ServerProcess): void
@@ -417,6 +418,8 @@ export class ServerProcess implements Listener {
         return this.options.disk?.write(effect.change)
       case 'store-history':
         return this.options.disk?.writeHistory(effect.write)
+      case 'client-refused':
+        return
       case 'report':
         return observers.serverReports(this, effect.event)
       case 'stop':
@@ -500,12 +503,14 @@ export class ServerProcess implements Listener {
   #hash(effect: Extract<ServerEffect, { type: 'hash-secret' | 'check-secret' }>): void {
     const salt = effect.salt ?? this.#platform.sha256Hex(`${this.id} ${effect.job}`).slice(0, 32)
     const verifier = this.#platform.sha256Hex(`${salt} ${effect.secret}`)
-    const ticket = this.#platform.sha256Hex(`ticket ${salt} ${effect.secret}`)
+    const ticket = this.#platform.sha256Hex(`ticket ${this.id} ${effect.job}`)
+    const isProven = effect.type === 'check-secret' && effect.isProven === true
+    if (isProven) this.#parts.observers.serverSkipsHash(this, verifier === effect.verifier)
     const hashMs = this.#parts.random.between(20, 60)
-    this.#parts.queue.after(effect.type === 'check-secret' && effect.ticket === ticket ? 0 : hashMs, () => {
+    this.#parts.queue.after(isProven ? 0 : hashMs, () => {
       const { job } = effect
       if (effect.type === 'hash-secret') this.receive({ type: 'secret-hashed', job, salt, verifier, ticket })
-      else this.receive({ type: 'secret-checked', job, ok: verifier === effect.verifier, ticket })
+      else this.receive({ type: 'secret-checked', job, ok: isProven || verifier === effect.verifier, ticket })
     })
   }
 

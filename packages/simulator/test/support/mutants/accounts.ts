@@ -52,6 +52,13 @@ export const accountsMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
+    title: 'a ticket outlives a password change',
+    file: 'server/dist/core/broker/accounts/tickets.js',
+    from: 'ticket, username, verifier, secret]',
+    to: 'ticket, username, secret]',
+    in: 'people',
+  },
+  {
     title: 'a renewal does not extend the login',
     file: 'server/dist/core/broker/accounts/login-renewal.js',
     from: 'loginEnds.begin(client);',

@@ -9,6 +9,8 @@ export interface AccountQuestion {
   readonly token: string | undefined
   /** The client's address (for IPv6, its network), if known. */
   readonly address: string | undefined
+  /** The MQTT client id or the device name, if there is one. */
+  readonly clientId?: string | undefined
 }
 
 export type AccountAnswer =

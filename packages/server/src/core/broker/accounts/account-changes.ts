@@ -23,10 +23,16 @@ import type { PersistentSessions } from '../persistent/persistent-sessions.js'
 import type { Registration } from './registration.js'
 import type { Jobs } from './jobs.js'
 import { whyNoName, whyNoSecret } from './name-rules.js'
-import { keptElsewhere, outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
+import {
+  hasOutsideUsers,
+  keptElsewhere,
+  outsideAccount,
+  outsideUser,
+  type AccountOwner,
+} from './outside-user.js'
 
 export interface AccountChangesNeeds {
-  readonly options: Pick<ServerOptions, 'outsideAccounts'>
+  readonly options: Pick<ServerOptions, 'limits' | 'outsideAccounts'>
   readonly directory: Pick<Directory, 'find'>
   readonly amendments: Pick<Amendments, 'rowOf'>
   readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
@@ -67,14 +73,14 @@ export class AccountChanges {
   }
 
   #add(request: number, username: string, secret: string): void {
-    const { options, directory, jobs, registration, outbox } = this.#needs
+    const { directory, jobs, registration, outbox } = this.#needs
     const taken = `${username} is already registered`
     const badName =
       utf8Length(username) > maxUsernameBytes
         ? `has more than ${maxUsernameBytes} bytes`
         : whyNoName(username)
-    if (options.outsideAccounts === true)
-      return this.#refuse(request, 'an external provider manages the accounts')
+    if (directory.find(username)?.account === outsideAccount)
+      return this.#refuse(request, keptElsewhere(username))
     if (username === anonymous || directory.find(username) !== undefined) return this.#refuse(request, taken)
     const whyNot = badName === undefined ? whyNoSecret(secret) : `${username} ${badName}`
     if (whyNot !== undefined) return this.#refuse(request, whyNot)
@@ -94,11 +100,11 @@ export class AccountChanges {
   #externalUser(username: string): AccountOwner | undefined {
     const { options, amendments } = this.#needs
     const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
-    return options.outsideAccounts === true && isName ? outsideUser(username, amendments) : undefined
+    return hasOutsideUsers(options) && isName ? outsideUser(username, amendments) : undefined
   }
 
   #whyNot({ username, account, ban }: AccountOwner, change: AccountChange): string | undefined {
-    const isOutside = account === outsideAccount && this.#needs.options.outsideAccounts === true
+    const isOutside = account === outsideAccount && hasOutsideUsers(this.#needs.options)
     if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
       return `${keptElsewhere(username)}: change it there, or ban it here`
     switch (change.does) {

@@ -11,11 +11,13 @@ import { whyNoName } from './name-rules.js'
 import type { JobResult, Jobs } from './jobs.js'
 import { banned } from './member-rights.js'
 import type { ProvisionalAccounts } from './provisional-accounts.js'
+import type { Tickets } from './tickets.js'
 
 export interface AuthenticationNeeds extends LoginInquiryNeeds {
   readonly provisional: Pick<ProvisionalAccounts, 'drop' | 'find'>
   readonly jobs: Pick<Jobs, 'checkSecret' | 'hashSecret'>
   readonly levelGate: Pick<LevelGate, 'mayOccur'>
+  readonly tickets: Pick<Tickets, 'proves'>
 }
 
 /** Identifies the account and password that a session logged in with. */
@@ -57,6 +59,15 @@ export class Authentication {
       : refusal('bad-name', `${username} is not registered, and ${whyNot}`)
   }
 
+  /** Whether the client's ticket vouches for its password. */
+  isProven({ username, secret, ticket }: Pick<Credentials, 'secret' | 'ticket' | 'username'>): boolean {
+    const { directory, tickets } = this.#needs
+    const verifier = directory.find(username)?.verifier
+    return (
+      ticket !== undefined && verifier !== undefined && tickets.proves(ticket, { username, secret, verifier })
+    )
+  }
+
   check(asked: Credentials): void {
     const { directory, provisional } = this.#needs
     const user = directory.find(asked.username)
@@ -69,7 +80,8 @@ export class Authentication {
   /** @param isLast this is the retry after a barrier */
   #checkRegistered(asked: Credentials, user: User, isLast = false): void {
     const { username, isAlive, right, refused, undecided } = asked
-    this.#needs.jobs.checkSecret(asked, user, (result) => {
+    const isProven = this.isProven(asked)
+    const checked = (result: JobResult): void => {
       if (!isAlive()) return
       if (result.type === 'job-failed') return undecided(result.info)
       const isRight = result.type === 'secret-checked' && result.ok
@@ -77,8 +89,14 @@ export class Authentication {
       if (!isRight && (isLast || !this.#maySecretsChange)) refused(wrongPassword(username))
       else if (!isRight) this.#askLog(asked, user)
       else if (user.ban !== undefined) refused(banned(user))
-      else right({ verifier: user.verifier, account: user.account, ticket: ticketIn(result) })
-    })
+      else
+        right({
+          verifier: user.verifier,
+          account: user.account,
+          ticket: isProven ? asked.ticket : ticketIn(result),
+        })
+    }
+    this.#needs.jobs.checkSecret(asked, user, checked, isProven)
   }
 
   get #maySecretsChange(): boolean {

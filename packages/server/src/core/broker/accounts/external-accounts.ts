@@ -47,7 +47,7 @@ export class ExternalAccounts {
   }
 
   check(
-    { username, secret, token }: LoginCredentials,
+    { username, secret, token, clientId }: LoginCredentials & { readonly clientId?: string | undefined },
     { addressGroup }: ClientState,
     asked: Applicant,
   ): void {
@@ -62,6 +62,7 @@ export class ExternalAccounts {
       secret: token === undefined ? secret : undefined,
       token,
       address: addressGroup,
+      ...(clientId !== undefined && clientId !== '' && { clientId }),
     }
     jobs.askAccounts(question, asked.isRenewal === true, (result) => {
       if (!asked.isAlive()) return
@@ -69,7 +70,7 @@ export class ExternalAccounts {
         return asked.undecided(result.type === 'job-failed' ? result.info : 'no answer')
       const member = this.#memberFrom(result.answer, secret)
       if ('code' in member) asked.wrong(member)
-      else this.#admit(member, asked)
+      else this.admit(member, asked)
     })
   }
 
@@ -77,7 +78,7 @@ export class ExternalAccounts {
    * The log keeps nothing for a deleted name until a registration marks where the next owner begins, so this publishes
    * one that matches no password.
    */
-  #admit(member: Member, asked: Applicant): void {
+  admit(member: Member, asked: Omit<Applicant, 'wrong'>): void {
     const { directory, registration } = this.#needs
     const { username } = member
     if (!directory.isFree(username)) return asked.right(member)
@@ -97,7 +98,7 @@ export class ExternalAccounts {
     const { memberRights, time } = this.#needs
     if (!answer.ok) return refusal(answer.code ?? 'bad-credentials', answer.info)
     const { username, rules, validMs, graceMs = 0 } = answer
-    // Registered before external authentication was enabled, possibly by someone else.
+    // Added by an operator, or registered before external authentication was enabled, possibly by someone else.
     if (this.#isRegistered(username))
       return refusal(
         'bad-credentials',

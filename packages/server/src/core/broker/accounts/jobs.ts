@@ -28,6 +28,7 @@ export class Jobs {
     { secret, ticket }: { readonly secret: string; readonly ticket?: string | undefined },
     account: { salt: string; verifier: string },
     done: (result: JobResult) => void,
+    isProven = false,
   ): void {
     const job = this.#start(done)
     this.#outbox.push({
@@ -35,6 +36,7 @@ export class Jobs {
       job,
       secret,
       ticket,
+      isProven,
       salt: account.salt,
       verifier: account.verifier,
     })

@@ -27,6 +27,8 @@ import type { Directory } from './directory.js'
 import type { Presence } from '../presence/presence.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Authentication } from './authentication.js'
+import { memberByCertificate } from './certificate-login.js'
+import type { Loads } from '../placement/loads.js'
 import type { LoginGuard } from './login-guard.js'
 import type { MemberRights } from './member-rights.js'
 import type { ExternalAccounts } from './external-accounts.js'
@@ -34,6 +36,7 @@ import { isNumbered, type LoginRequest } from './login-request.js'
 import type { NumberedSessions } from './numbered-sessions.js'
 import type { ProvisionalAccounts } from './provisional-accounts.js'
 import type { Registration } from './registration.js'
+import type { Tickets } from './tickets.js'
 import type { DeliveryStart, Welcome } from './welcome.js'
 
 export type LoginState =
@@ -65,10 +68,12 @@ export const loginTransitions: Readonly<Record<LoginState, readonly LoginState[]
 
 export interface LoginAttemptNeeds {
   readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly loginGuard: Pick<LoginGuard, 'failed' | 'whyNot'>
-  readonly authentication: Pick<Authentication, 'check' | 'whyNot'>
-  readonly outsideAccounts: Pick<ExternalAccounts, 'check' | 'decide'>
+  readonly options: Pick<ServerOptions, 'limits' | 'timing'>
+  readonly loginGuard: Pick<LoginGuard, 'failed' | 'succeeded' | 'whyNot'>
+  readonly authentication: Pick<Authentication, 'check' | 'isProven' | 'whyNot'>
+  readonly tickets: Pick<Tickets, 'announce' | 'rowOf'>
+  readonly loads: Pick<Loads, 'hasCaughtUp'>
+  readonly outsideAccounts: Pick<ExternalAccounts, 'admit' | 'check' | 'decide'>
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'of'>
   readonly capacity: Pick<Capacity, 'ask'>
   readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>
@@ -83,7 +88,7 @@ export interface LoginAttemptNeeds {
   readonly log: Pick<Log, 'lineage'>
   readonly welcome: Pick<Welcome, 'say' | 'startOf' | 'startOfUser'>
   readonly sessions: Pick<Sessions, 'close'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
 }
 
 export class LoginAttempt {
@@ -102,12 +107,20 @@ export class LoginAttempt {
   }
 
   begin(): void {
-    const { username, secret, token } = this.#request
-    if (username === anonymous) return this.#requestSlot({ username, secret: undefined, verifier: undefined })
+    const { loginGuard, authentication, directory, options } = this.#needs
+    const { username, secret, token, ticket } = this.#request
+    const certified = memberByCertificate(this.#client, this.#request, directory)
+    if (certified !== undefined)
+      return 'code' in certified ? this.#refuse(certified) : this.#acceptCertificate(certified)
+    if (username === anonymous)
+      return options.limits.anonymous === 'deny'
+        ? this.#refuse(refusal('not-logged-in', 'this cluster does not accept anonymous clients'))
+        : this.#requestSlot({ username, secret: undefined, verifier: undefined })
     if (secret === undefined && token === undefined)
       return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
-    const { loginGuard, authentication } = this.#needs
-    const wait = loginGuard.whyNot(this.#client, username)
+    // A login with a valid ticket is no guess, and needs no hash.
+    const isProven = token === undefined && authentication.isProven({ username, secret: secret!, ticket })
+    const wait = isProven ? undefined : loginGuard.whyNot(this.#client, username, token ?? secret)
     if (wait !== undefined) return this.#refuse(unavailable(wait))
     const whyNot = authentication.whyNot(username)
     if (whyNot !== undefined && username !== '') return this.#refuse(whyNot)
@@ -115,28 +128,53 @@ export class LoginAttempt {
     else this.#authenticate(username, secret!)
   }
 
+  #acceptCertificate(member: Member): void {
+    const { memberRights, outsideAccounts, decisions } = this.#needs
+    const whyNot = memberRights.whyNot(member)
+    if (whyNot !== undefined) {
+      this.#request = { ...this.#request, username: member.username }
+      return this.#refuse(whyNot)
+    }
+    this.#move('proving')
+    const decision = this.#decide()
+    outsideAccounts.admit(member, {
+      isAlive: () => decisions.of(this.#client) === decision,
+      right: () => this.#continueAs(member),
+      undecided: (info) => this.#refuse(unavailable(`${info}, try again`)),
+    })
+  }
+
   #authenticateExternally(): void {
-    const { outsideAccounts, loginGuard, decisions } = this.#needs
+    const { outsideAccounts, loginGuard, decisions, loads } = this.#needs
+    const { username, secret, token } = this.#request
     const client = this.#client
     this.#move('proving')
     const decision = this.#decide()
     outsideAccounts.check(this.#request, client, {
       isAlive: () => decisions.of(client) === decision,
       right: (member) => {
-        if (client.session !== undefined && client.member?.username !== member.username)
-          return this.#refuse(refusal('bad-session', 'a numbered session belongs to one user: log out first'))
-        // The session belongs to the name that the provider returned, not the one that the client sent.
-        this.#request = this.#needs.numbered.renamed(this.#request, member.username)
-        this.#requestSlot(member)
+        loginGuard.succeeded(client, username, token ?? secret)
+        this.#continueAs(member)
       },
       wrong: (reason) => {
         // The provider does not say whether the user exists, so every wrong password counts against the name.
-        const { username, token } = this.#request
-        loginGuard.failed(client, username, token === undefined)
-        this.#refuse(reason)
+        loginGuard.failed(client, username, token === undefined, token ?? secret)
+        // The name may be that of an account which this server did not have when it asked.
+        const mayBeRegistered =
+          token === undefined && (!loads.hasCaughtUp() || !outsideAccounts.decide(this.#request))
+        this.#refuse(mayBeRegistered ? unavailable('this server is catching up, try again') : reason)
       },
       undecided: (info) => this.#refuse(unavailable(`${info}, try again`)),
     })
+  }
+
+  /** The session belongs to the name that a provider or certificate gives, not the one that the client sent. */
+  #continueAs(member: Member): void {
+    const client = this.#client
+    if (client.session !== undefined && client.member?.username !== member.username)
+      return this.#refuse(refusal('bad-session', 'a numbered session belongs to one user: log out first'))
+    this.#request = this.#needs.numbered.renamed(this.#request, member.username)
+    this.#requestSlot(member)
   }
 
   #authenticate(username: string, secret: string): void {
@@ -149,10 +187,11 @@ export class LoginAttempt {
       isAlive: () => decisions.of(this.#client) === decision,
       ticket: this.#request.ticket,
       right: ({ verifier, account, ticket }) => {
+        loginGuard.succeeded(this.#client, username, secret)
         this.#request = { ...this.#request, ticket }
         this.#requestSlot({ username, secret, verifier, account })
       },
-      failed: (isThere) => loginGuard.failed(this.#client, username, isThere),
+      failed: (isThere) => loginGuard.failed(this.#client, username, isThere, secret),
       refused: (reason) => this.#refuse(reason),
       undecided: (info) => this.#refuse(unavailable(`${info}, try again`)),
     })
@@ -184,8 +223,8 @@ export class LoginAttempt {
   }
 
   #admit(member: Member): void {
-    const { numbered } = this.#needs
-    const { resume } = this.#request
+    const { numbered, tickets } = this.#needs
+    const { resume, ticket } = this.#request
     const client = this.#client
     const isKnown = client.member?.username === member.username && client.member.device === member.device
     client.features = this.#features
@@ -194,6 +233,10 @@ export class LoginAttempt {
         return this.#refuse(refusal('bad-session', 'that session is not yours'))
       numbered.takeOver(client, resume, this.#request)
     }
+    const hasTicket = this.#features.wantsTickets && ticket !== undefined && member.verifier !== undefined
+    client.ticket = hasTicket ? tickets.rowOf(ticket, member) : undefined
+    // Otherwise the login entry carries it.
+    if (isKnown && client.ticket !== undefined) tickets.announce([client.ticket])
     if (!client.capabilities.receivesMessages) return this.#enter(member, undefined)
     const lineage = this.#features.confirmsDelivery ? resume?.lineage : undefined
     const isNamed = member.username !== anonymous
@@ -298,6 +341,8 @@ export class LoginAttempt {
     const { outbox, sessions } = this.#needs
     this.#move('refused')
     outbox.sendToClient(this.#client.id, { command: 'LOGIN_FAILED', ...reason })
+    const { username, clientId } = this.#request
+    outbox.refused(this.#client, { kind: 'login', ...reason, username, clientId })
     sessions.close(this.#client)
   }
 

@@ -1,7 +1,11 @@
 /**
  * Throttles password guessing and limits concurrent hashes per address. Many users may share an address, so failures
  * count per name first and do not delay other names.
+ *
+ * Repeating a wrong password is not guessing. Repeats are throttled separately, so devices with an old password do not
+ * lock out the current one. Client ids play no part, since a guesser can choose them.
  */
+import type { Platform } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
 import type { ServerOptions } from '../../options.js'
 import type { Decisions } from '../sessions/decisions.js'
@@ -13,6 +17,7 @@ export interface LoginGuardNeeds {
   readonly options: Pick<ServerOptions, 'limits'>
   readonly decisions: Pick<Decisions, 'countFrom'>
   readonly time: TurnTime
+  readonly platform: Pick<Platform, 'sha256Hex'>
   readonly directory: Pick<Directory, 'find'>
   readonly provisional: Pick<ProvisionalAccounts, 'find'>
 }
@@ -68,27 +73,45 @@ class Buckets {
   }
 }
 
+interface Failures {
+  readonly byAddress: Buckets
+  readonly byName: Buckets
+}
+
 export class LoginGuard {
   readonly #needs: LoginGuardNeeds
-  readonly #byAddress: Buckets
-  readonly #byName: Buckets
+  /** First failures of a password. They throttle passwords that have not failed yet. */
+  readonly #guesses: Failures
+  /** All failures. They throttle only repeats. */
+  readonly #all: Failures
+  /** Hashes of address, name and password, ordered by last failure. */
+  readonly #wrong = new Set<string>()
 
   constructor(needs: LoginGuardNeeds) {
     this.#needs = needs
     const { failedLoginsPerMinute } = needs.options.limits
-    this.#byName = new Buckets(failedLoginsPerMinute)
-    this.#byAddress = new Buckets(failedLoginsPerMinute * namesPerAddress)
+    const failures = (): Failures => ({
+      byName: new Buckets(failedLoginsPerMinute),
+      byAddress: new Buckets(failedLoginsPerMinute * namesPerAddress),
+    })
+    this.#guesses = failures()
+    this.#all = failures()
   }
 
-  /** Undefined: the password may be checked. */
-  whyNot({ addressGroup, isTrusted }: ClientState, username: string): string | undefined {
+  /**
+   * Undefined: the password may be checked.
+   * @param secret the password or token
+   */
+  whyNot({ addressGroup, isTrusted }: ClientState, username: string, secret?: string): string | undefined {
     if (addressGroup === undefined) return undefined
     const { decisions, options, time } = this.#needs
     const { nowMs } = time
     const { decidingPerAddress } = options.limits
+    const isRepeat = this.#wrong.size > 0 && this.#wrong.has(this.#hashOf(addressGroup, username, secret))
+    const { byName, byAddress } = isRepeat ? this.#all : this.#guesses
     const key = keyOf(addressGroup, username)
-    const most = this.#byName.limit
-    const nameWaitMs = this.#byName.waitMs(key, most - 1, nowMs)
+    const most = byName.limit
+    const nameWaitMs = byName.waitMs(key, most - 1, nowMs)
     if (nameWaitMs > 0)
       return `too many failed logins as ${username} from ${addressGroup} (${most} a minute at most), ${again(nameWaitMs)}`
     // Trusted addresses are subject only to the per-name limit.
@@ -96,11 +119,11 @@ export class LoginGuard {
     const deciding = decisions.countFrom(addressGroup)
     if (deciding >= decidingPerAddress)
       return `too many logins from ${addressGroup} at once (${decidingPerAddress} at most), try again`
-    const { limit } = this.#byAddress
-    const addressWaitMs = this.#byAddress.waitMs(addressGroup, limit - 1, nowMs)
+    const { limit } = byAddress
+    const addressWaitMs = byAddress.waitMs(addressGroup, limit - 1, nowMs)
     if (addressWaitMs === 0) return undefined
     const words = `too many failed logins from ${addressGroup} (${limit} a minute at most)`
-    const untilNoFailureMs = this.#byName.waitMs(key, 0, nowMs)
+    const untilNoFailureMs = byName.waitMs(key, 0, nowMs)
     if (untilNoFailureMs > 0) return `${words}, ${again(Math.min(addressWaitMs, untilNoFailureMs))}`
     // An unknown name triggers a lookup that loads other servers.
     if (!this.#isKnown(username) && deciding >= Math.ceil(decidingPerAddress / unknownShare))
@@ -109,11 +132,33 @@ export class LoginGuard {
   }
 
   /** @param isThere the user exists, and the password was wrong */
-  failed({ addressGroup, isTrusted }: ClientState, username: string, isThere: boolean): void {
+  failed(
+    { addressGroup, isTrusted }: ClientState,
+    username: string,
+    isThere: boolean,
+    secret?: string,
+  ): void {
     if (addressGroup === undefined) return
     const { nowMs } = this.#needs.time
-    if (isTrusted !== true) this.#byAddress.add(addressGroup, nowMs)
-    if (isThere) this.#byName.add(keyOf(addressGroup, username), nowMs)
+    const hash = this.#hashOf(addressGroup, username, secret)
+    const isRepeat = this.#wrong.delete(hash)
+    this.#wrong.add(hash)
+    const [oldest] = this.#wrong
+    if (this.#wrong.size > maxBuckets) this.#wrong.delete(oldest!)
+    for (const { byAddress, byName } of isRepeat ? [this.#all] : [this.#all, this.#guesses]) {
+      if (isTrusted !== true) byAddress.add(addressGroup, nowMs)
+      if (isThere) byName.add(keyOf(addressGroup, username), nowMs)
+    }
+  }
+
+  /** A password that has failed may have become the right one. */
+  succeeded({ addressGroup }: ClientState, username: string, secret?: string): void {
+    if (addressGroup !== undefined && this.#wrong.size > 0)
+      this.#wrong.delete(this.#hashOf(addressGroup, username, secret))
+  }
+
+  #hashOf(addressGroup: string, username: string, secret: string | undefined): string {
+    return this.#needs.platform.sha256Hex(JSON.stringify([addressGroup, username, secret]))
   }
 
   #isKnown(username: string): boolean {

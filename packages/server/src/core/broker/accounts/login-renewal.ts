@@ -24,7 +24,7 @@ export interface LoginRenewalNeeds {
   readonly subscribing: Pick<Subscribing, 'sessionRulesChanged'>
   readonly sessions: Pick<Sessions, 'get'>
   readonly streams: Pick<Streams, 'isBlocked'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
 }
 
 export class LoginRenewal {
@@ -37,8 +37,10 @@ export class LoginRenewal {
 
   begin(client: ClientState, credentials: Decoded<LoginCredentials>): void {
     const { member } = client
+    if (client.certificate !== undefined && 'name' in client.certificate)
+      return this.#answer(client, refusal('forbidden', 'this login lasts as long as its client certificate'))
     if (member?.account !== outsideAccount)
-      return this.#refuse(client, refusal('forbidden', 'this login does not expire'))
+      return this.#answer(client, refusal('forbidden', 'this login does not expire'))
     if (this.#pending.has(client)) return this.#refuse(client, unavailable('a renewal is in progress'))
     if (credentials instanceof InvalidCommand)
       return this.#refuse(client, refusal(credentials.code, credentials.message))
@@ -50,10 +52,10 @@ export class LoginRenewal {
     const { username, secret, token } = credentials
     if (secret === undefined && token === undefined)
       return this.#refuse(client, refusal('bad-credentials', 'RENEW needs a token or a secret'))
-    const wait = loginGuard.whyNot(client, username)
+    const wait = loginGuard.whyNot(client, username, token ?? secret)
     if (wait !== undefined) return this.#refuse(client, unavailable(wait))
     this.#pending.add(client)
-    outsideAccounts.check(credentials, client, {
+    outsideAccounts.check({ ...credentials, clientId: member.clientId }, client, {
       isRenewal: true,
       isAlive: () => {
         this.#pending.delete(client)
@@ -61,7 +63,7 @@ export class LoginRenewal {
       },
       right: (renewed) => this.#apply(client, member, renewed),
       wrong: (reason) => {
-        loginGuard.failed(client, username, token === undefined)
+        loginGuard.failed(client, username, token === undefined, token ?? secret)
         this.#refuse(client, reason)
       },
       undecided: (info) => this.#refuse(client, unavailable(`${info}, try again`)),
@@ -82,8 +84,13 @@ export class LoginRenewal {
     outbox.sendToClient(client.id, { command: 'RENEW_SUCCESS', ...loginEnds.expiryOf(client) })
   }
 
+  #refuse(client: ClientState, reason: Refusal): void {
+    this.#answer(client, reason)
+    this.#needs.outbox.refused(client, { kind: 'renewal', ...reason })
+  }
+
   /** Answers must not pile up for a client that does not read them. */
-  #refuse({ id }: ClientState, reason: Refusal): void {
+  #answer({ id }: ClientState, reason: Refusal): void {
     const { streams, outbox } = this.#needs
     if (!streams.isBlocked(id)) outbox.sendToClient(id, { command: 'RENEW_FAILED', ...reason })
   }

@@ -10,7 +10,7 @@ import type { LoginRequest } from './login-request.js'
 
 export interface LoginNeeds extends LoginAttemptNeeds {
   readonly streams: Pick<Streams, 'isBlocked'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
   readonly sessions: Pick<Sessions, 'close'>
 }
 
@@ -27,6 +27,8 @@ export class Login {
     if (request.version === undefined) {
       const info = noVersionInCommon('this server', clientProtocolVersions, 'you', request.versions)
       outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info, code: 'unsupported-version' })
+      const { username, clientId } = request
+      outbox.refused(client, { kind: 'login', code: 'unsupported-version', info, username, clientId })
       sessions.close(client)
       return
     }

@@ -33,6 +33,8 @@ export class MemberRights {
       return owner === undefined ? undefined : nameTaken(username)
     }
     if (owner.ban !== undefined) return banned(owner)
+    // A login by certificate does not depend on the password.
+    if (verifier === undefined) return undefined
     return owner.verifier === verifier
       ? undefined
       : refusal('password-changed', `the secret of ${username} was changed`)

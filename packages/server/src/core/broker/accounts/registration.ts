@@ -15,6 +15,7 @@ import type { Amendments } from './amendments.js'
 import type { Dismissals } from './dismissals.js'
 import type { LoginGuard } from './login-guard.js'
 import { nameTaken } from './member-rights.js'
+import { hasOutsideUsers } from './outside-user.js'
 import type { Decisions } from '../sessions/decisions.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { ServerOptions } from '../../options.js'
@@ -31,14 +32,14 @@ export interface RegistrationNeeds {
   readonly loginGuard: Pick<LoginGuard, 'whyNot'>
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines' | 'of'>
   readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'outsideAccounts' | 'timing'>
+  readonly options: Pick<ServerOptions, 'limits' | 'outsideAccounts' | 'timing'>
   readonly jobs: Pick<Jobs, 'hashSecret'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
   readonly provisional: Pick<ProvisionalAccounts, 'drop' | 'dropKnown'>
   readonly sessions: Pick<Sessions, 'close'>
   readonly queue: Pick<OutboundQueue, 'size'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
 }
 
 export class Registration implements LogProjection {
@@ -56,28 +57,50 @@ export class Registration implements LogProjection {
     if (this.#needs.options.outsideAccounts === true)
       return this.#fail(
         client,
+        username,
         refusal(
           'external-accounts',
           `${username} was not registered: the accounts of this network are kept elsewhere`,
         ),
       )
+    // With client certificates, anyone could otherwise take a device's name, and its permissions.
+    if (this.#needs.options.limits.registration === 'closed' || hasOutsideUsers(this.#needs.options))
+      return this.#fail(
+        client,
+        username,
+        refusal(
+          'forbidden',
+          `${username} was not registered: registration is closed, ask an operator for an account`,
+        ),
+      )
     const whyNot = whyNoName(username)
-    if (whyNot !== undefined) return this.#fail(client, refusal('bad-name', `${username} ${whyNot}`))
+    if (whyNot !== undefined)
+      return this.#fail(client, username, refusal('bad-name', `${username} ${whyNot}`))
     if (secret === undefined)
-      return this.#fail(client, refusal('bad-password', `${username} needs a secret to be registered`))
+      return this.#fail(
+        client,
+        username,
+        refusal('bad-password', `${username} needs a secret to be registered`),
+      )
     const whyNotSecret = whyNoSecret(secret)
     if (whyNotSecret !== undefined)
-      return this.#fail(client, refusal('bad-password', `${username} was not registered: ${whyNotSecret}`))
-    if (this.#needs.directory.find(username) !== undefined) return this.#fail(client, nameTaken(username))
+      return this.#fail(
+        client,
+        username,
+        refusal('bad-password', `${username} was not registered: ${whyNotSecret}`),
+      )
+    if (this.#needs.directory.find(username) !== undefined)
+      return this.#fail(client, username, nameTaken(username))
     const wait = this.#needs.loginGuard.whyNot(client, username)
     if (wait !== undefined)
-      return this.#fail(client, refusal('unavailable', `${username} was not registered: ${wait}`))
+      return this.#fail(client, username, refusal('unavailable', `${username} was not registered: ${wait}`))
     const { decisions, time, options } = this.#needs
     decisions.begin(client, {
       deadlineMs: time.nowMs + options.timing.decideWithinMs,
       onDeadline: () =>
         this.#fail(
           client,
+          username,
           refusal(
             'outcome-unknown',
             `not decided within ${options.timing.decideWithinMs} ms: ${username} may still become registered, try to log in`,
@@ -89,6 +112,7 @@ export class Registration implements LogProjection {
       if (result.type !== 'secret-hashed') {
         this.#fail(
           client,
+          username,
           refusal(
             'unavailable',
             `${username} was not registered: ${result.type === 'job-failed' ? result.info : 'no hash'}`,
@@ -111,7 +135,9 @@ export class Registration implements LogProjection {
   applied({ body, won }: RegisterOutcome): void {
     const wasHeard = this.#needs.provisional.drop(body.username)
     // Without a provisional account, such clients exist only after a truncation, so a full scan is avoided.
-    if (!won || wasHeard) this.#needs.dismissals.changed(body.username)
+    // An operator may also have given the name of a connected external user to a new account.
+    if (!won || wasHeard || hasOutsideUsers(this.#needs.options))
+      this.#needs.dismissals.changed(body.username)
     else this.#needs.dismissals.taken(body.username)
   }
 
@@ -133,6 +159,7 @@ export class Registration implements LogProjection {
     if (queue.size >= queueLimitEntries)
       return this.#fail(
         client,
+        account.username,
         refusal(
           'unavailable',
           `${account.username} was not registered: the network is too slow now, try again`,
@@ -144,7 +171,7 @@ export class Registration implements LogProjection {
       // The entry was dropped with a diverged history, and the name is still free.
       if (owner === undefined) return this.#enter(client, secret, account)
       if (owner.verifier !== account.verifier) {
-        this.#fail(client, nameTaken(account.username))
+        this.#fail(client, account.username, nameTaken(account.username))
         return
       }
       this.#needs.decisions.end(client)
@@ -158,8 +185,9 @@ export class Registration implements LogProjection {
     })
   }
 
-  #fail(client: ClientState, reason: Refusal): void {
+  #fail(client: ClientState, username: string, reason: Refusal): void {
     this.#needs.outbox.sendToClient(client.id, { command: 'REGISTER_FAILED', ...reason })
+    this.#needs.outbox.refused(client, { kind: 'registration', ...reason, username })
     this.#needs.sessions.close(client)
   }
 }

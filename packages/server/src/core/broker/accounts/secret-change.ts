@@ -19,6 +19,7 @@ import type { Jobs } from './jobs.js'
 import type { LoginGuard } from './login-guard.js'
 import { whyNoSecret } from './name-rules.js'
 import { keptElsewhere } from './outside-user.js'
+import type { Tickets } from './tickets.js'
 
 export interface SecretChangeNeeds {
   readonly time: TurnTime
@@ -30,7 +31,8 @@ export interface SecretChangeNeeds {
   readonly levelGate: Pick<LevelGate, 'whyNot' | 'open'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
+  readonly tickets: Pick<Tickets, 'announce' | 'rowOf'>
 }
 
 export class SecretChange {
@@ -75,14 +77,19 @@ export class SecretChange {
     const { loginGuard, levelGate } = this.#needs
     const { username, secret = '', verifier } = member
     if (verifier === undefined) return notChanged('external-accounts', keptElsewhere(username))
-    const wait = loginGuard.whyNot(client, username)
+    const wait = loginGuard.whyNot(client, username, given)
     if (wait !== undefined) return notChanged('unavailable', wait)
     const flaw = whyNoSecret(newSecret)
     if (flaw !== undefined) return notChanged('bad-password', flaw)
     const levelTooLow = levelGate.whyNot('account')
     if (levelTooLow !== undefined) return notChanged('unavailable', levelTooLow)
     if (given !== undefined && equalInConstantTime(given, secret)) return undefined
-    loginGuard.failed(client, username, true)
+    loginGuard.failed(client, username, true, given)
+    this.#needs.outbox.refused(client, {
+      kind: 'password change',
+      code: 'bad-credentials',
+      info: 'the old password is wrong',
+    })
     return notChanged('bad-credentials', 'the old one is wrong')
   }
 
@@ -110,6 +117,10 @@ export class SecretChange {
           client,
           notChanged('password-changed', 'it was changed elsewhere at the same time'),
         )
+      if (ticket !== undefined && client.features.wantsTickets) {
+        client.ticket = this.#needs.tickets.rowOf(ticket, renewed)
+        this.#needs.tickets.announce([client.ticket])
+      }
       this.#decided(client, {
         command: 'PASSWD_SUCCESS',
         info: `${username} has another secret now`,

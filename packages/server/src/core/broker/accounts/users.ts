@@ -12,7 +12,7 @@ import {
   type ServerId,
   type Timestamp,
 } from '@jwp/protocol'
-import { outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
+import { hasOutsideUsers, outsideAccount, outsideUser, type AccountOwner } from './outside-user.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Commit } from '../../replication/log/commit.js'
@@ -81,7 +81,7 @@ export class Users {
 
   names(): Iterable<string> {
     const { options, directory, amendments, presence } = this.#needs
-    if (options.outsideAccounts !== true) return directory.names()
+    if (!hasOutsideUsers(options)) return directory.names()
     const names = new Set(directory.names())
     for (const { username, account } of amendments.rows())
       if (account === outsideAccount && this.#externalUser(username) !== undefined) names.add(username)
@@ -106,7 +106,7 @@ export class Users {
   /** An external user is known once it has logged in or been banned. */
   #externalUser(username: string): AccountOwner | undefined {
     const { options, amendments, presence } = this.#needs
-    if (options.outsideAccounts !== true) return undefined
+    if (!hasOutsideUsers(options)) return undefined
     const user = outsideUser(username, amendments)
     const wasHere = presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
     return wasHere || user.ban !== undefined ? user : undefined

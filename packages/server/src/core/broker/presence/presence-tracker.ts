@@ -122,7 +122,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#byNumber.set(number, local)
     this.#byRecipient.set(recipient, (this.#byRecipient.get(recipient) ?? new Set<Local>()).add(local))
     const body: LoginBody = { connections: [[number, recipient]], ...(again === true ? { again } : {}) }
-    this.#publish('login', body, (index) => {
+    this.#publish('login', { ...body, ...(client.ticket && { tickets: [client.ticket] }) }, (index) => {
       local.logged = true
       // Needed even without a callback: it detects an excess connection.
       const backlog = this.#backlogOf(local, index)

@@ -18,7 +18,7 @@ export interface LoginByMessageNeeds {
   readonly tracker: Pick<PresenceTracker, 'arrive'>
   readonly commit: Pick<Commit, 'applied'>
   readonly sessions: Pick<Sessions, 'close'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
 }
 
 export const logsIn = (
@@ -60,6 +60,7 @@ export function loginByMessage(
     refuse: (why) => {
       const info = `${why}; the message was not sent`
       outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info, code: 'unavailable' })
+      outbox.refused(client, { kind: 'login', code: 'unavailable', info, username: member.username })
       sessions.close(client)
     },
   })

@@ -23,7 +23,7 @@ import type { MessageChecks } from './message-checks.js'
 import type { MessageNumbers } from './message-numbers.js'
 
 export interface PublishingNeeds {
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
   readonly sessions: Pick<Sessions, 'close'>
   readonly ownEntries: Pick<OwnEntries, 'publishActivity' | 'publishLines'>
   readonly readFlow: Pick<ReadFlow, 'pause'>
@@ -47,6 +47,7 @@ export class Publishing {
     const { member } = client
     if (member === undefined || !isSameUser(member, command)) {
       outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', ...whyNot(client) })
+      outbox.refused(client, { kind: 'protocol', ...whyNot(client) })
       return sessions.close(client)
     }
     try {

@@ -31,6 +31,16 @@ export interface Member {
   readonly graceMs?: number
 }
 
+/** The hash of a ticket, as the log carries it. */
+export type TicketRow = readonly [username: string, hash: string]
+
+/** The certificate that a client has presented, as the shell has verified it. */
+export type ClientCertificate =
+  /** `validMs`: the time until it expires, from the start of the connection. */
+  | { readonly name: string; readonly validMs: number }
+  /** `isForLogin` is false for a server's certificate, and without `--client-ca`. */
+  | { readonly flaw: string; readonly isForLogin: boolean }
+
 /** The numbered session of a client that numbers its messages or confirms delivery. */
 export interface NumberedSession {
   readonly token: SessionToken
@@ -99,6 +109,7 @@ export interface ClientState {
   readonly isTrusted?: boolean
   /** The local address that a remote client connected to; undefined: a loopback client. */
   readonly reachedAt: string | undefined
+  readonly certificate?: ClientCertificate | undefined
   /** Time of the last input, or of resuming reads. */
   heardMs: number
   /** A PING has been sent since. */
@@ -109,6 +120,8 @@ export interface ClientState {
   registered: Member | undefined
   /** The member with its requested password (PASSWD), until the change commits. */
   renewed?: Member | undefined
+  /** The ticket that it would present at another server. */
+  ticket?: TicketRow | undefined
   features: ClientFeatures
   session: NumberedSession | undefined
   /** The persistent session that it holds. */

@@ -3,7 +3,7 @@ import { isLoopbackHost, linesOneByOne, readClientLine, type ClientLine, type Pl
 import type { Clients, Decoder } from '../../broker/clients.js'
 import type { Command, Message } from '../../broker/commands.js'
 import { InvalidCommand, type Decoded } from '../../broker/invalid-command.js'
-import type { ClientFeatures } from '../../broker/sessions/client-state.js'
+import type { ClientState } from '../../broker/sessions/client-state.js'
 import type { ServerInputOf } from '../../inputs.js'
 import type { TurnChanges } from '../../turn-changes.js'
 import {
@@ -33,6 +33,8 @@ import {
 import { groupCommandOf } from './group-shapes.js'
 import { loginRequestOf } from './login-shape.js'
 
+type Sender = Pick<ClientState, 'certificate' | 'features'>
+
 export class JsonLines {
   readonly #clients: Clients
   readonly #news: Pick<TurnChanges, 'note'>
@@ -41,7 +43,7 @@ export class JsonLines {
   constructor(clients: Clients, news: Pick<TurnChanges, 'note'>, platform: Platform) {
     this.#clients = clients
     this.#news = news
-    this.#decode = (line, features) => decodeLine(line, features, platform)
+    this.#decode = (line, client) => decodeLine(line, client, platform)
   }
 
   opened(input: ServerInputOf<'client-opened'>): void {
@@ -56,6 +58,7 @@ export class JsonLines {
       },
       addressGroup,
       isTrusted,
+      certificate: input.certificate,
       reachedAt: remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : reachedAt,
     })
   }
@@ -72,11 +75,11 @@ export class JsonLines {
 }
 
 /** @throws InvalidCommand */
-function decodeLine({ value, activity }: ClientLine, features: ClientFeatures, platform: Platform): Command {
+function decodeLine({ value, activity }: ClientLine, client: Sender, platform: Platform): Command {
   if (!hasCommand(value)) throw new InvalidCommand('the received message did not contain a command')
   const name = value.command
   if (name === 'ACTIVITY_MESSAGE') {
-    const message = messageOf(value, activity, features.usesTopics, platform)
+    const message = messageOf(value, activity, client.features.usesTopics, platform)
     return {
       type: 'publish',
       id: idOf(value),
@@ -85,17 +88,17 @@ function decodeLine({ value, activity }: ClientLine, features: ClientFeatures, p
       secret: attempt(secretOf, value),
     }
   }
-  const command = controlOf(name, value, features)
+  const command = controlOf(name, value, client)
   if (command !== undefined) return command
   throw new InvalidCommand(`unknown command ${JSON.stringify(name.slice(0, 64))}`, 'unknown-command')
 }
 
 /** Undefined: the command is unknown, or needs a feature that the client lacks. */
-function controlOf(name: string, fields: Fields, features: ClientFeatures): Command | undefined {
+function controlOf(name: string, fields: Fields, { features, certificate }: Sender): Command | undefined {
   const { index, epoch, count, nonce } = fields
   switch (name) {
     case 'LOGIN':
-      return { type: 'login', request: loginRequestOf(fields) }
+      return { type: 'login', request: loginRequestOf(fields, certificate !== undefined) }
     case 'RENEW':
       if (!features.renewsLogin) return undefined
       return { type: 'renew', credentials: attempt(credentialsOf, fields) }

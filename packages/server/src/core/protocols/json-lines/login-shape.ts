@@ -15,8 +15,8 @@ import {
 } from './command-shapes.js'
 
 /** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
-export function loginRequestOf(fields: Fields): LoginRequest {
-  const { username, secret, token } = credentialsOf(fields)
+export function loginRequestOf(fields: Fields, hasCertificate = false): LoginRequest {
+  const { username, secret, token } = credentialsOf(fields, hasCertificate)
   const features = featuresOf(fields['features'] ?? [])
   const ackLevel = ackLevelOf(fields)
   const resume = resumeOf(fields)

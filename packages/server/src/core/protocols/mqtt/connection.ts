@@ -1,5 +1,5 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
-import { anonymous, type LogIndex, type ServerCommand } from '@jwp/protocol'
+import { anonymous, type LogIndex, type RefusalCode, type ServerCommand } from '@jwp/protocol'
 import type { Ticket } from '../../broker/persistent/journal.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import { loginCommand } from '../http/http-commands.js'
@@ -11,6 +11,7 @@ import type { LoginQueue, QueuedLogin } from './login-queue.js'
 import { reasonFor, type MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { Receiving, type Rejection } from './receiving.js'
+import { classify } from './refusals.js'
 import { hasOverflowed, Session } from './session.js'
 
 /**
@@ -81,7 +82,10 @@ export class Connection {
     else if (this.#connect !== undefined) this.#early.push(packet)
     else if (packet.type === 'connect') this.#logIn(packet)
     else if (packet.type === 'violation') this.close(packet)
-    else this.close()
+    else {
+      this.#report({ reason: reasons.protocolError, info: 'the first packet is not CONNECT' })
+      this.close()
+    }
   }
 
   /** The broker's answers and notices. */
@@ -102,10 +106,13 @@ export class Connection {
       })
     else if ('code' in command && 'info' in command) {
       const isBadLogin = command.code === 'malformed' && this.session === undefined
-      this.#tell({
-        reason: isBadLogin ? reasons.badCredentials : reasonFor(command.code),
-        info: command.info,
-      })
+      this.#tell(
+        {
+          reason: isBadLogin ? reasons.badCredentials : reasonFor(command.code),
+          info: command.info,
+        },
+        command.code,
+      )
     }
   }
 
@@ -182,10 +189,19 @@ export class Connection {
     sessionJournal.add({ does: 'end', key, stamp, expiryMs, keepsWill })
   }
 
-  #tell({ reason, info }: Rejection): void {
+  #tell({ reason, info }: Rejection, code?: RefusalCode): void {
     if (this.#isTold) return
     this.#isTold = true
+    this.#report({ reason, info }, code)
     this.#send({ type: this.session === undefined ? 'connack' : 'disconnect', reason, info })
+  }
+
+  #report({ reason, info }: Rejection, code?: RefusalCode): void {
+    const refusal = classify(reason, this.session !== undefined, code)
+    if (refusal === undefined) return
+    const { id: client, member } = this.client
+    const who = { username: member?.username ?? this.#connect?.username, clientId: this.#connect?.clientId }
+    this.needs.outbox.push({ type: 'client-refused', client, ...refusal, info, ...who })
   }
 
   #send(packet: ServerPacket): void {

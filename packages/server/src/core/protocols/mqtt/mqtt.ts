@@ -58,6 +58,7 @@ export class Mqtt implements Adapter {
       capabilities,
       addressGroup,
       isTrusted,
+      certificate: input.certificate,
       reachedAt: isLocal ? undefined : reachedAt,
     })
     this.#connections.set(

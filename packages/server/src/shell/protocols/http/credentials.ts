@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
 import { anonymous } from '@jwp/protocol'
 import { valuesIn } from '@jwp/server/core'
-import { bearerOf } from '@jwp/transport'
+import { bearerOf, isSameText } from '@jwp/transport'
 
 export interface Credentials {
   /** Empty: the token names the user. */
@@ -13,7 +13,11 @@ export interface Credentials {
 }
 
 /** A string says why the credentials are not understood. That is never an anonymous login. */
-export function credentialsOf(request: IncomingMessage, takesTokens: boolean): Credentials | string {
+export function credentialsOf(
+  request: IncomingMessage,
+  takesTokens: boolean,
+  httpToken: string | undefined,
+): Credentials | string {
   const headers = request.headersDistinct['authorization'] ?? []
   // An EventSource cannot set headers (RFC 6750, section 2.3).
   const inUrl = valuesIn(request.url ?? '', 'access_token') ?? []
@@ -21,6 +25,9 @@ export function credentialsOf(request: IncomingMessage, takesTokens: boolean): C
   if (headers.length + inUrl.length > 1) return 'send only one Authorization header or access_token'
   const token = inUrl[0] ?? bearerOf(request)
   if (token === '') return 'the token is empty'
+  // Released programs send it with every request. It names no user, and must not reach a provider.
+  if (token !== undefined && httpToken !== undefined && isSameText(token, httpToken))
+    return { username: anonymous }
   if (token !== undefined)
     return takesTokens ? { username: '', token } : 'this server accepts no tokens: use Basic authentication'
   const encoded = /^Basic +([\w+/-]+={0,2})$/i.exec(headers[0]!)?.[1]

@@ -1,6 +1,6 @@
 /** Presents HTTP requests to the server as a client connection. */
 import type { IncomingMessage } from 'node:http'
-import { hostOf, reachedAtOf } from '@jwp/lines'
+import { certificateOf, hostOf, reachedAtOf } from '@jwp/lines'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
 import { sseMessages, type StreamEvent } from '@jwp/server/core'
 import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
@@ -25,6 +25,7 @@ export class HttpClient implements ClientTransport {
   readonly dialect = 'lines'
   readonly remoteHost: string
   readonly reachedAt: string
+  readonly certificate: ClientTransport['certificate']
   readonly #handlers: HttpClientHandlers
   /** Commands queued while paused. */
   #waiting: BrokerCommand[] = []
@@ -34,6 +35,7 @@ export class HttpClient implements ClientTransport {
   constructor({ socket }: IncomingMessage, handlers: HttpClientHandlers) {
     this.remoteHost = hostOf(socket)
     this.reachedAt = reachedAtOf(socket)
+    this.certificate = certificateOf(socket)
     this.#handlers = handlers
   }
 

@@ -1,7 +1,7 @@
 /** Routes `POST /publish`, `GET /events` and `GET /history`. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { maxLineBytes } from '@jwp/protocol'
+import { maxLineBytes, refusal, type Refusal } from '@jwp/protocol'
 import { failRequest, Pace, type HttpAnswer } from '@jwp/transport'
 import type { ClientConnection } from '../../client-connection.js'
 import { allowOrigin, answerOptions } from './cors.js'
@@ -28,6 +28,10 @@ export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, Idempo
   readonly open: (connection: ClientConnection, options: { isVisitor: boolean; isPinned: boolean }) => void
   /** Users may log in with tokens. */
   readonly takesTokens: boolean
+  /** `--http-token`, which counts as `anonymous` here. */
+  readonly httpToken: () => string | undefined
+  /** The request was refused before its login reached the broker. */
+  readonly onRefused: (request: IncomingMessage, refusal: Refusal) => void
   /** Why the request is forbidden, if it is. */
   readonly whyNot: (request: IncomingMessage) => string | undefined
   /** Why no connection slot is available, if none is. */
@@ -65,27 +69,31 @@ export class HttpClients {
   }
 
   async #answer(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { whyNot, whyFull, takesTokens, open } = this.#needs
+    const { whyNot, whyFull, takesTokens, httpToken, onRefused, open } = this.#needs
     const isStream = path === '/events'
     const reject = (answer: HttpAnswer): void => {
       request.resume()
       if (isStream) rejectStream(response, answer)
       else respond(response, answer)
     }
+    const refuseLogin = (status: number, reason: Refusal): void => {
+      onRefused(request, reason)
+      reject({ code: status, text: `${reason.info}\n` })
+    }
     const foreign = whyNot(request)
-    if (foreign !== undefined) return reject({ code: 403, text: `${foreign}\n` })
+    if (foreign !== undefined) return refuseLogin(403, refusal('forbidden', foreign))
     allowOrigin(request, response)
     const methods = methodsOf[path]!
     const allow = methods.join(', ')
     if (request.method === 'OPTIONS') return answerOptions(request.resume(), response, allow)
     if (!methods.includes(request.method ?? ''))
       return reject({ code: 405, text: `${path} is for ${methods[0]}\n`, headers: { allow } })
-    const credentials = credentialsOf(request, takesTokens)
-    if (typeof credentials === 'string') return reject({ code: 401, text: `${credentials}\n` })
+    const credentials = credentialsOf(request, takesTokens, httpToken())
+    if (typeof credentials === 'string') return refuseLogin(401, refusal('bad-credentials', credentials))
     const badBody = path === '/publish' ? whyBadBody(request) : undefined
     if (badBody !== undefined) return reject(badBody)
     const full = whyFull(request, response, isStream)
-    if (full !== undefined) return reject({ code: 503, text: `${full}\n` })
+    if (full !== undefined) return refuseLogin(503, refusal('unavailable', full))
     if (path === '/history')
       return answerHistory(request, response, credentials, (connection) =>
         open(connection, { isVisitor: true, isPinned: true }),

@@ -1,0 +1,97 @@
+/**
+ * Decides what a TLS peer's certificate makes it: a member of the cluster, a user, or neither. OpenSSL validates the
+ * chain against both sets of CAs together, and does not say where it ended, so the signatures are followed here.
+ */
+import { X509Certificate } from 'node:crypto'
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
+import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
+
+export interface Peer {
+  /** Why it is not a server or tool of this cluster; undefined: it is one. */
+  readonly flaw: string | undefined
+  /** For a login. */
+  readonly certificate: PeerCertificate | undefined
+}
+
+const maxChainLength = 10
+const notOfCluster = "your certificate is not signed by the cluster's CA"
+const notOfClients = "your certificate is not signed by the server's --client-ca"
+
+export class PeerTrust {
+  /** All CAs, for OpenSSL. */
+  readonly ca: (string | Buffer)[]
+  readonly #clusterCa: readonly X509Certificate[]
+  readonly #clientCa: readonly X509Certificate[] | undefined
+
+  constructor({ ca }: TlsIdentity, clientCa: readonly X509Certificate[] | undefined) {
+    this.ca = [ca, ...(clientCa ?? []).map(String)].flat()
+    this.#clusterCa = clientCa === undefined ? [] : certificatesIn(ca)
+    this.#clientCa = clientCa
+  }
+
+  /** Call when the handshake ends: a renegotiation may replace the certificate. */
+  judge(socket: TLSSocket): Peer {
+    const leaf = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null
+    if (leaf?.raw === undefined) {
+      const flaw = "a certificate from the cluster's CA is required (--tls-cert, --tls-key)"
+      return { flaw, certificate: undefined }
+    }
+    const flaw = flawOf(socket, notOfCluster)
+    const noUser = (why: string, isForLogin: boolean): PeerCertificate => ({ flaw: why, isForLogin })
+    if (this.#clientCa === undefined)
+      return { flaw, certificate: noUser('this server accepts no client certificates (--client-ca)', false) }
+    if (flaw !== undefined) return { flaw, certificate: noUser(flawOf(socket, notOfClients)!, true) }
+    const chain = chainOf(leaf as DetailedPeerCertificate)
+    if (leadsTo(chain, this.#clientCa))
+      return { flaw: notOfCluster, certificate: userOf(leaf as DetailedPeerCertificate) }
+    const isMember = leadsTo(chain, this.#clusterCa)
+    return { flaw: isMember ? undefined : notOfCluster, certificate: noUser(notOfClients, !isMember) }
+  }
+}
+
+function userOf({ subject, valid_to: validTo }: DetailedPeerCertificate): PeerCertificate {
+  // Node gives several common names as an array.
+  const name: unknown = (subject as { CN?: unknown } | undefined)?.CN
+  if (typeof name !== 'string' || name === '')
+    return { flaw: 'your certificate must have exactly one common name', isForLogin: true }
+  return { name, expiresUnixMs: Date.parse(validTo) }
+}
+
+/** The leaf, and those of its issuers that are CAs and have really signed. Node links them by name alone. */
+function chainOf(leaf: DetailedPeerCertificate): X509Certificate[] {
+  const chain = [new X509Certificate(leaf.raw)]
+  for (let at = leaf; chain.length < maxChainLength; at = at.issuerCertificate) {
+    const next = at.issuerCertificate as DetailedPeerCertificate | undefined
+    if (next === undefined || next === at) break
+    const issuer = new X509Certificate(next.raw)
+    if (!issuer.ca || !isSignedBy(chain.at(-1)!, issuer)) break
+    chain.push(issuer)
+  }
+  return chain
+}
+
+const leadsTo = (chain: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean =>
+  chain.some((signed) =>
+    authorities.some((signer) => signed.raw.equals(signer.raw) || isSignedBy(signed, signer)),
+  )
+
+/** Undefined: OpenSSL has accepted the chain. */
+function flawOf(socket: TLSSocket, unknownCa: string): string | undefined {
+  if (socket.authorized) return undefined
+  // Node calls it an Error and gives its code.
+  switch (String(socket.authorizationError)) {
+    case 'UNABLE_TO_GET_ISSUER_CERT':
+    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
+    case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
+    case 'DEPTH_ZERO_SELF_SIGNED_CERT':
+    case 'SELF_SIGNED_CERT_IN_CHAIN':
+    case 'CERT_SIGNATURE_FAILURE':
+      return unknownCa
+    case 'CERT_HAS_EXPIRED':
+      return 'your certificate has expired'
+    case 'CERT_NOT_YET_VALID':
+      return 'your certificate is not valid yet'
+    default:
+      return `your certificate is invalid (${String(socket.authorizationError)})`
+  }
+}

@@ -1,0 +1,187 @@
+/** `--client-ca`: a certificate's common name is the user on every protocol, and never a server. */
+import { once } from 'node:events'
+import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { request } from 'node:https'
+import { join } from 'node:path'
+import { connect, LoginFailed, register, type ConnectOptions } from '@jwp/client'
+import { startServer } from '@jwp/server'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { connectAsync } from 'mqtt'
+import { identityFrom, TestAuthority, type CertificateFiles } from '#certificates'
+import { RealNetwork } from '../support/real-network.js'
+
+const cluster = new TestAuthority('cluster')
+const devices = new TestAuthority('devices')
+const factory = new TestAuthority('factory', devices)
+/** It has the name of the cluster's CA, but not its key. */
+const namesake = new TestAuthority('cluster', devices)
+const belowCluster = new TestAuthority('below the cluster', cluster)
+const stranger = new TestAuthority('stranger')
+test.after.always(() =>
+  [cluster, devices, factory, namesake, belowCluster, stranger].forEach((each) => each.end()),
+)
+
+const ca = readFileSync(cluster.ca)
+const flags = ['--client-ca', devices.ca, '--anonymous', 'deny']
+
+/** With its issuer appended. */
+function filesOf(subject: string, issuer = devices, days = 365): CertificateFiles {
+  const files = issuer.issue({ subject, days })
+  appendFileSync(files.cert, readFileSync(issuer.ca))
+  return { ...files, ca: cluster.ca }
+}
+const tlsOf = (...args: Parameters<typeof filesOf>) => identityFrom(filesOf(...args))
+
+async function start(t: ExecutionContext, more = flags) {
+  const network = new RealNetwork(t)
+  network.authority = cluster
+  const server = await network.startServer('a', undefined, more)
+  const { port } = server
+  const logIn = async (options: ConnectOptions) => {
+    const connection = await connect({ servers: `localhost:${port}`, ...options })
+    t.teardown(() => connection.close({ now: true }))
+    return connection
+  }
+  const jwp = async (...argv: string[]): Promise<string> => {
+    const command = network.start('tool', 0, argv)
+    command.child.stdin!.end()
+    return `${await command.ended} ${command.printed()}`
+  }
+  const users = async (...argv: string[]): Promise<string> => {
+    const printed = await jwp('users', ...argv, ...network.tlsFlags())
+    t.regex(printed, /^0 /)
+    return printed
+  }
+  return { network, server, port, logIn, jwp, users }
+}
+
+test.serial('the common name is the user on every protocol, and after a failover', async (t) => {
+  const { network, port, logIn, jwp } = await start(t)
+  const b = await network.startServer('b', 'a', flags)
+  const reader = await logIn({ tls: tlsOf('reader'), device: 'wall' })
+  const senders: string[] = []
+  const topic = reader.subscribe('t')
+  await topic.ready
+  const socket = await logIn({ servers: `wss://localhost:${port}`, tls: tlsOf('Gerät 1', factory) })
+  await socket.send({}, { topic: 't' })
+  await socket.renew()
+  for (const protocol of ['mqtts', 'wss'] as const) {
+    const device = await connectAsync({ protocol, host: 'localhost', port, ...tlsOf(protocol) })
+    await device.publishAsync('t', '{}', { qos: 1 })
+    await device.endAsync()
+  }
+  const headers = { 'content-type': 'application/json', 'idempotency-key': 'one' }
+  for (const name of ['http', 'http', 'other'])
+    await once(
+      request(`https://localhost:${port}/publish?topic=t`, {
+        method: 'POST',
+        headers,
+        agent: false,
+        ...tlsOf(name),
+      }).end('{}'),
+      'response',
+    )
+  t.regex(await jwp('pub', 't', '{}', '-rp', String(port), ...network.tlsFlags(filesOf('cli'))), /^0 /)
+  await network.kill('a')
+  await socket.send({}, { topic: 't' })
+  for await (const { user } of topic) if (senders.push(user) === 7) break
+  t.deepEqual(senders, ['Gerät 1', 'mqtts', 'wss', 'http', 'other', 'cli', 'Gerät 1'])
+  t.deepEqual([reader.username, reader.server?.port], ['reader', b.port])
+})
+
+test.serial('certificates that name no user are refused with the reason; passwords still work', async (t) => {
+  const { port, logIn, users } = await start(t)
+  const refusals: [ConnectOptions, RegExp][] = [
+    [{ tls: { ca } }, /does not accept anonymous/],
+    [{ tls: tlsOf('lamp', stranger) }, /not signed by the server's --client-ca/],
+    [{ tls: tlsOf('lamp', cluster) }, /not signed by the server's --client-ca/],
+    [{ tls: tlsOf('lamp', devices, -1) }, /has expired/],
+    [{ tls: tlsOf('anonymous') }, /not a valid user name/],
+    [{ tls: tlsOf('a\u200bb') }, /not a valid user name/],
+    [{ tls: tlsOf('lamp'), username: 'admin', secret: 'x' }, /is for lamp, not admin/],
+    [{ tls: tlsOf('lamp'), token: 'x' }, /not both/],
+  ]
+  for (const [options, message] of refusals)
+    await t.throwsAsync(logIn(options), { instanceOf: LoginFailed, message })
+  const squatter = { servers: `localhost:${port}`, tls: { ca }, username: 'lamp', secret: 'x' }
+  await t.throwsAsync(register(squatter), { code: 'forbidden' })
+  const secret = /password for ann: (\S+)/.exec(await users('add', 'ann'))![1]
+  for (const tls of [{ ca }, tlsOf('lamp', stranger), tlsOf('ann')])
+    t.is((await logIn({ tls, username: 'ann', secret })).username, 'ann')
+})
+
+test.serial('kicks, bans and expiry end a login by certificate', async (t) => {
+  const { logIn, users } = await start(t)
+  const tls = tlsOf('lamp')
+  for (const [command, code] of [
+    ['kick', 'kicked'],
+    ['ban', 'banned'],
+  ] as const) {
+    const lamp = await logIn({ tls })
+    const closed = new Promise((resolve) => lamp.once('closed', resolve))
+    await users(command, 'lamp')
+    t.like(await closed, { code })
+  }
+  await t.throwsAsync(logIn({ tls }), { code: 'banned' })
+  const brief = await logIn({ tls: tlsOf('brief', devices, 4 / 86_400) })
+  t.regex(String(await new Promise((resolve) => brief.once('closed', resolve))), /has expired/)
+})
+
+test.serial('a client certificate admits no server and no tool, even with the secret', async (t) => {
+  const { network, port, jwp } = await start(t)
+  const listenPort = String(await network.portFor('b'))
+  for (const issuer of [devices, namesake]) {
+    const tls = network.tlsFlags(filesOf('localhost', issuer))
+    const joined = await jwp('server', '-lp', listenPort, '-rp', String(port), '-s', 'aaa', ...tls)
+    t.regex(joined, /^4 .*not signed by the cluster's CA/s)
+    t.notRegex(await jwp('tree', `localhost:${port}`, ...tls), /^0 /)
+  }
+})
+
+test.serial(
+  "a server does not start with a client CA that is related to the cluster's, or unusable",
+  async (t) => {
+    const clientCa = join(devices.folder, 'tried.pem')
+    const [root, below] = [readFileSync(devices.ca, 'utf8'), readFileSync(belowCluster.ca, 'utf8')]
+    for (const [contents, message] of [
+      [ca, /a client could act as a server/],
+      [root + below + String(ca), /a client could act as a server/],
+      [below, /add the chain up to its root/],
+      ['', /contains no certificate/],
+      [root + root.slice(0, 200), /incomplete/],
+    ] as const) {
+      writeFileSync(clientCa, contents)
+      await t.throwsAsync(startServer({ listenPort: 0, clientCa, tls: identityFrom(cluster.issue()) }), {
+        message,
+      })
+    }
+    await t.throwsAsync(startServer({ listenPort: 0, clientCa: devices.ca }), {
+      message: /requires --tls-cert/,
+    })
+  },
+)
+
+test.serial('SIGHUP reloads the client CA, and keeps it if the file is bad', async (t) => {
+  const file = join(devices.folder, 'reloaded.pem')
+  copyFileSync(devices.ca, file)
+  const { server, logIn } = await start(t, ['--client-ca', file])
+  const reload = async (contents: Buffer, outcome: string): Promise<void> => {
+    writeFileSync(file, contents)
+    server.child.kill('SIGHUP')
+    await eventually(outcome, () => server.printed().includes(outcome) || undefined)
+  }
+  await reload(ca, 'the client CA not reloaded')
+  await logIn({ tls: tlsOf('lamp') })
+  const asWindowsSaves = `\ufeff${readFileSync(stranger.ca, 'utf8').replaceAll('\n', '\r\n')}`
+  await reload(Buffer.from(asWindowsSaves, 'utf16le'), 'reloaded the client CA')
+  t.is((await logIn({ tls: tlsOf('new', stranger) })).username, 'new')
+  await t.throwsAsync(logIn({ tls: tlsOf('lamp') }), { code: 'bad-credentials' })
+})
+
+test.serial('a client is redirected with its certificate to an autoscaled server', async (t) => {
+  const { logIn } = await start(t, [...flags, '--max-clients', '1', '--autoscale'])
+  const [one, two] = [await logIn({ tls: tlsOf('one') }), await logIn({ tls: tlsOf('two') })]
+  t.is(two.username, 'two')
+  t.not(two.server?.port, one.server?.port)
+})
