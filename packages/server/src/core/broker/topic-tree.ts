@@ -1,23 +1,47 @@
-/** Values by topic or by filter, indexed by level, so that a lookup visits only what can match. */
+/**
+ * Values by topic or by filter, indexed by level, so that a lookup visits only what can match. Levels without a branch
+ * share a node, so an entry takes at most two nodes, however deep its name is.
+ */
 import { isReservedTopic } from '@jwp/protocol'
 
-interface Level<Value> {
+interface Node<Value> {
+  /** The levels between this node's key and its content, each behind a slash. */
+  tail: string
   value: Value | undefined
-  next: Map<string, Level<Value>> | undefined
+  next: Map<string, Node<Value>> | undefined
 }
 
+const noLevels: readonly string[] = []
+const levelsOf = ({ tail }: Node<unknown>): readonly string[] =>
+  tail === '' ? noLevels : tail.slice(1).split('/')
+const tailOf = (levels: readonly string[]): string => ['', ...levels].join('/')
+
 export class TopicTree<Value> {
-  readonly #root: Level<Value> = { value: undefined, next: undefined }
+  readonly #root: Node<Value> = { tail: '', value: undefined, next: undefined }
+
+  get isEmpty(): boolean {
+    return this.#root.next === undefined
+  }
 
   set(name: string, value: Value): void {
-    let level = this.#root
-    for (const key of name.split('/')) {
-      let below = level.next?.get(key)
+    const keys = name.split('/')
+    let node = this.#root
+    for (let k = 0; k < keys.length;) {
+      const key = keys[k++]!
+      const below = node.next?.get(key)
       if (below === undefined)
-        (level.next ??= new Map()).set(key, (below = { value: undefined, next: undefined }))
-      level = below
+        return void (node.next ??= new Map()).set(key, {
+          tail: tailOf(keys.slice(k)),
+          value,
+          next: undefined,
+        })
+      const levels = levelsOf(below)
+      const parting = levels.findIndex((level, i) => level !== keys[k + i])
+      if (parting !== -1) split(below, levels, parting)
+      k += parting === -1 ? levels.length : parting
+      node = below
     }
-    level.value = value
+    node.value = value
   }
 
   delete(name: string): void {
@@ -27,45 +51,78 @@ export class TopicTree<Value> {
   /** In a tree of topics: the values of those that match, in no particular order. */
   *matching(filter: string): Generator<Value> {
     const keys = filter.split('/')
-    const open: [Level<Value>, number][] = [[this.#root, 0]]
-    for (let top = open.pop(); top !== undefined; top = open.pop()) {
-      const [level, k] = top
+    const open: [Node<Value>, number][] = [[this.#root, 0]]
+    nodes: for (let top = open.pop(); top !== undefined; top = open.pop()) {
+      const [node] = top
+      let [, k] = top
+      for (const level of keys[k] === '#' ? noLevels : levelsOf(node)) {
+        if (keys[k] === '#') break
+        if (keys[k] !== '+' && keys[k] !== level) continue nodes
+        k++
+      }
       const key = keys[k]
+      const { value, next } = node
       // `#` also matches the parent level.
-      if ((key === undefined || key === '#') && level.value !== undefined) yield level.value
-      if (key === undefined || level.next === undefined) continue
+      if ((key === undefined || key === '#') && value !== undefined) yield value
+      if (key === undefined || next === undefined) continue
       if (key === '+' || key === '#') {
-        for (const [name, below] of level.next)
-          if (level !== this.#root || !isReservedTopic(name)) open.push([below, key === '#' ? k : k + 1])
-      } else if (level.next.has(key)) open.push([level.next.get(key)!, k + 1])
+        for (const [name, below] of next)
+          if (node !== this.#root || !isReservedTopic(name)) open.push([below, key === '#' ? k : k + 1])
+      } else if (next.has(key)) open.push([next.get(key)!, k + 1])
     }
   }
 
   /** In a tree of filters: the values of those that match this topic. */
-  *matchedBy(topic: string): Generator<Value> {
-    const keys = topic.split('/')
-    const open: [Level<Value> | undefined, number][] = [[this.#root, 0]]
-    for (let top = open.pop(); top !== undefined; top = open.pop()) {
-      const [level, k] = top
-      if (level === undefined) continue
-      const takesWildcards = k > 0 || !isReservedTopic(topic)
-      const rest = takesWildcards ? level.next?.get('#')?.value : undefined
-      if (rest !== undefined) yield rest
-      if (k < keys.length) {
-        open.push([level.next?.get(keys[k]!), k + 1])
-        if (takesWildcards) open.push([level.next?.get('+'), k + 1])
-      } else if (level.value !== undefined) yield level.value
-    }
+  matchedBy(topic: string): Value[] {
+    const found: Value[] = []
+    collect(this.#root, topic.split('/'), 0, !isReservedTopic(topic), found)
+    return found
   }
 }
 
-/** @returns whether the level is empty */
-function prune<Value>(level: Level<Value>, keys: readonly string[], k: number): boolean {
-  if (k === keys.length) level.value = undefined
-  else {
-    const below = level.next?.get(keys[k]!)
-    if (below !== undefined && prune(below, keys, k + 1)) level.next!.delete(keys[k]!)
-    if (level.next?.size === 0) level.next = undefined
+/** Adds the values at and below this node whose filters match the topic's levels from `from` on. */
+function collect<Value>(
+  node: Node<Value> | undefined,
+  keys: readonly string[],
+  from: number,
+  takesWildcards: boolean,
+  found: Value[],
+): void {
+  if (node === undefined) return
+  let k = from
+  for (const level of levelsOf(node)) {
+    if (level === '#') return void found.push(node.value!)
+    if (k === keys.length || (level !== '+' && level !== keys[k])) return
+    k++
   }
-  return level.value === undefined && level.next === undefined
+  const rest = takesWildcards ? node.next?.get('#')?.value : undefined
+  if (rest !== undefined) found.push(rest)
+  if (k < keys.length) {
+    if (takesWildcards) collect(node.next?.get('+'), keys, k + 1, true, found)
+    collect(node.next?.get(keys[k]!), keys, k + 1, true, found)
+  } else if (node.value !== undefined) found.push(node.value)
+}
+
+/** Ends the node before this level of its tail. Its content moves to a new node below it. */
+function split<Value>(node: Node<Value>, levels: readonly string[], at: number): void {
+  const lower = { tail: tailOf(levels.slice(at + 1)), value: node.value, next: node.next }
+  node.tail = tailOf(levels.slice(0, at))
+  node.value = undefined
+  node.next = new Map([[levels[at]!, lower]])
+}
+
+/** Removes the value of the levels from `k` on, and the nodes that are no longer needed. */
+function prune<Value>(node: Node<Value>, keys: readonly string[], k: number): void {
+  if (k === keys.length) return void (node.value = undefined)
+  const below = node.next?.get(keys[k]!)
+  if (below === undefined) return
+  const levels = levelsOf(below)
+  if (levels.some((level, i) => level !== keys[k + 1 + i])) return
+  prune(below, keys, k + 1 + levels.length)
+  if (below.value !== undefined) return
+  if (below.next === undefined) node.next!.delete(keys[k]!)
+  else if (below.next.size === 1)
+    for (const [key, only] of below.next)
+      Object.assign(below, only, { tail: tailOf([...levels, key, ...levelsOf(only)]) })
+  if (node.next!.size === 0) node.next = undefined
 }

@@ -19,8 +19,8 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'the readers of a topic stay what they were found to be, whoever comes',
     file: 'server/dist/core/broker/delivery/topic-readers.js',
-    from: 'this.#changed(filter);\n        return',
-    to: 'return',
+    from: 'this.#wildcards.set(filter, readers);\n        this.#forgetFound();',
+    to: 'this.#wildcards.set(filter, readers);',
     in: 'processes',
   },
   {

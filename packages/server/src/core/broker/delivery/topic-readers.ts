@@ -2,40 +2,39 @@
  * The subscription index: a map of exact filters and a trie of those with wildcards, so a lookup depends on the topic's
  * length, not on the number of clients. Results from the trie are cached until a matching filter is added or removed.
  */
-import { isExactFilter, isReservedTopic, type ClientId } from '@jwp/protocol'
+import { isExactFilter, type ClientId } from '@jwp/protocol'
+import { TopicTree } from '../topic-tree.js'
 
 /** The subscribers of one filter. The object keeps its identity while it is not empty. */
 export type Readers = ReadonlySet<ClientId>
 
-interface Level {
-  /** Path compression: the levels without a branch between this node's key and its content. Never contains `#`. */
-  between: readonly string[]
-  readonly next: Map<string, Level>
-  /** Of the filter that ends here. */
-  readers: Set<ClientId> | undefined
-}
-
-/** Size of the lookup cache, in topics. */
-const maxRemembered = 65_536
+/** Size of the lookup cache, in bytes: about 65,000 topics of usual length. */
+const maxRememberedBytes = 10_485_760
+const rememberedBytes = 100
 
 const nobody: readonly Readers[] = []
 
 export class TopicReaders {
-  readonly #root: Level = { between: [], next: new Map(), readers: undefined }
-  /** Each value has the shape of a result. */
-  readonly #exact = new Map<string, readonly [Set<ClientId>]>()
+  readonly #wildcards = new TopicTree<Readers>()
+  /** By filter. Each value has the shape of a result. */
+  readonly #readers = new Map<string, readonly [Set<ClientId>]>()
   readonly #filters = new Map<ClientId, Set<string>>()
   readonly #found = new Map<string, readonly Readers[]>()
+  #foundBytes = 0
+
+  /** @param onChanged a client has gained or lost a filter */
+  constructor(private readonly onChanged?: (client: ClientId, filter: string, sign: 1 | -1) => void) {}
 
   /** The subscribers of each matching filter. A client may be in several sets. */
   of(topic: string): readonly Readers[] {
-    if (this.#root.next.size === 0) return this.#exact.get(topic) ?? nobody
+    if (this.#wildcards.isEmpty) return this.#readers.get(topic) ?? nobody
     let found = this.#found.get(topic)
     if (found !== undefined) return found
-    found = readersIn(this.#root, topic.split('/'), isReservedTopic(topic))
-    const exact = this.#exact.get(topic)
-    if (exact !== undefined) found = found === nobody ? exact : [...found, ...exact]
-    if (this.#found.size >= maxRemembered) this.#found.clear()
+    const exact = this.#readers.get(topic) ?? nobody
+    found = this.#wildcards.matchedBy(topic)
+    found = found.length === 0 ? exact : [...found, ...exact]
+    if (this.#foundBytes >= maxRememberedBytes) this.#forgetFound()
+    this.#foundBytes += rememberedBytes + 2 * topic.length + 8 * found.length
     this.#found.set(topic, found)
     return found
   }
@@ -46,10 +45,12 @@ export class TopicReaders {
 
   add(client: ClientId, filters: Iterable<string>): void {
     for (const filter of filters) {
-      const own = this.#filters.get(client)
-      if (own === undefined) this.#filters.set(client, new Set([filter]))
-      else own.add(filter)
-      this.#readersOf(filter).add(client)
+      const own = this.#filters.get(client) ?? this.#filters.set(client, new Set()).get(client)!
+      if (own.has(filter)) continue
+      own.add(filter)
+      if (!this.#readers.has(filter)) this.#set(filter, new Set())
+      this.#readers.get(filter)![0].add(client)
+      this.onChanged?.(client, filter, 1)
     }
   }
 
@@ -57,7 +58,11 @@ export class TopicReaders {
     const own = this.#filters.get(client)
     if (own === undefined) return
     for (const filter of [...filters]) {
-      if (own.delete(filter) && this.#leave(filter, client)) this.#changed(filter)
+      if (!own.delete(filter)) continue
+      const [readers] = this.#readers.get(filter)!
+      readers.delete(client)
+      if (readers.size === 0) this.#set(filter, undefined)
+      this.onChanged?.(client, filter, -1)
     }
     if (own.size === 0) this.#filters.delete(client)
   }
@@ -66,98 +71,18 @@ export class TopicReaders {
     this.remove(client, this.filtersOf(client))
   }
 
-  /** @returns whether the filter has no subscribers left */
-  #leave(filter: string, client: ClientId): boolean {
-    const readers = this.#exact.get(filter)?.[0]
-    if (readers === undefined) return removeFrom(this.#root, filter.split('/'), 0, client)
-    readers.delete(client)
-    return readers.size === 0 && this.#exact.delete(filter)
+  /** Adds a filter, or removes it. */
+  #set(filter: string, readers: Set<ClientId> | undefined): void {
+    if (readers === undefined) this.#readers.delete(filter)
+    else this.#readers.set(filter, [readers])
+    if (isExactFilter(filter)) return void this.#found.delete(filter)
+    if (readers === undefined) this.#wildcards.delete(filter)
+    else this.#wildcards.set(filter, readers)
+    this.#forgetFound()
   }
 
-  #readersOf(filter: string): Set<ClientId> {
-    if (isExactFilter(filter)) {
-      if (!this.#exact.has(filter)) {
-        this.#exact.set(filter, [new Set()])
-        this.#changed(filter)
-      }
-      return this.#exact.get(filter)![0]
-    }
-    const levels = filter.split('/')
-    let at = this.#root
-    for (let k = 0; k < levels.length; k += 1 + at.between.length) at = levelBelow(at, levels, k)
-    if (at.readers !== undefined) return at.readers
-    this.#changed(filter)
-    return (at.readers = new Set())
+  #forgetFound(): void {
+    this.#found.clear()
+    this.#foundBytes = 0
   }
-
-  /** Invalidates the cache for a filter that was added or removed. */
-  #changed(filter: string): void {
-    if (isExactFilter(filter)) this.#found.delete(filter)
-    else this.#found.clear()
-  }
-}
-
-/** Descends from the filter's level `k`, creating or splitting nodes as needed. */
-function levelBelow({ next }: Level, levels: readonly string[], k: number): Level {
-  const name = levels[k]!
-  const rest = levels.slice(k + 1, levels.at(-1) === '#' ? -1 : undefined)
-  const known = next.get(name)
-  if (known === undefined) {
-    const made = { between: rest, next: new Map<string, Level>(), readers: undefined }
-    next.set(name, made)
-    return made
-  }
-  const { between } = known
-  const parting = between.findIndex((each, i) => each !== rest[i])
-  if (parting === -1) return known
-  const before = {
-    between: between.slice(0, parting),
-    next: new Map([[between[parting]!, known]]),
-    readers: undefined,
-  }
-  known.between = between.slice(parting + 1)
-  next.set(name, before)
-  return before
-}
-
-function readersIn(root: Level, levels: readonly string[], isReserved: boolean): readonly Readers[] {
-  const found: Readers[] = []
-  const open: [Level, number][] = [[root, 0]]
-  for (let top = open.pop(); top !== undefined; top = open.pop()) {
-    const [{ next, readers }, k] = top
-    const takesWildcards = k > 0 || !isReserved
-    // `#` also matches the parent level.
-    const rest = takesWildcards ? next.get('#') : undefined
-    if (rest?.readers !== undefined) found.push(rest.readers)
-    if (k === levels.length) {
-      if (readers !== undefined) found.push(readers)
-      continue
-    }
-    for (const below of [next.get(levels[k]!), takesWildcards ? next.get('+') : undefined])
-      if (below !== undefined && matchesFrom(below.between, levels, k + 1))
-        open.push([below, k + 1 + below.between.length])
-  }
-  return found.length === 0 ? nobody : found
-}
-
-function matchesFrom(between: readonly string[], levels: readonly string[], from: number): boolean {
-  if (from + between.length > levels.length) return false
-  for (let k = between.length - 1; k >= 0; k--)
-    if (between[k] !== '+' && between[k] !== levels[from + k]) return false
-  return true
-}
-
-/** Prunes empty nodes. @returns whether the filter has no subscribers left */
-function removeFrom(level: Level, levels: readonly string[], k: number, client: ClientId): boolean {
-  if (k === levels.length) {
-    level.readers!.delete(client)
-    if (level.readers!.size > 0) return false
-    level.readers = undefined
-    return true
-  }
-  const name = levels[k]!
-  const next = level.next.get(name)!
-  const isGone = removeFrom(next, levels, k + 1 + next.between.length, client)
-  if (next.readers === undefined && next.next.size === 0) level.next.delete(name)
-  return isGone
 }

@@ -60,7 +60,7 @@ export class Rules {
   /** Whether a policy or a durable subscription asks for this topic. */
   isNamed(topic: string): boolean {
     if (this.needs.policies.of(topic) !== undefined) return true
-    return this.durable.size > 0 && this.#durableTree.matchedBy(topic).next().done !== true
+    return this.durable.size > 0 && this.#durableTree.matchedBy(topic).length > 0
   }
 
   isPurged(topic: string, { timestamp }: Position): boolean {
@@ -82,7 +82,7 @@ export class Rules {
     if (!this.#isPending(message)) return false
     if (isWithinShare) return true
     if (topic === '' || newer.bytes >= backlogBytes) return false
-    return [...this.#durableTree.matchedBy(topic)].some((cursor) => cursor < message.index)
+    return this.#durableTree.matchedBy(topic).some((cursor) => cursor < message.index)
   }
 
   /** Whether readers must be told exactly that this topic has lost this message. */

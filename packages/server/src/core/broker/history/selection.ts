@@ -23,7 +23,7 @@ export class Selection {
     if (topic === '' ? !this.broadcasts : !topic.startsWith(this.#prefix)) return Infinity
     let floor = this.#floors.get(topic)
     if (floor === undefined) {
-      const matches = topic === '' || this.#tree.matchedBy(topic).next().done !== true
+      const matches = topic === '' || this.#tree.matchedBy(topic).length > 0
       this.#floors.set(topic, (floor = matches ? this.hiddenUpTo(topic) : Infinity))
     }
     return floor

@@ -49,7 +49,7 @@ export class Subscriptions {
 
   match(message: Stored, session: string): Match | undefined {
     const { topic } = message
-    if (this.#last?.topic !== topic) this.#last = { topic, rows: [...this.#tree.matchedBy(topic)] }
+    if (this.#last?.topic !== topic) this.#last = { topic, rows: this.#tree.matchedBy(topic) }
     let [qos, retain, subscriptionIds] = [-1, false, noIds]
     for (const row of this.#last.rows) {
       if (message.index <= row.after || (row.noLocal === true && message.session === session)) continue

@@ -1,0 +1,59 @@
+/** The topic tree against a plain map. */
+import { filterMatches } from '@jwp/protocol'
+import test from 'ava'
+import fc from 'fast-check'
+import { TopicTree } from '#dist/core/broker/topic-tree.js'
+
+const namesOf = (...levels: string[]) =>
+  fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 5 }).map((each) => each.join('/'))
+const topic = namesOf('a', 'b', '', '$x').filter((name) => name !== '')
+const filter = fc.oneof(
+  namesOf('a', 'b', '', '+', '$x').filter((name) => name !== ''),
+  namesOf('a', '+', '').map((name) => `${name}/#`),
+  fc.constant('#'),
+)
+
+/** A number deletes the name that was set at that position. */
+function filled(changes: readonly (string | number)[]) {
+  const [tree, names, set] = [new TopicTree<string>(), new Set<string>(), [] as string[]]
+  for (const change of changes) {
+    const name = typeof change === 'string' ? change : (set[change] ?? 'a/b')
+    if (typeof change === 'string') {
+      tree.set(name, name)
+      names.add(name)
+      set.push(name)
+    } else {
+      tree.delete(name)
+      names.delete(name)
+    }
+  }
+  return { tree, names: [...names].sort() }
+}
+const changesOf = (name: fc.Arbitrary<string>) => fc.array(fc.oneof(name, name, fc.nat(8)), { maxLength: 30 })
+
+test('a tree of topics finds those that a filter matches, after any changes', (t) => {
+  fc.assert(
+    fc.property(changesOf(topic), filter, (changes, asked) => {
+      const { tree, names } = filled(changes)
+      t.deepEqual(
+        [...tree.matching(asked)].sort(),
+        names.filter((name) => filterMatches(asked, name)),
+      )
+      t.is(tree.isEmpty, names.length === 0)
+    }),
+    { seed: 1, numRuns: 2_000 },
+  )
+})
+
+test('a tree of filters finds those that match a topic, after any changes', (t) => {
+  fc.assert(
+    fc.property(changesOf(filter), topic, (changes, asked) => {
+      const { tree, names } = filled(changes)
+      t.deepEqual(
+        tree.matchedBy(asked).sort(),
+        names.filter((name) => filterMatches(name, asked)),
+      )
+    }),
+    { seed: 1, numRuns: 2_000 },
+  )
+})
