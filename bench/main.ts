@@ -13,6 +13,7 @@ import { runHistory } from './history/index.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measurePlayground } from './playground.js'
+import { runQuotas } from './quotas.js'
 import { measureReconnect } from './reconnect.js'
 import { measureSilentCut } from './silent-cut.js'
 import { runSoak, soakUsage } from './soak/index.js'
@@ -32,6 +33,7 @@ npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with th
 npm run bench -- ${Object.keys(benches).join('|')} …
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
+npm run bench -- quotas [NAME…]                     the heap that one user can fill
 ${soakUsage}`
 
 const argv = process.argv.slice(2)
@@ -50,6 +52,10 @@ if (argv[0] === 'announcements') {
 }
 if (argv[0] === 'history') {
   await runHistory(argv.slice(1))
+  process.exit(0)
+}
+if (argv[0] === 'quotas') {
+  await runQuotas(argv.slice(1))
   process.exit(0)
 }
 if (argv[0] === 'soak') process.exit(await runSoak(argv.slice(1)))

@@ -23,12 +23,14 @@ import PurgeCommand from './commands/purge.js'
 import RestoreCommand from './commands/restore.js'
 import RetentionCommand from './commands/retention.js'
 import ServerCommand from './commands/server.js'
+import SessionsCommand from './commands/sessions.js'
 import SimCommand from './commands/sim.js'
 import SubCommand from './commands/sub.js'
 import TopCommand from './commands/top.js'
 import TraceCommand from './commands/trace.js'
 import TreeCommand from './commands/tree.js'
 import UpCommand from './commands/up.js'
+import UsageCommand from './commands/usage.js'
 import UsersCommand from './commands/users.js'
 
 type Commands = Readonly<Record<string, Command.Class>>
@@ -57,6 +59,8 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     retention: RetentionCommand,
     purge: PurgeCommand,
     groups: GroupsCommand,
+    sessions: SessionsCommand,
+    usage: UsageCommand,
     drain: DrainCommand,
     level: LevelCommand,
     backup: BackupCommand,

@@ -195,6 +195,11 @@ export class LineConnection implements TurnReader {
     return this.#socket.writableLength
   }
 
+  /** Since the connection opened. */
+  get readBytes(): number {
+    return this.#socket.bytesRead
+  }
+
   /** Finished lines, as bytes. The buffer is not copied: do not change it afterwards. */
   write(lines: Uint8Array): void {
     if (this.#closed) return
@@ -243,6 +248,12 @@ export class LineConnection implements TurnReader {
     endSoon(this.#socket, this.#lingerMs)
     // Reading on keeps the system from answering their next line with a reset, which would take our last words with it.
     this.#socket.resume()
+  }
+
+  /** Like `close`, but at once: what the system has not taken yet is dropped. */
+  destroy(): void {
+    this.close()
+    this.#socket.destroy()
   }
 
   /** One line, or many of the usual kind; for the code that gives turns. */

@@ -258,6 +258,8 @@ export type ServerMessage =
       readonly clients: number
       /** Those with room first, of these the least loaded. */
       readonly least: readonly ServerLoad[]
+      /** The lowest `--quota-memory` among them; absent: none has one. */
+      readonly quotaMemory?: number | undefined
     }
   /** Up, hop by hop to the root: may one more server be started, if the network is to have `most` servers at most? */
   | { readonly type: 'GROW'; readonly nonce: number; readonly most: number }
@@ -411,6 +413,8 @@ export interface ServerStatus {
   /** Messages kept beyond the log. `toCopy`: the share of a running copy that is left. `missing`: ranges that no server has. */
   readonly history?:
     Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> | undefined
+  /** Absent in releases without quotas. */
+  readonly quotas?: readonly QuotaStatus[] | undefined
   /** Entries of ours and our subtree's that are not in the log yet. */
   readonly pending: number
   readonly users: number
@@ -436,4 +440,14 @@ export interface ServerStatus {
   readonly lastTimestamp: Timestamp
   /** Publishers the log knows; for the curious. */
   readonly publishers: number
+}
+
+/** One limit that all users share, as a server sees it. */
+export interface QuotaStatus {
+  readonly name: string
+  readonly unit: 'bytes' | 'count'
+  readonly used: number
+  readonly limit: number
+  /** Requests that this server has refused since it started. */
+  readonly refusals: number
 }

@@ -170,6 +170,12 @@ const status = record({
   maxClients: maybe(count),
   log: record({ first: count, last: count, commit: count, applied: count, everywhere: count, bytes: count }),
   history: maybe(record({ bytes: count, messages: count, capacity: count, toCopy: finite, missing: count })),
+  quotas: maybe(
+    list(
+      record({ name: text(64), unit: oneOf(['bytes', 'count']), used: count, limit: count, refusals: count }),
+      256,
+    ),
+  ),
   pending: count,
   users: count,
   online: count,
@@ -255,6 +261,7 @@ const checks: Checks = {
     servers: count,
     clients: count,
     least: list(record({ address, clients: count, limit: maybe(count) }), maxAnnouncedLoads),
+    quotaMemory: maybe(count),
   }),
   GROW: record({ nonce: count, most: count }),
   GROW_RESULT: record({ nonce: count, ok: flag, servers: count }),

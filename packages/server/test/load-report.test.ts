@@ -84,6 +84,7 @@ test('the oldest entry is kept for whom it is owed, for a server that lags, or a
     downlink: { sentToAll: () => Infinity },
     host: {
       publishers: { backpressured: () => 0 },
+      logMemory: { excessUpTo: 0 },
       archiver: { isBusy: false, archive: (upTo) => upTo },
       tables: { oldestNeeded: () => oldestBacklog(rows, ground.options.limits.offline) },
     },

@@ -22,6 +22,8 @@ import { address, clientState, effectsOf, Ground, term, type GroundOptions } fro
 /** A session's id must not tell whose it is, and differs from user to user: so these tests hash for real. */
 const hashing = { sha256Hex: (text: string): string => createHash('sha256').update(text).digest('hex') }
 
+const unlimited = { whyNot: () => undefined }
+
 class Bench extends Ground {
   /** What the neighbours of this piece were told, in order. */
   readonly told: string[] = []
@@ -104,7 +106,9 @@ class Bench extends Ground {
     outsideAccounts: { decide: () => false, check: () => undefined, admit: () => undefined },
     tickets: { announce: () => undefined, rowOf: (ticket, { username }) => [username, ticket] },
     loads: { hasCaughtUp: () => true },
-    presence: { hasRoomFor: () => this.hasRoomForDevice },
+    presence: { row: () => undefined, hasRoomFor: () => this.hasRoomForDevice },
+    quotas: { connections: unlimited, connectionMemory: unlimited, devices: unlimited },
+    connectionUsage: { has: () => false, loggedIn: () => undefined },
     capacity: {
       ask: (request) => {
         this.place = request

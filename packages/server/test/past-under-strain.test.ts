@@ -117,7 +117,7 @@ test.serial(
     let kept = 0
     let refusal: unknown
     while (refusal === undefined) refusal = await refusalOf(retain(`lamp/${++kept}`, 'x'.repeat(5_000)))
-    t.is(kept, 19)
+    t.is(kept, 18, 'one user gets 15/16 of the limit, which is 17 of these')
     t.regex(
       refusal as string,
       /retained messages would take \d+ bytes, over the limit of 100000 \(--retained-bytes\)/,

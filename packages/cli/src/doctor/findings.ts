@@ -2,6 +2,7 @@
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
 import { machineFindings, type Finding } from './machine-findings.js'
+import { quotaFindings } from './quota-findings.js'
 
 /** Calendars that are further apart show in timestamps, in logs, and in what is kept for how long. */
 const mostSkewMs = 1_000
@@ -91,7 +92,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `${root.name} has no in-sync child: messages may be lost if it fails now`,
       'check again shortly; if this persists, the links to its children are too slow',
     )
-  findings.push(...servers.flatMap(machineFindings))
+  findings.push(...quotaFindings(servers), ...servers.flatMap(machineFindings))
   return findings.sort((a, b) => Number(b.kind === 'wrong') - Number(a.kind === 'wrong'))
 }
 

@@ -1,8 +1,6 @@
 /** The tables of `jwp groups`. */
 import type { GroupReport } from '@jwp/protocol'
-import { plain } from '../terminal/palette.js'
-import { grouped } from '../terminal/readable-numbers.js'
-import { textColumns } from '../terminal/text-columns.js'
+import { table } from '../terminal/table.js'
 
 export function drawGroups(groups: readonly GroupReport[]): string {
   if (groups.length === 0) return 'no consumer groups'
@@ -18,15 +16,4 @@ export function drawMembers(group: GroupReport): string {
   const members =
     rows.length === 0 ? 'no members' : table(['USER', 'SERVER', 'CONCURRENCY', 'IN FLIGHT'], rows)
   return `${drawGroups([group])}\n\n${members}`
-}
-
-/** Columns of numbers are aligned to the right. */
-function table(titles: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  const cells = [titles, ...rows].map((row) =>
-    row.map((value, at) => ({
-      text: typeof value === 'number' ? grouped(value) : value,
-      align: typeof rows[0]![at] === 'number' ? ('right' as const) : ('left' as const),
-    })),
-  )
-  return textColumns(cells, plain).join('\n')
 }

@@ -23,3 +23,13 @@ export function short(amount: number): string {
     return value > 0 && value < 9.95 ? String(Number(value.toFixed(1))) : String(Math.round(value))
   return `${value.toFixed(value < 9.995 ? 2 : value < 99.95 ? 1 : 0)}${letters[power]}`
 }
+
+/** `2026-01-31T12:00:00Z` */
+export const timeIn = (unixMs: number): string => `${new Date(unixMs).toISOString().slice(0, 19)}Z`
+
+/** `12,345`, or `1.5 MiB` */
+export function amountOf(amount: number, unit: 'bytes' | 'count'): string {
+  if (unit === 'count') return grouped(amount)
+  const power = Math.min(3, Math.floor(Math.log2(Math.max(1, amount)) / 10))
+  return `${Number((amount / 1_024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB'][power]}`
+}

@@ -1,7 +1,7 @@
 /** Users on a terminal: a line for each connection, and for what the log knows of each device. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
 import { paletteFor } from '../terminal/palette.js'
-import { counted } from '../terminal/readable-numbers.js'
+import { counted, timeIn } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
 import type { NetworkSession } from './network-sessions.js'
 
@@ -23,9 +23,6 @@ const cells = (...texts: readonly string[]): Cell[] => texts.map((text) => ({ te
 
 const drawn = (rows: readonly (readonly Cell[])[]): string[] =>
   textColumns(rows, paletteFor(process.stdout, process.env))
-
-/** The time without what nobody reads. */
-const timeIn = (unixMs: number): string => `${new Date(unixMs).toISOString().slice(0, 19)}Z`
 
 export function sessionLines(sessions: readonly NetworkSession[]): string[] {
   return drawn(

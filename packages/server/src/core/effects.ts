@@ -55,7 +55,7 @@ export type ServerEffect =
   // Clients
   | { readonly type: 'send-to-client'; readonly client: ClientId; readonly command: ServerCommand }
   /** Close after what was sent has left. Nothing of this client is reported any more. */
-  | { readonly type: 'close-client'; readonly client: ClientId }
+  | { readonly type: 'close-client'; readonly client: ClientId; readonly dropsUnsent?: boolean }
   /** For the log and metrics, before the connection is closed. The client has been told. */
   | ({ readonly type: 'client-refused'; readonly client: ClientId } & ClientRefusal)
   /** Write these events to each of these clients, in the encoding of its protocol. */
@@ -94,6 +94,8 @@ export type ServerEffect =
       readonly type: 'answer-operator'
       readonly request: number
       readonly index?: LogIndex
+      /** Of what was removed. */
+      readonly count?: number
       readonly info?: string
     }
 

@@ -20,6 +20,7 @@ import type { Chunk } from './broker/history/store.js'
 import type { Decoded } from './broker/invalid-command.js'
 import type { ClientCertificate } from './broker/sessions/client-state.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
+import type { Removal } from './broker/quotas/removals.js'
 import type { ClientPacket } from './protocols/mqtt/packets.js'
 import type { LiveLimits } from './live-limits.js'
 
@@ -118,6 +119,12 @@ export type ServerInput =
   /** The client's send buffer is above its high-water mark: it reads the log at its own pace from now on. */
   | { readonly type: 'client-blocked'; readonly client: ClientId }
   | { readonly type: 'client-drained'; readonly client: ClientId }
+  /** The incomplete input and unsent output of all clients exceed their limit by `excessBytes`. */
+  | {
+      readonly type: 'buffers-full'
+      readonly buffers: readonly (readonly [ClientId, bytes: number])[]
+      readonly excessBytes: number
+    }
 
   // Jobs
   /** `salt` and `verifier` are hex. `ticket`: a fresh random token, for the client's next login. */
@@ -153,6 +160,8 @@ export type ServerInput =
   | { readonly type: 'change-access'; readonly request: number; readonly change: AccessChange }
   /** An operator deletes all consumer groups of this name. Answered by `answer-operator`. */
   | { readonly type: 'delete-group'; readonly request: number; readonly name: string }
+  /** An operator removes what users have stored. Answered by `answer-operator`. */
+  | { readonly type: 'remove-stored'; readonly request: number; readonly removal: Removal }
   /** An operator sets or removes a retention policy, or purges. Answered by `answer-operator`. */
   | { readonly type: 'change-retention'; readonly request: number; readonly change: RetentionChange }
 

@@ -5,6 +5,7 @@
 import type { GrowthOptions, Limits, ServerOptions } from './options.js'
 
 export type LiveLimits = Pick<Limits, 'maxChildren' | 'retentionMs' | 'retentionBytes'> &
+  Partial<Pick<Limits, 'maxConnections'>> &
   Pick<GrowthOptions, 'maxClients'>
 
 type Mutable<Type> = { -readonly [Name in keyof Type]: Type[Name] }

@@ -26,6 +26,9 @@ import type { Command } from './broker/commands.js'
 import { MemoryHistoryStore } from './broker/history/memory-store.js'
 import type { HistoryContents } from './broker/history/store.js'
 import { valid } from './broker/invalid-command.js'
+import { sessionReports, type SessionSelection } from './broker/persistent/session-reports.js'
+import { shedBuffers } from './broker/quotas/socket-buffers.js'
+import { usageReports, type UsageReport } from './broker/quotas/usage-reports.js'
 import { createLayers, type Layers } from './layers.js'
 import { JsonLines } from './protocols/json-lines/json-lines.js'
 
@@ -89,6 +92,16 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   /** For `jwp groups` and metrics. */
   groups(): GroupReport[] {
     return this.#components.groupReports.all()
+  }
+
+  /** For `jwp usage`. @param username undefined: the heaviest users */
+  usage(username?: string): UsageReport[] {
+    return usageReports(this.#components.quotas, username)
+  }
+
+  /** For `jwp sessions`. */
+  mqttSessions(selection: SessionSelection): ReturnType<typeof sessionReports> {
+    return sessionReports(this.#components.persistent, selection)
   }
 
   /** As of the applied index. */
@@ -215,6 +228,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         components.mqtt.wake(input.client)
         components.clients.drained(input.client)
         return components.serverList.drained(input.client)
+      case 'buffers-full':
+        return shedBuffers(components, input.buffers, input.excessBytes)
       case 'secret-hashed':
       case 'secret-checked':
       case 'accounts-answered':
@@ -234,6 +249,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.persistence.failed(input.info)
       case 'delete-group':
         return components.groupDeletions.make(input.request, input.name)
+      case 'remove-stored':
+        return components.removals.make(input.request, input.removal)
       case 'change-retention':
         return components.retentionChanges.make(input.request, input.change)
       case 'change-access':

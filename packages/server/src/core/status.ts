@@ -33,6 +33,7 @@ import type { LevelGate } from './replication/log/level-gate.js'
 import type { NetworkLevel } from './replication/log/network-level.js'
 import type { Policies, RetentionPolicy } from './broker/retention/policies.js'
 import type { Permissions } from './broker/acl/permissions.js'
+import { limitedIn, type Quotas } from './broker/quotas/quotas.js'
 import type { Presence } from './broker/presence/presence.js'
 import type { ServerOptions } from './options.js'
 import type { Self } from './self.js'
@@ -127,6 +128,7 @@ export interface StatusNeeds {
   readonly supportedLevels: SupportedLevels
   readonly levelGate: Pick<LevelGate, 'needsOperator'>
   readonly networkLevel: NetworkLevel
+  readonly quotas: Quotas
   readonly copier: Pick<Copier, 'status'>
 }
 
@@ -211,6 +213,7 @@ export function statusOf(needs: StatusNeeds): ServerStatus {
       bytes: log.bytes,
     },
     history: needs.copier.status,
+    quotas: limitedIn(needs.quotas).map(({ status }) => status),
     pending: queue.size,
     users: directory.size,
     online: presence.onlineCount,

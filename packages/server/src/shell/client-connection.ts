@@ -18,20 +18,21 @@ export type ClientConnection = Source & ClientTransport
 
 export type ClientTransport = {
   writeCommand(command: ServerCommand): void
-} & Pick<
-  LineConnection,
-  | 'onEnded'
-  | 'onClosed'
-  | 'onOver'
-  | 'onBlocked'
-  | 'onDrained'
-  | 'dialect'
-  | 'remoteHost'
-  | 'reachedAt'
-  | 'certificate'
-  | 'unsentBytes'
-  | 'keepAlive'
-  | 'pause'
-  | 'resume'
-  | 'close'
->
+} & Partial<Pick<LineConnection, 'readBytes' | 'destroy'>> &
+  Pick<
+    LineConnection,
+    | 'onEnded'
+    | 'onClosed'
+    | 'onOver'
+    | 'onBlocked'
+    | 'onDrained'
+    | 'dialect'
+    | 'remoteHost'
+    | 'reachedAt'
+    | 'certificate'
+    | 'unsentBytes'
+    | 'keepAlive'
+    | 'pause'
+    | 'resume'
+    | 'close'
+  >

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
 import { encodeJsonLines, type ServerEffectOf, type ServerInput } from '@jwp/server/core'
 import { addressGroup, type AddressRanges } from '@jwp/transport'
+import { BufferWatch } from './buffer-watch.js'
 import type { ClientConnection } from './client-connection.js'
 import { certificateForCore } from './accounts/client-ca.js'
 import { PacedReader } from './paced-reader.js'
@@ -15,6 +16,7 @@ export class ClientShell {
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
   readonly #buffer = new WriteBuffer()
+  readonly buffers: BufferWatch
   #maxRate: number | undefined
   readonly #silenceMs: number
   readonly #trusted: Pick<AddressRanges, 'has'>
@@ -26,13 +28,16 @@ export class ClientShell {
    * @param maxRate messages per second of one client; undefined: as fast as they come
    * @param silenceMs without a byte from a client after which the system checks whether it is still there
    * @param trusted addresses with many users each
+   * @param bufferBytes what all sockets together may hold
    */
   constructor(
     handle: (input: ServerInput) => void,
     maxRate: number | undefined,
     silenceMs: number,
     trusted: Pick<AddressRanges, 'has'>,
+    bufferBytes = Infinity,
   ) {
+    this.buffers = new BufferWatch(this.#connections, bufferBytes, handle)
     this.#handle = handle
     this.#trusted = trusted
     this.#silenceMs = silenceMs
@@ -54,6 +59,7 @@ export class ClientShell {
   opened(connection: ClientConnection, { isVisitor = false, isPinned = false } = {}): ClientId {
     const client = asClientId(this.#next++)
     this.#connections.set(client, connection)
+    this.buffers.start()
     connection.keepAlive(this.#silenceMs)
     const reader = new PacedReader(connection, this.#maxRate)
     this.#readers.set(client, reader)
@@ -66,6 +72,7 @@ export class ClientShell {
     else {
       connection.onClientLine = ({ value, activity }) => {
         this.counters.linesIn++
+        this.buffers.completed(connection)
         this.#handle({ type: 'client-line', client, value, activity })
         reader.took()
       }
@@ -73,6 +80,7 @@ export class ClientShell {
       if (this.#maxRate === undefined)
         connection.onActivityLines = (lines) => {
           this.counters.linesIn += lines.spans.length / 2
+          this.buffers.completed(connection)
           this.#handle({ type: 'client-activities', client, lines })
         }
       connection.onGarbled = (info) => this.#handle({ type: 'client-garbled', client, info })
@@ -125,7 +133,11 @@ export class ClientShell {
   }
 
   tell({ client, command }: ServerEffectOf<'send-to-client'>): void {
-    this.#connections.get(client)?.writeCommand(command)
+    const connection = this.#connections.get(client)
+    if (connection === undefined) return
+    const { unsentBytes } = connection
+    connection.writeCommand(command)
+    this.buffers.wrote(connection, unsentBytes, 1)
   }
 
   deliver({ clients, events }: ServerEffectOf<'deliver'>): void {
@@ -134,24 +146,27 @@ export class ClientShell {
       const connection = this.#connections.get(client)
       if (connection === undefined) continue
       this.counters.writes++
+      const { unsentBytes } = connection
       if ('deliver' in connection) this.counters.bytesOut += connection.deliver(events)
       else {
         lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
-        if (connection.unsentBytes > 0) lines = this.#buffer.copyOut(lines)
+        if (unsentBytes > 0) lines = this.#buffer.copyOut(lines)
         connection.write(lines)
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length
       }
+      this.buffers.wrote(connection, unsentBytes, clients.length)
     }
   }
 
-  close({ client }: ServerEffectOf<'close-client'>): void {
+  close({ client, dropsUnsent = false }: ServerEffectOf<'close-client'>): void {
     const connection = this.#connections.get(client)
     this.#connections.delete(client)
     this.#readers.delete(client)
     if (connection === undefined) return
     connection.onOver = (isReset) => this.#handle({ type: 'client-closed', client, isReset })
-    connection.close()
+    if (dropsUnsent && connection.destroy !== undefined) connection.destroy()
+    else connection.close()
   }
 
   pause({ client }: ServerEffectOf<'pause-client'>): void {

@@ -9,6 +9,7 @@ import type { ServerCore, ServerEvent, ServerInput } from '@jwp/server/core'
 import { whyForeign, type MetricsRegistry, type SharedPort, type WebAccessOptions } from '@jwp/transport'
 import type { ClientShell } from './client-shell.js'
 import { HttpClients } from './protocols/http/http-clients.js'
+import { bufferLimitsOf } from './heap-limit.js'
 import { httpRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
 import { accessRoute } from './operator/access-route.js'
@@ -25,6 +26,7 @@ import { OperatorDoor, whyNoOperator } from './operator/operator-door.js'
 import { OperatorRequests } from './operator/operator-requests.js'
 import { purgeRoute, retentionRoute } from './operator/retention-route.js'
 import { serversRoute } from './operator/servers-route.js'
+import { sessionsRoute, usageRoute } from './operator/usage-routes.js'
 import { usersRoute } from './operator/users-route.js'
 import { TraceRoute } from './operator/trace-route.js'
 import { serverMetrics, type ShellCounters } from './metrics.js'
@@ -130,6 +132,7 @@ export class HttpServer {
       httpToken,
       onRefused: ({ socket }, refusal) =>
         server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal }),
+      bodyBytes: bufferLimitsOf(options).requestBodies,
       lineageTo: (place) => server.core().lineageTo(place),
       isBehind: (position) => server.core().isBehind(position),
       isStranded: (position) => server.core().isStranded(position),
@@ -152,6 +155,8 @@ export class HttpServer {
       logRoute,
       purgeRoute,
       retentionRoute,
+      sessionsRoute,
+      usageRoute,
       usersRoute,
     ]
     const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [

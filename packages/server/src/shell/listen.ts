@@ -4,6 +4,7 @@ import { createServer } from 'node:net'
 import { settingsFrom } from '@jwp/protocol/options'
 import { serverOptions } from '@jwp/server/options'
 import { AddressRanges, defaultAdmissionLimits, SharedPort, unauthenticatedLimit } from '@jwp/transport'
+import { connectionLimitOf } from './heap-limit.js'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
 /**
@@ -34,11 +35,11 @@ export async function listen(
 ): Promise<SharedPort> {
   const { listenPort, bindHost, tls } = options
   const proxies = rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
-  const { maxConnections, maxConnectionsPerAddress } = settingsFrom(serverOptions, options)
+  const { maxConnectionsPerAddress } = settingsFrom(serverOptions, options)
   const admission = {
     ...defaultAdmissionLimits,
     unauthenticated: unauthenticatedLimit(),
-    clients: maxConnections,
+    clients: connectionLimitOf(options),
     connectionsPerAddress: maxConnectionsPerAddress,
     burstPerAddress: maxConnectionsPerAddress,
     trusted: rangesFrom('--trusted-address', options.trustedAddresses),

@@ -71,7 +71,21 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
   describeLog(figures)
   describeClients(figures)
   describeGroups(registry, () => now.groups)
+  describeQuotas(registry, () => now.status)
   return registry
+}
+
+function describeQuotas(registry: MetricsRegistry, status: () => ServerStatus): void {
+  const byName = (field: 'used' | 'limit' | 'refusals') => (): Map<string, number> =>
+    new Map(status().quotas?.map((quota) => [quota.name, quota[field]]))
+  registry.gauges('jwp_quota_used', 'How much of a quota is used, in its own unit', 'quota', byName('used'))
+  registry.gauges('jwp_quota_limit', 'The limit of a quota', 'quota', byName('limit'))
+  registry.counters(
+    'jwp_quota_refusals_total',
+    'Requests that a quota has refused here',
+    'quota',
+    byName('refusals'),
+  )
 }
 
 function describeTree({ gauge }: Figures): void {

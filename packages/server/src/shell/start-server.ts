@@ -22,6 +22,7 @@ import type { DataStores } from './disk/data-stores.js'
 import { describeTrouble } from './disk/disk-trouble.js'
 import { setAside } from './disk/set-aside.js'
 import { ServerStarter } from './growth/server-starter.js'
+import { bufferLimitsOf, connectionLimitOf, quotaMemoryOf } from './heap-limit.js'
 import { HttpServer } from './http-server.js'
 import { KeyringEntry } from './keyring-entry.js'
 import { fileKeyOf, findFormerSecret } from './keyring.js'
@@ -142,6 +143,7 @@ class ServerShell implements RunningServer {
       options.maxRate,
       settingsFrom(serverOptions, options).clientSilenceMs,
       rangesFrom('--trusted-address', options.trustedAddresses),
+      bufferLimitsOf(options).sockets,
     )
     this.#mqtt = new MqttClients(
       this.#clients,
@@ -268,7 +270,8 @@ class ServerShell implements RunningServer {
       })
     const time = Math.floor(steadyUnixMs()).toString(36)
     const starts = this.#disk?.log.begin(this.#self, this.#handle)
-    const coreOptions = coreOptionsOf(this.#options, {
+    const told = { ...this.#options, quotaMemoryBytes: quotaMemoryOf(this.#options) }
+    const coreOptions = coreOptionsOf(told, {
       self: this.#self,
       // The number of starts is new even when the wall clock was set back.
       incarnation: `${starts === undefined ? '' : `${starts}-`}${time}${randomBytes(3).toString('hex')}`,
@@ -429,9 +432,9 @@ class ServerShell implements RunningServer {
   }
 
   #limit(limits: Settings<typeof liveOptions>): void {
-    const { maxConnections, maxConnectionsPerAddress, maxRate, ...ofCore } = limits
+    const { maxConnectionsPerAddress, maxRate, ...ofCore } = limits
     this.#port.limit({
-      clients: maxConnections,
+      clients: connectionLimitOf({ ...this.#options, maxConnections: ofCore.maxConnections }),
       connectionsPerAddress: maxConnectionsPerAddress,
       burstPerAddress: maxConnectionsPerAddress,
     })

@@ -18,6 +18,7 @@ import type { Decisions } from './sessions/decisions.js'
 import type { Streams } from './delivery/streams.js'
 import type { Consumers } from './groups/consumers.js'
 import type { Pages } from './history/pages.js'
+import type { Backpressure } from './publishing/backpressure.js'
 import type { Publishing } from './publishing/publishing.js'
 import type { ReadFlow } from './sessions/read-flow.js'
 import type { Sessions } from './sessions/sessions.js'
@@ -39,6 +40,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
   readonly secretChange: Pick<SecretChange, 'begin'>
   readonly publishing: Pick<Publishing, 'finish' | 'publish' | 'publishLines' | 'withdraw'>
   readonly subscribing: Pick<Subscribing, 'subscribe' | 'unsubscribe'>
+  readonly backpressure: Pick<Backpressure, 'applyToChanges'>
   readonly pages: Pick<Pages, 'request'>
   readonly consumers: Pick<Consumers, 'consume' | 'settle' | 'unconsume'>
   readonly clientWindows: Pick<ClientWindows, 'returned'>
@@ -53,6 +55,9 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
  * @throws InvalidCommand
  */
 export type Decoder<Input> = (input: Input, client: Pick<ClientState, 'certificate' | 'features'>) => Command
+
+/** Besides `publish`, these can add log entries as fast as a client sends them. */
+const changesTables = new Set<Command['type']>(['login', 'subscribe', 'unsubscribe', 'consume', 'unconsume'])
 
 export class Clients {
   readonly #needs: ClientsNeeds
@@ -129,8 +134,12 @@ export class Clients {
   }
 
   #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>): void {
+    const { sessions, backpressure } = this.#needs
     try {
-      this.#dispatch(client, decode(input, client))
+      const command = decode(input, client)
+      this.#dispatch(client, command)
+      if (changesTables.has(command.type) && sessions.get(client.id) === client)
+        backpressure.applyToChanges(client)
     } catch (error) {
       if (!(error instanceof InvalidCommand)) throw error
       this.#invalid(client, error.message, error.code)

@@ -72,6 +72,12 @@ import { EventsTopic } from './publishing/events-topic.js'
 import { MessageChecks } from './publishing/message-checks.js'
 import { MessageNumbers } from './publishing/message-numbers.js'
 import { Publishing } from './publishing/publishing.js'
+import { ConnectionUsage } from './quotas/connection-usage.js'
+import { heapCosts } from './quotas/heap-costs.js'
+import { LogMemory } from './quotas/log-memory.js'
+import { PublisherOwners } from './quotas/publisher-owners.js'
+import { createQuotas } from './quotas/quotas.js'
+import { Removals } from './quotas/removals.js'
 import { Policies } from './retention/policies.js'
 import { Purges } from './retention/purges.js'
 import { RetainedClears } from './retention/retained-clears.js'
@@ -146,13 +152,20 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     retained,
   }
   const past = createHistory({ ...below, ...tables })
-  const base = { ...below, ...tables, ...past, sessions }
+  const connectionUsage = new ConnectionUsage()
+  const publisherOwners = new PublisherOwners({ ...below, sessions })
+  const logMemory = new LogMemory({ ...below, ...past, copying: [presence, groups] })
+  const clusterMemoryBytes = (): number => loads.quotaMemoryBytes
+  const quotas = createQuotas({ ...below, ...tables, connectionUsage, publisherOwners, clusterMemoryBytes })
+  const base = { ...below, ...tables, ...past, sessions, quotas, connectionUsage, logMemory }
 
   // Sessions, subscriptions and delivery
   const cursors = new SessionCursors(base)
   const readFlow: ReadFlow = new ReadFlow({ outbox, onResumed: (client) => silence.heard(client) })
   const decisions: Decisions = new Decisions({ time, readFlow })
-  const topicReaders = new TopicReaders()
+  const topicReaders = new TopicReaders((client, filter, sign) =>
+    connectionUsage.add(client, sign * heapCosts.filter(filter)),
+  )
   const clientWindows = new ClientWindows()
   const ownRules = new OwnRules(base)
   const loginEnds = new LoginEnds(base)
@@ -308,6 +321,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const secretChange = new SecretChange({ ...base, loginGuard, decisions, jobs, tickets })
   const clients = new Clients({
     ...base,
+    backpressure,
     durableCursors,
     decisions,
     silence,
@@ -330,6 +344,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   /** The adapter and the tracker must read a client's offset before its stream is removed. */
   const sessionListeners: readonly SessionListener[] = [
     { clientLeft: (client, departure) => outbox.adapter?.clientLeft(client, departure) },
+    connectionUsage,
     serverList,
     tracker,
     capacity,
@@ -370,6 +385,8 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       retentionChanges,
       retainedMerge: new RetainedMerge(base),
     }),
+    logMemory,
+    publisherQuota: publisherOwners.pressureOn(quotas.publishers),
     archiver: past.archiver,
     cursors,
     stamps: takeovers,
@@ -403,6 +420,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
         restart: ({ common }) => outbox.adapter?.truncateTo(common),
       },
       sessions,
+      publisherOwners,
       persistent,
       groups,
       amendments,
@@ -426,6 +444,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       tracker,
       takeovers,
       tickets,
+      logMemory,
     ],
   }
   return {
@@ -480,6 +499,9 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       ...past,
       ...work,
       sessions,
+      quotas,
+      connectionUsage,
+      removals: new Removals(base),
       clients,
       jobs,
       accessChanges,

@@ -56,6 +56,15 @@ export interface ReplicationHost {
     /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */
     oldestNeeded(): { readonly from: LogIndex; readonly recipient: string | undefined }
   }
+  /** The entries up to this index must leave the log, so that it fits the heap; 0: none. */
+  readonly logMemory: { readonly excessUpTo: LogIndex }
+  /** The table of publishers, which has a limit. */
+  readonly publisherQuota: {
+    /** It is nearly full. */
+    readonly isCrowded: boolean
+    /** This publisher's user holds nearly all that it may. */
+    isSurplus(publisher: PublisherId): boolean
+  }
   /** Keeps messages beyond the log. */
   readonly archiver: {
     /** It takes nothing until a later turn. */

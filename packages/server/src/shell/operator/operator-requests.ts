@@ -35,7 +35,7 @@ export class OperatorRequests {
     })
   }
 
-  answered({ request, index, info }: ServerEffectOf<'answer-operator'>): void {
-    this.#waiting.get(request)?.(info === undefined ? [200, { index }] : [409, { error: info }])
+  answered({ request, index, count, info }: ServerEffectOf<'answer-operator'>): void {
+    this.#waiting.get(request)?.(info === undefined ? [200, { index, count }] : [409, { error: info }])
   }
 }

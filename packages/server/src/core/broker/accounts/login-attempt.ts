@@ -25,6 +25,7 @@ import type { Backlog } from '../presence/backlog.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { Directory } from './directory.js'
 import type { Presence } from '../presence/presence.js'
+import { takeConnection, whyNoRoomForDevice, type LoginRoomNeeds } from '../quotas/login-room.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { Authentication } from './authentication.js'
 import { memberByCertificate } from './certificate-login.js'
@@ -66,7 +67,7 @@ export const loginTransitions: Readonly<Record<LoginState, readonly LoginState[]
   refused: [],
 }
 
-export interface LoginAttemptNeeds {
+export interface LoginAttemptNeeds extends LoginRoomNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'timing'>
   readonly loginGuard: Pick<LoginGuard, 'failed' | 'succeeded' | 'whyNot'>
@@ -77,7 +78,7 @@ export interface LoginAttemptNeeds {
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'of'>
   readonly capacity: Pick<Capacity, 'ask'>
   readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>
-  readonly presence: Pick<Presence, 'hasRoomFor'>
+  readonly presence: Pick<Presence, 'hasRoomFor' | 'row'>
   readonly tracker: Pick<PresenceTracker, 'arrive' | 'leave'>
   readonly catchingUp: Pick<CatchingUp, 'wait'>
   readonly directory: Pick<Directory, 'find'>
@@ -203,6 +204,8 @@ export class LoginAttempt {
     const member = { ...owner, ...(device !== '' && { device }), ...(clientId !== '' && { clientId }) }
     this.#move('placing')
     if (!this.#checkDeviceLimit(member)) return
+    const noRoom = whyNoRoomForDevice(this.#needs, member)
+    if (noRoom !== undefined) return this.#refuse(noRoom)
     capacity.ask({
       client: this.#client,
       replaces:
@@ -319,6 +322,8 @@ export class LoginAttempt {
     // The account or the name's owner may have changed meanwhile. A retry gets the exact reason.
     if (memberRights.whyNot(member) !== undefined)
       return this.#refuse(unavailable(`the account ${member.username} has just changed, try again`))
+    const noRoom = takeConnection(this.#needs, this.#client, member, this.#request.choice?.filters)
+    if (noRoom !== undefined) return this.#refuse(noRoom)
     this.#move('in')
     decisions.end(this.#client)
     welcome.say(this.#client, member, this.#request, start)

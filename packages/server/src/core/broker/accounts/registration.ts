@@ -17,6 +17,8 @@ import type { LoginGuard } from './login-guard.js'
 import { nameTaken } from './member-rights.js'
 import { hasOutsideUsers } from './outside-user.js'
 import type { Decisions } from '../sessions/decisions.js'
+import type { Quotas } from '../quotas/quotas.js'
+import { unknownOwner } from '../quotas/usage.js'
 import type { TurnTime } from '../../turn-time.js'
 import type { ServerOptions } from '../../options.js'
 import type { OwnEntries } from '../../replication/log/own-entries.js'
@@ -33,6 +35,7 @@ export interface RegistrationNeeds {
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines' | 'of'>
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'outsideAccounts' | 'timing'>
+  readonly quotas: Pick<Quotas, 'users'>
   readonly jobs: Pick<Jobs, 'hashSecret'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly platform: Pick<Platform, 'encodeUtf8'>
@@ -91,6 +94,9 @@ export class Registration implements LogProjection {
       )
     if (this.#needs.directory.find(username) !== undefined)
       return this.#fail(client, username, nameTaken(username))
+    const noRoom = this.#needs.quotas.users.whyNot(unknownOwner, 1)
+    if (noRoom !== undefined)
+      return this.#fail(client, username, refusal('no-room', `${username} was not registered: ${noRoom}`))
     const wait = this.#needs.loginGuard.whyNot(client, username)
     if (wait !== undefined)
       return this.#fail(client, username, refusal('unavailable', `${username} was not registered: ${wait}`))

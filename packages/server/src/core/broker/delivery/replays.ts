@@ -3,6 +3,8 @@
  * replays share one budget per turn, so they cannot starve other work.
  */
 import { maxFilters, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
+import type { ConnectionUsage } from '../quotas/connection-usage.js'
+import { heapCosts } from '../quotas/heap-costs.js'
 import type { ClientState } from '../sessions/client-state.js'
 import { InvalidCommand } from '../invalid-command.js'
 import type { SessionListener } from '../sessions/session-listener.js'
@@ -24,6 +26,7 @@ const stepsWithoutPause = 24
 
 export interface ReplaysNeeds extends ReplayNeeds {
   readonly time: TurnTime
+  readonly connectionUsage: Pick<ConnectionUsage, 'add'>
   readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly streams: Pick<Streams, 'hold' | 'isBlocked' | 'position' | 'release'>
 }
@@ -38,6 +41,8 @@ export class Replays implements LogProjection, SessionListener {
   readonly #needs: ReplaysNeeds
   /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
+  /** What each counts against its user's quota. */
+  readonly #costs = new WeakMap<Replay, number>()
   #nextStepMs = Infinity
 
   constructor(needs: ReplaysNeeds) {
@@ -70,10 +75,12 @@ export class Replays implements LogProjection, SessionListener {
 
   /** Pauses live delivery until this replay is complete. The replay begins with `start`. */
   begin({ id, features }: ClientState, request: ReplayRequest): BegunReplay {
-    const { streams } = this.#needs
+    const { streams, connectionUsage } = this.#needs
     const format = features.confirmsDelivery ? 'positioned' : 'plain'
     const replay = new Replay(this.#needs, id, format, request, streams.position(id) ?? 0)
     const waiting = this.#waiting.get(id) ?? []
+    this.#costs.set(replay, heapCosts.request(request.filters))
+    connectionUsage.add(id, this.#costs.get(replay)!)
     if (waiting.length === 0) streams.hold(id)
     this.#waiting.set(id, [...waiting, replay])
     return {
@@ -144,7 +151,7 @@ export class Replays implements LogProjection, SessionListener {
         this.#waiting.set(client, replays)
         return
       }
-      replays.shift()
+      this.#needs.connectionUsage.add(client, -this.#costs.get(replays.shift()!)!)
     }
     streams.release(client)
   }

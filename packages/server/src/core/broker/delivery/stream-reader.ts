@@ -66,7 +66,8 @@ export class StreamReader {
     readingRights.begin(isBehind)
     let buffer = new EventBuffer()
     let bytes = 0
-    while (stream.cursor < applied && bytes < maxBatchBytes && stream.clients.size > 0) {
+    const maxBytes = takeStep(stream)
+    while (stream.cursor < applied && bytes < maxBytes && stream.clients.size > 0) {
       const room = streams.roomIn(stream) - buffer.activities
       if (room === 0) break
       const hole = stream.skippedRanges[0]
@@ -78,8 +79,7 @@ export class StreamReader {
       }
       const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd(stream))
       const run = log.runFrom(stream.cursor + 1, to)
-      if (run.kind === 'activity')
-        bytes += this.#addActivities(buffer, stream, run, maxBatchBytes - bytes, room)
+      if (run.kind === 'activity') bytes += this.#addActivities(buffer, stream, run, maxBytes - bytes, room)
       else if (run.kind === 'skip') {
         stream.cursor++
         // Flush first, to keep GAP in order with the messages.
@@ -121,6 +121,7 @@ export class StreamReader {
     readingRights.begin(true)
     let buffer = new EventBuffer()
     let bytes = 0
+    const maxBytes = Math.min(archiveBytes, takeStep(stream))
     for (let next = backlog.next(stream.cursor); next !== undefined; next = backlog.next(stream.cursor)) {
       const { run, index } = next
       const room = streams.roomIn(stream) - buffer.activities
@@ -141,8 +142,8 @@ export class StreamReader {
       if (run === undefined || clients.size === 0) break
       if (isSkipped) continue
       const count = Math.min(run.count, Math.min(hole?.[0] ?? Infinity, this.#sectionEnd(stream)) - passed)
-      bytes += this.#addActivities(buffer, stream, run.slice(0, count), archiveBytes - bytes, room)
-      if (bytes >= archiveBytes) break
+      bytes += this.#addActivities(buffer, stream, run.slice(0, count), maxBytes - bytes, room)
+      if (bytes >= maxBytes) break
     }
     writer.write(stream, buffer)
     return stream.cursor < backlog.end || !backlog.endsAtHole
@@ -204,4 +205,10 @@ export class StreamReader {
     for (const [publisher, n] of stream.had!) if (this.#needs.sessions.appliedNumber(publisher) < n) return
     stream.had = undefined
   }
+}
+
+function takeStep(stream: Stream): number {
+  const { stepBytes } = stream
+  stream.stepBytes = Math.min(maxBatchBytes, 2 * stepBytes)
+  return stepBytes
 }

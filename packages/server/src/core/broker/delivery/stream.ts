@@ -1,5 +1,5 @@
 /** A cursor into the log, shared by clients with the same position and format. */
-import type { ClientId, LogIndex, PublisherId } from '@jwp/protocol'
+import { maxBatchBytes, type ClientId, type LogIndex, type PublisherId } from '@jwp/protocol'
 import { DeliveryTimes } from './delivery-times.js'
 import type { DurableBacklog } from './owed-section.js'
 
@@ -58,6 +58,8 @@ export interface Stream {
   blocked: boolean
   /** Paused while its only client gets a replay. */
   isHeld: boolean
+  /** The most to read in its next step. It is small after a rewind, and doubles with each step. */
+  stepBytes: number
   readonly times: DeliveryTimes
 }
 
@@ -85,6 +87,7 @@ export function streamOf(
     clients: new Set([client]),
     blocked: false,
     isHeld: false,
+    stepBytes: maxBatchBytes,
     times: new DeliveryTimes(after),
   }
 }

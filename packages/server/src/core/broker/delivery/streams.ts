@@ -16,6 +16,8 @@ export interface StreamsNeeds {
   readonly clientWindows: Pick<ClientWindows, 'has' | 'roomOf'>
 }
 
+const rewoundStepBytes = 2_048
+
 export class Streams implements SessionListener {
   readonly #needs: StreamsNeeds
   #all: Stream[] = []
@@ -135,6 +137,22 @@ export class Streams implements SessionListener {
     if (stream !== undefined) this.#part(client, stream).isHeld = true
   }
 
+  /** The client has not taken what this turn delivered after `index`, and gets it again. */
+  rewind(client: ClientId, index: LogIndex): void {
+    const stream = this.#byClient.get(client)
+    if (stream === undefined) return
+    const own = stream.clients.size === 1 ? stream : this.#part(client, stream)
+    own.cursor = Math.min(own.cursor, index)
+    own.before = Math.min(own.before, index)
+    own.stepBytes = rewoundStepBytes
+    own.times.truncateTo(index)
+  }
+
+  /** Its stream leaves out messages that it had delivered before a truncation. */
+  isDeduplicating(client: ClientId): boolean {
+    return this.#byClient.get(client)?.had !== undefined
+  }
+
   release(client: ClientId): void {
     const stream = this.#byClient.get(client)
     if (stream !== undefined) stream.isHeld = false
@@ -212,6 +230,7 @@ export class Streams implements SessionListener {
     for (const client of from.clients) {
       if (from.format === 'plain') this.#timesBefore.keep(client, from)
       to.clients.add(client)
+      to.stepBytes = Math.max(to.stepBytes, from.stepBytes)
       to.furthest = Math.max(to.furthest, from.furthest)
       this.#byClient.set(client, to)
     }

@@ -12,6 +12,8 @@ import type { Permissions } from '../acl/permissions.js'
 import type { MessageCodec } from '../message-codec.js'
 import { noWait, type Journal } from '../persistent/journal.js'
 import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { Quotas } from '../quotas/quotas.js'
 import { Credit, Shares, type Job } from './credit.js'
 import type { Group } from './group-rows.js'
 import type { Groups } from './groups.js'
@@ -32,6 +34,7 @@ export interface DispatcherNeeds {
   readonly groups: Pick<Groups, 'all' | 'isUnused' | 'listeners'>
   readonly persistent: Pick<PersistentSessions, 'hasShare'>
   readonly groupJournal: Pick<Journal<Operation>, 'add' | 'committed'>
+  readonly quotas: Pick<Quotas, 'groupMemory'>
   readonly jobsReader: Pick<JobsReader, 'next' | 'read'>
 }
 
@@ -45,6 +48,10 @@ const pollMs = 200
 const maxWaiting = 10_000
 /** Leases whose messages are read per group and turn. */
 const maxRetries = 256
+/** Jobs that a group may have in leases whatever its owner's quota, so that it makes progress. */
+const leastJobs = 8
+/** At most: a lease may have a single job. */
+const leasedJobBytes = heapCosts.groupLease + heapCosts.groupJob
 
 export class Dispatcher {
   readonly #needs: DispatcherNeeds
@@ -124,12 +131,18 @@ export class Dispatcher {
         : this.#retry(group, lease, isDead ? undefined : credit).all
       if (shares.length > 0) this.#log({ does: 'retry', group: id, term, lease: key, shares })
     }
-    const limit = group.jobsOf(undefined) < maxWaiting ? credit.free : 0
+    const limit = group.jobsOf(undefined) < maxWaiting ? Math.min(credit.free, this.#roomOf(group)) : 0
     if (limit > 0 || isSweep) this.#assign(group, credit, limit, isSweep)
   }
 
+  /** How many more jobs fit its owner's quota. The others wait in the backlog. */
+  #roomOf({ owner, leaseBytes }: Group): number {
+    const room = this.#needs.quotas.groupMemory.roomOf(owner)
+    return Math.floor(Math.max(room / leasedJobBytes, leastJobs - leaseBytes / leasedJobBytes, 0))
+  }
+
   #assign(group: Group, credit: Credit, limit: number, isSweep: boolean): void {
-    const { jobsReader, log, commit, time, outbox } = this.#needs
+    const { jobsReader, log, commit, time, outbox, quotas } = this.#needs
     const { id, row } = group
     const { slices, to, missed } = jobsReader.next(row, limit)
     const shares = new Shares()
@@ -139,6 +152,12 @@ export class Dispatcher {
     if (isCutShort) this.#lookAgain(id, time.nowMs + pollMs)
     const hasMoved = (isSweep || isCutShort) && log.activitiesBetween(row.cursor, to) > 0
     if (slices.length === 0 && missed === 0 && !hasMoved) return
+    const jobs = slices.reduce((sum, { run }) => sum + run.count, 0)
+    quotas.groupMemory.claim(
+      `${id}/g`,
+      group.owner,
+      shares.all.length * heapCosts.groupLease + jobs * heapCosts.groupJob,
+    )
     this.#log({
       does: 'assign',
       group: id,

@@ -2,6 +2,8 @@
 import { count, type Check, type LogIndex, type PublisherId } from '@jwp/protocol'
 import { defined, KeyedTable, keyedTable } from '../keyed-table.js'
 import type { StoredTable } from '../projection.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { unknownOwner, Usage } from '../quotas/usage.js'
 import { TopicTree } from '../topic-tree.js'
 import * as rows from './rows.js'
 
@@ -27,6 +29,9 @@ export const memberKey = (home: PublisherId, serial: number): string => `${seria
 
 const none: ReadonlyMap<string, rows.LeaseRow> = new Map()
 
+const bytesOfLease = (lease: rows.LeaseRow | undefined): number =>
+  lease === undefined ? 0 : heapCosts.groupLease + heapCosts.groupJob * lease.indexes.length
+
 export class Group {
   /** Undefined only while its rows are being restored or deleted. */
   stored: rows.GroupRow | undefined
@@ -37,7 +42,14 @@ export class Group {
   /** Leases by member; the empty key has those that wait. */
   readonly #held = new Map<string, Map<string, rows.LeaseRow>>()
 
+  /** The heap that its leases take, which counts against its owner. */
+  leaseBytes = 0
+
   constructor(readonly id: string) {}
+
+  get owner(): string {
+    return this.stored?.owner ?? unknownOwner
+  }
 
   get row(): rows.GroupRow {
     return this.stored!
@@ -82,6 +94,7 @@ export class Group {
 
   setLease(key: string, lease: rows.LeaseRow | undefined): void {
     const before = this.leases.get(key)
+    this.leaseBytes += bytesOfLease(lease) - bytesOfLease(before)
     const holder = before?.member ?? ''
     if (before !== undefined && this.#held.get(holder)!.delete(key) && this.#held.get(holder)!.size === 0)
       this.#held.delete(holder)
@@ -93,6 +106,8 @@ export class Group {
 }
 
 export abstract class GroupRows extends KeyedTable<unknown> {
+  /** Groups by owner, and the heap that members and leases take. Claims are keyed like rows. */
+  readonly usage = { count: new Usage(), memory: new Usage() }
   readonly #groups = new Map<string, Group>()
   #byFilter: TopicTree<Group[]> | undefined
   /** Called with the id of a group whose rows have changed, or that has new jobs. */
@@ -130,12 +145,26 @@ export abstract class GroupRows extends KeyedTable<unknown> {
     const slash = path.indexOf('/')
     const [id, part, key] = [path.slice(0, slash), path[slash + 1], path.slice(slash + 2)]
     const group = this.#groups.get(id) ?? this.#groups.set(id, new Group(id)).get(id)!
+    this.#account(group, part === 'm' ? key : undefined, -1)
     if (part === 'g') {
       if (row === undefined || group.stored === undefined) this.#byFilter = undefined
       group.stored = row as rows.GroupRow | undefined
     } else if (part === 'l') group.setLease(key, row as rows.LeaseRow | undefined)
     else group.setMember(key, row as rows.MemberRow | undefined)
+    this.#account(group, part === 'm' ? key : undefined, 1)
+    for (const usage of [this.usage.count, this.usage.memory]) usage.settle(path)
     if (group.stored === undefined && group.members.size + group.leases.size === 0) this.#groups.delete(id)
     for (const listener of this.listeners) listener(id)
+  }
+
+  /** Adds or removes one of the group's members, or else the group and its leases. */
+  #account({ owner, stored, leaseBytes, members }: Group, key: string | undefined, sign: 1 | -1): void {
+    const { count, memory } = this.usage
+    if (key === undefined) {
+      if (stored !== undefined) count.add(owner, sign)
+      return memory.add(owner, sign * leaseBytes)
+    }
+    const member = members.get(key)
+    if (member !== undefined) memory.add(member.username, sign * heapCosts.groupMember(member.rules))
   }
 }

@@ -50,6 +50,8 @@ export class Groups extends GroupRows {
   readonly #needs: GroupsNeeds
   /** The number of jobs after each group's cursor, where `GroupReports` has counted them. */
   readonly unassigned = new WeakMap<Group, number>()
+  /** A running total of the leases that undo steps hold. */
+  copiedBytes = 0
   /** Called before an operator's deletion takes effect. */
   onDeleting: (group: Group) => void = () => undefined
 
@@ -191,6 +193,7 @@ export class Groups extends GroupRows {
       deadLetters: 0,
       missed: 0,
       leftAt: 0,
+      owner: username,
     }
     const getsDefaults = row.lifetime === 'shared' && join.lifetime !== 'shared'
     this.set(index, id, ['g'], {
@@ -277,6 +280,7 @@ export class Groups extends GroupRows {
     if (lease === undefined) return []
     const wanted = new Set(indexes)
     const left = lease.indexes.filter((job) => !wanted.has(job))
+    this.copiedBytes += 200 + 8 * left.length
     this.set(index, group.id, ['l', key], left.length === 0 ? undefined : { ...lease, indexes: left })
     return lease.indexes.filter((job) => wanted.has(job))
   }

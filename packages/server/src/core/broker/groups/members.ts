@@ -3,6 +3,7 @@ import {
   filtersOverlap,
   isDeadLetterTopic,
   isReservedTopic,
+  maxGroupMembers,
   refusal,
   type ClientId,
   type Refusal,
@@ -16,7 +17,10 @@ import type { Permissions } from '../acl/permissions.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Journal, Ticket } from '../persistent/journal.js'
-import type { ClientState } from '../sessions/client-state.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { fairRoom, takeAll } from '../quotas/quota.js'
+import type { Quotas } from '../quotas/quotas.js'
+import type { ClientState, Member } from '../sessions/client-state.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import { memberKey, type Group } from './group-rows.js'
@@ -37,6 +41,7 @@ export interface MembersNeeds {
   readonly readFlow: Pick<ReadFlow, 'isPausedByServer'>
   readonly groups: Pick<Groups, 'all' | 'idOf' | 'listeners' | 'onDeleting' | 'whyNotJoin'>
   readonly groupJournal: Pick<Journal<Operation>, 'add' | 'committed' | 'positionAt'>
+  readonly quotas: Pick<Quotas, 'groupMemory' | 'groups'>
   readonly jobsReader: Pick<JobsReader, 'read'>
 }
 
@@ -95,6 +100,8 @@ export class Members implements SessionListener {
     const info = levelGate.open('group')
     if (info !== undefined)
       return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
+    const noRoom = this.#takeRoom(client.member!, groups.idOf(wish), this.#serial + 1)
+    if (noRoom !== undefined) return refusal('no-room', noRoom)
     const membership = new Membership(groupJournal, client, wish, worker, groups.idOf(wish), ++this.#serial)
     add(this.#byGroup, membership.group, membership)
     add(this.#byClient, client.id, membership)
@@ -177,6 +184,21 @@ export class Members implements SessionListener {
   #whyNotJoin({ member }: ClientState, wish: Wish): Refusal | undefined {
     const { groups, permissions } = this.#needs
     return groups.whyNotJoin(wish, (filter) => permissions.now.opens(member!, filter))
+  }
+
+  /** @returns why the user has no room for this membership, or for a new group */
+  #takeRoom({ username, rules }: Member, id: string, serial: number): string | undefined {
+    const { groups, quotas, self } = this.#needs
+    const members = groups.all.get(id)?.members
+    if (members !== undefined && members.size > maxGroupMembers / 2) {
+      const own = [...members.values()].filter((each) => each.username === username).length
+      if (fairRoom(maxGroupMembers - members.size, own) < 1)
+        return `${username} has used its share of the ${maxGroupMembers} members of this group`
+    }
+    return takeAll(username, [
+      [quotas.groups, `${id}/g`, members === undefined ? 1 : 0],
+      [quotas.groupMemory, `${id}/m${memberKey(self.publisher, serial)}`, heapCosts.groupMember(rules)],
+    ])
   }
 
   /** @returns false: call again after the next turn */

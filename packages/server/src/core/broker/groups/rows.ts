@@ -40,6 +40,8 @@ export interface GroupRow {
   readonly missed: number
   /** When a member last left. */
   readonly leftAt: Timestamp
+  /** The user that created it. Absent: an earlier release did. */
+  readonly owner?: string | undefined
 }
 
 export interface MemberRow {
@@ -143,6 +145,7 @@ export const groupRowShape: Check<GroupRow> = record({
   deadLetters: count,
   missed: count,
   leftAt: count,
+  owner: maybe(text(1_024)),
 })
 export const memberRowShape: Check<MemberRow> = record({ ...login, home: publisherShape })
 export const leaseRowShape: Check<LeaseRow> = record({

@@ -1,6 +1,7 @@
 /** Removes archived messages that no rule keeps, and the heaviest topics' oldest ones when space runs out. */
 import type { ServerOptions } from '../../options.js'
 import type { Log } from '../../replication/log/log.js'
+import { heapFor } from '../quotas/quotas.js'
 import type { Archive } from './archive.js'
 import { sizeOf } from './chunks.js'
 import { bytesIn, overShare } from './fair-shares.js'
@@ -47,8 +48,9 @@ export class Eviction {
   /** The most that the archive may hold now. */
   get capacity(): number {
     const { archive, options } = this.#needs
-    const { historyBytes = options.disk === undefined ? memoryBytes : diskBytes, historyMinFreeBytes } =
-      options.limits
+    const byDefault =
+      options.disk === undefined ? Math.min(memoryBytes, Math.floor(heapFor('history', options))) : diskBytes
+    const { historyBytes = byDefault, historyMinFreeBytes } = options.limits
     return Math.max(
       0,
       Math.min(historyBytes, archive.topics.bytes + archive.store.spareBytes - historyMinFreeBytes),
@@ -59,11 +61,17 @@ export class Eviction {
     return this.#used > this.capacity
   }
 
-  /** A branch with so many topics that they would soon be evicted gets no further ones, unless a rule names them. */
+  /**
+   * A branch with so many topics that they would soon be evicted gets no further ones, unless a rule names them. Those
+   * that a rule names also have half of the heap for topics to themselves.
+   */
   admits(topic: string, rules: Rules): boolean {
     const { topics } = this.#needs.archive
-    const hasRoom = topicBytes * (topics.filledBeside(topic) - freeTopics) < this.capacity / 2
-    return this.capacity > 0 && (hasRoom || (topics.all.get(topic)?.count ?? 0) > 0 || rules.isNamed(topic))
+    if (this.capacity === 0) return false
+    if ((topics.all.get(topic)?.count ?? 0) > 0) return true
+    const load = topics.heapBytes / heapFor('history', this.#needs.options)
+    const hasRoom = load < 0.5 && topicBytes * (topics.filledBeside(topic) - freeTopics) < this.capacity / 2
+    return hasRoom || (load < 1 && rules.isNamed(topic))
   }
 
   get #used(): number {

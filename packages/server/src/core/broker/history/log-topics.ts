@@ -2,6 +2,7 @@
 import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
 import type { LogProjection } from '../../replication/log/log-projection.js'
 import { entryOverheadBytes, type Log } from '../../replication/log/log.js'
+import { heapCosts } from '../quotas/heap-costs.js'
 import { cut, type Slice } from './chunks.js'
 import { firstWhere } from './first-where.js'
 import { clip, type Found, type Query } from './scan.js'
@@ -30,6 +31,8 @@ const pageRuns = 1_024
 export class LogTopics implements LogProjection {
   /** Changes when entries are removed, which invalidates scans. */
   revision = 0
+  /** What its topics take. */
+  heapBytes = 0
   #pages: Page[] = []
   readonly #totals = new Map<string, TopicTotals>()
 
@@ -69,7 +72,10 @@ export class LogTopics implements LogProjection {
 
   #add({ topic = '', count, byteLength, firstTimestamp }: LogRun, first: LogIndex): void {
     let totals = this.#totals.get(topic)
-    if (totals === undefined) this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0 }))
+    if (totals === undefined) {
+      this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0 }))
+      this.heapBytes += heapCosts.loggedTopic(topic)
+    }
     let page = this.#pages[this.#pages.length - 1]
     if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
     const size = byteLength + count * entryOverheadBytes
@@ -109,6 +115,7 @@ export class LogTopics implements LogProjection {
     this.revision++
     this.#pages = []
     this.#totals.clear()
+    this.heapBytes = 0
   }
 
   /** The timestamp of the topic's message that has `newer` messages after it; 0 if the log does not have it. */
@@ -199,7 +206,8 @@ export class LogTopics implements LogProjection {
     sizes[k]! -= size
     totals.count -= removed
     totals.bytes -= size
-    if (totals.count === 0) this.#totals.delete(totals.topic)
+    if (totals.count === 0 && this.#totals.delete(totals.topic))
+      this.heapBytes -= heapCosts.loggedTopic(totals.topic)
     return counts[k] === 0
   }
 }

@@ -1,5 +1,6 @@
 /** Answers requests for pages of history, in order per client, within a budget per turn. */
 import {
+  anonymous,
   defaultHistoryLimit,
   refusal,
   timestampAtUnixMs,
@@ -16,6 +17,9 @@ import type { ReadingRights } from '../acl/reading-rights.js'
 import type { CommandOf } from '../commands.js'
 import type { Streams } from '../delivery/streams.js'
 import { InvalidCommand } from '../invalid-command.js'
+import type { ConnectionUsage } from '../quotas/connection-usage.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { Quotas } from '../quotas/quotas.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { SessionListener } from '../sessions/session-listener.js'
 import type { Archive } from './archive.js'
@@ -35,6 +39,8 @@ export interface PagesNeeds {
   readonly losses: Pick<Losses, 'goneUpTo' | 'isAwaited' | 'isIncomplete'>
   readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter'>
   readonly streams: Pick<Streams, 'isBlocked'>
+  readonly quotas: Pick<Quotas, 'connectionMemory'>
+  readonly connectionUsage: Pick<ConnectionUsage, 'add'>
   readonly outbox: Pick<Outbox, 'deliver' | 'sendToClient'>
 }
 
@@ -78,7 +84,7 @@ export class Pages implements SessionListener {
 
   /** @throws InvalidCommand */
   request(client: ClientState, command: CommandOf<'history'>): void {
-    const { time, outbox, readingRights } = this.#needs
+    const { time, outbox, readingRights, quotas, connectionUsage } = this.#needs
     const requests = this.#pending.get(client.id) ?? []
     if (requests.length >= maxPending)
       throw new InvalidCommand(`at most ${maxPending} history requests may be unanswered`)
@@ -93,6 +99,10 @@ export class Pages implements SessionListener {
     const cursor = startOf(after ?? before, isBackward)
     if (cursor === undefined)
       return fail(refusal('malformed', 'invalid cursor: pass it as a page returned it'))
+    const bytes = heapCosts.request(filters)
+    const whyNot = quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes)
+    if (whyNot !== undefined) return fail(refusal('no-room', whyNot))
+    connectionUsage.add(client.id, bytes)
     const { timestamp: start, goneUpTo: knownGoneUpTo } = cursor
     const empty = { slices: [], count: 0, bytes: 0, hiddenUpTo: 0, isWaiting: false }
     requests.push({
@@ -118,7 +128,8 @@ export class Pages implements SessionListener {
       if (this.#steps <= 0) return
       if (this.#needs.streams.isBlocked(client)) continue
       this.#pending.delete(client)
-      if (this.#advance(client, requests[0]!)) requests.shift()
+      if (this.#advance(client, requests[0]!))
+        this.#needs.connectionUsage.add(client, -heapCosts.request(requests.shift()!.command.filters))
       if (requests.length > 0) this.#pending.set(client, requests)
     }
   }

@@ -1,5 +1,6 @@
 /** What the history holds and has removed of each topic. The table is in memory; its changes go to the store. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
+import { heapCosts } from '../quotas/heap-costs.js'
 import { TopicTree } from '../topic-tree.js'
 import { sizeOf } from './chunks.js'
 import type { Position } from './forgotten.js'
@@ -40,6 +41,8 @@ export class TopicRows {
   filled = 0
   /** The same by first level. */
   readonly #filledBranches = new Map<string, number>()
+  /** The heap that those topics take. */
+  heapBytes = 0
   readonly #tree = new TopicTree<TopicRow>()
   readonly #changed = new Set<TopicRow>()
 
@@ -99,7 +102,7 @@ export class TopicRows {
   clear(): void {
     for (const topic of this.all.keys()) if (topic !== '') this.#tree.delete(topic)
     for (const rows of [this.all, this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
-    this.bytes = this.count = this.filled = 0
+    this.bytes = this.count = this.filled = this.heapBytes = 0
   }
 
   /** Later indexes belong to another log. */
@@ -131,6 +134,7 @@ export class TopicRows {
   #fill({ topic }: TopicRow, more: 1 | -1): void {
     const count = this.filledBeside(topic) + more
     this.filled += more
+    this.heapBytes += more * heapCosts.historyTopic(topic)
     if (count === 0) this.#filledBranches.delete(branchOf(topic))
     else this.#filledBranches.set(branchOf(topic), count)
   }

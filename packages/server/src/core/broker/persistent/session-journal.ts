@@ -1,11 +1,13 @@
 /** The journal of persistent sessions, which also publishes the messages that their projection judges. */
 import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { Permissions } from '../acl/permissions.js'
-import type { StoredMessage } from '../message-codec.js'
+import type { MessageCodec, StoredMessage } from '../message-codec.js'
+import { whyNotRetained, type RetainedRoomNeeds } from '../quotas/retained-room.js'
 import { Journal, type JournalNeeds, type Ticket } from './journal.js'
 import type { Operation, WillRow } from './rows.js'
 
-export interface SessionJournalNeeds extends JournalNeeds {
+export interface SessionJournalNeeds extends JournalNeeds, RetainedRoomNeeds {
+  readonly codec: Pick<MessageCodec, 'userOf'>
   readonly ownEntries: Pick<OwnEntries, 'publish' | 'publishActivity'>
   readonly permissions: Pick<Permissions, 'now'>
 }
@@ -29,9 +31,13 @@ export class SessionJournal extends Journal<Operation> {
     return { n: ownEntries.publishActivity(message) }
   }
 
+  /** The retained store may have filled since the will was accepted. It is then delivered without being retained. */
   publishWill(will: WillRow): Ticket {
     const { topic, retain } = this.#isAllowed(will) ? will : { topic: deniedWillsTopic, retain: undefined }
-    return this.publishJudged({ topic, retain, body: this.#needs.platform.encodeUtf8(will.body) })
+    const { platform, codec } = this.#needs
+    const message = { topic, retain, body: platform.encodeUtf8(will.body) }
+    const fits = retain !== 'keep' || whyNotRetained(this.#needs, codec.userOf(message.body), message, 'take') === undefined
+    return this.publishJudged(fits ? message : { ...message, retain: undefined })
   }
 
   /** The ACLs may have changed since its CONNECT. */

@@ -2,6 +2,8 @@
 import { count, type Check, type LogIndex } from '@jwp/protocol'
 import { KeyedTable, keyedTable } from '../keyed-table.js'
 import type { StoredTable } from '../projection.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { unknownOwner, Usage } from '../quotas/usage.js'
 import * as rows from './rows.js'
 
 /** A part's name is one of these letters and a suffix. */
@@ -36,11 +38,51 @@ export const sessionsTable: StoredTable = {
   check: (value, key) => (shapes[key[key.indexOf('/') + 1] as keyof Parts] ?? count)(value, 'sessions'),
 }
 
+/** What one session's rows take of each quota, and their number of packet ids. */
+type Size = Record<'count' | 'stored' | 'live' | 'receipts', number>
+
+/** One session's rows by name. A will can outlast its session, and then keeps its owner. */
+class SessionParts extends Map<string, unknown> {
+  owner = unknownOwner
+  readonly taken: Size = { count: 0, stored: 0, live: 0, receipts: 0 }
+}
+
+const quotaNames = ['count', 'stored', 'live'] as const
+
+function sizeOf(name: string, row: unknown): Partial<Size> {
+  if (row === undefined) return {}
+  switch (name[0] as keyof Parts) {
+    case 'h': {
+      const { username, clientId, expiryMs } = row as rows.SessionRow
+      const bytes = heapCosts.mqttSession(username, clientId)
+      return expiryMs > 0 ? { count: 1, stored: bytes } : { live: bytes }
+    }
+    case 's':
+      return { stored: heapCosts.mqttSubscription(name.slice(1)) }
+    case 'p': {
+      const { acknowledged, assigned } = row as rows.ProgressRow
+      return {
+        live: assigned.reduce(
+          (sum, { retained }) => sum + heapCosts.mqttAssignment(retained),
+          8 * acknowledged.length,
+        ),
+      }
+    }
+    case 'w':
+      return { live: heapCosts.mqttWill(row as rows.WillRow) }
+    case 'i':
+    case 'r':
+      return { live: heapCosts.mqttReceipt, receipts: 1 }
+    case 'g':
+      return {}
+  }
+}
+
 export abstract class SessionRows extends KeyedTable<unknown> {
-  /** Each session's parts, by name. */
-  readonly #parts = new Map<string, Map<string, unknown>>()
+  /** Persistent sessions; their heap; and the heap of what only connections need. Claims are keyed like rows. */
+  readonly usage = { count: new Usage(), stored: new Usage(), live: new Usage() }
+  readonly #parts = new Map<string, SessionParts>()
   readonly #sessions = new Map<string, rows.SessionRow>()
-  readonly #perUser = new Map<string, number>()
   readonly #connectedAt = new Map<string, number>()
   readonly #shares = new Map<string, number>()
   /** Changes when a session connects or ends, or a will or a server's state changes. */
@@ -64,8 +106,9 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return this.#shares.has(filter)
   }
 
-  countOf(username: string): number {
-    return this.#perUser.get(username) ?? 0
+  /** Its user, and what it takes. */
+  takenBy(key: string): { readonly owner: string; readonly taken: Readonly<Size> } | undefined {
+    return this.#parts.get(key)
   }
 
   get<Part extends keyof Parts>(
@@ -110,7 +153,9 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   protected override written(path: string, row: unknown): void {
     const slash = path.indexOf('/')
     const [key, name] = [path.slice(0, slash), path.slice(slash + 1)]
-    const parts = this.#parts.get(key) ?? this.#parts.set(key, new Map()).get(key)!
+    const parts = this.#parts.get(key) ?? this.#parts.set(key, new SessionParts()).get(key)!
+    this.#account(parts, name, row)
+    for (const quota of quotaNames) this.usage[quota].settle(path)
     if (name.startsWith('s$share/'))
       add(this.#shares, name.slice(1), Number(row !== undefined) - Number(parts.has(name)))
     if (row === undefined) parts.delete(name)
@@ -124,9 +169,21 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     else this.#sessions.set(key, row as rows.SessionRow)
   }
 
+  #account(parts: SessionParts, name: string, row: unknown): void {
+    const [before, after] = [sizeOf(name, parts.get(name)), sizeOf(name, row)]
+    const { owner, taken } = parts
+    if (name === 'h' && row !== undefined) parts.owner = (row as rows.SessionRow).username
+    for (const quota of quotaNames) {
+      const more = (after[quota] ?? 0) - (before[quota] ?? 0)
+      if (owner !== parts.owner) this.usage[quota].add(owner, -taken[quota])
+      taken[quota] += more
+      this.usage[quota].add(parts.owner, owner === parts.owner ? more : taken[quota])
+    }
+    taken.receipts += (after.receipts ?? 0) - (before.receipts ?? 0)
+  }
+
   #count(row: rows.SessionRow | undefined, more: number): void {
     if (row === undefined) return
-    add(this.#perUser, row.username, more)
     if (row.endedAt === undefined) add(this.#connectedAt, row.home, more)
   }
 }

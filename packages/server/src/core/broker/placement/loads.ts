@@ -29,7 +29,7 @@ export interface LoadsNeeds {
   readonly time: TurnTime
   readonly links: Pick<LinkTable, 'send'>
   readonly commit: Pick<Commit, 'applied'>
-  readonly options: Pick<ServerOptions, 'balance' | 'timing'>
+  readonly options: Pick<ServerOptions, 'balance' | 'limits' | 'timing'>
   /** Slots reserved for redirected clients. */
   readonly expectedCount: () => number
   /** A snapshot is about to replace the log. */
@@ -98,6 +98,17 @@ export class Loads implements TreeListener {
     return { servers, clients }
   }
 
+  /** The lowest `--quota-memory` in the tree, as far as it is known. */
+  get quotaMemoryBytes(): number {
+    return Math.min(this.#subtreeMemoryBytes, this.#above?.quotaMemory ?? Infinity)
+  }
+
+  get #subtreeMemoryBytes(): number {
+    let bytes = this.#needs.options.limits.quotaMemoryBytes ?? Infinity
+    for (const { quotaMemory = Infinity } of this.#below.values()) bytes = Math.min(bytes, quotaMemory)
+    return bytes
+  }
+
   get averageClients(): number {
     const { servers, clients } = this.totals
     // The local count is newer than the announced one.
@@ -113,9 +124,14 @@ export class Loads implements TreeListener {
       .sort(byRoom)
   }
 
-  received(link: LinkId, { servers, clients, least }: ServerMessageOf<'LOADS'>): void {
+  received(link: LinkId, { servers, clients, least, quotaMemory }: ServerMessageOf<'LOADS'>): void {
     const { role, children } = this.#needs
-    const heard = { servers: Math.min(servers, maxServers), clients: Math.min(clients, maxClients), least }
+    const heard = {
+      servers: Math.min(servers, maxServers),
+      clients: Math.min(clients, maxClients),
+      least,
+      quotaMemory,
+    }
     if (role.parentLink === link) this.#above = heard
     else if (children.get(link) !== undefined) this.#below.set(link, heard)
     this.#changed()
@@ -192,9 +208,15 @@ export class Loads implements TreeListener {
       if (!this.#send(link, news, sendsAll)) waits = true
       else if (sendsAll) this.#sentAllMs = time.nowMs
     }
-    if (role.parentLink !== undefined) tell(role.parentLink, subtree)
+    if (role.parentLink !== undefined)
+      tell(role.parentLink, { ...subtree, ...asAnnounced(this.#subtreeMemoryBytes) })
     for (const { link, id } of children.all())
-      tell(link, { servers: totals.servers, clients: totals.clients, least: leastOf(all, id) })
+      tell(link, {
+        servers: totals.servers,
+        clients: totals.clients,
+        least: leastOf(all, id),
+        ...asAnnounced(this.quotaMemoryBytes),
+      })
     if (waits) this.#dueMs = nextAllMs
   }
 
@@ -258,9 +280,12 @@ export class Loads implements TreeListener {
   }
 }
 
+const asAnnounced = (quotaMemory: number): Pick<Announcement, 'quotaMemory'> =>
+  quotaMemory === Infinity ? {} : { quotaMemory }
+
 /** Whether the change could trigger an action. Small errors are corrected by the target of an offer. */
 function isUrgent(told: Announcement, news: Announcement): boolean {
-  if (told.servers !== news.servers) return true
+  if (told.servers !== news.servers || told.quotaMemory !== news.quotaMemory) return true
   const [before, after] = [told.least[0], news.least[0]]
   if (before === undefined || after === undefined) return before !== after
   return (

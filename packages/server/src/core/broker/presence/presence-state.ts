@@ -13,6 +13,8 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import type { TableChanges } from '../../table-changes.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { Usage } from '../quotas/usage.js'
 import { overlaid, PresenceSteps, type PresenceChange, type PresenceStep } from './presence-steps.js'
 
 export interface PresenceStateNeeds {
@@ -32,6 +34,10 @@ const none: Iterable<string> = []
 
 export class PresenceState {
   readonly #needs: PresenceStateNeeds
+  /** The heap that each user's devices and their durable subscriptions take. */
+  readonly usage = new Usage()
+  /** A running total of the lists in the rows that undo steps hold. */
+  copiedBytes = 0
   /** By user or device. */
   readonly #users = new Map<string, PresenceRow>()
   /** Named devices, by user. */
@@ -153,6 +159,7 @@ export class PresenceState {
     write({
       setRow: (recipient, row) => {
         step.users.push([recipient, this.#users.get(recipient)])
+        this.copiedBytes += copiedBytesOf(row)
         const change = this.#put(recipient, row)
         if (change !== undefined) step.changes.push(change)
       },
@@ -215,6 +222,8 @@ export class PresenceState {
     if (row === undefined) this.#users.delete(recipient)
     else this.#users.set(recipient, row)
     if (isDevice(recipient)) this.#putDevice(username, recipient, row)
+    if (old === undefined || row === undefined || old.durable !== row.durable)
+      this.usage.add(username, deviceBytes(recipient, row) - deviceBytes(recipient, old))
     const online = this.#onlineOf(username) !== undefined
     if (online === wasOnline) return undefined
     this.#online += online ? 1 : -1
@@ -235,3 +244,16 @@ export class PresenceState {
     else this.#homes.set(home, row)
   }
 }
+
+function deviceBytes(recipient: string, row: PresenceRow | undefined): number {
+  if (row === undefined || !isDevice(recipient)) return 0
+  return (row.durable ?? []).reduce(
+    (sum, [filter]) => sum + heapCosts.durableFilter(filter),
+    heapCosts.device(recipient),
+  )
+}
+
+const copiedBytesOf = (row: PresenceRow | undefined): number =>
+  row === undefined
+    ? 0
+    : 200 + 64 * (row.durable?.length ?? 0) + 8 * (row.connections.length + row.windows.length)

@@ -4,6 +4,7 @@ import type { Log } from '../../replication/log/log.js'
 import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
 import type { Retention } from '../../replication/log/retention.js'
 import type { Persistence } from '../../replication/storage/persistence.js'
+import type { LogMemory } from '../quotas/log-memory.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
 
@@ -13,6 +14,7 @@ export interface BackpressureNeeds {
   readonly persistence: Pick<Persistence, 'isBehind'>
   readonly log: Pick<Log, 'bytes'>
   readonly retention: Pick<Retention, 'isBehind'>
+  readonly logMemory: Pick<LogMemory, 'load'>
   readonly options: Pick<ServerOptions, 'limits'>
 }
 
@@ -26,6 +28,9 @@ const queueLimitBytes = 33_554_432
  */
 const lagFactor = 2
 const lagBytes = 33_554_432
+/** The same for the heap that the log takes, as multiples of its limit. */
+const pauseAtLoad = 1.5
+const resumeAtLoad = 1.25
 
 export class Backpressure {
   readonly #needs: BackpressureNeeds
@@ -39,6 +44,12 @@ export class Backpressure {
     const { queue, readFlow } = this.#needs
     if (queue.size >= queueLimitEntries || queue.bytes >= queueLimitBytes || this.#isLagging(lagBytes))
       readFlow.pause(client, 'too-fast')
+    else this.applyToChanges(client)
+  }
+
+  /** Call after the client has changed its subscriptions or memberships. A flood of messages alone does not delay these. */
+  applyToChanges(client: ClientState): void {
+    if (this.#needs.logMemory.load > pauseAtLoad) this.#needs.readFlow.pause(client, 'too-fast')
   }
 
   /** End of a turn. */
@@ -46,7 +57,8 @@ export class Backpressure {
     const { queue, readFlow } = this.#needs
     if (readFlow.countOf('too-fast') === 0) return
     if (queue.size > queueLimitEntries / 2 || queue.bytes > queueLimitBytes / 2) return
-    if (!this.#isLagging(lagBytes / 2)) readFlow.resumeAll('too-fast')
+    if (!this.#isLagging(lagBytes / 2) && this.#needs.logMemory.load <= resumeAtLoad)
+      readFlow.resumeAll('too-fast')
   }
 
   #isLagging(slackBytes: number): boolean {

@@ -5,6 +5,7 @@ import type { CommandOf } from '../commands.js'
 import type { Streams } from '../delivery/streams.js'
 import type { Capacity } from '../placement/capacity.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
+import type { ConnectionUsage } from '../quotas/connection-usage.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { Decisions } from '../sessions/decisions.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -13,6 +14,7 @@ import type { Publishing } from './publishing.js'
 export interface LoginByMessageNeeds {
   readonly publishing: Pick<Publishing, 'finish' | 'publish'>
   readonly capacity: Pick<Capacity, 'ask'>
+  readonly connectionUsage: Pick<ConnectionUsage, 'loggedIn'>
   readonly decisions: Pick<Decisions, 'end' | 'nextLines'>
   readonly streams: Pick<Streams, 'join'>
   readonly tracker: Pick<PresenceTracker, 'arrive'>
@@ -45,6 +47,7 @@ export function loginByMessage(
     replaces: undefined,
     admit: () => {
       decisions.end(client)
+      needs.connectionUsage.loggedIn(client.id, member.username)
       client.member = member
       client.registered = undefined
       streams.join(client.id, { format: 'plain', after: commit.applied })

@@ -1,15 +1,12 @@
-/** Checks a message against the current ACLs and the size limit for retained messages. */
-import type { ServerOptions } from '../../options.js'
+/** Checks a message against the current ACLs and the quotas for retained messages. */
 import type { Permissions } from '../acl/permissions.js'
-import type { Retained } from '../subscriptions/retained.js'
+import { whyNotRetained, type RetainedRoomNeeds } from '../quotas/retained-room.js'
 import type { StoredMessage } from '../message-codec.js'
 import type { Member } from '../sessions/client-state.js'
 import { RefusedMessage } from '../invalid-command.js'
 
-export interface MessageChecksNeeds {
+export interface MessageChecksNeeds extends RetainedRoomNeeds {
   readonly permissions: Pick<Permissions, 'now'>
-  readonly retained: Pick<Retained, 'bytes' | 'bytesWith'>
-  readonly options: Pick<ServerOptions, 'limits'>
 }
 
 export class MessageChecks {
@@ -24,8 +21,12 @@ export class MessageChecks {
     return this.#needs.permissions.now.restricts('publish', rules)
   }
 
-  /** @throws RefusedMessage */
-  mustBeAllowed(member: Member, { topic, retain, body }: StoredMessage): void {
+  /**
+   * @param use `check`: it is not published now, as a will
+   * @throws RefusedMessage
+   */
+  mustBeAllowed(member: Member, message: StoredMessage, use: 'check' | 'take' = 'take'): void {
+    const { topic, retain } = message
     if (!this.#needs.permissions.now.allows(member, 'publish', topic)) {
       const what = topic === undefined ? 'what has no topic' : `to ${JSON.stringify(topic)}`
       throw new RefusedMessage(
@@ -33,21 +34,7 @@ export class MessageChecks {
         'forbidden',
       )
     }
-    if (retain === 'keep') this.#mustFit(topic!, body)
-  }
-
-  /**
-   * Messages in flight are not counted, so the limit may be exceeded.
-   * @throws RefusedMessage
-   */
-  #mustFit(topic: string, body: Uint8Array): void {
-    const { retained, options } = this.#needs
-    const { retainedBytes } = options.limits
-    const bytes = retained.bytesWith(topic, body.length)
-    if (bytes <= retainedBytes || bytes <= retained.bytes) return
-    throw new RefusedMessage(
-      `the activity was not published: retained messages would take ${bytes} bytes, over the limit of ${retainedBytes} (--retained-bytes); clear other topics by retaining an empty message`,
-      'no-room',
-    )
+    const whyNot = retain === 'keep' ? whyNotRetained(this.#needs, member.username, message, use) : undefined
+    if (whyNot !== undefined) throw new RefusedMessage(`the activity was not published: ${whyNot}`, 'no-room')
   }
 }

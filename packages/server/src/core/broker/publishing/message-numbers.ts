@@ -9,13 +9,20 @@ import type { StabilityDemand } from '../../replication/log/stability-demand.js'
 import type { Uplink } from '../../replication/log/uplink.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import type { StoredMessage } from '../message-codec.js'
-import type { NumberedSession } from '../sessions/client-state.js'
+import type { ConnectionUsage } from '../quotas/connection-usage.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { Quotas } from '../quotas/quotas.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { ClientState, NumberedSession } from '../sessions/client-state.js'
 import { InvalidCommand } from '../invalid-command.js'
 
 export interface MessageNumbersNeeds {
   readonly log: Pick<Log, 'has'>
   readonly queue: Pick<OutboundQueue, 'has'>
   readonly acknowledgements: Pick<Acknowledgements, 'repeated'>
+  readonly sessions: Pick<Sessions, 'holderOf'>
+  readonly quotas: Pick<Quotas, 'connectionMemory' | 'publishers'>
+  readonly connectionUsage: Pick<ConnectionUsage, 'add'>
   readonly uplink: Pick<Uplink, 'publish' | 'awaitHeld'>
   readonly demand: Pick<StabilityDemand, 'ask'>
 }
@@ -25,6 +32,9 @@ const maxEarlyBytes = 4_194_304
 
 /** Placeholder that fills the gap of a withdrawn message. */
 const withdrawn: StoredMessage = { body: new Uint8Array(0), topic: undefined, retain: undefined }
+
+const heapBytesOf = ({ body, topic = '' }: StoredMessage): number =>
+  heapCosts.waitingMessage + body.length + 2 * topic.length
 
 export class MessageNumbers {
   readonly #needs: MessageNumbersNeeds
@@ -54,6 +64,7 @@ export class MessageNumbers {
    * @throws InvalidCommand
    */
   take(session: NumberedSession, id: number, message: StoredMessage): void {
+    if (id === 1) this.#mustBegin(session)
     if (id === session.receivedUpTo + 1) this.#publishRun(session, id, message)
     else this.#keepEarly(session, id, message)
   }
@@ -76,9 +87,9 @@ export class MessageNumbers {
     this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.body }))
   }
 
-  /** Whether a batch that starts with this id may take the fast path. */
+  /** Whether a batch that starts with this id may take the fast path. A session's first message needs room. */
   isNext(session: NumberedSession, id: number | undefined): boolean {
-    return id === session.receivedUpTo + 1 && session.early.size === 0
+    return id !== 1 && id === session.receivedUpTo + 1 && session.early.size === 0
   }
 
   /** Fast path for a session's next messages. False: use the slow path; some may already be published. */
@@ -111,8 +122,28 @@ export class MessageNumbers {
 
   #received(session: NumberedSession, n: number): void {
     session.receivedUpTo = n
-    session.earlyBytes -= session.early.get(n)?.body.length ?? 0
+    const early = session.early.get(n)
+    if (early === undefined) return
+    session.earlyBytes -= early.body.length
     session.early.delete(n)
+    this.#needs.connectionUsage.add(this.#holderOf(session).id, -heapBytesOf(early))
+  }
+
+  /**
+   * Refusing only the message would not help: withdrawing its id begins the session too.
+   * @throws InvalidCommand
+   */
+  #mustBegin(session: NumberedSession): void {
+    const whyNot = this.#needs.quotas.publishers.take(
+      session.publisher,
+      this.#holderOf(session).member!.username,
+      1,
+    )
+    if (whyNot !== undefined) throw new InvalidCommand(`the activity was not published: ${whyNot}`, 'no-room')
+  }
+
+  #holderOf({ id }: NumberedSession): ClientState {
+    return this.#needs.sessions.holderOf(id)!
   }
 
   /** Publishes this message and the buffered ones that follow it. */
@@ -144,6 +175,11 @@ export class MessageNumbers {
         `more than ${maxEarlyBytes} bytes are buffered waiting for id ${session.receivedUpTo + 1}`,
       )
     }
+    const { id: client, member } = this.#holderOf(session)
+    const whyNot = this.#needs.quotas.connectionMemory.whyNot(member!.username, heapBytesOf(message))
+    if (whyNot !== undefined)
+      throw new InvalidCommand(`id ${session.receivedUpTo + 1} is missing, and ${whyNot}`, 'no-room')
+    this.#needs.connectionUsage.add(client, heapBytesOf(message))
     session.early.set(id, message)
     session.earlyBytes += length
   }

@@ -56,7 +56,7 @@ const headShape = record({
 })
 
 /** A line of JSON, followed by the stored message if there is one. */
-function encodeChange(
+export function encodeChange(
   { topic, timestamp, message }: RetainedChange,
   platform: Pick<Platform, 'encodeUtf8'>,
 ): Uint8Array {

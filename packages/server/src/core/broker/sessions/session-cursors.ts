@@ -3,6 +3,7 @@
  * cursor expires with its session. Read-only sessions are not in the log, and expire here after the same lifetime.
  */
 import type { LogIndex, PublisherId } from '@jwp/protocol'
+import type { Quotas } from '../quotas/quotas.js'
 import type { Sessions } from './sessions.js'
 import type { Log } from '../../replication/log/log.js'
 import type { ServerOptions } from '../../options.js'
@@ -17,6 +18,7 @@ interface Cursor {
 export interface SessionCursorsNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'disk'>
+  readonly quotas: Pick<Quotas, 'publishers'>
   readonly log: Pick<Log, 'lastNumber'>
   readonly sessions: Pick<Sessions, 'isLocal'>
 }
@@ -45,6 +47,9 @@ export class SessionCursors {
   confirmed(publisher: PublisherId, index: LogIndex): void {
     if (this.of(publisher) !== index) this.#note(publisher, index)
     this.#needed(publisher, index)
+    // A client whose cursor is evicted resumes from its own position, or else gets messages again.
+    if (this.#cursors.size > this.#needs.quotas.publishers.limit)
+      this.forget(this.#cursors.keys().next().value!)
   }
 
   /** The session has expired cluster-wide. */

@@ -78,6 +78,11 @@ export class Sessions implements LogProjection {
     return this.#byPublisher.has(publisher)
   }
 
+  /** Sessions and servers that the applied log tracks. */
+  get publisherCount(): number {
+    return this.#appliedNumbers.size
+  }
+
   appliedNumber(publisher: PublisherId): number {
     return this.#appliedNumbers.of(publisher)
   }

@@ -16,6 +16,8 @@ import {
 import type { Log } from '../../replication/log/log.js'
 import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { Presence } from '../presence/presence.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { Quotas } from '../quotas/quotas.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { ReadFlow } from '../sessions/read-flow.js'
 import type { SessionListener } from '../sessions/session-listener.js'
@@ -23,6 +25,7 @@ import type { Sessions } from '../sessions/sessions.js'
 
 export interface DurableSubscriptionsNeeds {
   readonly presence: Pick<Presence, 'row'>
+  readonly quotas: Pick<Quotas, 'devices'>
   readonly log: Pick<Log, 'lineageUpTo'>
   readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly sessions: Pick<Sessions, 'get'>
@@ -40,6 +43,7 @@ export class DurableSubscriptions implements SessionListener {
   readonly #inFlight = new Map<ClientId, number>()
   /** Requested durable filters that are not logged yet. */
   readonly #asked = new Map<ClientId, readonly (readonly string[])[]>()
+  #claims = 0
 
   constructor(needs: DurableSubscriptionsNeeds) {
     this.#needs = needs
@@ -52,6 +56,12 @@ export class DurableSubscriptions implements SessionListener {
     return member?.device === undefined
       ? 'a durable subscription belongs to a device: log in with its name in "device"'
       : undefined
+  }
+
+  /** Why these filters do not fit the user's quota. */
+  whyNoRoom(client: ClientState, filters: readonly string[]): string | undefined {
+    if (this.whyNot(client) !== undefined) return undefined
+    return this.#needs.quotas.devices.whyNot(client.member!.username, this.#bytesOfNew(client, filters))
   }
 
   /** As of the applied log. */
@@ -89,8 +99,12 @@ export class DurableSubscriptions implements SessionListener {
     whenLogged: (held: readonly string[]) => void,
   ): void {
     const position = this.#needs.log.lineageUpTo(after).slice(-maxPositionTerms)
+    const { devices } = this.#needs.quotas
+    const claim = String(++this.#claims)
+    devices.claim(claim, client.member!.username, this.#bytesOfNew(client, filters))
     this.#asked.set(client.id, [...(this.#asked.get(client.id) ?? []), filters])
     this.#publish(client, { filters, after: position }, () => {
+      devices.usage.settle(claim)
       this.#answered(client.id, filters)
       const durable = new Set(this.of(client).map(([filter]) => filter))
       whenLogged(filters.filter((filter) => durable.has(filter)))
@@ -104,6 +118,11 @@ export class DurableSubscriptions implements SessionListener {
   clientLeft({ id }: ClientState): void {
     this.#inFlight.delete(id)
     this.#asked.delete(id)
+  }
+
+  #bytesOfNew(client: ClientState, filters: readonly string[]): number {
+    const known = new Set(this.expectedOf(client))
+    return filters.reduce((sum, filter) => sum + (known.has(filter) ? 0 : heapCosts.durableFilter(filter)), 0)
   }
 
   #answered(client: ClientId, filters: readonly string[]): void {

@@ -6,6 +6,7 @@ import {
   isExactFilter,
   purgeBodyShape,
   retainedRowShape,
+  userOfLine,
   type LogEntry,
   type LogIndex,
   type LogRun,
@@ -22,6 +23,8 @@ import {
   type StoredTable,
   type TableProjection,
 } from '../projection.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { Usage } from '../quotas/usage.js'
 import type { Purges } from '../retention/purges.js'
 import type { RetainedClears } from '../retention/retained-clears.js'
 import type { RetainedChange } from '../retention/retained-change.js'
@@ -58,6 +61,8 @@ export const retainedTable: StoredTable<RetainedRow> = {
 
 export class Retained implements TableProjection {
   readonly #needs: RetainedNeeds
+  /** By the user that published each message: their size, and the heap that their topics take. */
+  readonly usage = { bytes: new Usage(), topics: new Usage() }
   /** In log order. */
   #rows = new Map<string, RetainedRow>()
   /** Undo steps within the retained log, oldest first. */
@@ -138,9 +143,8 @@ export class Retained implements TableProjection {
     return false
   }
 
-  /** The total size if this line became its topic's retained message. */
-  bytesWith(topic: string, lineBytes: number): number {
-    return this.#bytes - bytesOf(this.of(topic)) + bytesFor(topic, lineBytes)
+  ownerOf({ line }: RetainedRow): string {
+    return userOfLine(line, this.#needs.platform)
   }
 
   /** The table as it was at `index`, in log order. */
@@ -172,9 +176,8 @@ export class Retained implements TableProjection {
   truncateTo(end: LogIndex): void {
     if ((this.#steps.at(-1)?.index ?? 0) <= end) return
     for (const { index, topic } of this.#steps) if (index > end) this.#undone.add(topic)
-    this.#rows = this.#tableAt(end)
+    this.#replace(this.#tableAt(end))
     this.#steps = this.#steps.filter(({ index }) => index <= end)
-    this.#ordered()
   }
 
   settle(settled: LogIndex): void {
@@ -206,9 +209,8 @@ export class Retained implements TableProjection {
     this.#undone.clear()
     this.#settled = index
     for (const row of retained) detachLine(row)
-    this.#rows = new Map(retained.map((row) => [row.topic, row]))
+    this.#replace(new Map(retained.map((row) => [row.topic, row])))
     this.#steps = []
-    this.#ordered()
   }
 
   /** Our changes after the common prefix. Later ones supersede earlier ones. */
@@ -279,7 +281,10 @@ export class Retained implements TableProjection {
     if (row !== undefined) detachLine(row)
     this.#changes++
     this.#steps.push({ index, topic, row, before })
-    this.#bytes += bytesOf(row) - bytesOf(before)
+    const isSameOwner = this.#count(row, 1) === this.#count(before, -1)
+    // A larger message for this topic may still be in flight.
+    this.usage.bytes.settle(topic, row && bytesOf(row) - (isSameOwner ? bytesOf(before) : 0))
+    this.usage.topics.settle(topic)
     if (row === undefined) this.#tree.delete(topic)
     else this.#tree.set(topic, row)
     // Delete first, to keep the map in log order.
@@ -299,14 +304,23 @@ export class Retained implements TableProjection {
     return isOrdered ? rows : new Map([...rows].sort(([, a], [, b]) => a.index - b.index))
   }
 
-  #ordered(): void {
+  #replace(rows: Map<string, RetainedRow>): void {
+    for (const [topic, row] of this.#rows) if (rows.get(topic) !== row) this.#count(row, -1)
+    for (const [topic, row] of rows) if (this.#rows.get(topic) !== row) this.#count(row, 1)
+    this.#rows = rows
     this.#orders++
-    this.#bytes = 0
     this.#tree = new TopicTree()
-    for (const row of this.#rows.values()) {
-      this.#bytes += bytesOf(row)
-      this.#tree.set(row.topic, row)
-    }
+    for (const row of rows.values()) this.#tree.set(row.topic, row)
+  }
+
+  /** @returns its owner */
+  #count(row: RetainedRow | undefined, sign: 1 | -1): string | undefined {
+    if (row === undefined) return undefined
+    const owner = this.ownerOf(row)
+    this.#bytes += sign * bytesOf(row)
+    this.usage.bytes.add(owner, sign * bytesOf(row))
+    this.usage.topics.add(owner, sign * heapCosts.retainedTopic(row.topic))
+    return owner
   }
 }
 
@@ -335,7 +349,9 @@ function detachLine(row: RetainedRow): void {
   if (line.length < line.buffer.byteLength) (row as { line: Uint8Array }).line = new Uint8Array(line)
 }
 
-const bytesFor = (topic: string, lineBytes: number): number => topic.length + lineBytes + rowOverheadBytes
+/** As counted against `--retained-bytes`. */
+export const retainedBytesFor = (topic: string, lineBytes: number): number =>
+  topic.length + lineBytes + rowOverheadBytes
 
 const bytesOf = (row: RetainedRow | undefined): number =>
-  row === undefined ? 0 : bytesFor(row.topic, row.line.length)
+  row === undefined ? 0 : retainedBytesFor(row.topic, row.line.length)

@@ -16,6 +16,8 @@ import type { Log } from '../../replication/log/log.js'
 import type { Outbox } from '../../outbox.js'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { Permissions } from '../acl/permissions.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { Quotas } from '../quotas/quotas.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { CommandOf } from '../commands.js'
 import { InvalidCommand } from '../invalid-command.js'
@@ -42,7 +44,7 @@ export interface SubscribingNeeds extends ReplayStartNeeds {
   readonly topicReaders: TopicReaders
   readonly durableSubscriptions: Pick<
     DurableSubscriptions,
-    'begin' | 'countAfter' | 'end' | 'expectedOf' | 'mayHave' | 'of' | 'whyNot'
+    'begin' | 'countAfter' | 'end' | 'expectedOf' | 'mayHave' | 'of' | 'whyNoRoom' | 'whyNot'
   >
   readonly streams: Pick<Streams, 'beginDurable' | 'isBlocked' | 'position'>
   readonly log: Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'epochAt' | 'lastOf'>
@@ -50,6 +52,7 @@ export interface SubscribingNeeds extends ReplayStartNeeds {
   readonly replays: Pick<Replays, 'begin' | 'mustTake' | 'withdraw'>
   readonly permissions: Pick<Permissions, 'at' | 'now'>
   readonly sessions: Pick<Sessions, 'get'>
+  readonly quotas: Pick<Quotas, 'connectionMemory'>
   readonly readFlow: Pick<ReadFlow, 'pause'>
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
@@ -121,10 +124,30 @@ export class Subscribing implements SessionListener {
       throw new InvalidCommand('a session inbox cannot be durable')
     const broadcasts = from !== undefined && replaysBroadcasts
     const past = this.#pastFor(client, allowed, broadcasts, from)
+    const why = this.#whyNoRoom(client, allowed, isDurable, past)
+    if (why !== undefined)
+      return this.#answer(client, 'SUBSCRIBED', { filters: [], denied: filters, why, ...id })
     if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past)
     topicReaders.add(client.id, allowed)
     this.#answer(client, 'SUBSCRIBED', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
     if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
+  }
+
+  /** Filters that the client already has need no room. */
+  #whyNoRoom(
+    client: ClientState,
+    filters: readonly string[],
+    isDurable: boolean,
+    past: Past | undefined,
+  ): string | undefined {
+    const { topicReaders, quotas, durableSubscriptions } = this.#needs
+    const known = topicReaders.filtersOf(client.id)
+    let bytes = past === undefined ? 0 : heapCosts.request(filters)
+    for (const filter of filters) if (!known.has(filter)) bytes += heapCosts.filter(filter)
+    return (
+      quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes) ??
+      (isDurable ? durableSubscriptions.whyNoRoom(client, filters) : undefined)
+    )
   }
 
   /**

@@ -3,6 +3,8 @@ import { maxTopicBytes, unixMsOfTimestamp } from '@jwp/protocol'
 import { isAllowedByLogin } from '../../broker/acl/access-rules.js'
 import { isShared, type WillRow } from '../../broker/persistent/rows.js'
 import { noWait } from '../../broker/persistent/journal.js'
+import { heapCosts } from '../../broker/quotas/heap-costs.js'
+import { takeAll } from '../../broker/quotas/quota.js'
 import type { Member } from '../../broker/sessions/client-state.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type Connect } from './packets.js'
@@ -12,6 +14,7 @@ import { hasOverflowed } from './session.js'
 /** How long a live server gets to log the previous connection's final progress. A dead one costs this delay. */
 const handoverMs = 500
 const maxShownId = 256
+const smallWillBytes = 2_048
 
 export class Connecting implements Holder {
   readonly key: string
@@ -48,13 +51,7 @@ export class Connecting implements Holder {
   }
 
   begin(): Rejection | undefined {
-    const { persistent, levelGate, options } = this.needs
-    const { maxSessions } = options.limits
-    const isFull =
-      persistent.sessions.size >= maxSessions || 2 * persistent.countOf(this.member.username) >= maxSessions
-    if (isFull && !persistent.sessions.has(this.key))
-      return { reason: reasons.quotaExceeded, info: 'too many MQTT sessions (--mqtt-max-sessions)' }
-    const info = levelGate.open('session')
+    const info = this.needs.levelGate.open('session')
     return info === undefined ? this.#log(this.packet.cleanStart) : { reason: reasons.unavailable, info }
   }
 
@@ -102,7 +99,7 @@ export class Connecting implements Holder {
         1_024 +
       unique
     const { will } = this.packet
-    const stored = will && storedFrom(this.needs, member, will, { session: key, stamp })
+    const stored = will && storedFrom(this.needs, member, will, { session: key, stamp }, 'check')
     if (stored !== undefined && 'reason' in stored) {
       if (this.stamp === 0) return stored
       this.will = undefined
@@ -121,13 +118,35 @@ export class Connecting implements Holder {
         },
       }
     }
+    const identity = { username: member.username, clientId: this.clientId.slice(0, maxShownId), expiryMs }
+    const info = this.stamp === 0 ? this.#takeRoom(identity.clientId, stamp) : undefined
+    if (info !== undefined) return { reason: reasons.quotaExceeded, info }
     // An earlier attempt must not leave a will behind.
     if (this.stamp !== 0)
       sessionJournal.add({ does: 'end', key, stamp: this.stamp, expiryMs, keepsWill: false })
     this.stamp = stamp
     this.#step = 'logging'
-    const identity = { username: member.username, clientId: this.clientId.slice(0, maxShownId), expiryMs }
     this.#ticket = sessionJournal.add({ does: 'connect', key, stamp, isClean, will: this.will, ...identity })
     return undefined
+  }
+
+  /** Neither resuming a stored session nor beginning a clean one needs room among the stored ones. */
+  #takeRoom(shownId: string, stamp: number): string | undefined {
+    const { persistent, quotas } = this.needs
+    const { key, will, isPersistent } = this
+    const { username } = this.member
+    const row = persistent.sessions.get(key)
+    const isNew = (row?.expiryMs ?? 0) === 0
+    const willBytes = will === undefined ? 0 : heapCosts.mqttWill(will)
+    // A device that fails over must not need room for its will twice.
+    const replacesWill = willBytes <= smallWillBytes && persistent.get(key, 'w', row?.stamp) !== undefined
+    const bytes = heapCosts.mqttSession(username, shownId)
+    const needed = [
+      [quotas.mqttSessions, `${key}/h`, isPersistent && isNew ? 1 : 0],
+      [quotas.mqttStored, `${key}/h`, isPersistent && isNew ? bytes : 0],
+      [quotas.mqttLive, `${key}/h`, isPersistent || row?.expiryMs === 0 ? 0 : bytes],
+      [quotas.mqttLive, `${key}/w${stamp}`, replacesWill ? 0 : willBytes],
+    ] as const
+    return takeAll(username, needed)
   }
 }

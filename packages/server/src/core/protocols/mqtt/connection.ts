@@ -156,7 +156,7 @@ export class Connection {
         ? { reason: reasons.takenOver, info: 'another connection has this client id' }
         : {
             reason: reasons.unspecified,
-            info: 'this server was cut off, and the cluster has ended the connection',
+            info: 'an operator has deleted the session, or the cluster has ended it while this server was cut off',
           },
     )
   }
@@ -261,6 +261,11 @@ export class Connection {
   #accept(connecting: Connecting): void {
     const packet = this.#connect!
     const { expiryMs, clientId, isPresent } = connecting
+    // Other sessions may have brought their stored subscriptions since this one logged in.
+    const info = isPresent
+      ? this.needs.quotas.connectionMemory.whyNot(this.client.member!.username, 1)
+      : undefined
+    if (info !== undefined) return this.close({ reason: reasons.unavailable, info })
     const { maxKeepAliveMs } = this.needs.options.limits
     const asked = packet.keepAliveSeconds
     // Version 3.1.1 cannot be told.
@@ -278,7 +283,7 @@ export class Connection {
     })
     this.client.heardMs = this.needs.time.nowMs
     this.client.holds = connecting
-    this.#receiving = new Receiving(this.needs, connecting)
+    this.#receiving = new Receiving(this.needs, connecting, this.client.id)
     this.session = new Session(this.needs, this.client, connecting, packet)
     for (const early of this.#early.splice(0)) this.receive(early)
   }
@@ -322,6 +327,7 @@ export class Connection {
     for (const packet of this.#deferred.splice(0))
       if (packet.type === 'subscribe') session.subscribe(packet)
       else session.unsubscribe(packet)
+    this.needs.backpressure.applyToChanges(this.client)
   }
 
   #publish(packet: Extract<ClientPacket, { type: 'publish' }>, { subscriptions }: Session): void {
@@ -335,6 +341,9 @@ export class Connection {
         reason: reasons.receiveMaximumExceeded,
         info: `more than ${receiveMaximum} messages are in flight`,
       })
+    const info = packet.qos === 2 ? this.#receiving!.whyNoReceipt(this.client.member!, packet.id) : undefined
+    // The client keeps the message, and sends it again.
+    if (info !== undefined) return this.close({ reason: reasons.quotaExceeded, info })
     const rejection = this.#receiving!.publish(this.client.member!, packet, subscriptions.noLocal > 0)
     if (rejection === undefined) return backpressure.apply(this.client)
     this.onRefused()

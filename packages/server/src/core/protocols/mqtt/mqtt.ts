@@ -108,7 +108,7 @@ export class Mqtt implements Adapter {
       const session = connection.session!
       if (connection.takesAnySize && session.takesShared(batches[0]!.first)) sharing.push(client)
       else {
-        for (const batch of batches) session.deliver(batch)
+        session.deliver(batches)
         this.#active.add(connection)
       }
     }
@@ -146,9 +146,11 @@ export class Mqtt implements Adapter {
     this.#changedKeys.clear()
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
-      const wasHeld = connection.session?.isHeld ?? true
-      if (!connection.advance()) this.#active.delete(connection)
-      if (wasHeld && connection.session?.isHeld === false) this.hasMore = true
+      const isWaiting = connection.advance()
+      const session = connection.isOver ? undefined : connection.session
+      const canContinue = session !== undefined && (session.queueing.regulate() || wasConnecting)
+      if (!isWaiting) this.#active.delete(connection)
+      this.hasMore ||= canContinue
       if (wasConnecting) this.#sweepBy(connection.connecting?.deadlineMs ?? connection.timeoutMs)
     }
     this.#logins.advance()

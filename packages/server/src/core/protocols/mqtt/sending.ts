@@ -43,6 +43,8 @@ const maxInFlight = 1_024
 const maxExactlyOnce = 128
 /** Sending stops this many messages after the oldest unacknowledged one, which bounds the exceptions. */
 const maxSpan = 4_096
+/** Both limits, while the client's user has no room for more. */
+export const leastWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
 
@@ -82,6 +84,11 @@ export class Sending {
 
   get inFlight(): number {
     return this.#inFlight.size
+  }
+
+  /** Messages from the oldest unacknowledged one on. */
+  get tracked(): number {
+    return this.#sent.length
   }
 
   /** Assignments of the previous connection whose messages have not come again. */
@@ -131,14 +138,18 @@ export class Sending {
     else this.#resumed.delete(assignment.id)
   }
 
-  /** Sends what the window allows. */
-  pump(unixMs: number): void {
+  /**
+   * Sends what the window allows.
+   * @param span a lower limit of `tracked`
+   */
+  pump(unixMs: number, span = maxSpan): void {
     const { receiveMaximum, maximumPacketSize } = this.#needs
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
       const { message, qos, retain, subscriptionIds } = next
       const dup = next.id !== 0
       const isFull =
-        this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) || this.#sent.length >= maxSpan
+        this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) ||
+        this.#sent.length >= (dup ? maxSpan : span)
       if (qos > 0 && (isFull || (qos === 2 && this.#exactlyOnce >= maxExactlyOnce))) return
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return

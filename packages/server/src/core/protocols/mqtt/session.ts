@@ -1,25 +1,21 @@
 /** An MQTT session while this server holds it: subscriptions, delivery and its logged progress. */
-import { LogRun, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { whyNoFilter, type LogIndex } from '@jwp/protocol'
 import { ArchivedBacklog } from '../../broker/delivery/archived-backlog.js'
 import type { MessageBatch } from '../../broker/delivery/stream-event.js'
 import { isShared, type Operation, type SubscriptionOptions } from '../../broker/persistent/rows.js'
 import { noWait, type Ticket } from '../../broker/persistent/journal.js'
+import { heapCosts } from '../../broker/quotas/heap-costs.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import { Fifo } from './fifo.js'
-import { storedMessagesOf } from './messages.js'
 import type { MqttNeeds } from './needs.js'
-import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
+import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
+import { Queueing } from './queueing.js'
 import type { Holder } from './receiving.js'
-import { Sending } from './sending.js'
+import { leastWindow, Sending } from './sending.js'
 import { Shares } from './shares.js'
 import { Subscriptions } from './subscriptions.js'
 
 const maxFilters = 65_536
-/** The stream pauses while this many messages, or bytes, wait for the window. */
-const holdAt = 1_024
-const holdAtBytes = 1_048_576
-/** Retained messages that may wait for one client. */
-const maxQueued = 1_000_000
 
 /** Whether messages that this stored session waits for are gone. */
 export function hasOverflowed(
@@ -43,16 +39,9 @@ export class Session {
   readonly #shares: Shares
   /** In order; each waits for its ticket and for those before it. */
   readonly outgoing = new Fifo<readonly [ServerPacket, Ticket]>()
-  /** Retained messages wait until the backlog from before their subscription has been queued. */
-  readonly #retained = new Fifo<{
-    readonly after: LogIndex
-    readonly row: RetainedRow
-    readonly options: SubscriptionOptions
-  }>()
+  readonly queueing: Queueing
   /** QoS 0 messages up to here were published while the client was offline. */
   #connectedAt: LogIndex
-  /** Its stream is paused. */
-  isHeld = false
   #progressTicket = noWait
   #logged: LogIndex
   /** QoS 1 messages were acknowledged since progress was last logged. */
@@ -80,6 +69,7 @@ export class Session {
       progress,
       stamp,
     )
+    this.queueing = new Queueing(needs, client, this.sending, this.outgoing)
     this.#shares = new Shares(needs, client, this.sending, receiveMaximum)
     for (const [filter, row] of persistent.all(key, 's'))
       if (isShared(filter)) this.#shares.resume(filter, row)
@@ -88,7 +78,7 @@ export class Session {
       if (assignment.retained === undefined) continue
       const row = retained.of(assignment.retained)
       if (row?.index === assignment.index && needs.readingRights.mayReadPast(client.id, row.topic, row.index))
-        this.#queueRetained(row, { qos: 2 }, assignment.id)
+        this.queueing.queueRetained(row, { qos: 2 }, assignment.id)
       else this.sending.abandon(assignment)
     }
     topicReaders.add(client.id, this.subscriptions.all.keys())
@@ -99,30 +89,33 @@ export class Session {
 
   /** Whether these messages can go out as the QoS 0 packets that all such subscribers share. */
   takesShared(first: LogIndex): boolean {
-    const { subscriptions, sending, outgoing } = this
-    const isIdle = sending.queued + outgoing.length + this.#retained.length === 0
-    return isIdle && subscriptions.special === 0 && first > Math.max(subscriptions.newest, this.#connectedAt)
+    const { subscriptions, queueing } = this
+    return (
+      queueing.isIdle &&
+      subscriptions.special === 0 &&
+      first > Math.max(subscriptions.newest, this.#connectedAt)
+    )
   }
 
-  deliver(batch: MessageBatch): void {
-    for (const message of storedMessagesOf(batch, this.needs.platform)) {
-      this.#queueRetainedUpTo(message.index - 1)
+  deliver(batches: readonly MessageBatch[]): void {
+    this.queueing.deliver(batches, (message) => {
       const match = this.subscriptions.match(message, this.holder.key)
-      if (match !== undefined && (match.qos > 0 || message.index > this.#connectedAt))
-        this.sending.add(message, match)
-    }
+      return match !== undefined && (match.qos > 0 || message.index > this.#connectedAt) ? match : undefined
+    })
   }
 
   subscribe({ id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>): void {
     const { commit, topicReaders, readingRights, retained, sessionJournal } = this.needs
     const { key, stamp, isPersistent } = this.holder
     let ticket = noWait
+    let isFull = false
     const store = (filter: string, options: SubscriptionOptions): void => {
       const at = sessionJournal.positionAt(commit.applied)
       if (isPersistent) ticket = sessionJournal.add({ does: 'subscribe', key, stamp, filter, ...options, at })
     }
     const granted = asked.map(({ filter, retainHandling, ...options }): number => {
       if (isShared(filter)) {
+        if (!this.#takeRoom(filter, 0)) return reasons.quotaExceeded
         const [reason, joined] = this.#shares.subscribe(filter, options)
         if (joined.n > ticket.n) ticket = joined
         if (reason < reasons.unspecified) store(filter, options)
@@ -133,15 +126,22 @@ export class Session {
         return whyNoFilter(filter.replace(/^\$/, '_')) === undefined ? options.qos : reasons.badFilter
       if (!readingRights.mayUseFilter(this.client, filter)) return reasons.notAuthorized
       const before = this.subscriptions.all.get(filter)
-      const isFull = this.sending.queued + this.#retained.length > maxQueued
-      if (isFull || (before === undefined && this.subscriptions.all.size >= maxFilters))
+      const wantsRetained = retainHandling === 0 || (retainHandling === 1 && before === undefined)
+      isFull ||= this.queueing.roomForRetained < 0
+      if (
+        before === undefined ? isFull || this.subscriptions.all.size >= maxFilters : isFull && wantsRetained
+      )
         return reasons.quotaExceeded
+      const rows = wantsRetained ? retained.matching(filter) : []
+      if (!this.#takeRoom(filter, rows.length)) {
+        // Each further lookup could take as long.
+        isFull ||= rows.length > 0
+        return reasons.quotaExceeded
+      }
       this.subscriptions.set(filter, { ...options, after: before?.after ?? commit.applied })
       topicReaders.add(this.client.id, [filter])
       store(filter, options)
-      if (retainHandling === 0 || (retainHandling === 1 && before === undefined))
-        for (const row of retained.matching(filter))
-          this.#retained.push({ after: commit.applied, row, options })
+      this.queueing.expectRetained(rows, options)
       return options.qos
     })
     // The mark may be old, since it follows the log only while there are subscriptions that need it.
@@ -168,27 +168,32 @@ export class Session {
 
   /** @returns whether it must be called again after the next turn, even without input */
   advance(): boolean {
-    const { streams, calendar } = this.needs
-    const { id } = this.client
-    const position = streams.position(id) ?? 0
-    this.#queueRetainedUpTo(position)
-    this.sending.reached(position)
-    if (!streams.isBlocked(id)) this.sending.pump(calendar.hybridMs)
-    const isHeld = this.sending.queued >= holdAt || this.sending.queuedBytes >= holdAtBytes
-    if (isHeld && !this.isHeld) streams.hold(id)
-    if (!isHeld && this.isHeld) streams.release(id)
-    this.isHeld = isHeld
+    const { streams, calendar, quotas } = this.needs
+    const { sending, queueing, client } = this
+    const position = queueing.position ?? 0
+    queueing.fill()
+    sending.reached(position)
+    if (sending.queued > 0 && !streams.isBlocked(client.id)) {
+      // Messages in flight are logged when the connection ends.
+      const isTight = [quotas.mqttQueues, quotas.mqttLive].some(
+        (each) => each.roomOf(client.member!.username) < 1,
+      )
+      sending.pump(calendar.hybridMs, isTight ? leastWindow : undefined)
+    }
+    // This turn's packets are held until it ends, so they count until the next one.
+    queueing.account()
     return (
-      this.#retained.length > 0 ||
+      queueing.hasRetained ||
+      this.outgoing.length > 0 ||
       position < this.#connectedAt ||
-      (this.sending.queued > 0 && this.sending.inFlight === 0)
+      (sending.queued > 0 && sending.inFlight === 0)
     )
   }
 
   /** Whether the logged mark trails the stream by messages, which the history keeps meanwhile. */
   get isMarkStale(): boolean {
-    const { streams, log } = this.needs
-    const position = streams.position(this.client.id) ?? 0
+    const { log } = this.needs
+    const position = this.queueing.position ?? 0
     return (
       this.subscriptions.special > 0 &&
       position > this.#logged &&
@@ -211,13 +216,13 @@ export class Session {
     this.#connectedAt = Math.min(this.#connectedAt, end)
     this.#logged = Math.min(this.#logged, end)
     this.subscriptions.truncateTo(end)
-    this.#queueRetainedUpTo(Infinity)
+    this.queueing.truncateTo(end)
     this.sending.truncateTo(end)
   }
 
   #operation(isFinal: boolean): Operation | undefined {
-    const { streams, sessionJournal, commit } = this.needs
-    const position = streams.position(this.client.id)
+    const { sessionJournal, commit } = this.needs
+    const { position } = this.queueing
     if (position === undefined) return undefined
     const progress = this.sending.progress(position, isFinal)
     this.#logged = progress.mark
@@ -226,30 +231,17 @@ export class Session {
     return { does: 'progress', key, stamp, at: sessionJournal.positionAt(commit.applied), ...progress }
   }
 
-  #queueRetainedUpTo(position: LogIndex): void {
-    while (this.#retained.length > 0 && this.#retained.first!.after <= position) {
-      const { row, options } = this.#retained.shift()!
-      if (this.needs.readingRights.mayReadPast(this.client.id, row.topic, row.index))
-        this.#queueRetained(row, options)
-    }
-  }
-
-  #queueRetained(
-    { line: body, index, ...row }: RetainedRow,
-    { qos, identifier }: SubscriptionOptions,
-    id = 0,
-  ): void {
-    const run = LogRun.of({ kind: 'activity', body, ...row })
-    const [message] = storedMessagesOf(
-      { run, first: index, format: 'plain', past: 'retained' },
-      this.needs.platform,
-    )
-    const subscriptionIds = identifier === undefined ? [] : [identifier]
-    this.sending.add(
-      message!,
-      { qos: Math.min(qos, message!.qos) as QoS, retain: true, subscriptionIds },
-      true,
-      id,
+  /** Claims the room for a subscription, if it is new. @returns false if there is none */
+  #takeRoom(filter: string, retainedCount: number): boolean {
+    const { quotas, persistent, topicReaders } = this.needs
+    const { key, isPersistent } = this.holder
+    const { username } = this.client.member!
+    const isNew = !isShared(filter) && !topicReaders.filtersOf(this.client.id).has(filter)
+    const bytes = (isNew ? heapCosts.filter(filter) : 0) + heapCosts.waitingRetained(retainedCount)
+    if (quotas.connectionMemory.whyNot(username, bytes) !== undefined) return false
+    if (!isPersistent || persistent.get(key, 's', filter) !== undefined) return true
+    return (
+      quotas.mqttStored.take(`${key}/s${filter}`, username, heapCosts.mqttSubscription(filter)) === undefined
     )
   }
 }

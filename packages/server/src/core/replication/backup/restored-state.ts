@@ -28,7 +28,7 @@ export async function restoredState(
   messages: AsyncIterable<ServerMessage>,
   { platform, made, unique }: RestoreNeeds,
 ): Promise<StoredState> {
-  const intake = new SnapshotIntake()
+  const intake = new SnapshotIntake(Infinity)
   const log = new Log(platform)
   let base: Snapshot | undefined
   try {

@@ -35,6 +35,7 @@ export interface RetentionNeeds {
     readonly publishers: Pick<ReplicationHost['publishers'], 'backpressured'>
     readonly tables: Pick<ReplicationHost['tables'], 'oldestNeeded'>
     readonly archiver: ReplicationHost['archiver']
+    readonly logMemory: ReplicationHost['logMemory']
   }
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'disk' | 'limits'>
@@ -103,7 +104,9 @@ export class Retention implements LogFollower {
   #dropOld(): void {
     const { host, log, time, options, persistence, projections } = this.#needs
     // On a disk each drop costs an fsync, and a small excess costs no memory.
-    const isFull = log.bytes > options.limits.retentionBytes + (options.disk === undefined ? 0 : stepBytes)
+    const isFull =
+      log.bytes > options.limits.retentionBytes + (options.disk === undefined ? 0 : stepBytes) ||
+      host.logMemory.excessUpTo > log.base
     this.#nextDropMs = time.nowMs + (isFull ? dropOftenMs : dropEveryMs)
     this.#ages.look(log.last, time.nowMs)
     const { retentionMs, backlogMs } = options.limits
@@ -124,6 +127,7 @@ export class Retention implements LogFollower {
     const { log, options } = this.#needs
     const droppable = this.#droppableUpTo()
     const backlogFrom = this.#needs.host.tables.oldestNeeded().from
+    const { excessUpTo } = this.#needs.host.logMemory
     const excess = log.bytes - options.limits.retentionBytes
     const step =
       options.disk === undefined ? stepBytes : Math.max(2 * stepBytes, Math.min(excess / 4, maxDiskStepBytes))
@@ -137,7 +141,7 @@ export class Retention implements LogFollower {
       if (run.kind === 'marker') continue
       for (let k = 0; k < run.count; k++) {
         const at = first + k
-        const isOld = at <= (at > backlogFrom ? oldInBacklogUpTo : oldUpTo)
+        const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? oldInBacklogUpTo : oldUpTo)
         if (!isOld && bytes <= options.limits.retentionBytes) return { upTo: drop, isAll: true }
         if (log.bytes - bytes >= step) return { upTo: drop, isAll: false }
         bytes -= run.ends[k]! - run.bodyStart(k) + entryOverheadBytes

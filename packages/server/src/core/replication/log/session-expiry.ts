@@ -3,6 +3,8 @@
  * idle for the session lifetime, the root publishes an `expire` entry, and all servers remove it at the same log index.
  *
  * A connected but idle session does not expire: its server periodically lists it in a `keep` entry.
+ *
+ * While the table is nearly full, the sessions of its heaviest users last only as long as the log's retention.
  */
 import type { LogRun, Platform, PublisherId, PublisherMark, Timestamp } from '@jwp/protocol'
 import { lineageEnd, noPublisher, unixMsOfTimestamp } from '@jwp/protocol'
@@ -23,6 +25,7 @@ const maxPerEntry = 1_000
 const maxPerScan = 10_000
 /** Above this the session lifetime is halved, so that all publishers fit in a snapshot. */
 const manyPublishers = 250_000
+const minShortLifetimeMs = 60_000
 const minScanIntervalMs = 50
 const maxScanIntervalMs = 1_000
 
@@ -34,7 +37,7 @@ interface LastSeen {
 }
 
 export interface SessionExpiryNeeds {
-  readonly host: Pick<ReplicationHost, 'cursors' | 'publishers'>
+  readonly host: Pick<ReplicationHost, 'cursors' | 'publisherQuota' | 'publishers'>
   readonly self: Pick<Self, 'publisher'>
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'timing'>
@@ -53,6 +56,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
   readonly #seen = new Map<PublisherId, LastSeen>()
   #nextScanMs = 0
   #nextKeepMs = 0
+  /** Since when the table has been nearly full. */
+  #crowdedSinceMs = Infinity
   #scan: Iterator<PublisherMark> | undefined
   /** Until when our last `expire` entry counts as in flight. */
   #busyUntilMs = 0
@@ -98,6 +103,11 @@ export class SessionExpiry implements LogFollower, TreeListener {
     if (time.nowMs >= this.#busyUntilMs) this.#expireSome()
   }
 
+  get #shortLifetimeMs(): number {
+    const { sessionLifetimeMs, retentionMs } = this.#needs.options.limits
+    return Math.min(sessionLifetimeMs, Math.max(retentionMs, minShortLifetimeMs))
+  }
+
   #scanEveryMs(): number {
     const { sessionLifetimeMs } = this.#needs.options.limits
     return Math.floor(Math.min(maxScanIntervalMs, Math.max(minScanIntervalMs, sessionLifetimeMs / 20)))
@@ -107,11 +117,14 @@ export class SessionExpiry implements LogFollower, TreeListener {
   #keep(): void {
     const { self, time, log, host, ownEntries, platform, options } = this.#needs
     this.#nextKeepMs = time.nowMs + this.#scanEveryMs()
+    const { isCrowded } = host.publisherQuota
+    this.#crowdedSinceMs = isCrowded ? Math.min(this.#crowdedSinceMs, time.nowMs) : Infinity
+    const lifetimeMs = isCrowded ? this.#shortLifetimeMs : options.limits.sessionLifetimeMs
     const silent: PublisherId[] = []
     for (const publisher of [self.publisher, ...host.publishers.all()]) {
       if (log.lastNumber(publisher) === 0) continue
       const seen = this.#lastSeen(publisher)
-      if (time.nowMs - seen.atMs < options.limits.sessionLifetimeMs / 3) continue
+      if (time.nowMs - seen.atMs < lifetimeMs / 3) continue
       silent.push(publisher)
       // The next renewal is another third later, whether or not this entry is logged.
       seen.atMs = time.nowMs
@@ -123,10 +136,13 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   #expireSome(): void {
-    const { log, queue, time, options, ownEntries, platform } = this.#needs
+    const { log, queue, time, options, ownEntries, platform, host } = this.#needs
     const share = log.publishers > manyPublishers ? 2 : 1
-    const oldestMs = time.nowMs - options.limits.sessionLifetimeMs / share
-    const oldestLoggedMs = unixMsOfTimestamp(log.lastTimestamp) - options.limits.sessionLifetimeMs / share
+    const isIdleFor = ({ atMs, timestamp }: LastSeen, ms: number): boolean =>
+      atMs < time.nowMs - ms && unixMsOfTimestamp(timestamp) < unixMsOfTimestamp(log.lastTimestamp) - ms
+    // Servers need time to renew their connected sessions.
+    const shortMs =
+      time.nowMs - this.#crowdedSinceMs > this.#shortLifetimeMs / 3 ? this.#shortLifetimeMs : Infinity
     const old: PublisherMark[] = []
     this.#scan ??= log.numbers()
     for (let k = 0; k < maxPerScan && old.length < maxPerEntry; k++) {
@@ -137,7 +153,9 @@ export class SessionExpiry implements LogFollower, TreeListener {
       }
       const [publisher, n] = next.value
       const seen = this.#lastSeen(publisher)
-      const isOld = seen.atMs < oldestMs && unixMsOfTimestamp(seen.timestamp) < oldestLoggedMs
+      const isOld =
+        isIdleFor(seen, options.limits.sessionLifetimeMs / share) ||
+        (isIdleFor(seen, shortMs) && host.publisherQuota.isSurplus(publisher))
       if (isOld && queue.lowest(publisher) === undefined) old.push([publisher, n])
     }
     if (old.length === 0) return

@@ -3,7 +3,8 @@
  * snapshot: its baseline and the tables under it take the place of all that we have, at once and as a whole.
  */
 import type { LogIndex, PublisherId, PublisherMark, ServerMessageOf } from '@jwp/protocol'
-import { lineageEnd } from '@jwp/protocol'
+import { lineageEnd, maxSnapshotBytes } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
 import type { LogProjections } from './log-projection.js'
 import type { Self } from '../../self.js'
@@ -24,6 +25,7 @@ import type { ReplicationHost } from '../host.js'
 
 export interface SnapshotInstallNeeds {
   readonly host: Pick<ReplicationHost, 'publishers' | 'tables'>
+  readonly options: Pick<ServerOptions, 'limits'>
   readonly self: Pick<Self, 'publisher'>
   readonly log: Pick<Log, 'base' | 'baseline' | 'commonWith' | 'has' | 'lastNumber' | 'restart'>
   readonly queue: Pick<OutboundQueue, 'publishers' | 'take'>
@@ -41,7 +43,7 @@ export interface SnapshotInstallNeeds {
 
 export class SnapshotInstall implements TreeListener {
   readonly #needs: SnapshotInstallNeeds
-  #intake = new SnapshotIntake()
+  #intake: SnapshotIntake
   /** What we keep begins beyond what we have in common with the root's log: only a snapshot can follow. */
   #isDue = false
   /** The parent's log has begun: what comes before it comes no more. */
@@ -50,6 +52,13 @@ export class SnapshotInstall implements TreeListener {
 
   constructor(needs: SnapshotInstallNeeds) {
     this.#needs = needs
+    this.#intake = this.#newIntake()
+  }
+
+  /** Tables within their quotas must fit, or a client could keep servers from joining. */
+  #newIntake(): SnapshotIntake {
+    const { quotaMemoryBytes = 0, retainedBytes } = this.#needs.options.limits
+    return new SnapshotIntake(Math.max(maxSnapshotBytes, quotaMemoryBytes + 2 * retainedBytes))
   }
 
   /** A snapshot is to come, or is coming: our log is not the tree's, and will be no more. */
@@ -72,7 +81,7 @@ export class SnapshotInstall implements TreeListener {
   /** What has come of a snapshot is good for nothing without the rest. */
   parentLost(): void {
     this.#isDue = false
-    this.#intake = new SnapshotIntake()
+    this.#intake = this.#newIntake()
   }
 
   /** @throws RangeError when a snapshot has to come first */

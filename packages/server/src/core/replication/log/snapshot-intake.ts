@@ -9,6 +9,9 @@ export class SnapshotIntake {
   #bytes = 0
   #others = 0
 
+  /** @param maxBytes a parent cannot make this server hold more */
+  constructor(private readonly maxBytes = maxSnapshotBytes) {}
+
   get isEmpty(): boolean {
     return this.#parts.length === 0
   }
@@ -40,8 +43,7 @@ export class SnapshotIntake {
     this.#index = index
     this.#bytes += bytesOfRows(rows)
     this.#others += rows.others.length
-    if (this.#bytes > maxSnapshotBytes)
-      throw new RangeError(`SNAPSHOT is longer than ${maxSnapshotBytes} bytes`)
+    if (this.#bytes > this.maxBytes) throw new RangeError(`SNAPSHOT is longer than ${this.maxBytes} bytes`)
     if (this.#others > maxRememberedOthers)
       throw new RangeError(`SNAPSHOT has more than ${maxRememberedOthers} others`)
     this.#parts.push(rows)

@@ -26,6 +26,7 @@ export class HttpClient implements ClientTransport {
   readonly remoteHost: string
   readonly reachedAt: string
   readonly certificate: ClientTransport['certificate']
+  readonly #socket: IncomingMessage['socket']
   readonly #handlers: HttpClientHandlers
   /** Commands queued while paused. */
   #waiting: BrokerCommand[] = []
@@ -36,6 +37,7 @@ export class HttpClient implements ClientTransport {
     this.remoteHost = hostOf(socket)
     this.reachedAt = reachedAtOf(socket)
     this.certificate = certificateOf(socket)
+    this.#socket = socket
     this.#handlers = handlers
   }
 
@@ -91,6 +93,11 @@ export class HttpClient implements ClientTransport {
     this.#handlers.onEnd()
     // Asynchronous, as for a socket.
     setImmediate(() => this.onOver?.(false))
+  }
+
+  destroy(): void {
+    this.close()
+    this.#socket.destroy()
   }
 
   /** The HTTP server manages the underlying connection. */

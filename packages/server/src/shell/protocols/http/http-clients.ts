@@ -11,6 +11,7 @@ import { answerHistory } from './history-page.js'
 import type { IdempotencyNeeds } from './idempotency.js'
 import { isRawBody } from './published-body.js'
 import { Publisher } from './publisher.js'
+import { RequestBodies } from './request-bodies.js'
 import { respond } from './respond.js'
 
 const methodsOf: Readonly<Record<string, readonly string[]>> = {
@@ -21,6 +22,11 @@ const methodsOf: Readonly<Record<string, readonly string[]>> = {
 const tooLong: HttpAnswer = {
   code: 413,
   text: `an activity has at most ${maxLineBytes} bytes\n`,
+  headers: { connection: 'close' },
+}
+const noRoom: HttpAnswer = {
+  code: 503,
+  text: 'the message was not published: too many request bodies are being received, try again\n',
   headers: { connection: 'close' },
 }
 
@@ -42,6 +48,8 @@ export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, Idempo
   ) => string | undefined
   /** Messages per second per connection; undefined: unlimited. */
   readonly maxRate: number | undefined
+  /** What the bodies that are being received may take together. */
+  readonly bodyBytes: number
 }
 
 interface Sender {
@@ -53,8 +61,10 @@ export class HttpClients {
   readonly #needs: HttpClientsNeeds
   /** By the connection that their requests come over. */
   readonly #senders = new WeakMap<Socket, Sender>()
+  readonly #bodies: RequestBodies
 
   constructor(needs: HttpClientsNeeds) {
+    this.#bodies = new RequestBodies(needs.bodyBytes)
     this.#needs = needs
   }
 
@@ -110,9 +120,10 @@ export class HttpClients {
     response: ServerResponse,
     credentials: Credentials,
   ): Promise<void> {
-    const body = await bodyOf(request)
+    const body = await this.#bodies.read(request)
     if (body === 'gone') return
     if (body === 'too long') return respond(response, tooLong)
+    if (body === 'no room') return respond(response, noRoom)
     const { publisher, pace } = this.#senderOf(request.socket)
     const answer = await publisher.publish(request, credentials, body)
     // The next request of this connection is read when this one is answered.
@@ -153,30 +164,4 @@ function whyBadBody({ headers }: IncomingMessage): HttpAnswer | undefined {
   if ((headers['content-encoding']?.toLowerCase() ?? 'identity') !== 'identity')
     return { code: 415, text: 'send the body uncompressed\n', headers: { 'accept-encoding': 'identity' } }
   return Number(headers['content-length']) > maxLineBytes ? tooLong : undefined
-}
-
-function bodyOf(request: IncomingMessage): Promise<Buffer | 'too long' | 'gone'> {
-  return new Promise((resolve) => {
-    // One buffer that grows: a byte at a time must not cost an object per byte.
-    let body = Buffer.allocUnsafe(1_024)
-    let length = 0
-    request.on('data', (chunk: Buffer) => {
-      if (length + chunk.length > maxLineBytes) return resolve('too long')
-      if (length + chunk.length > body.length) {
-        const longer = Buffer.allocUnsafe(Math.max(2 * body.length, length + chunk.length))
-        body.copy(longer, 0, 0, length)
-        body = longer
-      }
-      length += chunk.copy(body, length)
-    })
-    request.on('end', () => {
-      resolve(body.subarray(0, length))
-    })
-    request.on('close', () => {
-      resolve('gone')
-    })
-    request.on('error', () => {
-      resolve('gone')
-    })
-  })
 }

@@ -44,14 +44,20 @@ export function refusalOf({
     case 'LOGIN_FAILED':
       return httpError(isTemporary(code) ? 503 : 401, code, info)
     case 'INVALID_MESSAGE':
-      return httpError(400, code, info)
+      return httpError(code === 'no-room' ? codes[code] : 400, code, info)
     case 'HISTORY_FAILED':
-      return httpError(code === 'forbidden' ? 403 : isTemporary(code) ? 503 : 400, code, info)
+      return httpError(
+        code === 'forbidden' ? 403 : isTemporary(code) || code === 'no-room' ? 503 : 400,
+        code,
+        info,
+      )
     case 'NOT_PUBLISHED':
       return httpError(codes[reason], reason, info)
     case 'SUBSCRIBED':
-      return denied === undefined
-        ? undefined
+      if (denied === undefined) return undefined
+      // Only a full quota comes with a reason.
+      return why !== undefined
+        ? httpError(503, 'no-room', why)
         : httpError(403, 'forbidden', `${denied.join(', ')}: no permission to read this`)
     case 'UNSUBSCRIBED':
       return httpError(403, 'forbidden', `${filters.join(', ')}: ${why}`)

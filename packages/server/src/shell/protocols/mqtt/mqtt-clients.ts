@@ -17,7 +17,7 @@ export class MqttClients {
   readonly #decoders = new WeakMap<object, Decoder>()
 
   constructor(
-    private readonly clients: Pick<ClientShell, 'connectionOf' | 'counters' | 'opened' | 'took'>,
+    private readonly clients: Pick<ClientShell, 'buffers' | 'connectionOf' | 'counters' | 'opened' | 'took'>,
     private readonly handle: (input: ServerInput) => void,
     private readonly maxPacketBytes: number,
   ) {}
@@ -29,6 +29,7 @@ export class MqttClients {
     connection.onBytes = (bytes) => {
       // Also without a complete packet: a long one may take longer than the keep-alive interval.
       const packets = decoder.take(bytes)
+      if (packets.length > 0) this.clients.buffers.completed(connection)
       this.handle({ type: 'mqtt-packets', client, packets })
       for (const { type } of packets) if (type === 'publish') this.clients.took(client)
     }
@@ -68,16 +69,18 @@ export class MqttClients {
         { version, maximumPacketSize: Infinity },
         this.maxPacketBytes,
       ))
-    for (const client of clients) this.#write(client, encode)
+    for (const client of clients) this.#write(client, encode, clients.length)
   }
 
-  #write(client: ClientId, encode: (decoder: Decoder) => Buffer): void {
+  #write(client: ClientId, encode: (decoder: Decoder) => Buffer, sharers = 1): void {
     const connection = this.clients.connectionOf(client)
     if (connection === undefined || !('write' in connection)) return
     const bytes = encode(this.#decoders.get(connection)!)
     if (bytes.length === 0) return
     this.clients.counters.writes++
     this.clients.counters.bytesOut += bytes.length
+    const { unsentBytes } = connection
     connection.write(bytes)
+    this.clients.buffers.wrote(connection, unsentBytes, sharers)
   }
 }

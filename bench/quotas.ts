@@ -1,0 +1,48 @@
+/** `npm run bench -- quotas [NAME…]`: one user fills each quota of a server with a 256 MB heap. */
+import { GreedyUser } from '#support/greedy-user.js'
+import type { ServerStatus } from '@jwp/protocol'
+import { freePort } from '@jwp/transport'
+import { BenchNetwork } from './processes.js'
+import { liveHeapBytes } from './soak/live-heap.js'
+
+const floods: Readonly<Record<string, (user: GreedyUser) => Promise<unknown>>> = {
+  sessions: (user) => user.sessions(100_000),
+  'session-filters': (user) => user.sessions(100, 20_000),
+  connections: (user) => user.connections(15_000),
+  wills: (user) => user.connections(2_000, 60_000),
+  receipts: (user) => user.receipts(500),
+  filters: (user) => user.filters(500),
+  retained: (user) => user.messages(300_000, { retain: true }),
+  publishers: (user) => user.publishers(100_000),
+  groups: (user) => user.groups(2_000, 'jobs').then(() => user.messages(10_000, { topic: 'jobs' })),
+  queues: (user) => user.subscribers(1_000, 'slow').then(() => user.messages(20_000, { topic: 'slow' })),
+  requests: (user) => user.messages(1_000, { topic: 'past', bytes: 4_000 }).then(() => user.requests(30, 'past')),
+  churn: (user) => user.churn(500),
+  topics: (user) => user.messages(500_000),
+}
+
+const mebibytes = (bytes: number): string => (bytes / 1_048_576).toFixed(1).padStart(8)
+
+export async function runQuotas(names: readonly string[]): Promise<void> {
+  process.stdout.write(`${'flood'.padEnd(16)}heap MiB  counted  fullest quota\n`)
+  for (const name of names.length === 0 ? Object.keys(floods) : names) {
+    const network = new BenchNetwork(60_000)
+    try {
+      const inspector = await freePort()
+      await network.startClock()
+      const nodeFlags = ['--max-old-space-size=256', `--inspect=127.0.0.1:${inspector}`]
+      const { port } = await network.startServer(undefined, ['--trusted-address', '127.0.0.1'], undefined, nodeFlags)
+      const before = (await liveHeapBytes(inspector))!
+      const user = new GreedyUser(port)
+      await floods[name]!(user)
+      const grown = (await liveHeapBytes(inspector))! - before
+      const { quotas = [] } = (await (await fetch(`http://127.0.0.1:${port}/status`)).json()) as ServerStatus
+      user.leave()
+      const counted = quotas.reduce((sum, { unit, name, used }) => sum + (unit === 'bytes' && name !== 'retained-bytes' ? used : 0), 0)
+      const [fullest] = quotas.toSorted((a, b) => b.used / b.limit - a.used / a.limit)
+      process.stdout.write(`${name.padEnd(16)}${mebibytes(grown)} ${mebibytes(counted)}  ${fullest!.name} ${fullest!.used} of ${fullest!.limit}\n`)
+    } finally {
+      await network.end()
+    }
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * The heap that each thing takes, in bytes, as quotas count it. `npm run bench -- quotas` compares these estimates with
+ * the real heap. Payloads are outside the heap, unless they are counted here.
+ */
+
+/** V8 stores a string with one byte per character if it can. */
+// eslint-disable-next-line no-control-regex
+export const textBytes = (text: string): number => (/[^\x00-\xff]/.test(text) ? 2 : 1) * text.length
+
+export const heapCosts = {
+  connection: 7_000,
+  /** Of a connected client. */
+  filter: (filter: string): number => 700 + 3 * textBytes(filter),
+  /** A replay or a page of history that waits for its turn. */
+  request: (filters: readonly string[]): number =>
+    filters.reduce((sum, filter) => sum + 50 + textBytes(filter), 600),
+  /** A message that waits behind a missing id, or for an MQTT client. Its payload counts too. */
+  waitingMessage: 400,
+  /** The retained messages that one subscription of an MQTT client waits for. */
+  waitingRetained: (count: number): number => (count === 0 ? 0 : 200 + 8 * count),
+
+  mqttSession: (username: string, clientId: string): number =>
+    900 + textBytes(username) + textBytes(clientId),
+  mqttSubscription: (filter: string): number => 320 + textBytes(filter),
+  mqttWill: ({ topic, body }: Readonly<Record<'topic' | 'body', string>>): number =>
+    400 + textBytes(topic) + 2 * textBytes(body),
+  mqttReceipt: 280,
+  openPacketId: 32,
+  /** A message in the logged progress of a session. */
+  mqttAssignment: (retainedTopic = ''): number => 100 + textBytes(retainedTopic),
+
+  retainedTopic: (topic: string): number => 600 + 2 * textBytes(topic),
+  user: 700,
+  publisher: 450,
+  device: (recipient: string): number => 600 + 2 * textBytes(recipient),
+  durableFilter: (filter: string): number => 130 + textBytes(filter),
+
+  groupMember: (rules: readonly { readonly filter: string }[] = []): number =>
+    rules.reduce((sum, { filter }) => sum + 80 + textBytes(filter), 600),
+  groupLease: 450,
+  groupJob: 100,
+
+  /** Its length counts twice, which is cheaper than looking at its characters. */
+  loggedTopic: (topic: string): number => 160 + 2 * topic.length,
+  historyTopic: (topic: string): number => 600 + 2 * textBytes(topic),
+} as const

@@ -1,0 +1,90 @@
+/**
+ * Estimates the heap that the retained log takes: its runs, its topic index, and the undo records of the projections.
+ * That is many times the size of small entries, so `--retention-bytes` alone does not bound it.
+ */
+import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
+import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
+import { firstWhere } from '../history/first-where.js'
+import { heapFor } from './quotas.js'
+
+export interface LogMemoryNeeds {
+  readonly options: Pick<ServerOptions, 'disk' | 'limits'>
+  readonly logTopics: { readonly heapBytes: number }
+  /** Their running totals of what they have copied for undo records, beyond the size of the entries. */
+  readonly copying: readonly { readonly copiedBytes: number }[]
+}
+
+const indexedRunBytes = 48
+const runBytes = 100
+const entryBytes = 500
+const retainedBytes = 700
+/** The running total is noted whenever it has grown by this much. */
+const markBytes = 65_536
+
+export class LogMemory implements LogProjection {
+  readonly #needs: LogMemoryNeeds
+  readonly #hasDisk: boolean
+  /** The running total at some indexes, oldest first. The first is at or before the base of the log. */
+  #marks: (readonly [index: LogIndex, total: number])[] = [[0, 0]]
+  #total = 0
+  #copied = 0
+
+  constructor(needs: LogMemoryNeeds) {
+    this.#needs = needs
+    this.#hasDisk = needs.options.disk !== undefined
+  }
+
+  /** As a multiple of the limit. */
+  get load(): number {
+    return this.#bytes / heapFor('log', this.#needs.options)
+  }
+
+  /** The entries up to this index must leave the log for the rest to fit; 0: none. */
+  get excessUpTo(): LogIndex {
+    if (this.load <= 1) return 0
+    // The topic index is assumed to shrink in proportion.
+    const kept = (this.#total - this.#marks[0]![1]) / this.load
+    const first = firstWhere(this.#marks, ([, total]) => total >= this.#total - kept)
+    return (this.#marks[first] ?? this.#marks.at(-1)!)[0]
+  }
+
+  applyActivities({ count, retain, topic = '' }: LogRun, first: LogIndex): void {
+    const inMemory = this.#hasDisk ? 0 : runBytes + topic.length
+    const undo = retain === undefined ? 0 : count * (retainedBytes + 2 * topic.length)
+    this.#add(first + count - 1, indexedRunBytes + inMemory + undo)
+  }
+
+  apply({ body }: LogEntry, index: LogIndex): void {
+    const copied = this.#needs.copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
+    this.#add(index, entryBytes + 2 * body.length + copied - this.#copied)
+    this.#copied = copied
+  }
+
+  truncateTo(end: LogIndex): void {
+    this.#marks.length = Math.max(1, this.#marksUpTo(end))
+    this.#total = this.#marks.at(-1)![1]
+  }
+
+  settle(base: LogIndex): void {
+    this.#marks.splice(0, this.#marksUpTo(base) - 1)
+  }
+
+  restart({ base }: Restart): void {
+    this.#marks = [[base.index, this.#total]]
+  }
+
+  get #bytes(): number {
+    return this.#total - this.#marks[0]![1] + this.#needs.logTopics.heapBytes
+  }
+
+  #add(index: LogIndex, bytes: number): void {
+    this.#total += bytes
+    if (this.#total >= this.#marks[this.#marks.length - 1]![1] + markBytes)
+      this.#marks.push([index, this.#total])
+  }
+
+  #marksUpTo(index: LogIndex): number {
+    return firstWhere(this.#marks, ([at]) => at > index)
+  }
+}

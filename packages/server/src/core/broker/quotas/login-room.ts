@@ -1,0 +1,47 @@
+/** Decides whether a login fits its user's quotas. */
+import { recipientOf, refusal, unavailable, type Refusal } from '@jwp/protocol'
+import type { Presence } from '../presence/presence.js'
+import type { ClientState, Member } from '../sessions/client-state.js'
+import type { ConnectionUsage } from './connection-usage.js'
+import { heapCosts } from './heap-costs.js'
+import type { Quota } from './quota.js'
+
+export interface LoginRoomNeeds {
+  readonly quotas: Readonly<Record<'connectionMemory' | 'connections' | 'devices', Pick<Quota, 'whyNot'>>>
+  readonly connectionUsage: Pick<ConnectionUsage, 'has' | 'loggedIn'>
+  readonly presence: Pick<Presence, 'row'>
+}
+
+/** Why this device cannot be added; undefined: it can, or it exists. */
+export function whyNoRoomForDevice(
+  { quotas, presence }: LoginRoomNeeds,
+  { username, device }: Member,
+): Refusal | undefined {
+  const recipient = recipientOf(username, device)
+  if (device === undefined || presence.row(recipient) !== undefined) return undefined
+  const whyNot = quotas.devices.whyNot(username, heapCosts.device(recipient))
+  return whyNot === undefined ? undefined : refusal('no-room', whyNot)
+}
+
+/**
+ * Counts the connection against its user if it fits, with the filters that it begins with.
+ * @returns a temporary refusal otherwise, since another server may have room
+ */
+export function takeConnection(
+  { quotas, connectionUsage, presence }: LoginRoomNeeds,
+  { id, member: before }: ClientState,
+  { username, device }: Member,
+  filters: readonly string[] = [],
+): Refusal | undefined {
+  const durable = device === undefined ? undefined : presence.row(recipientOf(username, device))?.durable
+  let bytes = heapCosts.connection
+  for (const filter of new Set([...filters, ...(durable ?? []).map(([each]) => each)]))
+    bytes += heapCosts.filter(filter)
+  const isCounted = connectionUsage.has(id) && before?.username === username
+  const whyNot =
+    quotas.connections.whyNot(username, isCounted ? 0 : 1) ??
+    quotas.connectionMemory.whyNot(username, isCounted ? bytes - heapCosts.connection : bytes)
+  if (whyNot !== undefined) return unavailable(whyNot)
+  connectionUsage.loggedIn(id, username)
+  return undefined
+}

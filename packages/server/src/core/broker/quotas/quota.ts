@@ -1,0 +1,123 @@
+/**
+ * A limit that all users share. A user may hold at most 15 times what remains free. So a single user gets 15/16 of the
+ * limit, many small ones get nearly all of it, and the heaviest user always leaves room for the others.
+ */
+import type { QuotaStatus } from '@jwp/protocol'
+import type { Outbox } from '../../outbox.js'
+import type { TurnTime } from '../../turn-time.js'
+import { unknownOwner, type Usage } from './usage.js'
+
+const timesFree = 15
+/** Longer than a failover. A longer stall is bounded by the backpressure of the outbound queue. */
+const claimMs = 10_000
+const warnEveryMs = 60_000
+
+/** How much more a user that holds `own` may take. */
+export const fairRoom = (free: number, own: number, slack = 1): number =>
+  Math.max(0, Math.min(free, (timesFree * free - own + slack) / (timesFree + 1)))
+
+export interface QuotaDefinition extends Pick<QuotaStatus, 'name' | 'unit'> {
+  /** What it limits, for refusals: `MQTT sessions (--mqtt-max-sessions)`. */
+  readonly what: string
+  readonly usage: () => Usage
+  /** Infinity: none. */
+  readonly limit: () => number
+  /** A user may hold this much more than its share. Default: 1, so that a new user gets the last slot. */
+  readonly slack?: number
+}
+
+export interface QuotaNeeds {
+  readonly time: TurnTime
+  readonly outbox: Pick<Outbox, 'report'>
+}
+
+export class Quota {
+  readonly #definition: QuotaDefinition
+  readonly #needs: QuotaNeeds
+  #refusals = 0
+  #warnedMs = -Infinity
+
+  constructor(definition: QuotaDefinition, needs: QuotaNeeds) {
+    this.#definition = definition
+    this.#needs = needs
+  }
+
+  get limit(): number {
+    return Math.floor(this.#definition.limit())
+  }
+
+  /** The most that a single user can hold. */
+  get share(): number {
+    return Math.ceil((this.limit * timesFree) / (timesFree + 1))
+  }
+
+  get usage(): Usage {
+    const usage = this.#definition.usage()
+    usage.expireClaims(this.#needs.time.nowMs)
+    return usage
+  }
+
+  /** Only while it has a limit. */
+  get status(): QuotaStatus {
+    const { name, unit } = this.#definition
+    return { name, unit, used: this.usage.total, limit: this.limit, refusals: this.#refusals }
+  }
+
+  /** How much more this user may take. */
+  roomOf(user: string): number {
+    const { usage, limit, share } = this
+    if (limit === Infinity) return limit
+    // What one user has stored beyond its share, under an earlier limit, does not use up the reserve.
+    const free = limit - usage.total + (usage.total > share ? Math.max(0, usage.largest - share) : 0)
+    return fairRoom(free, usage.of(user), this.#definition.slack)
+  }
+
+  /**
+   * Undefined: the amount fits. Otherwise the refusal is counted, and logged at most once a minute.
+   * @param key of the row that it is for, whose claim it would replace
+   */
+  whyNot(user: string, wanted: number, key?: string): string | undefined {
+    const amount = key === undefined ? wanted : wanted - this.usage.claimed(key)
+    if (amount <= 0 || amount <= this.roomOf(user)) return undefined
+    const { name, what } = this.#definition
+    const { time, outbox } = this.#needs
+    const { usage, limit } = this
+    this.#refusals++
+    if (time.nowMs >= this.#warnedMs + warnEveryMs) {
+      this.#warnedMs = time.nowMs
+      outbox.report({
+        event: 'warning',
+        info: `the quota ${name} refuses requests${user === unknownOwner ? '' : ` of ${JSON.stringify(user)}`}, with ${usage.total} of ${limit} in use: see "jwp usage"`,
+      })
+    }
+    return user === unknownOwner || usage.total + amount > limit
+      ? `the limit on ${what} is reached`
+      : `${user} has used its share of the limit on ${what}, and the rest is reserved for other users`
+  }
+
+  /** Counts an admitted amount until the table writes the row with this key. Of two claims for a row, the larger stays. */
+  claim(key: string, user: string, amount: number): void {
+    if (this.limit < Infinity && amount > this.usage.claimed(key))
+      this.usage.claim(key, user, amount, this.#needs.time.nowMs + claimMs)
+  }
+
+  /** As `whyNot`, and claims the amount if it fits. */
+  take(key: string, user: string, amount: number): string | undefined {
+    const whyNot = this.whyNot(user, amount, key)
+    if (whyNot === undefined) this.claim(key, user, amount)
+    return whyNot
+  }
+}
+
+/** Claims all of these amounts, each for the row with its key, or none of them. @returns as `whyNot` */
+export function takeAll(
+  user: string,
+  needed: readonly (readonly [Quota, key: string, amount: number])[],
+): string | undefined {
+  for (const [quota, key, amount] of needed) {
+    const whyNot = quota.whyNot(user, amount, key)
+    if (whyNot !== undefined) return whyNot
+  }
+  for (const [quota, key, amount] of needed) quota.claim(key, user, amount)
+  return undefined
+}

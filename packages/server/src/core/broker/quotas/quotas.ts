@@ -1,0 +1,149 @@
+/** Every quota, with its limit. Most limits are a share of `--quota-memory`, so that all of them together fit the heap. */
+import { maxGroups, type QuotaStatus } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
+import { heapCosts } from './heap-costs.js'
+import { Quota, type QuotaDefinition, type QuotaNeeds } from './quota.js'
+import { unknownOwner, Usage } from './usage.js'
+
+/** In percent of the quota memory. The history is in the heap without a data folder, and the log too. */
+const percents = {
+  connections: 16,
+  mqttQueues: 5,
+  mqttStored: 13,
+  mqttLive: 6,
+  retainedTopics: 11,
+  users: 8,
+  publishers: 5,
+  devices: 3,
+  groups: 3,
+  inMemory: { log: 18, history: 12 },
+  onDisk: { log: 10, history: 20 },
+}
+
+type Options = Pick<ServerOptions, 'disk' | 'limits'>
+
+/** The heap for the log's index and undo records, or for the history. Old messages are evicted to keep within it. */
+export const heapFor = (store: 'log' | 'history', { disk, limits }: Options): number =>
+  ((limits.quotaMemoryBytes ?? Infinity) * percents[disk === undefined ? 'inMemory' : 'onDisk'][store]) / 100
+
+/** How many idle connections fit. */
+export const connectionsIn = (quotaMemoryBytes: number): number =>
+  Math.floor((quotaMemoryBytes * percents.connections) / 100 / heapCosts.connection)
+
+export interface QuotasNeeds extends QuotaNeeds {
+  readonly options: Options
+  /** The lowest quota memory in the cluster, since every server holds the replicated tables. */
+  readonly clusterMemoryBytes: () => number
+  readonly connectionUsage: Readonly<Record<'count' | 'memory' | 'queues', Usage>>
+  readonly persistent: { readonly usage: Readonly<Record<'count' | 'stored' | 'live', Usage>> }
+  readonly retained: { readonly usage: Readonly<Record<'bytes' | 'topics', Usage>> }
+  readonly groups: { readonly usage: Readonly<Record<'count' | 'memory', Usage>> }
+  readonly presence: { readonly usage: Usage }
+  readonly publisherOwners: { readonly usage: Usage }
+  readonly directory: { readonly size: number }
+}
+
+export type Quotas = ReturnType<typeof createQuotas>
+
+export function createQuotas(needs: QuotasNeeds) {
+  const { options, connectionUsage, persistent, retained, groups, presence, publisherOwners, directory } =
+    needs
+  const { limits } = options
+  const local = (percent: number) => (): number => ((limits.quotaMemoryBytes ?? Infinity) * percent) / 100
+  const shared =
+    (percent: number, unitBytes = 1) =>
+    (): number =>
+      (needs.clusterMemoryBytes() * percent) / 100 / unitBytes
+  const quota = (
+    [name, unit, what]: readonly [string, QuotaStatus['unit'], string],
+    usage: Usage | (() => Usage),
+    limit: QuotaDefinition['limit'],
+    slack?: number,
+  ): Quota =>
+    new Quota(
+      {
+        name,
+        unit,
+        what,
+        limit,
+        usage: usage instanceof Usage ? () => usage : usage,
+        ...(slack && { slack }),
+      },
+      needs,
+    )
+  const users = new Usage()
+  const byMemory = '(--quota-memory)'
+  return {
+    // A small limit has no reserve: a server for ten clients serves ten anonymous ones.
+    connections: quota(
+      ['connections', 'count', 'connections (--max-connections)'],
+      connectionUsage.count,
+      () => limits.maxConnections ?? Infinity,
+      15,
+    ),
+    connectionMemory: quota(
+      ['connection-memory', 'bytes', `memory for connections and their subscriptions ${byMemory}`],
+      connectionUsage.memory,
+      local(percents.connections),
+    ),
+    mqttQueues: quota(
+      ['mqtt-queues', 'bytes', `memory for messages to MQTT clients ${byMemory}`],
+      connectionUsage.queues,
+      local(percents.mqttQueues),
+    ),
+    mqttSessions: quota(
+      ['mqtt-sessions', 'count', 'persistent MQTT sessions (--mqtt-max-sessions)'],
+      persistent.usage.count,
+      () => limits.maxSessions,
+    ),
+    mqttStored: quota(
+      ['mqtt-session-memory', 'bytes', `memory for persistent MQTT sessions ${byMemory}`],
+      persistent.usage.stored,
+      shared(percents.mqttStored),
+    ),
+    mqttLive: quota(
+      ['mqtt-live-memory', 'bytes', `memory for MQTT connections, wills and packet ids ${byMemory}`],
+      persistent.usage.live,
+      shared(percents.mqttLive),
+    ),
+    retainedBytes: quota(
+      ['retained-bytes', 'bytes', 'retained messages (--retained-bytes)'],
+      retained.usage.bytes,
+      () => limits.retainedBytes,
+    ),
+    retainedTopics: quota(
+      ['retained-topics', 'bytes', `memory for retained topics ${byMemory}`],
+      retained.usage.topics,
+      shared(percents.retainedTopics),
+    ),
+    devices: quota(
+      ['devices', 'bytes', `memory for devices and durable subscriptions ${byMemory}`],
+      presence.usage,
+      shared(percents.devices),
+    ),
+    groups: quota(['groups', 'count', `consumer groups (${maxGroups})`], groups.usage.count, () => maxGroups),
+    groupMemory: quota(
+      ['group-memory', 'bytes', `memory for group members and their jobs ${byMemory}`],
+      groups.usage.memory,
+      shared(percents.groups),
+    ),
+    publishers: quota(
+      ['publishers', 'count', `publisher sessions ${byMemory}`],
+      () => publisherOwners.usage,
+      shared(percents.publishers, heapCosts.publisher),
+    ),
+    // Clients that register count as one user, which leaves the reserve to operators.
+    users: quota(
+      ['users', 'count', `registered users ${byMemory}`],
+      () => {
+        users.set(unknownOwner, directory.size)
+        return users
+      },
+      shared(percents.users, heapCosts.user),
+    ),
+  }
+}
+
+/** Those that have a limit. */
+export const limitedIn = (quotas: Quotas): Quota[] =>
+  Object.values(quotas).filter(({ limit }) => limit < Infinity)

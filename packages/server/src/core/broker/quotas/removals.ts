@@ -1,0 +1,119 @@
+/** Removes what users have stored, for an operator, and answers once that is applied here. */
+import {
+  maxConnectionsPerEntry,
+  type EntryKind,
+  type GoneBody,
+  type LogIndex,
+  type Platform,
+} from '@jwp/protocol'
+import type { Outbox } from '../../outbox.js'
+import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { OwnEntries } from '../../replication/log/own-entries.js'
+import type { Self } from '../../self.js'
+import type { Groups } from '../groups/groups.js'
+import type { Operation as GroupOperation } from '../groups/rows.js'
+import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import type { Operation } from '../persistent/rows.js'
+import { sessionsMatching, type SessionSelection } from '../persistent/session-reports.js'
+import type { Presence } from '../presence/presence.js'
+import { encodeChange } from '../retention/retained-merge.js'
+import type { Retained } from '../subscriptions/retained.js'
+
+export const storedKinds = ['sessions', 'retained', 'devices', 'groups'] as const
+export type StoredKind = (typeof storedKinds)[number]
+
+/** All that a user has of one kind, or the MQTT sessions that match. */
+export type Removal =
+  | ({ readonly kind: 'sessions' } & SessionSelection)
+  | { readonly kind: Exclude<StoredKind, 'sessions'>; readonly username: string }
+
+export interface RemovalsNeeds {
+  readonly self: Pick<Self, 'publisher'>
+  readonly platform: Pick<Platform, 'encodeUtf8'>
+  readonly outbox: Pick<Outbox, 'push'>
+  readonly ownEntries: Pick<OwnEntries, 'publish'>
+  readonly levelGate: Pick<LevelGate, 'open'>
+  readonly persistent: Pick<PersistentSessions, 'sessions' | 'takenBy'>
+  readonly retained: Pick<Retained, 'ownerOf' | 'rows'>
+  readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
+  readonly groups: Pick<Groups, 'all'>
+}
+
+/** Things to remove, and the entries that remove some of them. */
+interface Plan<Item> {
+  readonly items: readonly Item[]
+  readonly kind: EntryKind
+  bodiesOf(items: readonly Item[]): readonly Uint8Array[]
+}
+
+/** Each step waits for the previous one, so that other entries are not held up. */
+const stepItems = maxConnectionsPerEntry
+
+export class Removals {
+  constructor(private readonly needs: RemovalsNeeds) {}
+
+  /** @param request the shell's request id, repeated in the answer */
+  make(request: number, removal: Removal): void {
+    // The barrier brings the tables up to date.
+    this.needs.ownEntries.publish('barrier', new Uint8Array(0), (index) => {
+      const plan = this.#planOf(removal)
+      const info = plan.items.length === 0 ? undefined : this.needs.levelGate.open(plan.kind)
+      if (info === undefined) this.#step(request, plan, 0, index)
+      else this.needs.outbox.push({ type: 'answer-operator', request, info })
+    })
+  }
+
+  #step(request: number, plan: Plan<unknown>, from: number, index: LogIndex): void {
+    const { ownEntries, outbox } = this.needs
+    const { items, kind } = plan
+    if (from >= items.length)
+      return outbox.push({ type: 'answer-operator', request, index, count: items.length })
+    const bodies = plan.bodiesOf(items.slice(from, from + stepItems))
+    const next = (at: LogIndex): void => this.#step(request, plan, from + stepItems, at)
+    for (const body of bodies) ownEntries.publish(kind, body, body === bodies.at(-1) ? next : undefined)
+  }
+
+  /** Each entry names the version that it removes, so what is written meanwhile stays. */
+  #planOf(removal: Removal): Plan<unknown> {
+    const { platform, persistent, retained, presence, groups, self } = this.needs
+    const json = (value: unknown): Uint8Array[] => [platform.encodeUtf8(JSON.stringify(value))]
+    const plan = <Item>(kind: EntryKind, items: Item[], bodiesOf: Plan<Item>['bodiesOf']): Plan<Item> => ({
+      kind,
+      items,
+      bodiesOf,
+    })
+    switch (removal.kind) {
+      case 'sessions':
+        return plan('session', [...sessionsMatching(persistent, removal)], (some) =>
+          json(
+            some.flatMap(([key, { stamp }]): Operation[] => [
+              // The first ends a connected session, and the second an offline one.
+              { does: 'end', key, stamp, expiryMs: 0, keepsWill: false },
+              { does: 'expire', key, stamp },
+            ]),
+          ),
+        )
+      case 'retained': {
+        const rows = [...retained.rows()].filter((row) => retained.ownerOf(row) === removal.username)
+        return plan('retained', rows, (some) =>
+          some.map(({ topic, timestamp }) => encodeChange({ topic, timestamp }, platform)),
+        )
+      }
+      case 'devices': {
+        const offline = presence.recipientsOf(removal.username).flatMap((recipient) => {
+          const since = presence.row(recipient)?.awaySince
+          return since === undefined ? [] : [[recipient, since] as const]
+        })
+        return plan('gone', offline, (devices) =>
+          json({ server: self.publisher, connections: [], devices } satisfies GoneBody),
+        )
+      }
+      case 'groups': {
+        const owned = [...groups.all.values()].filter(({ owner }) => owner === removal.username)
+        return plan('group', owned, (some) =>
+          json(some.map(({ id }): GroupOperation => ({ does: 'delete', group: id }))),
+        )
+      }
+    }
+  }
+}

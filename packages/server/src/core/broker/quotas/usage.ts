@@ -1,0 +1,88 @@
+/** How much of one resource each user holds. A table keeps it up to date as its rows change. */
+
+/** The owner of what no known user owns, such as rows that an earlier release stored. */
+export const unknownOwner = ''
+
+interface Claim {
+  readonly user: string
+  readonly amount: number
+  readonly untilMs: number
+}
+
+export class Usage {
+  readonly #amounts = new Map<string, number>()
+  /** What this server has admitted and the log has not applied yet, by the row that it will write. Oldest first. */
+  readonly #claims = new Map<string, Claim>()
+  #total = 0
+  /** Undefined: it must be searched for. */
+  #heaviest: string | undefined
+
+  /** With claims, like every amount here. */
+  get total(): number {
+    return this.#total
+  }
+
+  get byUser(): ReadonlyMap<string, number> {
+    return this.#amounts
+  }
+
+  /** The most that one user holds. */
+  get largest(): number {
+    if (this.#heaviest === undefined)
+      for (const [user, amount] of this.#amounts)
+        if (this.#heaviest === undefined || amount > this.of(this.#heaviest)) this.#heaviest = user
+    return this.#heaviest === undefined ? 0 : this.of(this.#heaviest)
+  }
+
+  of(user: string): number {
+    return this.#amounts.get(user) ?? 0
+  }
+
+  add(user: string, more: number): void {
+    if (more === 0) return
+    const amount = this.of(user) + more
+    if (amount === 0) this.#amounts.delete(user)
+    else this.#amounts.set(user, amount)
+    this.#total += more
+    if (this.#heaviest === undefined) return
+    if (user !== this.#heaviest && amount > this.of(this.#heaviest)) this.#heaviest = user
+    else if (user === this.#heaviest && 2 * amount < this.#total) this.#heaviest = undefined
+  }
+
+  set(user: string, amount: number): void {
+    this.add(user, amount - this.of(user))
+  }
+
+  /** Counts this amount until `settle`, so that requests in flight cannot all get the same room. */
+  claim(key: string, user: string, amount: number, untilMs: number): void {
+    this.settle(key)
+    this.#claims.set(key, { user, amount, untilMs })
+    this.add(user, amount)
+  }
+
+  claimed(key: string): number {
+    return this.#claims.get(key)?.amount ?? 0
+  }
+
+  /**
+   * @param arrived the part of the claim that the table now counts itself
+   * @returns the user that had claimed it
+   */
+  settle(key: string, arrived = Infinity): string | undefined {
+    const claim = this.#claims.get(key)
+    if (claim === undefined) return undefined
+    const left = Math.max(0, claim.amount - arrived)
+    if (left === 0) this.#claims.delete(key)
+    else this.#claims.set(key, { ...claim, amount: left })
+    this.add(claim.user, left - claim.amount)
+    return claim.user
+  }
+
+  /** A row may never be written, such as when its session was taken over meanwhile. */
+  expireClaims(nowMs: number): void {
+    for (const [key, { untilMs }] of this.#claims) {
+      if (untilMs > nowMs) return
+      this.settle(key)
+    }
+  }
+}

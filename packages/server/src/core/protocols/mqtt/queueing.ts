@@ -1,0 +1,186 @@
+/**
+ * Moves a session's stream and retained messages into its send queue, in order, and holds the stream while the queue is
+ * long. What its user has no room for stays in the log, and is read again later.
+ */
+import { LogRun, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import type { MessageBatch } from '../../broker/delivery/stream-event.js'
+import type { SubscriptionOptions } from '../../broker/persistent/rows.js'
+import { heapCosts } from '../../broker/quotas/heap-costs.js'
+import type { ClientState } from '../../broker/sessions/client-state.js'
+import { Fifo } from './fifo.js'
+import { storedMessagesOf, type Stored } from './messages.js'
+import type { MqttNeeds } from './needs.js'
+import type { QoS } from './packets.js'
+import { leastWindow, type Sending } from './sending.js'
+import type { Match } from './subscriptions.js'
+
+/** The stream pauses while this many messages, or bytes, wait for the window. */
+const holdAt = 1_024
+const holdAtBytes = 1_048_576
+/** Retained messages that may wait for one client. */
+const maxRetained = 1_000_000
+
+/** The retained messages of one subscription. They wait until the backlog from before it has been queued. */
+interface RetainedRows {
+  readonly after: LogIndex
+  readonly rows: readonly RetainedRow[]
+  readonly options: SubscriptionOptions
+  taken: number
+}
+
+export class Queueing {
+  readonly #retained = new Fifo<RetainedRows>()
+  #retainedCount = 0
+  /** The stream has delivered beyond this index, and must return to it. */
+  #stoppedAt: LogIndex | undefined
+  /** Of the user's quota, as of the start of this step, less what has been queued since. */
+  #room = 0
+  #isHeld = false
+
+  /** @param outgoing packets that have left the send queue, and wait for the log */
+  constructor(
+    private readonly needs: MqttNeeds,
+    private readonly client: ClientState,
+    private readonly sending: Sending,
+    private readonly outgoing: { readonly length: number },
+  ) {}
+
+  /** Everything up to here is queued or sent. Undefined: the client has no stream. */
+  get position(): LogIndex | undefined {
+    return this.#stoppedAt ?? this.needs.streams.position(this.client.id)
+  }
+
+  get isIdle(): boolean {
+    return this.#waiting + this.#retained.length === 0 && this.#stoppedAt === undefined
+  }
+
+  get hasRetained(): boolean {
+    return this.#retained.length > 0
+  }
+
+  /** How many retained messages a subscription may still bring. */
+  get roomForRetained(): number {
+    return maxRetained - this.#retainedCount
+  }
+
+  /** @param matchOf undefined: the session does not get this message */
+  deliver(batches: readonly MessageBatch[], matchOf: (message: Stored) => Match | undefined): void {
+    const { streams, platform } = this.needs
+    if (this.#stoppedAt !== undefined) return
+    // Reading again would repeat what the stream has left out after a truncation.
+    this.#room = streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaRoom
+    const most = this.#room === Infinity ? Infinity : holdAt
+    batches: for (const batch of batches)
+      for (const message of storedMessagesOf(batch, platform)) {
+        const match = matchOf(message)
+        if (match === undefined) continue
+        if (!this.#queueRetainedUpTo(message.index - 1, most) || !this.#canQueue) {
+          this.#stoppedAt = message.index - 1
+          break batches
+        }
+        this.#queue(message, match)
+      }
+    this.account()
+  }
+
+  expectRetained(rows: readonly RetainedRow[], options: SubscriptionOptions): void {
+    if (rows.length === 0) return
+    this.#retained.push({ after: this.needs.commit.applied, rows, options, taken: 0 })
+    this.#countRetained(rows, 1)
+  }
+
+  /** @param id of the previous connection, which had sent it already */
+  queueRetained(
+    { line: body, index, ...row }: RetainedRow,
+    { qos, identifier }: SubscriptionOptions,
+    id = 0,
+  ): void {
+    const run = LogRun.of({ kind: 'activity', body, ...row })
+    const batch = { run, first: index, format: 'plain', past: 'retained' } as const
+    const message = storedMessagesOf(batch, this.needs.platform)[0]!
+    const subscriptionIds = identifier === undefined ? [] : [identifier]
+    this.#queue(message, { qos: Math.min(qos, message.qos) as QoS, retain: true, subscriptionIds }, true, id)
+  }
+
+  /** Queues the retained messages that are due, as far as there is room. */
+  fill(): void {
+    if (this.#retained.length === 0) return
+    this.#room = this.#quotaRoom
+    this.#queueRetainedUpTo(this.position ?? 0, holdAt)
+  }
+
+  /** Indexes change, so retained messages wait for the backlog up to the truncation only. */
+  truncateTo(end: LogIndex): void {
+    for (const rows of this.#retained) Object.assign(rows, { after: Math.min(rows.after, end) })
+  }
+
+  /** Counts what the client holds against its user's quota. */
+  account(): void {
+    const { queuedBytes, tracked } = this.sending
+    const bytes = queuedBytes + (this.#waiting + tracked) * heapCosts.waitingMessage
+    this.needs.connectionUsage.setQueued(this.client.id, bytes)
+  }
+
+  /**
+   * Call after this turn's packets have left.
+   * @returns whether there is more to queue at once
+   */
+  regulate(): boolean {
+    const { streams } = this.needs
+    const { id } = this.client
+    const { queued, queuedBytes } = this.sending
+    const isRetainedDue = this.#retained.length > 0 && this.#retained.first!.after <= (this.position ?? 0)
+    const isShort = this.#isShort
+    const isFull = queued >= holdAt || queuedBytes >= holdAtBytes || (!isShort && this.#quotaRoom <= 0)
+    const isHeld = isFull || isRetainedDue
+    const wasStopped = this.#isHeld || this.#stoppedAt !== undefined
+    if (this.#stoppedAt !== undefined) streams.rewind(id, this.#stoppedAt)
+    this.#stoppedAt = undefined
+    if (isHeld && !this.#isHeld) streams.hold(id)
+    if (!isHeld && this.#isHeld) streams.release(id)
+    this.#isHeld = isHeld
+    return isRetainedDue ? isShort : wasStopped && !isHeld
+  }
+
+  get #waiting(): number {
+    return this.sending.queued + this.outgoing.length
+  }
+
+  /** A client may have a short queue whatever its quota, so that it makes progress. */
+  get #isShort(): boolean {
+    return this.#waiting < leastWindow && this.sending.queuedBytes < holdAtBytes
+  }
+
+  get #canQueue(): boolean {
+    return this.#room > 0 || this.#isShort
+  }
+
+  /** Less than a byte counts as none. */
+  get #quotaRoom(): number {
+    return Math.floor(this.needs.quotas.mqttQueues.roomOf(this.client.member!.username))
+  }
+
+  #queue(message: Stored, match: Match, isRetainedCopy = false, id = 0): void {
+    this.#room -= heapCosts.waitingMessage + message.payload.length
+    this.sending.add(message, match, isRetainedCopy, id)
+  }
+
+  /** @returns whether all of them were queued, with at most `most` messages in the queue */
+  #queueRetainedUpTo(position: LogIndex, most: number): boolean {
+    for (let next = this.#retained.first; next !== undefined && next.after <= position;) {
+      if (!this.#canQueue || this.sending.queued >= most) return false
+      const row = next.rows[next.taken++]!
+      if (this.needs.readingRights.mayReadPast(this.client.id, row.topic, row.index))
+        this.queueRetained(row, next.options)
+      if (next.taken < next.rows.length) continue
+      this.#countRetained(this.#retained.shift()!.rows, -1)
+      next = this.#retained.first
+    }
+    return true
+  }
+
+  #countRetained({ length }: readonly RetainedRow[], sign: 1 | -1): void {
+    this.#retainedCount += sign * length
+    this.needs.connectionUsage.add(this.client.id, sign * heapCosts.waitingRetained(length))
+  }
+}

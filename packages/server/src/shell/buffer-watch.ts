@@ -1,0 +1,66 @@
+/** Measures what client sockets hold outside the heap, and tells the core when that exceeds the limit. */
+import type { ClientId } from '@jwp/protocol'
+import type { ServerInput } from '@jwp/server/core'
+import type { ClientConnection } from './client-connection.js'
+
+const checkEveryMs = 500
+/** Blank lines and WebSocket pings are read but not kept, and no message is longer than this. */
+const maxInputBytes = 2_097_152
+
+export class BufferWatch {
+  readonly #connections: ReadonlyMap<ClientId, ClientConnection>
+  readonly #limitBytes: number
+  readonly #handle: (input: ServerInput) => void
+  /** A connection's part of the buffers that it has queued, which it may share with others. */
+  readonly #queued = new WeakMap<ClientConnection, number>()
+  /** How much had been read when a connection last completed a message. */
+  readonly #handled = new WeakMap<ClientConnection, number>()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(
+    connections: ReadonlyMap<ClientId, ClientConnection>,
+    limitBytes: number,
+    handle: (input: ServerInput) => void,
+  ) {
+    this.#connections = connections
+    this.#limitBytes = limitBytes
+    this.#handle = handle
+  }
+
+  /** Call when a connection opens. It watches until none is left. */
+  start(): void {
+    this.#timer ??= setInterval(() => this.#check(), checkEveryMs).unref()
+  }
+
+  completed(connection: ClientConnection): void {
+    this.#handled.set(connection, connection.readBytes ?? 0)
+  }
+
+  /** @param unsentBefore its `unsentBytes` before the write */
+  wrote(connection: ClientConnection, unsentBefore: number, sharers: number): void {
+    const more = connection.unsentBytes - unsentBefore
+    if (more > 0)
+      this.#queued.set(
+        connection,
+        (unsentBefore === 0 ? 0 : (this.#queued.get(connection) ?? 0)) + more / sharers,
+      )
+  }
+
+  #check(): void {
+    if (this.#connections.size === 0) {
+      clearInterval(this.#timer)
+      this.#timer = undefined
+    }
+    const buffers: [ClientId, number][] = []
+    let total = 0
+    for (const [client, connection] of this.#connections) {
+      const { unsentBytes, readBytes = 0 } = connection
+      const input = Math.min(maxInputBytes, readBytes - (this.#handled.get(connection) ?? 0))
+      const bytes = input + (unsentBytes === 0 ? 0 : Math.min(unsentBytes, this.#queued.get(connection) ?? 0))
+      if (bytes > 0) buffers.push([client, bytes])
+      total += bytes
+    }
+    if (total > this.#limitBytes)
+      this.#handle({ type: 'buffers-full', buffers, excessBytes: total - this.#limitBytes })
+  }
+}

@@ -1,0 +1,37 @@
+/** The limits that follow from the size of this process's heap. */
+import { getHeapStatistics } from 'node:v8'
+import { connectionsIn } from '../core/broker/quotas/quotas.js'
+import type { ServerProcessOptions } from './server-process-options.js'
+
+const mebibyte = 1_048_576
+/** For the garbage collector, snapshots and the work of one turn. */
+const headroom = 0.15
+/** What an idle server takes. */
+const baseBytes = 32 * mebibyte
+/** V8's limit includes the space for young objects, which is at most this share of it unless a flag sets the rest. */
+const youngShare = 0.1
+
+/** The space for long-lived objects. */
+export function heapLimitBytes(): number {
+  const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ')
+  const given =
+    Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1] ?? 0) * mebibyte
+  const { heap_size_limit: all } = getHeapStatistics()
+  return given > 0 ? Math.min(given, all) : all * (1 - youngShare)
+}
+
+type Given = Pick<ServerProcessOptions, 'maxConnections' | 'quotaMemoryBytes'>
+
+export const quotaMemoryOf = ({ quotaMemoryBytes }: Given): number =>
+  quotaMemoryBytes ??
+  Math.max(8, Math.floor((heapLimitBytes() * (1 - headroom) - baseBytes) / mebibyte)) * mebibyte
+
+/** Also bounds the connections that have not logged in, which no user's quota counts. */
+export const connectionLimitOf = (given: Given): number =>
+  given.maxConnections ?? connectionsIn(quotaMemoryOf(given))
+
+/** In bytes outside the heap, for all clients together. Even a small quota memory leaves room for large messages. */
+export function bufferLimitsOf(given: Given): Readonly<Record<'sockets' | 'requestBodies', number>> {
+  const bytes = Math.max(64 * mebibyte, quotaMemoryOf(given))
+  return { sockets: bytes / 2, requestBodies: bytes / 8 }
+}

@@ -1,0 +1,45 @@
+/** Reads the bodies of requests, within a limit for all of them together that no single address can use up. */
+import type { IncomingMessage } from 'node:http'
+import { maxLineBytes } from '@jwp/protocol'
+import { addressGroup } from '@jwp/transport'
+import { fairRoom } from '../../../core/broker/quotas/quota.js'
+import { Usage } from '../../../core/broker/quotas/usage.js'
+
+/** A body of this size needs no room. */
+const firstBytes = 4_096
+
+export class RequestBodies {
+  readonly #usage = new Usage()
+
+  constructor(private readonly limitBytes: number) {}
+
+  read(request: IncomingMessage): Promise<Buffer | 'too long' | 'no room' | 'gone'> {
+    const address = addressGroup(request.socket.remoteAddress ?? '') ?? ''
+    const usage = this.#usage
+    return new Promise((resolve) => {
+      // One buffer that grows: a byte at a time must not cost an object per byte.
+      let body: Buffer | undefined = Buffer.allocUnsafe(firstBytes)
+      let length = 0
+      const end = (result: Buffer | 'too long' | 'no room' | 'gone'): void => {
+        if (body !== undefined) usage.add(address, firstBytes - body.length)
+        body = undefined
+        resolve(result)
+      }
+      request.on('data', (chunk: Buffer) => {
+        if (body === undefined) return
+        if (length + chunk.length > maxLineBytes) return end('too long')
+        if (length + chunk.length > body.length) {
+          const size = Math.min(maxLineBytes, Math.max(2 * body.length, length + chunk.length))
+          if (size - body.length > fairRoom(this.limitBytes - usage.total, usage.of(address)))
+            return end('no room')
+          usage.add(address, size - body.length)
+          body = Buffer.concat([body.subarray(0, length)], size)
+        }
+        length += chunk.copy(body, length)
+      })
+      request.on('end', () => end(body?.subarray(0, length) ?? 'gone'))
+      request.on('close', () => end('gone'))
+      request.on('error', () => end('gone'))
+    })
+  }
+}
