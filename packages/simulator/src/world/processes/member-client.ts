@@ -40,6 +40,8 @@ export class MemberClient {
   readonly #shell: LibraryShell
   /** The newest is last, and is tried first. */
   readonly #secrets: string[] = []
+  /** By secret. It keeps them across runs, so servers also see tickets of old passwords and deleted accounts. */
+  readonly #loginTickets = new Map<string, string>()
   #secretCount = 0
   #secret = ''
   /** It wants this one instead. */
@@ -53,7 +55,17 @@ export class MemberClient {
     this.#parts = parts
     this.#shell = new LibraryShell(parts, options.name, {
       execute: (effect) => this.#execute(effect),
-      read: (text, endpoint) => this.#read(JSON.parse(text) as ServerCommand, endpoint),
+      read: (text, endpoint) => {
+        const command = JSON.parse(text) as ServerCommand
+        if (command.command === 'LOGIN_SUCCESS' && command.ticket !== undefined && this.trying !== undefined)
+          this.#loginTickets.set(this.trying.secret, command.ticket)
+        this.#read(command, endpoint)
+      },
+      complete: (command) => {
+        if (command.command !== 'LOGIN') return command
+        const ticket = this.#loginTickets.get(command.secret ?? '')
+        return ticket === undefined ? command : { ticket, ...command }
+      },
       disconnected: () => (this.endpoint = this.trying = undefined),
     })
     this.#register()
