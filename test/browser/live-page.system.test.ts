@@ -35,6 +35,10 @@ async function isWhole(page: Page): Promise<void> {
   await page.getByText('Healthy: all servers are in one tree').waitFor()
 }
 
+async function isLost(page: Page, name: string): Promise<void> {
+  await page.getByRole('status').getByText(`${name} was lost`, { exact: true }).waitFor()
+}
+
 /** For the README, when they are asked for. */
 async function keepPicture(page: Page, file: string): Promise<void> {
   if (process.env['UPDATE_DOCS'] !== undefined)
@@ -58,7 +62,7 @@ test.serial('the tree is drawn, and drawn anew when a server dies, with what it 
 
   await network.kill('d')
   await server(page, 'Server d, gone').waitFor()
-  await isWhole(page)
+  await isLost(page, 'd')
   for (const letter of ['e', 'f'])
     await page
       .getByRole('listitem')
@@ -68,8 +72,14 @@ test.serial('the tree is drawn, and drawn anew when a server dies, with what it 
       .waitFor()
   await keepPicture(page, 'tree-healed.png')
 
+  // A page that is opened after the loss, at another server, shows it too.
+  const { page: later } = await open(browser, `http://localhost:${network.server('c').port}/`)
+  await isLost(later, 'd')
+  await server(later, 'Server d, gone').waitFor()
+
   await network.startServer('d', 'a', ['--name', 'd'])
   await server(page, 'Server d, below a, 0 clients').waitFor()
+  await isWhole(page)
   t.deepEqual(faults, [])
 })
 
@@ -134,7 +144,7 @@ test.serial('jwp up --open shows a page that kills, stops and starts servers', a
   await server(page, `Server ${victim}, the root, 0 clients`).click()
   await press('Kill')
   await server(page, `Server ${victim}, gone`).waitFor()
-  await isWhole(page)
+  await page.getByRole('status').getByText('was lost').waitFor()
   await press('Restart')
   await page.getByRole('button', { name: new RegExp(`^Server ${victim}, below `) }).waitFor()
   await press('Pause')

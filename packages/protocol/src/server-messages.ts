@@ -6,6 +6,7 @@
  */
 import type { Address } from './address.js'
 import type { ClockAddresses } from './clock-messages.js'
+import type { MemberState, Origin, SharedSetting } from './cluster-facts.js'
 import type { EntryRun, LogRun } from './entry-run.js'
 import type { HistoryMessage } from './history-messages.js'
 import type { Epoch, LogIndex, PublisherId, ServerId, ServerName, Timestamp } from './ids.js'
@@ -88,6 +89,10 @@ export type ServerMessage =
       readonly speaks?: number | undefined
       /** Of the sender, and if it is a root, of its tree. Here and below absent: the sender knows of no levels. */
       readonly levels?: TreeLevels | undefined
+      /** Of the sender's log; absent: it is empty. */
+      readonly origin?: Origin | undefined
+      /** Absent when `dry`. */
+      readonly settings?: readonly SharedSetting[] | undefined
     }
   /** P→C: the secret is wrong, or the first message was none of those that may come first. The link closes. */
   | {
@@ -122,6 +127,9 @@ export type ServerMessage =
       readonly levels?: TreeLevels | undefined
       /** The address under which the parent knows the child now (a loopback one is replaced by what it sees). */
       readonly you: Address
+      /** The root has accounts or ACLs; absent: unknown. */
+      readonly hasRules?: boolean | undefined
+      readonly settings?: readonly SharedSetting[] | undefined
     }
   | {
       readonly type: 'REFUSE'
@@ -147,6 +155,7 @@ export type ServerMessage =
       readonly length: LogIndex
       /** As in AUTHENTICATE. */
       readonly levels?: TreeLevels | undefined
+      readonly origin?: Origin | undefined
     }
   | {
       /** The answer to CHECK, down the same hops. */
@@ -159,6 +168,8 @@ export type ServerMessage =
       readonly position?: Position
       /** The root's lineage, when ok. */
       readonly rootLineage?: Lineage
+      /** As in AUTHENTICATION_SUCCESS. */
+      readonly hasRules?: boolean | undefined
       readonly epochNumber: number
     }
   | {
@@ -238,6 +249,8 @@ export type ServerMessage =
       readonly draining?: boolean
       /** Of the whole subtree. */
       readonly levels?: TreeLevels | undefined
+      /** Servers that were recently lost, have left, or have returned. */
+      readonly states?: readonly MemberState[] | undefined
     }
   /** P→C: all servers in the tree have applied up to `index`. */
   | { readonly type: 'EVERYWHERE'; readonly index: LogIndex }
@@ -245,6 +258,8 @@ export type ServerMessage =
   | {
       readonly type: 'SOME'
       readonly members: readonly Address[]
+      /** As in REPORT. */
+      readonly states?: readonly MemberState[] | undefined
       /** Of the whole tree. */
       readonly levels?: TreeLevels | undefined
     }
@@ -323,7 +338,7 @@ export type ServerMessage =
   /** C→P: the answer for my whole branch. `homes`: the publishers of the servers' own entries. */
   | { readonly type: 'ROLL_ANSWER'; readonly number: number; readonly homes: readonly PublisherId[] }
   /** P→C and C→P: I am going. Children of a leaving server go to `to`, or elect if there is none. */
-  | { readonly type: 'LEAVE'; readonly to: Address | undefined }
+  | { readonly type: 'LEAVE'; readonly to: Address | undefined; readonly hasFailed?: boolean | undefined }
   /** Root → contact, first on a link: which tree are you in? */
   | {
       readonly type: 'PROBE'
@@ -335,6 +350,7 @@ export type ServerMessage =
       readonly sinceMs: number
       /** Of the sender's tree. */
       readonly levels?: TreeLevels | undefined
+      readonly origin?: Origin | undefined
     }
   /** The answer: my root (undefined: I have none), and if that is myself, how my tree compares. */
   | {
@@ -343,6 +359,7 @@ export type ServerMessage =
       readonly own: { readonly length: LogIndex; readonly size: number; readonly sinceMs: number } | undefined
       /** Of my tree, with `own`. */
       readonly levels?: TreeLevels | undefined
+      readonly origin?: Origin | undefined
     }
   /** First on a link, and again: I have `clients` clients, would you take `count` of them? */
   | {
@@ -434,6 +451,12 @@ export interface ServerStatus {
   readonly parentLatencyMs?: number | undefined
   /** The last time that it had lost a parent and found another one, or became the root; absent: never. */
   readonly search?: { readonly lost: ServerId; readonly tookMs: number; readonly agoMs: number } | undefined
+  /** Servers that have dropped out of the tree within the last hour without shutting down. */
+  readonly lost?: readonly { readonly name: ServerName; readonly agoMs: number }[] | undefined
+  /** `--peers`. */
+  readonly peers?: readonly Address[] | undefined
+  /** The options that must match on all servers. */
+  readonly settings?: readonly SharedSetting[] | undefined
   readonly leaving: boolean
   /** Its clients and children are being sent to others, so that it can be stopped. Absent: a server of before that. */
   readonly draining?: boolean | undefined

@@ -5,6 +5,7 @@
  */
 import type { Address } from './address.js'
 import { maxStandbys } from './clock-messages.js'
+import { memberStatesShape, originShape, settingsShape } from './cluster-facts.js'
 import {
   maxAnnouncedLoads,
   maxContacts,
@@ -146,9 +147,13 @@ const versions = pair(count, count)
 const username = text(maxUsernameBytes)
 const digits = hex(maxHexDigits)
 const levels = maybe(treeLevelsShape)
+const origin = maybe(originShape)
+const settings = maybe(settingsShape)
+const states = maybe(memberStatesShape)
 const asker = {
   ...{ id, name, hostname: host, port, length: count, size: count, sinceMs: finite, root: flag },
   levels,
+  origin,
 }
 
 const status = record({
@@ -184,6 +189,9 @@ const status = record({
   times: maybe(record({ machineMs: finite, logMs: maybe(finite) })),
   parentLatencyMs: maybe(finite),
   search: maybe(record({ lost: id, tookMs: finite, agoMs: finite })),
+  lost: maybe(list(record({ name, agoMs: finite }), 1_024)),
+  peers: maybe(list(address, maxContacts)),
+  settings,
   leaving: flag,
   draining: maybe(flag),
   lastTimestamp: count,
@@ -205,6 +213,7 @@ const checks: Checks = {
     lineage,
     base: count,
     dry: flag,
+    settings,
     speaks: maybe(count),
   }),
   AUTHENTICATION_FAIL: record({ info, versions: maybe(versions) }),
@@ -221,6 +230,8 @@ const checks: Checks = {
     speaks: maybe(count),
     levels,
     you: address,
+    hasRules: maybe(flag),
+    settings,
   }),
   REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels }),
   CHECK: record({ ...asker, nonce: count }),
@@ -231,6 +242,7 @@ const checks: Checks = {
     info: maybe(info),
     position: maybe(position),
     rootLineage: maybe(lineage),
+    hasRules: maybe(flag),
     epochNumber: count,
   }),
   SNAPSHOT: record({
@@ -254,9 +266,10 @@ const checks: Checks = {
     strangers: maybe(list(address, maxReportedStrangers)),
     draining: maybe(flag),
     levels,
+    states,
   }),
   EVERYWHERE: record({ index: count }),
-  SOME: record({ members: list(address, maxSampledMembers), levels }),
+  SOME: record({ members: list(address, maxSampledMembers), levels, states }),
   LOADS: record({
     servers: count,
     clients: count,
@@ -272,12 +285,13 @@ const checks: Checks = {
     account: maybe(digits),
   }),
   LOGIN_DENIED: record({ nonce: count, salts: list(digits, maxOfferedSalts), busy: flag }),
-  LEAVE: record({ to: maybe(address) }),
-  PROBE: record({ secret, id, address, length: count, size: count, sinceMs: finite, levels }),
+  LEAVE: record({ to: maybe(address), hasFailed: maybe(flag) }),
+  PROBE: record({ secret, id, address, length: count, size: count, sinceMs: finite, levels, origin }),
   PROBE_RESULT: record({
     root: maybe(ancestor),
     own: maybe(record({ length: count, size: count, sinceMs: finite })),
     levels,
+    origin,
   }),
   OFFER: record({ secret, clients: count, count, full: maybe(flag) }),
   OFFER_RESULT: record({ count, clients: count }),

@@ -35,6 +35,8 @@ export interface TreeTotals {
   readonly clock?: string | undefined
   readonly users: number
   readonly online: number
+  /** Servers that have crashed or are cut off, and that are not among the servers. */
+  readonly lost?: readonly { readonly name: string; readonly agoMs: number }[] | undefined
   /** How many of the last messages were on each topic, busiest first. Undefined: nobody has looked. */
   readonly topics?: readonly (readonly [topic: string, count: number])[] | undefined
 }

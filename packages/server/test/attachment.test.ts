@@ -28,6 +28,7 @@ class Bench extends Ground {
   readonly found: ParentFound[] = []
   readonly clocks = new ClockChoice(clock)
   readonly attachment = new Attachment({
+    options: {},
     ...{ self: this.self, time: this.time, role: this.role, terms: this.terms, log: this.log },
     ...{ links: this.links, deadpool: this.deadpool, clocks: this.clocks, outbox: this.outbox },
     supportedLevels: this.supportedLevels,

@@ -30,6 +30,7 @@ function createNetwork() {
     const store = new MemoryHistoryStore()
     const policies = { isSettled: true, purged: 0, all: () => [], purgedUpTo: (): number => policies.purged }
     const past = createHistory({
+      quarantine: { isOn: false },
       time,
       policies,
       persistent: { voids: new Set(), pending: () => [] },

@@ -47,6 +47,8 @@ class Bench extends Ground {
   isSnapshotDue = false
   logEnd = Infinity
   readonly requests = new JoinRequests({
+    host: { screening: { hasRules: () => false } },
+    origins: { senior: () => undefined },
     ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
     ...{ position: this.position, log: this.log, links: this.links, children: this.children },
     ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },

@@ -25,6 +25,8 @@ class Bench extends Ground {
   /** What waits for the disk. */
   readonly unstored: (() => void)[] = []
   readonly intake = new LogIntake({
+    quarantine: { isOn: false },
+    host: { screening: { overtaken: () => undefined } },
     ...{ log: this.log, queue: this.queue, terms: this.terms, role: this.role, links: this.links },
     outbox: this.outbox,
     commit: { learned: (index) => this.learned.push(index) },

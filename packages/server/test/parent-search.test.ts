@@ -51,11 +51,15 @@ class Bench extends Ground {
     outbox: this.outbox,
   })
   readonly search = new ParentSearch({
+    quarantine: { isOn: false },
+    peers: { judge: () => undefined },
     ...{ self: this.self, time: this.time, random: this.random, options: this.options, timers: this.timers },
     ...{ retry: this.retry, role: this.role, position: this.position, log: this.log, links: this.links },
     ...{ deadpool: this.deadpool, named: this.named, outbox: this.outbox },
     windows: new PollWindows({ time: this.time, timers: this.timers, retry: this.retry, links: this.links }),
     question: new JoinQuestion({
+      options: {},
+      origins: { own: () => undefined },
       ...{ self: this.self, log: this.log, children: this.children, role: this.role },
       supportedLevels: this.supportedLevels,
     }),

@@ -35,6 +35,7 @@ class Bench extends Ground {
   constructor(options: GroundOptions = {}) {
     super(options)
     this.uplink = new Uplink({
+      quarantine: { isOn: false },
       ...{ queue: this.queue, log: this.log, children: this.children, links: this.links, role: this.role },
       ...{ options: this.options, demand: this.demand },
       calendar: { published: (publisher, n) => void this.published.push(named({ publisher, n })) },

@@ -9,7 +9,7 @@ import { tlsOptions } from '../options/tls-options.js'
 export default defineCommand({
   summary: 'Diagnose a cluster and suggest fixes.',
   description:
-    'Queries all servers, like "jwp tree". Reports unreachable or orphaned servers, partitions, an unreachable clock, clock skew,\nmixed versions, pending messages and missing failover. Also warns about nearly full disks, expiring certificates, process\nstalls and low open-file limits.\n\nExit codes: 0 no problems (warnings are possible); 1 problems found; 2 usage; 4 wrong secret; 5 no server found.',
+    'Queries all servers, like "jwp tree". Reports lost, unreachable or orphaned servers, partitions, an unreachable clock, clock\nskew, mismatched options, mixed versions, pending messages and missing failover.\nAlso warns about nearly full disks, expiring certificates, process\nstalls and low open-file limits.\n\nExit codes: 0 no problems (warnings are possible); 1 problems found; 2 usage; 4 wrong secret; 5 no server found.',
   usage: 'doctor [<host:port>] [-s <secret>] [--json]',
   examples: {
     'Check the local cluster': 'jwp doctor',

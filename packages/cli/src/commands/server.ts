@@ -23,6 +23,8 @@ export default defineCommand({
     'Persist data on disk': 'jwp server -lp 3781 -ms aaa --data /var/lib/jwp/3781',
     'Join it from another machine':
       'JWP_PARENT_SECRET=aaa JWP_SECRET=ccc jwp server -lp 3783 -lh beta.lan -rh alpha.lan -rp 3781',
+    'Run one of three servers that all get the same flags':
+      'JWP_SECRET=aaa jwp server -lp 3781 -lh beta.lan --peers alpha.lan:3781,beta.lan:3781,gamma.lan:3781',
     'Join with secrets read from files':
       'jwp server -lp 3783 -lh beta.lan -rh alpha.lan -rp 3781 --secret-file own.key --parent-secret-file alpha.key',
   },
@@ -43,7 +45,7 @@ export default defineCommand({
     const asTyped = settingsOf(serverOptions, flags)
     const limits = limitsFile === undefined ? {} : readLimits(limitsFile)
     const settings = { ...asTyped, ...limits }
-    const { advertise, clocks } = settingsOf(placeOptions, flags)
+    const { advertise, clocks, peers } = settingsOf(placeOptions, flags)
     const { port, host } = settingsOf(remoteOptions, flags)
     const { path, ...data } = settingsOf(dataOptions, flags)
     const parentSecret = givenSecret(remoteOptions.secret, flags)
@@ -55,6 +57,7 @@ export default defineCommand({
       operatorToken: givenSecret(ownServerOptions.operatorToken, flags),
       httpToken: givenSecret(ownServerOptions.httpToken, flags),
       remote: port === undefined ? undefined : { host, port, secret: parentSecret },
+      peers,
       clock: clockAddresses(clocks),
       data: path === undefined ? undefined : { path, ...data },
       autoscale: flags.autoscale

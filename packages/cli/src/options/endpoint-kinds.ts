@@ -23,6 +23,18 @@ export const endpoints: OptionKind<readonly Endpoint[]> = {
   show: (list) => list.map(shown).join(','),
 }
 
+/** As `endpoints`, also with the spaces, line breaks and trailing commas of a list in a file. */
+export const peerList: OptionKind<readonly Endpoint[]> = {
+  ...endpoints,
+  read: (typed) =>
+    parseEndpoints(
+      typed
+        .split(/[\s,]+/)
+        .filter(Boolean)
+        .join(','),
+    ),
+}
+
 /** One or more addresses of an HTTP service, with commas. */
 export const baseUrls: OptionKind<readonly string[]> = {
   ...typedOnly,

@@ -1,7 +1,7 @@
 /** What only the command line of a server has: the rest is in `@jwp/server/options`. */
 import { defaultClockPort, defaultHost, defineOptions, text, toggle } from '@jwp/protocol/options'
 import { serverOptionGroups } from '@jwp/server/options'
-import { endpoint, endpoints } from './endpoint-kinds.js'
+import { endpoint, endpoints, peerList } from './endpoint-kinds.js'
 
 export const placeOptions = defineOptions({
   advertise: {
@@ -10,6 +10,13 @@ export const placeOptions = defineOptions({
     otherwise: '-lh and -lp',
     ownOnly: true,
     help: 'Address at which others reach this server, if its port is forwarded (container, relay)',
+  },
+  peers: {
+    flag: 'peers',
+    kind: peerList,
+    otherwise: 'none',
+    env: 'JWP_PEERS',
+    help: 'Comma-separated servers of the cluster, this one included, which share one secret; a new cluster starts only when all are up and empty',
   },
   clocks: {
     flag: 'clock',

@@ -42,7 +42,10 @@ export function pastWith(past: Past | undefined, change: TreeChange): Past {
   const happenings = [
     ...vanished
       .filter(({ role }) => role !== 'silent')
-      .map(({ name }) => ({ atMs, text: `${shortName(name)} left` })),
+      .map(({ name }) => ({
+        atMs,
+        text: `${shortName(name)} ${tree.lost?.some((each) => each.name === name) === true ? 'was lost' : 'left'}`,
+      })),
     ...change.servers.flatMap((server) => {
       const earlier = before.get(server.id) ?? left.find(({ name }) => name === server.name)
       return happeningOf(earlier, server, names, atMs) ?? []
@@ -62,7 +65,14 @@ export function pastWith(past: Past | undefined, change: TreeChange): Past {
 export function standingAndFallen({ tree, vanished }: Past): readonly [SampledServer[], SampledServer[]] {
   const standing = tree.servers.filter(({ role }) => role !== 'gone')
   const fallen = tree.servers.filter(({ role }) => role === 'gone')
-  return [standing, [...fallen, ...vanished.map(({ server }) => ({ ...server, role: 'gone' as const }))]]
+  fallen.push(...vanished.map(({ server }) => ({ ...server, role: 'gone' as const })))
+  for (const { name } of tree.lost ?? [])
+    if (!fallen.some((server) => server.name === name))
+      fallen.push({
+        ...{ id: name as SampledServer['id'], name, place: name, role: 'gone' },
+        ...{ clients: 0, last: 0, committed: 0, stable: 0, waiting: 0 },
+      })
+  return [standing, fallen]
 }
 
 /** @param before the same server, or an earlier process of it */
@@ -106,7 +116,7 @@ function rate(before: TreeSample, now: TreeSample): number {
 }
 
 /** One tree: one root, and everybody else below somebody. */
-export function troubleIn({ servers }: TreeSample): string | undefined {
+export function troubleIn({ servers, lost = [] }: TreeSample): string | undefined {
   const roots = servers.filter(({ role }) => role === 'root')
   const silent = servers.filter(({ role }) => role === 'silent')
   const orphans = servers.filter(({ role }) => role === 'orphan')
@@ -114,8 +124,9 @@ export function troubleIn({ servers }: TreeSample): string | undefined {
     return `${listed(orphans)} ${orphans.length === 1 ? 'is' : 'are'} looking for a parent`
   if (silent.length > 0) return `${listed(silent)} ${silent.length === 1 ? 'is' : 'are'} unreachable`
   if (roots.length !== 1) return roots.length === 0 ? 'no root' : `${roots.length} roots: ${listed(roots)}`
+  if (lost.length > 0) return `${listed(lost)} ${lost.length === 1 ? 'was' : 'were'} lost`
   return undefined
 }
 
-const listed = (servers: readonly SampledServer[]): string =>
+const listed = (servers: readonly { readonly name: string }[]): string =>
   servers.map(({ name }) => shortName(name)).join(', ')

@@ -1,5 +1,5 @@
 /** The startup options of a server's core. */
-import type { Address, ClockAddresses } from '@jwp/protocol'
+import type { Address, ClockAddresses, ServerId, ServerStatus } from '@jwp/protocol'
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection, type CoreSection } from '@jwp/protocol/options'
 import type { HistoryStore } from './broker/history/store.js'
@@ -12,8 +12,14 @@ export interface ServerOptions {
   readonly self: Address
   /** Unique to each start of this server. */
   readonly incarnation: string
-  /** The server to join (`-rh`, `-rp`, `-s`). Undefined: become root at once. */
+  /** The server to join (`-rh`, `-rp`, `-s`). Undefined, without `peers`: become root at once. */
   readonly remote: Address | undefined
+  /** The same list on all servers, which may include this one (`--peers`). It decides who may found a cluster. */
+  readonly peers?: readonly Address[] | undefined
+  /** When that run of a server began, in Unix milliseconds. Absent or undefined: unknown. */
+  readonly startedAtMs?: ((id: ServerId) => number | undefined) | undefined
+  /** The options that must match on all servers, to compare with neighbours. */
+  readonly settings?: ServerStatus['settings']
   /**
    * Contacts from the previous run, newest first. With `disk` they belong to the same cluster; without it, they are
    * polled only when `remote` is gone.
@@ -138,6 +144,8 @@ export interface Timing extends CoreSection<ServerOptionValues, 'timing'> {
   readonly startWithinMs: number
   /** Backoff after a server fails to start; meanwhile requesters get the failure's reason. */
   readonly startPauseMs: number
+  /** How long a lost server is reported. Absent: not at all. */
+  readonly lostForMs?: number
 }
 
 /** The user-configurable limits are in `server-options.ts`; these are internal. */
@@ -179,6 +187,7 @@ export const defaultTiming: Timing = {
   decideWithinMs: 10_000,
   startWithinMs: 30_000,
   startPauseMs: 5_000,
+  lostForMs: 3_600_000,
 }
 
 export const defaultLimits: Limits = {

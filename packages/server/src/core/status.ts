@@ -41,6 +41,7 @@ import type { Children } from './replication/tree/children.js'
 import type { Deadpool } from './replication/tree/deadpool.js'
 import type { LastSearch } from './replication/tree/last-search.js'
 import type { LinkTable } from './replication/tree/link-table.js'
+import type { LostServers } from './replication/tree/lost-servers.js'
 import type { RoleKeeper } from './replication/tree/role.js'
 import type { SupportedLevels } from './replication/tree/supported-levels.js'
 import type { Topology } from './replication/tree/topology.js'
@@ -114,7 +115,7 @@ export interface StatusNeeds {
   readonly directory: Directory
   readonly presence: Presence
   readonly tracker: PresenceTracker
-  readonly options: Pick<ServerOptions, 'limits'>
+  readonly options: Pick<ServerOptions, 'limits' | 'peers' | 'settings'>
   readonly policies: Pick<Policies, 'all'>
   readonly permissions: Permissions
   readonly loads: Loads
@@ -125,6 +126,7 @@ export interface StatusNeeds {
   readonly calendar: WallClock
   readonly links: LinkTable
   readonly lastSearch: LastSearch
+  readonly lostServers: Pick<LostServers, 'status'>
   readonly supportedLevels: SupportedLevels
   readonly levelGate: Pick<LevelGate, 'needsOperator'>
   readonly networkLevel: NetworkLevel
@@ -222,6 +224,9 @@ export function statusOf(needs: StatusNeeds): ServerStatus {
     times: calendar.times,
     parentLatencyMs: role.parentLink === undefined ? undefined : needs.links.get(role.parentLink)?.latencyMs,
     search: needs.lastSearch.latest,
+    lost: needs.lostServers.status,
+    peers: needs.options.peers,
+    settings: needs.options.settings,
     leaving: role.isLeaving,
     draining: role.isDraining,
     lastTimestamp: log.lastTimestamp,

@@ -3,7 +3,7 @@
  * of options, then combinations of several.
  */
 import { existsSync } from 'node:fs'
-import { isLoopbackHost, maxStandbys } from '@jwp/protocol'
+import { isLoopbackHost, maxContacts, maxStandbys } from '@jwp/protocol'
 import { faultAmong, port, settingsFrom, type Option, type Options } from '@jwp/protocol/options'
 import { autoscaleOptions, dataOptions, remoteOptions, serverOptions } from '@jwp/server/options'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
@@ -17,6 +17,7 @@ export function checkOptions(options: ServerProcessOptions): void {
     checkValues('autoscale.', autoscaleOptions, options.autoscale, ['program'])
   checkPage(options)
   checkRemote(options)
+  checkPeers(options)
   checkSilence(options)
   checkClocks(options)
   checkGrowth(options)
@@ -32,11 +33,17 @@ const remoteNeeds: Options = {
   port: { ...remoteOptions.port, required: true },
 }
 
+const peerNeeds: Options = {
+  hostname: { flag: 'peers', kind: remoteOptions.host.kind, required: true, help: 'Host of a peer' },
+  port: { flag: 'peers', kind: port, min: 1, required: true, help: 'Port of a peer' },
+}
+
 const dataNeeds: Options = { ...dataOptions, path: { ...dataOptions.path, required: true } }
 
 /** Options that are no plain values. */
 const structured: readonly (keyof ServerProcessOptions)[] = [
   'remote',
+  'peers',
   'clock',
   'data',
   'autoscale',
@@ -72,6 +79,19 @@ function checkRemote({
     : remote.host === bindHost
   if (!isAdvertised && !(remote.port === listenPort && listensThere)) return
   throw new CannotStart('bad-option', `a server cannot join itself: -rp ${remote.port} is its own port`)
+}
+
+/** @throws CannotStart when the peers could never accept each other. */
+function checkPeers({ peers, secret, remote }: ServerProcessOptions): void {
+  if (peers === undefined) return
+  if (!(peers.length > 0 && peers.length <= maxContacts))
+    throw new CannotStart('bad-option', `peers (--peers): a list of 1 to ${maxContacts} servers`)
+  for (const peer of peers) checkValues('peers.', peerNeeds, peer)
+  if ((secret ?? remote) === undefined)
+    throw new CannotStart(
+      'bad-option',
+      '--peers requires one secret for all of them: set JWP_SECRET, --secret-file or -ms',
+    )
 }
 
 /** @throws CannotStart when one lost heartbeat would look like a death. */

@@ -1,9 +1,11 @@
 /** The options of the core: what its shell has found, what the user has set, and defaults for the rest. */
 import { randomBytes } from 'node:crypto'
+import { asServerName, type Address, type ServerId } from '@jwp/protocol'
 import { coreSection, defaultClockPort, defaultHost } from '@jwp/protocol/options'
 import { defaultLimits, defaultTiming, reportEveryMsFor, type ServerOptions } from '@jwp/server/core'
 import { autoscaleOptions, serverOptions } from '@jwp/server/options'
 import type { ServerProcessOptions } from './server-process-options.js'
+import { sharedSettings } from './shared-settings.js'
 
 /** Known only once the port is open and the folders are read. */
 export type FoundAtStart = Pick<ServerOptions, 'self' | 'incarnation' | 'remote' | 'contacts' | 'disk'>
@@ -13,6 +15,9 @@ export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): 
   const timing = coreSection(serverOptions, 'timing', told)
   return {
     ...found,
+    peers: peersOf(told, found),
+    startedAtMs,
+    settings: sharedSettings(serverOptions, told),
     clock: clock ?? { host: defaultHost, port: defaultClockPort },
     seed: randomBytes(4).readUInt32LE(),
     balance,
@@ -24,4 +29,21 @@ export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): 
       maxServers: autoscale && (autoscale.maxServers ?? autoscaleOptions.maxServers.default),
     },
   }
+}
+
+/** The peers share one secret. An autoscaled server has its own, and knows theirs as its parent's. */
+function peersOf({ peers }: ServerProcessOptions, { self, remote }: FoundAtStart): Address[] | undefined {
+  const { secret } = remote ?? self
+  return peers?.map(({ hostname: host, port }) => ({
+    name: asServerName(`${host}:${port}`),
+    host,
+    port,
+    secret,
+  }))
+}
+
+/** In every release, an incarnation ends with the start time in base 36 and six random digits. */
+function startedAtMs(id: ServerId): number | undefined {
+  const time = /#(?:\d+-)?([\da-z]+)[\da-f]{6}$/.exec(id)?.[1]
+  return time === undefined ? undefined : Number.parseInt(time, 36)
 }

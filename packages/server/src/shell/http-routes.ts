@@ -1,4 +1,4 @@
-/** `/healthz` for all; `/status` and `/metrics` for programs of this machine, or for requests with the token. */
+/** `/healthz` and `/livez` for all; `/status` and `/metrics` for programs of this machine, or for requests with the token. */
 import type { ServerStatus } from '@jwp/protocol'
 import {
   HttpRouter,
@@ -23,6 +23,8 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
   const whyNot: HttpRoute['whyNot'] = (request) => whyNoAccess(request, options)
   return new HttpRouter([
     { path: '/healthz', answer: () => healthOf(options.status(), options.hasCaughtUp()) },
+    // An answer shows that the event loop runs. A restart would not help a server that is merely not ready.
+    { path: '/livez', answer: () => ({ text: 'ok\n' }) },
     { path: '/status', whyNot, answer: () => jsonAnswer(withoutSecrets(options.status())) },
     {
       path: '/metrics',

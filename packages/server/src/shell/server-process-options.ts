@@ -1,5 +1,5 @@
 /** The options of a server process, given by the command line, a test, or another program. */
-import type { ClockAddresses } from '@jwp/protocol'
+import type { ClockAddresses, Endpoint } from '@jwp/protocol'
 import type { GivenOptions } from '@jwp/protocol/options'
 import type { autoscaleOptions, dataOptions, ServerOptionValues } from '@jwp/server/options'
 import type { TlsIdentity } from '@jwp/lines'
@@ -14,8 +14,13 @@ export interface ServerProcessOptions extends GivenOptions<Omit<ServerOptionValu
   readonly listenPort: number
   /** Port under which others reach us, if it is not the one we listen on: it is forwarded (`--advertise`). */
   readonly advertisedPort?: number | undefined
-  /** The server to join (`-rh`, `-rp`, `-s`). Without it the server founds a network of its own. */
+  /** The server to join (`-rh`, `-rp`, `-s`). Without it or `peers` the server founds a network of its own. */
   readonly remote?: RemoteServer | undefined
+  /**
+   * The same list for all servers, this one included (`--peers`). They share `secret`. An empty server founds a cluster
+   * only once all peers have answered that they are empty too.
+   */
+  readonly peers?: readonly Pick<Endpoint, 'hostname' | 'port'>[] | undefined
   /**
    * Asked for timestamps while we are root; by default on this machine, at the clock's default port. With `standbys` these are
    * asked as well: whichever of them leads serves. A child takes over its parent's.

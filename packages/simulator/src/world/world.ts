@@ -4,7 +4,7 @@
  */
 import type { Address, LogIndex, Platform } from '@jwp/protocol'
 import { asServerName, Random } from '@jwp/protocol'
-import { defaultLimits, type StoredState } from '@jwp/server/core'
+import { defaultLimits, type ServerOptions, type StoredState } from '@jwp/server/core'
 import { EventQueue } from './event-queue.js'
 import type { FaultScene } from './faults/fault-scene.js'
 import { strikeFault } from './faults/strike-fault.js'
@@ -25,6 +25,7 @@ import { EventSourceClient } from './processes/event-source-client.js'
 import { Account } from './processes/account.js'
 import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
+import { Dialler } from './processes/dialler.js'
 import type { Directory } from './processes/directory.js'
 import { Disk, type DiskPace } from './processes/disk.js'
 import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
@@ -61,6 +62,8 @@ interface StartOptions {
   readonly remote?: string
   /** Its disk was replaced by an empty one. */
   readonly losesDisk?: boolean
+  /** It is given no server to join. */
+  readonly isAlone?: boolean
   /** It gets another host and port. */
   readonly moves?: boolean
 }
@@ -242,7 +245,7 @@ export class World implements FaultScene {
   }
 
   /** Starts a server for the first time, or again as a new incarnation that remembers its contacts. */
-  startServer(name: string, { remote, losesDisk, moves }: StartOptions = {}): ServerProcess {
+  startServer(name: string, { remote, losesDisk, isAlone, moves }: StartOptions = {}): ServerProcess {
     const plan = this.#serverPlans.get(name)
     if (plan === undefined) throw new Error(`no server is called ${name}`)
     const run = (this.#runs.get(name) ?? 0) + 1
@@ -263,12 +266,17 @@ export class World implements FaultScene {
       // In some worlds the founder is started again by the line that it was first started by, and founds a second tree
       // that its contacts must lead home; in the others its operator names a server that it knew.
       remote:
-        joins !== undefined
-          ? this.addressOf(joins)
-          : this.plan.seed % 4 === 0
-            ? undefined
-            : before?.contacts[0],
-      contacts: before?.contacts ?? plan.contacts?.map((contact) => this.addressOf(contact)) ?? [],
+        isAlone === true || this.plan.peers !== undefined
+          ? undefined
+          : joins !== undefined
+            ? this.addressOf(joins)
+            : this.plan.seed % 4 === 0
+              ? undefined
+              : before?.contacts[0],
+      contacts:
+        isAlone === true
+          ? []
+          : (before?.contacts ?? plan.contacts?.map((contact) => this.addressOf(contact)) ?? []),
       clock: { host: this.clock.host, port: this.clock.port },
       seed: Math.imul(this.plan.seed, 31) + this.servers.length,
       timing: { ...simulatedTiming, ...this.plan.timing },
@@ -276,6 +284,7 @@ export class World implements FaultScene {
       // The backlog of absent users keeps no entry longer, unless the plan says so.
       limits: { ...defaultLimits, backlogMs: 0, maxChildren: this.plan.maxChildren, ...this.plan.limits },
       skewMs: plan.skewMs,
+      ...this.#foundingOptions(),
       disk,
       codec: this.plan.codec,
       wholeChunks: this.plan.wholeChunks === true,
@@ -294,6 +303,15 @@ export class World implements FaultScene {
         wish: { filter: undefined, perSecond, withActivities: true },
       })
     return server
+  }
+
+  /** `ServerProcess` passes them on to its core. */
+  #foundingOptions(): Pick<ServerOptions, 'peers' | 'startedAtMs'> {
+    return {
+      peers: this.plan.peers?.map((name) => this.addressOf(name)),
+      // Only the order matters.
+      startedAtMs: (id) => this.servers.findIndex((server) => server.id === id),
+    }
   }
 
   #diskOf(name: string): Disk {
@@ -431,6 +449,20 @@ export class World implements FaultScene {
 
   startAgain(host: string): void {
     if (this.server(host) === undefined) this.startServer(host)
+  }
+
+  startEmptied(host: string): ReturnType<FaultScene['startEmptied']> {
+    if (this.server(host) !== undefined) return undefined
+    this.startServer(host, { losesDisk: true, isAlone: true })
+    return (commands) => {
+      const dialler = new Dialler(this.#parts, `visitor of ${host}`)
+      const ignore = (): void => undefined
+      const opened = (): void => {
+        for (const command of commands) dialler.send(command)
+        this.queue.after(3_000, () => dialler.close())
+      }
+      dialler.dial(this.#endpointsOf([host])[0]!, { opened, line: ignore, closed: ignore, failed: ignore })
+    }
   }
 
   startForeign(

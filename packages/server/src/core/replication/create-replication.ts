@@ -17,6 +17,7 @@ import { Log } from './log/log.js'
 import { NetworkLevel } from './log/network-level.js'
 import { OutboundQueue } from './log/outbound-queue.js'
 import { OwnEntries } from './log/own-entries.js'
+import { Quarantine } from './log/quarantine.js'
 import { Retention } from './log/retention.js'
 import { Sequencer } from './log/sequencer.js'
 import { SessionExpiry } from './log/session-expiry.js'
@@ -42,12 +43,15 @@ import { Leaving } from './tree/leaving.js'
 import { LinkRouter } from './tree/link-router.js'
 import { LinkTable } from './tree/link-table.js'
 import { Liveness } from './tree/liveness.js'
+import { LostServers } from './tree/lost-servers.js'
 import { Membership } from './tree/membership.js'
 import { Merging } from './tree/merging.js'
 import { NamedParent } from './tree/named-parent.js'
 import { NeighbourMessages } from './tree/neighbour-messages.js'
+import { Origins } from './tree/origins.js'
 import { ParentLink } from './tree/parent-link.js'
 import { ParentSearch } from './tree/parent-search.js'
+import { Peers } from './tree/peers.js'
 import { PollWindows } from './tree/poll-windows.js'
 import { OwnPosition } from './tree/position.js'
 import { RetryBudget } from './tree/retry-budget.js'
@@ -68,6 +72,8 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const treeListeners: TreeListeners = new TreeListeners(() => [
     supportedLevels,
     levelGuard,
+    lostServers,
+    quarantine,
     host.treeListeners.first,
     deadpool,
     merging,
@@ -117,6 +123,14 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const calendar = new WallClock({ ...shared, log })
   const networkLevel = new NetworkLevel({ platform })
   const supportedLevels = new SupportedLevels({ ...shared, role, children, networkLevel })
+  const origins = new Origins({ ...shared, host, log, children, deadpool })
+  const lostServers: LostServers = new LostServers({
+    ...shared,
+    role,
+    children,
+    deadpool,
+    onChanged: () => membership.changed(),
+  })
   const tree = { role, terms, links, children, deadpool, timers, retry }
   const base = {
     ...shared,
@@ -128,6 +142,8 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     calendar,
     networkLevel,
     supportedLevels,
+    origins,
+    lostServers,
     host,
   }
 
@@ -186,13 +202,20 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   })
   const levelGate = new LevelGate({ ...base, commit, ownEntries })
   const levelChanges = new LevelChanges({ ...base, ownEntries })
-  const uplink = new Uplink({ ...base, sequencer, receipts, demand, levelGuard })
+  const quarantine: Quarantine = new Quarantine({
+    ...base,
+    commit,
+    isSnapshotDue: () => snapshotInstall.isWaiting,
+    resend: () => uplink.parentFound(),
+  })
+  const uplink = new Uplink({ ...base, sequencer, receipts, demand, levelGuard, quarantine })
   const downlink = new Downlink({ ...base, commit, receipts, inSync, stable, demand, levelGuard })
   const intake: LogIntake = new LogIntake({
     ...base,
     commit,
     truncation,
     uplink,
+    quarantine,
     expiry,
     persistence,
     stable,
@@ -210,7 +233,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     followers: logFollowers,
   })
   const retention = new Retention({ ...base, commit, stable, downlink, projections, persistence })
-  const membership = new Membership({
+  const membership: Membership = new Membership({
     ...base,
     stable,
     demand,
@@ -228,6 +251,8 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     windows,
     position,
     named,
+    peers: new Peers(base),
+    quarantine,
     question,
     founding,
     onAccepted: (link, answer) => attachment.accepted(link, answer),
@@ -249,7 +274,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     logEnd: () => downlink.end,
     stableIndex: () => stable.index,
     resumedStamp: () => host.stamps.stampForChildren(),
-    isSnapshotDue: () => snapshotInstall.isWaiting,
+    isSnapshotDue: () => snapshotInstall.isWaiting || quarantine.isOn,
   })
   const attachment = new Attachment({
     ...base,
@@ -321,6 +346,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       childHandover,
       leaving,
       snapshotInstall,
+      quarantine,
       retention,
     },
     /** What the server's inputs, turns and status need besides. */
@@ -338,12 +364,14 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       topology,
       clocks,
       lastSearch,
+      lostServers,
       supportedLevels,
     },
     timed: [
       search,
       merging,
       joinRequests,
+      quarantine,
       sequencer,
       receipts,
       persistence,
@@ -356,6 +384,6 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       leaving,
     ],
     /** Those whose deadlines a turn with nothing but messages can move. */
-    timedByTraffic: [sequencer, receipts, persistence, commit, downlink, retention, membership],
+    timedByTraffic: [sequencer, receipts, persistence, commit, downlink, retention, membership, quarantine],
   }
 }

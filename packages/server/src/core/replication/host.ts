@@ -5,6 +5,7 @@ import type {
   LogIndex,
   LogRun,
   NumberRange,
+  PendingEntry,
   PublisherId,
   ServerMessage,
   ServerMessageOf,
@@ -20,6 +21,13 @@ import type { TreeListener } from './tree/tree-listener.js'
 export interface OldEntries {
   readonly oldUpTo: LogIndex
   readonly oldInBacklogUpTo: LogIndex
+}
+
+export interface EntryScreen {
+  /** @returns the entry's own body, a body to replace it, or undefined to reject the entry */
+  admit(entry: PendingEntry): Uint8Array | undefined
+  /** All entries have been screened. */
+  end(): void
 }
 
 export interface ReplicationHost {
@@ -64,6 +72,19 @@ export interface ReplicationHost {
     readonly isCrowded: boolean
     /** This publisher's user holds nearly all that it may. */
     isSurplus(publisher: PublisherId): boolean
+  }
+  /** Checks what was accepted under an unrelated log (`log/quarantine.ts`). */
+  readonly screening: {
+    /** The log has accounts or ACLs. */
+    hasRules(): boolean
+    /** A quarantine begins; the unrelated log is still in place. */
+    begin(): void
+    /** `screen` must wait. */
+    readonly isBusy: boolean
+    /** The cluster's log already has `by`, for these queued entries: another server may have screened them. */
+    overtaken(queued: readonly EntryRun[], by: EntryRun): void
+    /** @param rules how much of the cluster's log has been applied; `later`: none, and everything passes for now */
+    screen(queued: readonly EntryRun[], rules: 'complete' | 'incomplete' | 'later'): EntryScreen
   }
   /** Keeps messages beyond the log. */
   readonly archiver: {

@@ -17,17 +17,32 @@ export function sampleOf(
 ): TreeSample {
   const root = servers.find(({ role }) => role === 'root')
   const names = new Map(servers.map(({ id, name }) => [id, name]))
+  const sampled = [
+    ...servers.map((status) => sampledServer(status, atMs, names)),
+    ...silent.map((server) => silentServer(server, servers)),
+  ]
+  const lost = lostAmong(servers, sampled)
   return {
     atMs,
     clock: root?.clock.mode === 'clock' ? `${root.clock.host}:${root.clock.port}` : undefined,
     users: Math.max(0, ...servers.map(({ users }) => users)),
     online: root?.online ?? 0,
     topics,
-    servers: [
-      ...servers.map((status) => sampledServer(status, atMs, names)),
-      ...silent.map((server) => silentServer(server, servers)),
-    ],
+    servers: sampled,
+    ...(lost.length === 0 ? {} : { lost }),
   }
+}
+
+/** Servers learn of a loss at different times, so any of them counts. */
+function lostAmong(
+  servers: readonly ServerStatus[],
+  sampled: readonly SampledServer[],
+): NonNullable<TreeSample['lost']> {
+  const lost = new Map<string, { readonly name: string; readonly agoMs: number }>(
+    servers.flatMap((status) => status.lost ?? []).map((each) => [each.name, each]),
+  )
+  for (const { name } of sampled) lost.delete(name)
+  return [...lost.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 function sampledServer(

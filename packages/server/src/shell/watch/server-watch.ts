@@ -37,8 +37,10 @@ export function watchFrom({ self, status, entries, tls }: ServerWatchNeeds): Tre
       const asked = new Set(known.map(({ host, port }) => `${host}:${port}`))
       known = answered
       // One that only we remember has gone.
+      const peers = new Set(status().peers?.map(({ name }): string => name))
       const silent = view.silent.filter(
-        ({ id, endpoint: { hostname, port } }) => id !== undefined || !asked.has(`${hostname}:${port}`),
+        ({ id, endpoint: { hostname, port } }) =>
+          id !== undefined || peers.has(`${hostname}:${port}`) || !asked.has(`${hostname}:${port}`),
       )
       return sampleOf({ ...view, silent }, atMs, busiestTopics(entries(), status().log.last))
     },

@@ -68,6 +68,7 @@ function namedBy(status: ServerStatus, asked: StatusTarget): Candidate[] {
   const relatives: [Address, ServerId | undefined][] = [
     ...status.children.map(({ address, id }): [Address, ServerId] => [address, id]),
     ...status.ancestry.map(({ address }): [Address, undefined] => [address, undefined]),
+    ...(status.peers ?? []).map((address): [Address, undefined] => [address, undefined]),
   ]
   return relatives.map(([address, id]) => ({
     // A server that calls its neighbour "localhost" means its own machine, not ours.

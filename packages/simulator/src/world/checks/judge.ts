@@ -20,6 +20,7 @@ import { FairOffers } from './fair-offers.js'
 import { GroupJobs } from './group-jobs.js'
 import { GrowthBounds } from './growth-bounds.js'
 import { ForeignVersions } from './foreign-versions.js'
+import { Founders } from './founders.js'
 import { DurabilityWitnesses } from './durability-witnesses.js'
 import { HeardPeers } from './heard-peers.js'
 import { KeptDeadlines } from './kept-deadlines.js'
@@ -168,6 +169,7 @@ export class Judge {
   readonly #mqtt = new MqttDelivery(this.#run)
   readonly #wills = new MqttWills(this.#run)
   readonly #jobs = new GroupJobs(this.#run)
+  readonly #founders = new Founders(this.#run)
   #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
     this.#topics,
@@ -201,6 +203,7 @@ export class Judge {
     this.#readingRights,
     this.#wills,
     this.#jobs,
+    this.#founders,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
     new HeardPeers(this.#run),
@@ -261,6 +264,7 @@ export class Judge {
     this.#changedAccounts.judge(log)
     this.#memory.judge(hasOneHistory)
     this.#levels.judge()
+    this.#founders.judge(log)
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)

@@ -30,6 +30,8 @@ export interface FaultScene {
   ): string | undefined
   /** Starts the server of that name, with its disk, unless it lives. */
   startAgain(host: string): void
+  /** Starts it empty and without a parent, unless it lives. The result sends commands over a new client connection. */
+  startEmptied(host: string): ((commands: readonly object[]) => void) | undefined
   /** Something that speaks another version listens where the dead server of that name did, until the returned function is called. */
   startForeign(
     host: string,

@@ -4,6 +4,7 @@ import type { CalendarFault } from './calendar-fault.js'
 import type { ClockFault } from './clock-fault.js'
 import type { CrashFault } from './crash-fault.js'
 import type { DiskFullFault } from './disk-full-fault.js'
+import type { EmptiedFault } from './emptied-fault.js'
 import type { ForeignFault } from './foreign-fault.js'
 import type { LeaveFault } from './leave-fault.js'
 import type { LongLineFault } from './long-line-fault.js'
@@ -29,6 +30,7 @@ import type { WorkerFault } from './worker-fault.js'
 export type Fault =
   | CrashFault
   | RestartFault
+  | EmptiedFault
   | LeaveFault
   | DrainFault
   | ClockFault

@@ -6,6 +6,7 @@ import { describeClockFault, strikeClockFault } from './clock-fault.js'
 import { strikeCrash } from './crash-fault.js'
 import { strikeDiskFull } from './disk-full-fault.js'
 import { describeDrain, strikeDrain } from './drain-fault.js'
+import { strikeEmptied } from './emptied-fault.js'
 import type { Fault, FaultKind } from './fault.js'
 import type { FaultScene } from './fault-scene.js'
 import { strikeFlap } from './flap-fault.js'
@@ -38,6 +39,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
     (f) =>
       `restart dead server ${f.order}${f.losesDisk ? ' without its disk' : ''}${f.moves ? ' elsewhere' : ''}`,
   ],
+  emptied: [strikeEmptied, (f) => `${wordsOf(f.target)} restarts empty after ${f.downMs}ms`],
   leave: [strikeLeave, (f) => `${f.kind} ${wordsOf(f.target)}`],
   drain: [strikeDrain, describeDrain],
   'clock-crash': [strikeClockFault, describeClockFault],

@@ -152,6 +152,8 @@ export interface MembersPlan {
 export interface WorldPlan {
   readonly seed: number
   readonly servers: readonly ServerPlan[]
+  /** `--peers` of all servers, which then have no configured parent. Default: none. */
+  readonly peers?: readonly string[]
   readonly clients: readonly ClientPlan[]
   /** Default: none. */
   readonly users?: readonly UserPlan[]

@@ -3,6 +3,27 @@ import type { Mutant } from './mutant.js'
 
 export const treeMutants: readonly Mutant[] = [
   {
+    title: 'an emptied server wins the merge with a longer log',
+    file: 'server/dist/core/replication/tree/merging.js',
+    from: 'senior !== undefined',
+    to: 'false',
+    in: 'an-emptied-root-is-flooded.json',
+  },
+  {
+    title: 'what an emptied server has accepted is not screened',
+    file: 'server/dist/core/replication/log/quarantine.js',
+    from: 'screened !== undefined',
+    to: 'false',
+    in: 'an-emptied-root-is-flooded.json',
+  },
+  {
+    title: 'an empty peer founds a cluster without the answers of the others',
+    file: 'server/dist/core/replication/tree/peers.js',
+    from: 'missing.length > 0',
+    to: 'false',
+    in: 'an-emptied-peer-is-cut-off.json',
+  },
+  {
     title: 'a server that holds less takes over as well: no "better position"',
     file: 'server/dist/core/replication/tree/election.js',
     from: 'isBetterPosition(answer.position, own)',

@@ -113,6 +113,14 @@ export class Archive {
     this.topics.deleted(chunk)
   }
 
+  /** Replaces a chunk by some of its messages. */
+  rewrite(chunk: Chunk, [loose, content]: LooseChunk): void {
+    const rest = { ...loose, batch: chunk.batch }
+    this.delete(chunk)
+    this.#stage.add.push([rest, content])
+    this.topics.added(rest)
+  }
+
   addSkips(skips: readonly Skip[]): void {
     const known = new Set(this.#skips.map(String))
     this.#skips = [...this.#skips, ...skips.filter((skip) => !known.has(String(skip)))].slice(-maxSkips)

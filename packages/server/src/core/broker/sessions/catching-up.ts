@@ -21,6 +21,7 @@ export interface CatchingUpNeeds {
   readonly commit: Pick<Commit, 'applied'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly loads: Pick<Loads, 'hasCaughtUp'>
+  readonly quarantine: { readonly isOn: boolean }
 }
 
 interface Waiting {
@@ -82,7 +83,7 @@ export class CatchingUp {
     const { log, commit, role, loads } = this.#needs
     const { applied } = commit
     // A new client has no position, and would treat the whole log as new.
-    if (lineage === undefined) return loads.hasCaughtUp()
+    if (lineage === undefined) return loads.hasCaughtUp() && !this.#needs.quarantine.isOn
     if (lineageEnd(lineage) <= applied || commonPrefix(lineage, log.lineageUpTo(applied)) < applied)
       return true
     // A root has no upstream to catch up from.

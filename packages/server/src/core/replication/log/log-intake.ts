@@ -1,6 +1,7 @@
 /** Appends the log received from the parent, and acknowledges it. */
 import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
+import type { ReplicationHost } from '../host.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { LinkTable } from '../tree/link-table.js'
 import type { RoleKeeper } from '../tree/role.js'
@@ -23,6 +24,8 @@ export interface LogIntakeNeeds {
   readonly commit: Pick<Commit, 'learned'>
   readonly truncation: Pick<Truncation, 'truncateTo' | 'replaced'>
   readonly uplink: Pick<Uplink, 'again' | 'held'>
+  readonly quarantine: { readonly isOn: boolean }
+  readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'overtaken'> }
   readonly stable: Pick<StableIndex, 'moveTo'>
   readonly demand: Pick<StabilityDemand, 'learned'>
   readonly expiry: Pick<SessionExpiry, 'appended'>
@@ -140,7 +143,9 @@ export class LogIntake implements TreeListener, LogFollower {
     expiry.appended(run)
     calendar.received(run)
     terms.saw(log.lastEpochNumber)
-    this.#replaced += truncation.replaced(queue.take(run.publisher, run.firstN, run.count), run)
+    const queued = queue.take(run.publisher, run.firstN, run.count)
+    if (this.#needs.quarantine.isOn) this.#needs.host.screening.overtaken(queued, run)
+    else this.#replaced += truncation.replaced(queued, run)
     if (run.kind !== 'skip') return
     for (let k = 0; k < run.count; k++)
       for (const [publisher, n] of log.marksOf(run.pendingAt(k))) queue.removeUpTo(publisher, n)

@@ -81,6 +81,15 @@ export class OutboundQueue {
     return added
   }
 
+  /** Enqueues these runs in place of any entries with their numbers. */
+  replace(runs: readonly EntryRun[]): void {
+    for (const run of runs) {
+      this.take(run.publisher, run.firstN, run.count)
+      this.#runs.add(run)
+      this.journal?.replaced(run)
+    }
+  }
+
   /** Enqueues entries loaded from disk, without journalling them. */
   restored(run: EntryRun): void {
     this.#runs.add(run)

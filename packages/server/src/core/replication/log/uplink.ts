@@ -40,6 +40,7 @@ export interface UplinkNeeds {
   readonly demand: Pick<StabilityDemand, 'ask' | 'takePending'>
   readonly options: Pick<ServerOptions, 'limits'>
   readonly levelGuard: Pick<LevelGuard, 'letsUp'>
+  readonly quarantine: { readonly isOn: boolean }
 }
 
 export class Uplink implements TreeListener {
@@ -151,7 +152,7 @@ export class Uplink implements TreeListener {
     const { role, links, host, demand, options, levelGuard } = this.#needs
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
-    if (parent === undefined || this.#fresh.length === 0) return
+    if (parent === undefined || this.#fresh.length === 0 || this.#needs.quarantine.isOn) return
     // Leave them in the queue, which is bounded; the socket buffer would hold a second, unbounded copy.
     if (links.get(parent)?.blockedSinceMs !== undefined) return
     if (!levelGuard.letsUp(this.#fresh)) return

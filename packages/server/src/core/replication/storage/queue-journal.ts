@@ -16,6 +16,11 @@ export class QueueJournal {
     put(run, this.#queued, this.#unqueued)
   }
 
+  /** Other entries take the numbers of removed ones, so the two changes must not cancel out. */
+  replaced(run: EntryRun): void {
+    this.#queued.add(run)
+  }
+
   get isEmpty(): boolean {
     return this.#queued.size === 0 && this.#unqueued.size === 0
   }

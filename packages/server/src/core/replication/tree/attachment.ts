@@ -1,7 +1,9 @@
 /** Attaches to a parent, tracks changes in the path to the root, and handles the parent's loss. */
 import type { Address, Ancestor, LinkId, ServerMessageOf } from '@jwp/protocol'
+import { serverNameOf } from '@jwp/protocol'
 import type { ClockChoice } from '../log/clock-choice.js'
 import type { Log } from '../log/log.js'
+import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
 import type { Self } from '../../self.js'
 import type { TurnTime } from '../../turn-time.js'
@@ -10,6 +12,7 @@ import type { JoinRequests } from './join-requests.js'
 import type { LinkTable } from './link-table.js'
 import type { ParentSearch } from './parent-search.js'
 import type { RoleKeeper } from './role.js'
+import { settingMismatches } from './setting-mismatches.js'
 import type { SupportedLevels } from './supported-levels.js'
 import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
@@ -19,6 +22,7 @@ import type { ReplicationHost } from '../host.js'
 export interface AttachmentNeeds {
   readonly host: Pick<ReplicationHost, 'stamps'>
   readonly self: Pick<Self, 'id' | 'address' | 'seenAs'>
+  readonly options: Pick<ServerOptions, 'settings'>
   readonly time: TurnTime
   readonly role: Pick<RoleKeeper, 'now' | 'parentLink' | 'attach'>
   readonly terms: Pick<Terms, 'saw'>
@@ -71,6 +75,9 @@ export class Attachment {
     // Against the root's lineage, not the parent's: the parent may merely lag.
     listeners.parentFound({ link, answer, common: log.commonWith(answer.rootLineage) })
     outbox.report({ event: 'became-child', parent: answer.id })
+    const name = serverNameOf(answer.id)
+    for (const warning of settingMismatches(name, this.#needs.options.settings, answer.settings))
+      outbox.report(warning)
   }
 
   pathChanged({ path, succession, epochNumber, resumedStamp, clock }: ServerMessageOf<'PATH'>): void {

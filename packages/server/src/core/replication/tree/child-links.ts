@@ -6,6 +6,7 @@ import type { Children } from './children.js'
 import type { JoinRequests } from './join-requests.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
+import type { LostServers } from './lost-servers.js'
 import type { Membership } from './membership.js'
 import type { NeighbourMessages } from './neighbour-messages.js'
 import type { ReplicationHost } from '../host.js'
@@ -16,6 +17,7 @@ export interface ChildLinksNeeds {
   readonly children: Pick<Children, 'get' | 'drop'>
   readonly joinRequests: Pick<JoinRequests, 'checkAsked'>
   readonly membership: Pick<Membership, 'received'>
+  readonly lostServers: Pick<LostServers, 'leaves'>
   readonly uplink: Pick<Uplink, 'received'>
   readonly commit: Pick<Commit, 'acknowledged'>
 }
@@ -28,7 +30,11 @@ export class ChildLinks implements LinkOwner {
   }
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
-    if (message.type === 'LEAVE') return 'graceful shutdown'
+    if (message.type === 'LEAVE') {
+      const { lostServers, children } = this.#needs
+      lostServers.leaves(children.get(peer.link)?.address.name, message)
+      return 'graceful shutdown'
+    }
     return this.#dispatch(peer, message) ? undefined : `a child does not send ${message.type}`
   }
 

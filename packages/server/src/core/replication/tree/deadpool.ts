@@ -13,7 +13,7 @@ import { endpointKey } from './endpoint-key.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
 
 export interface DeadpoolNeeds {
-  readonly options: Pick<ServerOptions, 'contacts' | 'remote' | 'disk'>
+  readonly options: Pick<ServerOptions, 'contacts' | 'remote' | 'peers' | 'disk'>
   readonly self: Pick<Self, 'address'>
   readonly children: Pick<Children, 'sample'>
   readonly outbox: Pick<Outbox, 'push'>
@@ -121,13 +121,14 @@ export class Deadpool implements TreeListener {
     this.#remembered = []
   }
 
-  /** All servers to poll, deduplicated: path, heirs, the configured parent, contacts. */
+  /** All servers to poll, deduplicated: path, heirs, the configured parent and peers, contacts. */
   candidates(): Address[] {
     const remote = this.#needs.options.remote
     const all = [
       ...this.#path.map((ancestor) => ancestor.address),
       ...this.#heirs.map((heir) => heir.address),
       ...(remote === undefined ? [] : [remote]),
+      ...(this.#needs.options.peers ?? []),
       ...this.contacts,
     ]
     const mine = this.#needs.children.sample()

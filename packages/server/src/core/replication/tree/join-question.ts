@@ -1,13 +1,17 @@
 /** Builds AUTHENTICATE, the join request of an orphan or of a junior root. */
 import type { Address, ServerMessageOf } from '@jwp/protocol'
 import type { Log } from '../log/log.js'
+import type { ServerOptions } from '../../options.js'
 import type { Self } from '../../self.js'
 import type { Children } from './children.js'
+import type { Origins } from './origins.js'
 import type { RoleKeeper } from './role.js'
 import type { SupportedLevels } from './supported-levels.js'
 
 export interface JoinQuestionNeeds {
   readonly self: Pick<Self, 'id' | 'address'>
+  readonly options: Pick<ServerOptions, 'settings'>
+  readonly origins: Pick<Origins, 'own'>
   readonly log: Pick<Log, 'lineage' | 'base' | 'last'>
   readonly children: Pick<Children, 'treeSize'>
   readonly role: Pick<RoleKeeper, 'rootSinceMs'>
@@ -29,7 +33,7 @@ export class JoinQuestion {
     { secret }: Address,
     kind: { readonly dry: boolean; readonly root: boolean },
   ): ServerMessageOf<'AUTHENTICATE'> {
-    const { self, log, children, role, supportedLevels } = this.#needs
+    const { self, log, children, role, supportedLevels, origins, options } = this.#needs
     return {
       type: 'AUTHENTICATE',
       secret,
@@ -47,6 +51,8 @@ export class JoinQuestion {
       dry: kind.dry,
       speaks: supportedLevels.newest,
       levels: kind.root ? supportedLevels.below() : supportedLevels.own(),
+      origin: origins.own(),
+      settings: kind.dry ? undefined : options.settings,
     }
   }
 }

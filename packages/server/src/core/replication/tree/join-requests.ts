@@ -8,6 +8,7 @@
  */
 import type { Address, LinkId, Lineage, LogIndex, RefusalReason, ServerMessageOf } from '@jwp/protocol'
 import { commonPrefix, lineageEnd, restoredApart, sameEndpoint, versionsWithLevels } from '@jwp/protocol'
+import type { ReplicationHost } from '../host.js'
 import type { ClockChoice } from '../log/clock-choice.js'
 import type { Log } from '../log/log.js'
 import type { ServerOptions } from '../../options.js'
@@ -22,9 +23,11 @@ import { endpointKey } from './endpoint-key.js'
 import type { ForeignServers } from './foreign-servers.js'
 import type { LinkTable } from './link-table.js'
 import type { Merging } from './merging.js'
+import type { Origins } from './origins.js'
 import type { OwnPosition } from './position.js'
 import { twoNetworks } from './restored-words.js'
 import type { RoleKeeper } from './role.js'
+import { settingMismatches } from './setting-mismatches.js'
 import type { SupportedLevels } from './supported-levels.js'
 import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
@@ -45,13 +48,15 @@ interface OpenCheck {
 }
 
 type Decision =
-  | { readonly ok: true; readonly rootLineage: Lineage }
+  | { readonly ok: true; readonly rootLineage: Lineage; readonly hasRules: boolean | undefined }
   | { readonly ok: false; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'>; readonly apart?: string }
 
 export interface JoinRequestsNeeds {
   readonly self: Pick<Self, 'id' | 'address'>
   readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'limits'>
+  readonly options: Pick<ServerOptions, 'limits' | 'settings'>
+  readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'hasRules'> }
+  readonly origins: Pick<Origins, 'senior'>
   readonly role: Pick<RoleKeeper, 'isDraining' | 'isRoot' | 'isOrphan' | 'parentLink'>
   readonly terms: Pick<Terms, 'highest' | 'saw'>
   readonly position: Pick<OwnPosition, 'now'>
@@ -75,7 +80,7 @@ export interface JoinRequestsNeeds {
   /** The highest log index that may be sent to children. */
   readonly logEnd: () => LogIndex
   readonly stableIndex: () => LogIndex
-  /** A snapshot is about to replace our log. */
+  /** A snapshot is about to replace our log, or a quarantine is on. */
   readonly isSnapshotDue: () => boolean
 }
 
@@ -161,13 +166,15 @@ export class JoinRequests {
 
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
-    const { merging, log } = this.#needs
+    const { merging, log, origins, host } = this.#needs
     if (merging.isMerging) return refuse('busy')
+    // As our child, an orphan of an older cluster would have its log replaced by ours.
+    if (!requester.root && origins.senior(requester) === 'they') return refuse('senior')
     if (requester.root && merging.weAreJuniorTo(requester)) {
       if (address !== undefined) merging.askToMerge(address)
       return refuse('senior')
     }
-    return { ok: true, rootLineage: log.lineage }
+    return { ok: true, rootLineage: log.lineage, hasRules: host.screening.hasRules() }
   }
 
   #respond(link: LinkId, message: Authenticate, decision: Decision): void {
@@ -192,7 +199,7 @@ export class JoinRequests {
     else if (!message.root && this.#hasNoRoomFor(message)) {
       const full = this.#full()
       if (!full.ok) links.send(link, { type: 'REFUSE', ...full.refusal })
-    } else this.#accept(link, message, decision.rootLineage)
+    } else this.#accept(link, message, decision)
   }
 
   /** The two clusters can never merge, so we also back off from probing that one. */
@@ -203,7 +210,7 @@ export class JoinRequests {
       outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${twoNetworks}` })
   }
 
-  #accept(link: LinkId, message: Authenticate, rootLineage: Lineage): void {
+  #accept(link: LinkId, message: Authenticate, { rootLineage, hasRules }: Decision & { ok: true }): void {
     const { self, options, terms, log, links, children, deadpool, topology, clocks } = this.#needs
     const { listeners, outbox, logEnd, stableIndex, resumedStamp, supportedLevels, networkLevel } =
       this.#needs
@@ -234,9 +241,13 @@ export class JoinRequests {
       speaks: supportedLevels.newest,
       levels: supportedLevels.whole(),
       you: address,
+      hasRules,
+      settings: options.settings,
     })
     deadpool.met([address])
     outbox.report({ event: 'child-joined', child: child.id, size: message.size })
+    for (const warning of settingMismatches(address.name, options.settings, message.settings))
+      outbox.report(warning)
     listeners.childJoined({ child, common, needsSnapshot: common < Math.max(log.base, message.base) })
   }
 
@@ -248,7 +259,7 @@ export class JoinRequests {
     const [oldest] = this.#openChecks.keys()
     if (this.#openChecks.size >= maxOpenChecks) this.#openChecks.delete(oldest!)
     this.#openChecks.set(nonce, { expiresMs: time.nowMs + checkLifetimeMs, answer })
-    const { id, name, hostname, port, root, size, sinceMs, length, levels } = requester
+    const { id, name, hostname, port, root, size, sinceMs, length, levels, origin } = requester
     links.send(parent, {
       type: 'CHECK',
       nonce,
@@ -261,12 +272,12 @@ export class JoinRequests {
       sinceMs,
       length,
       levels,
+      origin,
     })
   }
 
   #resultOf(decision: Decision, epochNumber: number): ServerMessageOf<'CHECK_RESULT'> {
-    if (decision.ok)
-      return { type: 'CHECK_RESULT', nonce: 0, ok: true, rootLineage: decision.rootLineage, epochNumber }
+    if (decision.ok) return { type: 'CHECK_RESULT', nonce: 0, ...decision, epochNumber }
     const { why, position } = decision.refusal
     return {
       type: 'CHECK_RESULT',
@@ -342,7 +353,7 @@ function refuse(why: RefusalReason): Decision {
 }
 
 function decisionOf(result: ServerMessageOf<'CHECK_RESULT'>): Decision {
-  if (result.ok) return { ok: true, rootLineage: result.rootLineage ?? [] }
+  if (result.ok) return { ok: true, rootLineage: result.rootLineage ?? [], hasRules: result.hasRules }
   const { why = 'busy', position, info } = result
   const refusal = { why, ...(position === undefined ? {} : { position }) }
   return { ok: false, refusal, ...(info === undefined ? {} : { apart: info }) }

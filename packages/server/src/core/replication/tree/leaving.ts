@@ -94,9 +94,10 @@ export class Leaving {
   #stop(): void {
     const { links, outbox, deadpool, role } = this.#needs
     const to = role.isRoot ? undefined : deadpool.path[0]?.address
+    const failure = this.#reason.exitCode === 0 ? {} : { hasFailed: true }
     for (const { link } of [...links.all()]) {
       const { purpose } = links.get(link)!
-      if (purpose === 'child' || purpose === 'parent') links.send(link, { type: 'LEAVE', to })
+      if (purpose === 'child' || purpose === 'parent') links.send(link, { type: 'LEAVE', to, ...failure })
       links.close(link)
     }
     this.#deadlineMs = Infinity

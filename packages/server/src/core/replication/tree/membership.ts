@@ -14,6 +14,7 @@ import type { TurnTime } from '../../turn-time.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { LinkTable, PeerLink } from './link-table.js'
+import type { LostServers } from './lost-servers.js'
 import type { RoleKeeper } from './role.js'
 import type { SupportedLevels } from './supported-levels.js'
 import type { Timers } from './timers.js'
@@ -38,6 +39,7 @@ export interface MembershipNeeds {
     'all' | 'get' | 'isDraining' | 'reported' | 'subtreeOf' | 'sample' | 'treeSize'
   >
   readonly deadpool: Pick<Deadpool, 'met' | 'heardOf' | 'members' | 'membersAre' | 'path'>
+  readonly lostServers: Pick<LostServers, 'forReport' | 'learned'>
   readonly links: Pick<LinkTable, 'send'>
   readonly stable: Pick<StableIndex, 'index' | 'moveTo' | 'reported' | 'appliedBy' | 'appliedBelow'>
   readonly demand: Pick<StabilityDemand, 'upTo'>
@@ -124,6 +126,7 @@ export class Membership implements TreeListener {
     if (isDraining !== wasDraining) onDrainingChanged()
     deadpool.met(members)
     deadpool.heardOf(strangers)
+    this.#needs.lostServers.learned(message.states)
     this.changed()
   }
 
@@ -134,8 +137,9 @@ export class Membership implements TreeListener {
   }
 
   /** SOME, from the parent. */
-  learnedMembers({ members, levels }: ServerMessageOf<'SOME'>): void {
+  learnedMembers({ members, levels, states }: ServerMessageOf<'SOME'>): void {
     const { deadpool, supportedLevels } = this.#needs
+    this.#needs.lostServers.learned(states)
     deadpool.membersAre(members)
     deadpool.met(members)
     supportedLevels.learned(deadpool.path[0]?.address.name ?? '', levels)
@@ -185,6 +189,7 @@ export class Membership implements TreeListener {
       ...(strangers.length > 0 ? { strangers } : {}),
       ...(role.isDraining ? { draining: true } : {}),
       levels: supportedLevels.below(),
+      ...this.#needs.lostServers.forReport(),
     }
     const text = JSON.stringify(report)
     if (text === this.#reported) return
@@ -217,11 +222,13 @@ export class Membership implements TreeListener {
     const { children, links, deadpool, stable, supportedLevels } = this.#needs
     const members = deadpool.members.slice(0, maxSampledMembers)
     const levels = supportedLevels.whole()
-    const text = JSON.stringify([members, levels, [...children.all()].map((child) => child.link)])
+    const states = this.#needs.lostServers.forReport()
+    const text = JSON.stringify([members, levels, states, [...children.all()].map((child) => child.link)])
     const sendMembers = text !== this.#sentMembers
     this.#sentMembers = text
     for (const child of children.all()) {
-      if (sendMembers && members.length > 0) links.send(child.link, { type: 'SOME', members, levels })
+      if (sendMembers && members.length > 0)
+        links.send(child.link, { type: 'SOME', members, levels, ...states })
       // A new child got the index at its join, which may have changed and reverted since the last broadcast.
       if (sendMembers || stable.index !== this.#sentStable)
         links.send(child.link, { type: 'EVERYWHERE', index: stable.index })

@@ -2,7 +2,7 @@
  * A root's discovery of other trees, and merging with them.
  *
  * A merge is the ordinary healing operation: the junior root attaches to the senior one, truncates its log to the
- * common prefix, and resends the truncated entries. The shorter log is junior, so a small fresh tree never wins.
+ * common prefix, and resends the truncated entries. The shorter log is junior, unless the two are unrelated (`origins.ts`).
  */
 import type { Address, LinkId, ServerId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import { sameEndpoint, versionsWithLevels } from '@jwp/protocol'
@@ -18,6 +18,7 @@ import type { ForeignServers } from './foreign-servers.js'
 import type { JoinQuestion } from './join-question.js'
 import type { LinkOwner } from './link-owner.js'
 import type { LinkTable, PeerLink } from './link-table.js'
+import type { Origin, Origins } from './origins.js'
 import { twoNetworks } from './restored-words.js'
 import type { RetryBudget } from './retry-budget.js'
 import type { RoleKeeper } from './role.js'
@@ -30,6 +31,7 @@ interface TreeSize {
   readonly size: number
   readonly sinceMs: number
   readonly id: ServerId
+  readonly origin?: Origin | undefined
 }
 
 /** Probes run concurrently, so that an unresponsive server does not delay the others. */
@@ -56,6 +58,7 @@ export interface MergingNeeds {
   /** Clusters that can never merge with ours. */
   readonly otherNetworks: Pick<ForeignServers, 'isPausing' | 'note'>
   readonly supportedLevels: Pick<SupportedLevels, 'below' | 'whyNotWith'>
+  readonly origins: Pick<Origins, 'own' | 'senior'>
   readonly question: Pick<JoinQuestion, 'to'>
   readonly links: Pick<LinkTable, 'dial' | 'get' | 'send' | 'close'>
   readonly outbox: Pick<Outbox, 'report'>
@@ -93,9 +96,11 @@ export class Merging implements TreeListener, LinkOwner {
     this.#nextProbeMs = Infinity
   }
 
-  /** Junior: shorter log, then smaller tree, then younger, then higher id. */
+  /** Junior: by origin, then shorter log, then smaller tree, then younger, then higher id. */
   weAreJuniorTo(other: TreeSize): boolean {
     const { log, children, role, self } = this.#needs
+    const senior = this.#needs.origins.senior(other)
+    if (senior !== undefined) return senior === 'they'
     if (log.last !== other.length) return log.last < other.length
     const size = children.treeSize()
     if (size !== other.size) return size < other.size
@@ -182,7 +187,13 @@ export class Merging implements TreeListener, LinkOwner {
     } else if (role.isRoot) {
       const own = { length: log.last, size: children.treeSize(), sinceMs: role.rootSinceMs }
       const root = { id: self.id, address: self.address }
-      links.send(link, { type: 'PROBE_RESULT', root, own, levels: supportedLevels.below() })
+      links.send(link, {
+        type: 'PROBE_RESULT',
+        root,
+        own,
+        levels: supportedLevels.below(),
+        origin: this.#needs.origins.own(),
+      })
       if (message.id !== self.id && this.weAreJuniorTo(message)) this.askToMerge(message.address)
     } else {
       const root = role.isOrphan ? undefined : deadpool.path.at(-1)
@@ -195,7 +206,7 @@ export class Merging implements TreeListener, LinkOwner {
     const { links, self, role, outbox, foreign, otherNetworks, supportedLevels, time } = this.#needs
     const dialled = links.get(link)?.dialled
     links.close(link)
-    const { root, own, levels } = message
+    const { root, own, levels, origin } = message
     const isOther = role.isRoot && root !== undefined && root.id !== self.id
     const apart = isOther && own !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
     if (dialled !== undefined && typeof apart !== 'string') foreign.forget(dialled)
@@ -204,7 +215,7 @@ export class Merging implements TreeListener, LinkOwner {
       if (dialled !== undefined) otherNetworks.note(dialled, twoNetworks, time.nowMs)
     } else if (typeof apart === 'string') this.#cannotMergeWith(root.address, apart)
     else if (own === undefined) this.#startProbe(root.address)
-    else if (this.weAreJuniorTo({ ...own, id: root.id })) {
+    else if (this.weAreJuniorTo({ ...own, id: root.id, origin })) {
       outbox.report({ event: 'merging', withRoot: root.id })
       this.askToMerge(root.address)
     }
@@ -280,6 +291,7 @@ export class Merging implements TreeListener, LinkOwner {
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       levels: supportedLevels.below(),
+      origin: this.#needs.origins.own(),
     })
   }
 }

@@ -6,9 +6,11 @@ import type { SnapshotInstall } from '../log/snapshot-install.js'
 import type { Uplink } from '../log/uplink.js'
 import type { Outbox } from '../../outbox.js'
 import type { Attachment } from './attachment.js'
+import type { Deadpool } from './deadpool.js'
 import type { JoinRequests } from './join-requests.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
+import type { LostServers } from './lost-servers.js'
 import type { Membership } from './membership.js'
 import type { NeighbourMessages } from './neighbour-messages.js'
 import type { ReplicationHost } from '../host.js'
@@ -21,6 +23,8 @@ export interface ParentLinkNeeds {
   readonly membership: Pick<Membership, 'learnedStable' | 'learnedMembers'>
   readonly intake: Pick<LogIntake, 'received'>
   readonly snapshots: Pick<SnapshotInstall, 'partReceived' | 'snapshotReceived'>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly lostServers: Pick<LostServers, 'leaves'>
   readonly uplink: Pick<Uplink, 'held'>
   readonly outbox: Pick<Outbox, 'report'>
 }
@@ -86,6 +90,7 @@ export class ParentLink implements LinkOwner {
         snapshots.snapshotReceived(message)
         return true
       case 'LEAVE':
+        this.#needs.lostServers.leaves(this.#needs.deadpool.path[0]?.address.name, message)
         attachment.parentLeaves(link)
         return true
       // A late answer to a request sent before this became the parent link.

@@ -22,6 +22,7 @@ import type { HowLost, LinkOwner } from './link-owner.js'
 import type { LinkTable, PeerLink } from './link-table.js'
 import { isNotReady, type NamedParent } from './named-parent.js'
 import { Poll, type Candidate, type PollAnswer } from './parent-poll.js'
+import type { Peers } from './peers.js'
 import type { PollWindows } from './poll-windows.js'
 import type { OwnPosition } from './position.js'
 import { twoNetworks } from './restored-words.js'
@@ -79,9 +80,11 @@ export interface ParentSearchNeeds {
   readonly role: Pick<RoleKeeper, 'search' | 'allows'>
   readonly position: Pick<OwnPosition, 'now' | 'lostParentAs'>
   readonly log: Pick<Log, 'last'>
+  readonly quarantine: { readonly isOn: boolean }
   readonly links: Pick<LinkTable, 'get' | 'dial' | 'send' | 'close'>
   readonly deadpool: Pick<Deadpool, 'path' | 'heirs' | 'candidates' | 'refused'>
   readonly named: NamedParent
+  readonly peers: Pick<Peers, 'judge'>
   readonly question: Pick<JoinQuestion, 'to'>
   readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
   readonly founding: Pick<Founding, 'found'>
@@ -413,17 +416,22 @@ export class ParentSearch implements LinkOwner {
 
   #runElection(search: Search, poll: Poll): void {
     const { time, timers, options, role, position, log, named, founding } = this.#needs
-    const verdict = judgePoll({
-      candidates: poll.all(),
-      own: position.now(),
-      wasHeir: search.wasHeir,
-      pathKeys: search.pathKeys,
-      heirKeys: search.heirKeys,
-      ageMs: time.nowMs - search.sinceMs,
-      graceMs: timers.graceMs(),
-      freshAloneMs: log.last === 0 ? options.timing.freshAloneMs : 0,
-      isExpectedElsewhere: named.isStillExpected(),
-    })
+    const ofPeers = this.#needs.peers.judge(poll.all(), position.now())
+    // A peer that has left may return with the cluster's data.
+    if (ofPeers !== undefined) search.left = undefined
+    const verdict =
+      ofPeers ??
+      judgePoll({
+        candidates: poll.all(),
+        own: position.now(),
+        wasHeir: search.wasHeir,
+        pathKeys: search.pathKeys,
+        heirKeys: search.heirKeys,
+        ageMs: time.nowMs - search.sinceMs,
+        graceMs: timers.graceMs(),
+        freshAloneMs: log.last === 0 || this.#needs.quarantine.isOn ? options.timing.freshAloneMs : 0,
+        isExpectedElsewhere: named.isStillExpected(),
+      })
     this.#leavePoll(search, poll)
     if (verdict.is === 'take-over' && role.allows('found')) {
       if (search.picture === verdict.picture) {

@@ -92,6 +92,7 @@ export class Copier implements TreeListener {
   }
 
   parentFound({ link, answer }: ParentFound): void {
+    if (this.#needs.quarantine.isOn) this.#forgetUnscreened()
     this.#caughtUpAt = lineageEnd(answer.rootLineage)
     this.#attached(link, answer.speaks ?? 1)
   }
@@ -128,7 +129,7 @@ export class Copier implements TreeListener {
     if (commit.applied >= this.#caughtUpAt) this.#caughtUpAt = 0
     if (time.nowMs >= (this.#request?.untilMs ?? Infinity)) this.#giveUp('a request timed out')
     this.#sources.flush()
-    if (this.#view.news.length > 0 && policies.isSettled) {
+    if (this.#view.news.length > 0 && policies.isSettled && !this.#needs.quarantine.isOn) {
       this.#foreign = union(this.#foreign, this.#view.news)
       this.#sources.flood({ type: 'HISTORY_NEWS', foreign: this.#foreign })
     }
@@ -195,6 +196,12 @@ export class Copier implements TreeListener {
     this.#outdate()
     if (log.base > 0 || this.#foreign.length > 0)
       links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign })
+  }
+
+  #forgetUnscreened(): void {
+    this.#foreign = []
+    this.#received = []
+    this.#receivedBytes = 0
   }
 
   #outdate(): void {

@@ -10,6 +10,8 @@ export interface SourcesNeeds {
   readonly options: Pick<ServerOptions, 'disk'>
   readonly links: Pick<LinkTable, 'get' | 'send'>
   readonly archive: Archive
+  /** Meanwhile the archive has not been screened, and is offered to no other server. */
+  readonly quarantine: { readonly isOn: boolean }
 }
 
 export type Offer = Pick<ServerMessageOf<'HISTORY_RANGES'>, 'disk' | 'memory'>
@@ -78,7 +80,7 @@ export class Sources {
 
   /** @returns whether it is a request or reply from a neighbour */
   handle(link: LinkId, message: ServerMessage): boolean {
-    const { archive, links, options } = this.#needs
+    const { archive, links, options, quarantine } = this.#needs
     if (!this.#offers.has(link)) return false
     const own = mediumOf(options.disk?.history !== undefined)
     if (message.type === 'HISTORY_QUERY') {
@@ -88,7 +90,7 @@ export class Sources {
           type: 'HISTORY_RANGES',
           nonce,
           ...offer,
-          [own]: union(offer[own], archive.coverage),
+          [own]: union(offer[own], quarantine.isOn ? [] : archive.coverage),
         })
       }, link)
     } else if (message.type === 'HISTORY_RANGES') {
@@ -97,7 +99,8 @@ export class Sources {
     } else if (message.type === 'HISTORY_FETCH') {
       const { nonce, range, disk, omit } = message
       const reply = (part?: Part): void => void this.#held.push([link, { type: 'HISTORY_PART', nonce, part }])
-      const part = own === mediumOf(disk) ? exportPart(archive, range, new Set(omit)) : undefined
+      const part =
+        own === mediumOf(disk) && !quarantine.isOn ? exportPart(archive, range, new Set(omit)) : undefined
       if (part === undefined) this.fetch(message, reply, link)
       else reply(part)
     } else if (message.type === 'HISTORY_PART') this.#answered(link, message.nonce, message.part)

@@ -1,0 +1,35 @@
+/** Findings that compare the servers: those that are lost, and options that must match. */
+import type { ServerStatus } from '@jwp/protocol'
+import { sampleOf, type NetworkView } from '@jwp/server'
+import type { Finding } from './machine-findings.js'
+
+export function lostFindings(view: NetworkView): Finding[] {
+  return (sampleOf(view, 0).lost ?? []).map(({ name, agoMs }) => ({
+    kind: 'wrong',
+    what: `${name} was lost ${agoMs < 120_000 ? `${Math.round(agoMs / 1_000)} s` : `${Math.round(agoMs / 60_000)} min`} ago: it crashed or is cut off`,
+    next: 'restart it or restore connectivity; a server that does not return is forgotten after an hour',
+  }))
+}
+
+export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
+  const all = servers.flatMap(({ name, settings = [] }) => settings.map((setting) => ({ name, ...setting })))
+  return [...new Set(all.map(({ flag }) => flag))].flatMap((flag): Finding[] => {
+    const variants = new Map<string, { readonly value: string; readonly names: string[] }>()
+    let hidden = 0
+    for (const { name, value, secret } of all.filter((each) => each.flag === flag)) {
+      const key = `${value} ${secret ?? ''}`
+      if (!variants.has(key))
+        variants.set(key, { value: secret === undefined ? value : `hidden value ${++hidden}`, names: [] })
+      variants.get(key)!.names.push(name)
+    }
+    if (variants.size < 2) return []
+    const values = [...variants.values()].map(({ value, names }) => `${value} at ${names.sort().join(', ')}`)
+    return [
+      {
+        kind: 'wrong',
+        what: `${flag} differs: ${values.join('; ')}`,
+        next: `restart the servers with the same ${flag}`,
+      },
+    ]
+  })
+}

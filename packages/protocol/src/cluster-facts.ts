@@ -1,0 +1,41 @@
+/** What servers tell each other about their cluster, beside the log. Older releases send none of it. */
+import type { Epoch, ServerName } from './ids.js'
+import { maxServerNameLength } from './limits.js'
+import { count, finite, flag, list, maybe, oneOf, record, text } from './shape.js'
+
+/** Logs that begin with different terms share no history. */
+export interface Origin {
+  readonly term: Epoch
+  /** It has accounts or ACLs, or has had a second term or server. */
+  readonly isEstablished: boolean
+}
+
+export const originShape = record({ term: text(352), isEstablished: flag })
+
+/** The value of an option that must match on all servers. */
+export interface SharedSetting {
+  /** As it is typed: `--access`. */
+  readonly flag: string
+  /** Safe for logs. */
+  readonly value: string
+  /** A digest of a value that may hold credentials. Like other secrets, it travels only on authenticated links. */
+  readonly secret?: string | undefined
+}
+
+export const settingsShape = list(record({ flag: text(64), value: text(256), secret: maybe(text(64)) }), 256)
+
+const memberStates = ['present', 'lost', 'left'] as const
+
+/** A server's last known membership. */
+export interface MemberState {
+  readonly name: ServerName
+  readonly state: (typeof memberStates)[number]
+  readonly version: number
+  /** Unix milliseconds, by the clock of the server that noticed. */
+  readonly atMs: number
+}
+
+export const memberStatesShape = list(
+  record({ name: text(maxServerNameLength), state: oneOf(memberStates), version: count, atMs: finite }),
+  1_024,
+)

@@ -1,0 +1,215 @@
+/** Decides which entries of an unrelated log the cluster's accounts, bans and ACLs admit. */
+import {
+  accessBodyShape,
+  accountBodyShape,
+  accountOf,
+  anonymous,
+  broadcastFilter,
+  cursorBodyShape,
+  durableBodyShape,
+  eventsTopic,
+  goneBodyShape,
+  loginBodyShape,
+  logoutBodyShape,
+  userOfRecipient,
+  type AccountBody,
+  type Check,
+  type EntryRun,
+  type PendingEntry,
+  type Platform,
+  type SessionRule,
+  type Verdict,
+} from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
+import type { Amendments } from '../accounts/amendments.js'
+import type { Directory } from '../accounts/directory.js'
+import { outsideAccount, outsideUser } from '../accounts/outside-user.js'
+import { registrationIn } from '../accounts/registration-in.js'
+import type { Permissions } from '../acl/permissions.js'
+import { whyNoMember } from '../groups/group-rights.js'
+import type { Groups } from '../groups/groups.js'
+import * as groupRows from '../groups/rows.js'
+import { bodyOf } from '../keyed-table.js'
+import type { MessageCodec } from '../message-codec.js'
+import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import * as sessionRows from '../persistent/rows.js'
+import { decodeChange } from '../retention/retained-merge.js'
+import type { RetainedChange } from '../retention/retained-change.js'
+
+export interface EntryRulesNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
+  readonly options: Pick<ServerOptions, 'outsideAccounts'>
+  readonly codec: Pick<MessageCodec, 'userOf'>
+  readonly directory: Pick<Directory, 'find'>
+  readonly amendments: Pick<Amendments, 'rowOf'>
+  readonly permissions: Pick<Permissions, 'now' | 'size'>
+  readonly persistent: Pick<PersistentSessions, 'sessions'>
+  readonly groups: Pick<Groups, 'all' | 'whyNotJoin'>
+}
+
+/** Stands for the rules of a token, which allowed the message when it was published. The cluster's denials still win. */
+const grantedByToken: readonly SessionRule[] = ['#', broadcastFilter, '$user/#', '$session/#'].map(
+  (filter) => ({ may: 'publish', filter, verdict: 'allow' }),
+)
+
+/** Entries that neither grant anything nor speak for a user. */
+export const neutralKinds: readonly PendingEntry['kind'][] = [
+  ...(['barrier', 'skip', 'expire', 'keep', 'level', 'resumed', 'delivered'] as const),
+]
+
+export class EntryRules {
+  readonly #needs: EntryRulesNeeds
+  /** The accounts that each name had in the unrelated log. */
+  readonly #accounts = new Map<string, Set<string>>()
+  /** MQTT sessions and groups whose operations are admitted. */
+  readonly #sessions = new Set<string>([''])
+  readonly #groups = new Map<string, boolean>()
+
+  constructor(needs: EntryRulesNeeds, runs: readonly EntryRun[]) {
+    this.#needs = needs
+    for (const entry of entriesOf(runs, 'register')) {
+      const body = registrationIn(entry, needs.platform)
+      if (body !== undefined)
+        this.#accounts.set(
+          body.username,
+          (this.#accounts.get(body.username) ?? new Set<string>()).add(accountOf(body)),
+        )
+    }
+    for (const entry of entriesOf(runs, 'session'))
+      for (const each of this.#read(entry, sessionRows.operationsShape) ?? [])
+        if (each.does === 'connect' && this.#admitsUser(each.username)) this.#sessions.add(each.key)
+        // Another server has admitted its connection.
+        else if (needs.persistent.sessions.get(each.key)?.home === entry.publisher)
+          this.#sessions.add(each.key)
+    for (const entry of entriesOf(runs, 'group'))
+      for (const each of this.#read(entry, groupRows.operationsShape) ?? [])
+        if (each.does === 'join')
+          this.#groups.set(each.group, this.#groups.get(each.group) !== false && this.#admitsJoin(each))
+  }
+
+  /** @returns the body that may enter: the entry's own, or one without its forbidden parts. Undefined: none. */
+  admit(entry: PendingEntry): Uint8Array | undefined {
+    const { platform } = this.#needs
+    const whole = (isAdmitted: boolean): Uint8Array | undefined => (isAdmitted ? entry.body : undefined)
+    const when = <Body>(shape: Check<Body>, admits: (body: Body) => boolean): Uint8Array | undefined => {
+      const body = this.#read(entry, shape)
+      return whole(body !== undefined && admits(body))
+    }
+    const part = <Body>(shape: Check<Body>, allowed: (body: Body) => Body): Uint8Array | undefined => {
+      const body = this.#read(entry, shape)
+      if (body === undefined) return undefined
+      const text = JSON.stringify(allowed(body))
+      return text === JSON.stringify(body) ? entry.body : platform.encodeUtf8(text)
+    }
+    const admitsRecipient = (recipient: string): boolean => this.#admitsUser(userOfRecipient(recipient))
+    const byKind: Partial<Record<PendingEntry['kind'], () => Uint8Array | undefined>> = {
+      retained: () => whole(this.admitsRetained(decodeChange(entry.body, platform))),
+      register: () => whole(this.#admitsUser(registrationIn(entry, platform)?.username)),
+      account: () => when(accountBodyShape, (body) => this.#admitsAccountChange(body)),
+      access: () => when(accessBodyShape, ({ verdict }) => this.admitsRule(verdict)),
+      rule: () => when(accessBodyShape, ({ verdict }) => this.admitsRule(verdict)),
+      // Only operators set them, and they grant no access.
+      policy: () => entry.body,
+      purge: () => entry.body,
+      login: () =>
+        part(loginBodyShape, (body) => ({
+          ...body,
+          connections: body.connections.filter(([, recipient]) => admitsRecipient(recipient)),
+        })),
+      logout: () =>
+        when(logoutBodyShape, ({ recipient }) => recipient === undefined || admitsRecipient(recipient)),
+      gone: () =>
+        when(goneBodyShape, ({ devices = [] }) => devices.every(([device]) => admitsRecipient(device))),
+      durable: () => when(durableBodyShape, ({ device }) => admitsRecipient(device)),
+      cursor: () => when(cursorBodyShape, ({ device }) => admitsRecipient(device)),
+      session: () =>
+        part(sessionRows.operationsShape, (all) => all.flatMap((each) => this.#sessionOperation(each))),
+      group: () =>
+        part(groupRows.operationsShape, (all) =>
+          all.filter(({ does, group }) => does === 'leave' || this.#groups.get(group) === true),
+        ),
+    }
+    // A kind without a rule is rejected.
+    return neutralKinds.includes(entry.kind) ? entry.body : byKind[entry.kind]?.()
+  }
+
+  /**
+   * A message does not record its client id, so rules with `{client}` fail closed.
+   * @param topic undefined for a broadcast
+   */
+  admitsMessage(username: string, topic: string | undefined): boolean {
+    const { permissions, options, directory } = this.#needs
+    // Only servers publish there.
+    if (topic === eventsTopic) return true
+    if (!this.#admitsUser(username)) return false
+    const isExternal =
+      options.outsideAccounts === true &&
+      username !== anonymous &&
+      !this.#accounts.has(username) &&
+      directory.find(username) === undefined
+    return permissions.now.allows(
+      { username, rules: isExternal ? grantedByToken : undefined },
+      'publish',
+      topic,
+    )
+  }
+
+  /** A clear does not say who made it, so it could remove a value that its publisher may not touch. */
+  admitsRetained(change: RetainedChange | undefined): boolean {
+    return (
+      change?.message !== undefined &&
+      this.admitsMessage(this.#needs.codec.userOf(change.message.line), change.topic)
+    )
+  }
+
+  /** An operator who did not see the cluster's rules may only add denials to them. */
+  admitsRule(verdict: Verdict): boolean {
+    return verdict === 'deny' || this.#needs.permissions.size === 0
+  }
+
+  /** The name is not banned, and is free in the cluster or belongs to the same account. */
+  #admitsUser(username: string | undefined): boolean {
+    if (username === undefined) return false
+    if (username === anonymous) return true
+    const { directory, amendments } = this.#needs
+    const owner = directory.find(username)
+    if (owner === undefined) return outsideUser(username, amendments).ban === undefined
+    const accounts = this.#accounts.get(username)
+    return owner.ban === undefined && accounts?.size === 1 && accounts.has(owner.account)
+  }
+
+  #admitsAccountChange(change: AccountBody): boolean {
+    const owner = this.#needs.directory.find(change.username)
+    if (owner !== undefined) return owner.account === change.account && this.#admitsUser(change.username)
+    return (
+      change.account !== outsideAccount ||
+      this.#needs.amendments.rowOf(change) === undefined ||
+      (change.does === 'ban' && change.ban.isBanned)
+    )
+  }
+
+  /** The members are disconnected, so a group matters only if it is new: it keeps its jobs. */
+  #admitsJoin(join: groupRows.OperationOf<'join'>): boolean {
+    const { groups, permissions } = this.#needs
+    if (groups.all.has(join.group) || groups.whyNotJoin(join) !== undefined) return false
+    return this.#admitsUser(join.username) && whyNoMember(permissions.now, groups, join, join) === undefined
+  }
+
+  #sessionOperation(operation: sessionRows.Operation): sessionRows.Operation[] {
+    if (!this.#sessions.has(operation.key)) return []
+    if (operation.does !== 'connect' || operation.will === undefined) return [operation]
+    return [
+      this.admitsMessage(operation.username, operation.will.topic)
+        ? operation
+        : { ...operation, will: undefined },
+    ]
+  }
+
+  #read<Body>(entry: PendingEntry, shape: Check<Body>): Body | undefined {
+    return bodyOf(entry, shape, this.#needs.platform)
+  }
+}
+
+function* entriesOf(runs: readonly EntryRun[], kind: EntryRun['kind']): Generator<PendingEntry> {
+  for (const run of runs) if (run.kind === kind) for (let k = 0; k < run.count; k++) yield run.pendingAt(k)
+}

@@ -1,0 +1,41 @@
+/** Removes forbidden messages from the history of an unrelated log, before other servers copy it. */
+import type { Log } from '../../replication/log/log.js'
+import { DamagedChunk, type Archive } from '../history/archive.js'
+import type { Archiver } from '../history/archiver.js'
+import { chunkOf, cut, type Slice } from '../history/chunks.js'
+import type { Chunk } from '../history/store.js'
+
+export interface ScreenHistoryNeeds {
+  readonly log: Pick<Log, 'lineage'>
+  readonly archive: Pick<Archive, 'coverage' | 'delete' | 'hasChanged' | 'read' | 'rewrite' | 'store'>
+  readonly archiver: Pick<Archiver, 'write'>
+}
+
+/** Reads all of that history in one turn. No write may be in progress. */
+export function screenHistory(
+  { log, archive, archiver }: ScreenHistoryNeeds,
+  admits: (body: Uint8Array, topic: string | undefined) => boolean,
+): void {
+  const own = new Set(log.lineage.map(([epoch]) => epoch))
+  for (const epoch of new Set(archive.coverage.map((range) => range.epoch))) {
+    if (own.has(epoch)) continue
+    for (const chunk of [...archive.store.ofEpoch(epoch, 0)]) {
+      const kept: Slice[] = []
+      for (const slice of slicesOf(archive, chunk))
+        for (let k = 0; k < slice.run.count; k++)
+          if (admits(slice.run.bodyAt(k), slice.run.topic)) kept.push(cut(slice, k, k + 1))
+      if (kept.length === 0) archive.delete(chunk)
+      else if (kept.length < chunk.count) archive.rewrite(chunk, chunkOf(kept))
+    }
+  }
+  if (archive.hasChanged) archiver.write()
+}
+
+function slicesOf(archive: ScreenHistoryNeeds['archive'], chunk: Chunk): readonly Slice[] {
+  try {
+    return archive.read(chunk)
+  } catch (error) {
+    if (error instanceof DamagedChunk) return []
+    throw error
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * The broker's part in a quarantine (`replication/log/quarantine.ts`). Its clients logged in without the cluster's
+ * accounts, so their sessions end at once. Their connections stay open until they can be told what was rejected.
+ */
+import {
+  anonymous,
+  noPublisher,
+  refusal,
+  unavailable,
+  verdictOf,
+  type AccessRow,
+  type EntryRun,
+  type PendingEntry,
+  type PublisherId,
+  type Refusal,
+} from '@jwp/protocol'
+import type { Outbox } from '../../outbox.js'
+import type { EntryScreen, ReplicationHost } from '../../replication/host.js'
+import type { Commit } from '../../replication/log/commit.js'
+import type { Log } from '../../replication/log/log.js'
+import type { Self } from '../../self.js'
+import type { Amendments } from '../accounts/amendments.js'
+import type { Directory } from '../accounts/directory.js'
+import type { MemberRights } from '../accounts/member-rights.js'
+import type { Archive } from '../history/archive.js'
+import type { Republish } from '../projection.js'
+import type { RetainedChange, UnmergedChanges } from '../retention/retained-change.js'
+import type { ClientState } from '../sessions/client-state.js'
+import type { Sessions } from '../sessions/sessions.js'
+import { EntryRules, neutralKinds, type EntryRulesNeeds } from './entry-rules.js'
+import { screenHistory, type ScreenHistoryNeeds } from './screen-history.js'
+
+export interface ScreeningNeeds extends EntryRulesNeeds, ScreenHistoryNeeds {
+  readonly archive: Archive
+  readonly self: Pick<Self, 'publisher'>
+  readonly directory: Pick<Directory, 'find' | 'size'>
+  readonly amendments: Pick<Amendments, 'rowOf' | 'rows'>
+  readonly log: Pick<Log, 'last' | 'lineage' | 'runsBetween'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly quarantine: { readonly isOn: boolean }
+  readonly memberRights: Pick<MemberRights, 'whyNot'>
+  readonly sessions: Pick<Sessions, 'all' | 'close' | 'remove'>
+  readonly outbox: Pick<Outbox, 'adapter' | 'push' | 'report' | 'sendToClient'>
+}
+
+type Screens = ReplicationHost['screening']
+type MergeRules = Pick<Republish, 'accessChanges' | 'retainedMerge'>
+
+const joined = 'this server has joined an older cluster'
+const ruleKinds: readonly PendingEntry['kind'][] = ['register', 'account', 'access', 'rule']
+/** A longer unapplied tail is assumed to have rules. */
+const maxSearchedEntries = 10_000
+const maxLoggedUsers = 10
+
+export class Screening implements Screens {
+  readonly #needs: ScreeningNeeds
+  #waiting: ClientState[] = []
+  #rejected = new Rejected()
+  /** Entries that have left the queue, by which later ones are judged. */
+  #overtaken: EntryRun[] = []
+  /** Merge rules of a snapshot that was installed during the quarantine. */
+  #deferred: ((rules: EntryRules | undefined) => void)[] = []
+
+  constructor(needs: ScreeningNeeds) {
+    this.#needs = needs
+  }
+
+  get isBusy(): boolean {
+    return this.#needs.archive.isWriting
+  }
+
+  hasRules(): boolean {
+    const { directory, permissions, amendments, log, commit } = this.#needs
+    if (directory.size > 0 || permissions.size > 0 || log.last - commit.applied > maxSearchedEntries)
+      return true
+    for (const run of log.runsBetween(commit.applied + 1, log.last))
+      if (ruleKinds.includes(run.kind)) return true
+    return amendments.rows()[Symbol.iterator]().next().done !== true
+  }
+
+  begin(): void {
+    const { sessions, outbox } = this.#needs
+    for (const client of [...sessions.all()]) {
+      const isLoggedIn = (client.member ?? client.registered) !== undefined
+      // An adapter cannot write to a client without a session.
+      if (isLoggedIn && outbox.adapter?.owns(client.id) !== true) {
+        sessions.remove(client.id)
+        this.#waiting.push(client)
+        continue
+      }
+      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', ...unavailable(`${joined}, log in again`) })
+      sessions.close(client)
+    }
+  }
+
+  overtaken(queued: readonly EntryRun[], by: EntryRun): void {
+    for (const run of queued)
+      if (run.kind !== 'activity') this.#overtaken.push(run)
+      else if (by.kind === 'barrier')
+        for (let k = 0; k < run.count; k++)
+          this.#rejected.addMessage(this.#needs.codec.userOf(run.bodyAt(k)), run.publisher)
+  }
+
+  screen(runs: readonly EntryRun[], known: Parameters<Screens['screen']>[1]): EntryScreen {
+    const { codec } = this.#needs
+    const rules =
+      known === 'complete' ? new EntryRules(this.#needs, [...this.#overtaken, ...runs]) : undefined
+    const rejected = this.#rejected
+    this.#rejected = new Rejected()
+    this.#overtaken = []
+    const admitsMessage = (body: Uint8Array, topic: string | undefined, publisher = noPublisher): boolean => {
+      const username = codec.userOf(body)
+      if (rules?.admitsMessage(username, topic) === true) return true
+      rejected.addMessage(username, publisher)
+      return false
+    }
+    return {
+      admit: (entry) => {
+        if (known === 'later' || neutralKinds.includes(entry.kind)) return entry.body
+        if (entry.kind !== 'activity') {
+          const body = rules?.admit(entry)
+          if (body !== entry.body) rejected.kinds.set(entry.kind, (rejected.kinds.get(entry.kind) ?? 0) + 1)
+          return body
+        }
+        return admitsMessage(entry.body, entry.topic, entry.publisher) ? entry.body : undefined
+      },
+      end: () => {
+        if (known !== 'later') screenHistory(this.#needs, admitsMessage)
+        for (const merge of this.#deferred.splice(0)) merge(rules)
+        const why =
+          known === 'complete'
+            ? 'its accounts, bans or ACLs forbid them'
+            : 'it became unreachable before they could be checked'
+        this.#warn(rejected.summary(), why)
+        for (const client of this.#waiting.splice(0)) this.#dismiss(client, rejected, why)
+      },
+    }
+  }
+
+  /** These merge rules publish only after the quarantine, so they are screened at their source. */
+  guard({ accessChanges, retainedMerge }: MergeRules): MergeRules {
+    const screened =
+      <Table>(keep: (table: Table) => void, filter: (table: Table, rules: EntryRules | undefined) => Table) =>
+      (table: Table): void => {
+        if (this.#needs.quarantine.isOn) this.#deferred.push((rules) => keep(filter(table, rules)))
+        else keep(table)
+      }
+    return {
+      accessChanges: {
+        keep: screened<readonly AccessRow[]>(
+          (rows) => accessChanges.keep(rows),
+          (rows, rules) =>
+            this.#admitted('ACL rules', rows, (row) => rules?.admitsRule(verdictOf(row)) === true),
+        ),
+      },
+      retainedMerge: {
+        keep: screened<UnmergedChanges>(
+          (table) => retainedMerge.keep(table),
+          (table, rules) => {
+            const all: RetainedChange[] = []
+            while (table.hasUnmerged) all.push(table.takeUnmerged()!)
+            const left = this.#admitted(
+              'retained messages',
+              all,
+              (each) => rules?.admitsRetained(each) === true,
+            ).reverse()
+            return {
+              get hasUnmerged() {
+                return left.length > 0
+              },
+              takeUnmerged: () => left.pop(),
+            }
+          },
+        ),
+      },
+    }
+  }
+
+  #admitted<Row>(what: string, rows: readonly Row[], admits: (row: Row) => boolean): Row[] {
+    const admitted = rows.filter(admits)
+    if (admitted.length < rows.length)
+      this.#warn(`${rows.length - admitted.length} ${what}`, 'it does not admit them')
+    return admitted
+  }
+
+  #warn(what: string, why: string): void {
+    if (what !== '')
+      this.#needs.outbox.report({ event: 'warning', info: `${joined}, and discarded ${what}: ${why}` })
+  }
+
+  #dismiss(client: ClientState, rejected: Rejected, why: string): void {
+    const { memberRights, outbox, self } = this.#needs
+    const member = (client.member ?? client.registered)!
+    const isNumbered = client.session !== undefined && client.features.numbersMessages
+    const count = rejected.countOf(member.username, isNumbered ? client.session!.publisher : self.publisher)
+    const discarded = count === 0 ? '' : `, and discarded ${count} messages of ${member.username}: ${why}`
+    const denial = memberRights.whyNot(member)
+    // A client that resumed would take the barriers for its acknowledged messages. Anonymous plain clients share one count.
+    const isFinal = count > 0 && (isNumbered || member.username !== anonymous)
+    const reason: Refusal =
+      denial !== undefined
+        ? refusal(denial.code, `${denial.info}; ${joined}${discarded}`)
+        : isFinal
+          ? refusal('forbidden', joined + discarded)
+          : unavailable(`${joined}${discarded}; log in again`)
+    const command = reason.code === 'name-taken' ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
+    outbox.sendToClient(client.id, { command, ...reason })
+    outbox.push({ type: 'close-client', client: client.id })
+  }
+}
+
+class Rejected {
+  /** Entries other than messages, rejected wholly or in part. */
+  readonly kinds = new Map<string, number>()
+  /** Messages, by user and publisher. */
+  readonly #messages = new Map<string, Map<PublisherId, number>>()
+  #count = 0
+
+  addMessage(username: string, publisher: PublisherId): void {
+    const counts = this.#messages.get(username) ?? new Map<PublisherId, number>()
+    this.#messages.set(username, counts.set(publisher, (counts.get(publisher) ?? 0) + 1))
+    this.#count++
+  }
+
+  countOf(username: string, publisher: PublisherId): number {
+    return this.#messages.get(username)?.get(publisher) ?? 0
+  }
+
+  /** Empty if nothing was rejected. */
+  summary(): string {
+    const names = [...this.#messages.keys()].slice(0, maxLoggedUsers).map((name) => JSON.stringify(name))
+    const more = this.#messages.size > maxLoggedUsers ? ' and others' : ''
+    const kinds = [...this.kinds].map(([kind, count]) => `${kind}: ${count}`)
+    return [
+      ...(this.#count === 0 ? [] : [`${this.#count} messages of ${names.join(', ')}${more}`]),
+      ...(kinds.length === 0 ? [] : [`changes of state (${kinds.join(', ')})`]),
+    ].join(' and ')
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Holds back what this server accepted under a log that shares no history with the cluster that it joins.
+ *
+ * That log lacked the cluster's accounts and ACLs. So nothing goes up until the cluster's log has been applied here; then
+ * the host screens the queue. A rejected entry becomes a barrier with the same number, which leaves no gap. The children
+ * are dropped first: each holds its own copies, and goes through its own quarantine when it attaches again.
+ */
+import {
+  asEpoch,
+  asPublisherId,
+  epochNumber,
+  EntryRun,
+  lineageEnd,
+  type Epoch,
+  type Lineage,
+  type Platform,
+} from '@jwp/protocol'
+import type { Self } from '../../self.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { EntryScreen, ReplicationHost } from '../host.js'
+import type { Children } from '../tree/children.js'
+import type { Origins } from '../tree/origins.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { Commit } from './commit.js'
+import type { Log } from './log.js'
+import type { OutboundQueue } from './outbound-queue.js'
+
+/**
+ * A queued entry records the quarantine, so that it is stored with the entries that it holds back and survives a
+ * restart. Its predecessor never exists, so it cannot be ordered. Its body is the first term of the cluster's log.
+ */
+const mark = { publisher: asPublisherId('quarantine'), n: 2, kind: 'barrier' } as const
+const empty = new Uint8Array(0)
+
+export interface QuarantineNeeds {
+  readonly host: Pick<ReplicationHost, 'screening'>
+  readonly self: Pick<Self, 'id'>
+  readonly time: TurnTime
+  readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
+  readonly origins: Pick<Origins, 'isOlder'>
+  readonly log: Pick<Log, 'epochAt' | 'last'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly queue: Pick<OutboundQueue, 'all' | 'get' | 'replace' | 'take'>
+  readonly children: Pick<Children, 'all' | 'drop'>
+  readonly isSnapshotDue: () => boolean
+  /** Sends the whole queue to the parent. */
+  readonly resend: () => void
+}
+
+export class Quarantine implements TreeListener {
+  readonly #needs: QuarantineNeeds
+  /** The first term of the cluster's log. Undefined: no quarantine. */
+  #cluster: Epoch | undefined
+  /** The root's log when we attached. Undefined: we have no parent. */
+  #awaited: Lineage | undefined
+  #hasStartedEmpty = false
+
+  constructor(needs: QuarantineNeeds) {
+    this.#needs = needs
+  }
+
+  get isOn(): boolean {
+    return this.#cluster !== undefined
+  }
+
+  /** Such a server knows no accounts and ACLs until it has caught up. */
+  get hasStartedEmpty(): boolean {
+    return this.#hasStartedEmpty
+  }
+
+  /** At startup: continues the quarantine of the previous run. */
+  restore(): void {
+    const { queue, platform, log } = this.#needs
+    const stored = queue.get(mark.publisher, mark.n)
+    this.#cluster = stored && asEpoch(platform.decodeUtf8(stored.body))
+    this.#hasStartedEmpty = log.last === 0
+  }
+
+  /** Must run before the log is truncated. */
+  parentFound({ answer }: ParentFound): void {
+    const { queue, platform, children, host } = this.#needs
+    this.#awaited = answer.rootLineage
+    const cluster = answer.rootLineage[0]?.[0]
+    if (cluster === undefined || cluster === this.#cluster) return
+    if (!this.isOn && !this.#isForeignTo(cluster, answer)) return
+    this.#cluster = cluster
+    queue.replace([EntryRun.of({ ...mark, body: platform.encodeUtf8(cluster) })])
+    for (const child of [...children.all()]) children.drop(child, 'this server joins an unrelated cluster')
+    host.screening.begin()
+  }
+
+  parentLost(): void {
+    this.#awaited = undefined
+  }
+
+  /**
+   * A part of the cluster's log would later merge unscreened, and lacks rules to screen by: everything doubtful is
+   * rejected. Any other log is screened at its own merge.
+   */
+  becameRoot(): void {
+    if (this.isOn) this.#end(this.#needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')
+  }
+
+  tick(): void {
+    if (!this.#hasCaughtUp()) return
+    this.#end('complete')
+    this.#needs.resend()
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#hasCaughtUp() ? this.#needs.time.nowMs : undefined
+  }
+
+  /** An established cluster that an older release has ranked by length is not screened by the younger log's rules. */
+  #isForeignTo(cluster: Epoch, { hasRules, path }: ParentFound['answer']): boolean {
+    const { log, origins, self, host } = this.#needs
+    const own = log.epochAt(1)
+    if (own === undefined || own === cluster || hasRules === false) return false
+    const root = { term: cluster, id: path.at(-1)?.id ?? self.id }
+    return origins.isOlder(root, { term: own, id: self.id }) || !host.screening.hasRules()
+  }
+
+  #hasCaughtUp(): boolean {
+    if (this.#cluster === undefined || this.#awaited === undefined) return false
+    const { commit, log, isSnapshotDue, host } = this.#needs
+    if (isSnapshotDue() || host.screening.isBusy || commit.applied === 0) return false
+    // A later root's log may be shorter.
+    const isLaterTerm = epochNumber(log.epochAt(commit.applied)!) > epochNumber(this.#awaited.at(-1)![0])
+    return isLaterTerm || commit.applied >= lineageEnd(this.#awaited)
+  }
+
+  #end(rules: Parameters<ReplicationHost['screening']['screen']>[1]): void {
+    const { queue, host } = this.#needs
+    this.#cluster = undefined
+    queue.take(mark.publisher, mark.n, 1)
+    const runs = queue.all()
+    const screen = host.screening.screen(runs, rules)
+    for (const run of runs) {
+      const screened = screenRun(run, screen)
+      if (screened !== undefined) queue.replace(screened)
+    }
+    screen.end()
+  }
+}
+
+/** Undefined: the run is admitted as it is. */
+function screenRun(run: EntryRun, screen: EntryScreen): EntryRun[] | undefined {
+  const parts: EntryRun[] = []
+  let from = 0
+  for (let k = 0; k < run.count; k++) {
+    const entry = run.pendingAt(k)
+    const body = screen.admit(entry)
+    if (body === entry.body) continue
+    if (k > from) parts.push(run.slice(from, k))
+    from = k + 1
+    const { publisher, n } = entry
+    parts.push(
+      EntryRun.of(body === undefined ? { publisher, n, kind: 'barrier', body: empty } : { ...entry, body }),
+    )
+  }
+  if (from === 0) return undefined
+  return from < run.count ? [...parts, run.slice(from)] : parts
+}

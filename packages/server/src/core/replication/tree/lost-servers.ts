@@ -1,0 +1,135 @@
+/**
+ * The servers that have dropped out of the tree without shutting down, for monitoring only.
+ *
+ * A neighbour notes the loss, and the note spreads with the membership reports. As in SWIM, a server that is alive
+ * refutes a note about itself with a higher version. So a server that has only changed its parent is soon cleared.
+ */
+import type { ServerMessageOf, ServerName, ServerStatus } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
+import type { Self } from '../../self.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { Child } from './child.js'
+import type { Children } from './children.js'
+import type { Deadpool } from './deadpool.js'
+import type { RoleKeeper } from './role.js'
+import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
+
+type MemberState = NonNullable<ServerMessageOf<'REPORT'>['states']>[number]
+
+/** A later state wins a tie of versions. */
+const memberStates: readonly MemberState['state'][] = ['present', 'lost', 'left']
+/** Peers reject more than 1,024. */
+const maxMemberStates = 128
+
+export interface LostServersNeeds {
+  readonly self: Pick<Self, 'address'>
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'timing'>
+  readonly role: Pick<RoleKeeper, 'now'>
+  readonly children: Pick<Children, 'sample' | 'subtreeOf'>
+  readonly deadpool: Pick<Deadpool, 'members' | 'path'>
+  readonly onChanged: () => void
+}
+
+export class LostServers implements TreeListener {
+  readonly #needs: LostServersNeeds
+  readonly #states = new Map<ServerName, MemberState>()
+
+  constructor(needs: LostServersNeeds) {
+    this.#needs = needs
+  }
+
+  get status(): NonNullable<ServerStatus['lost']> {
+    const { nowMs } = this.#needs.time
+    return this.#current()
+      .filter(({ state }) => state === 'lost')
+      .map(({ name, atMs }) => ({ name, agoMs: Math.max(0, nowMs - atMs) }))
+  }
+
+  /** The field for REPORT and SOME. */
+  forReport(): { readonly states?: readonly MemberState[] } {
+    const states = this.#current()
+    return states.length === 0 ? {} : { states }
+  }
+
+  learned(states: readonly MemberState[] = []): void {
+    for (const heard of states) {
+      const known = this.#states.get(heard.name)
+      if (known !== undefined && (heard.version - known.version || rankOf(heard) - rankOf(known)) <= 0)
+        continue
+      this.#keep(heard)
+      if (heard.name === this.#needs.self.address.name) this.#returned(heard.name)
+    }
+  }
+
+  /** A neighbour has sent LEAVE. One that stops because of a failure counts as lost. */
+  leaves(name: ServerName | undefined, { hasFailed }: ServerMessageOf<'LEAVE'>): void {
+    if (name !== undefined) this.#note(name, hasFailed === true ? 'lost' : 'left')
+  }
+
+  /** Its subtree may have failed with it. */
+  childLost(child: Child): void {
+    this.#lost(child.address.name)
+    for (const { name } of this.#needs.children.subtreeOf(child).members) this.#lost(name)
+  }
+
+  childJoined({ child }: ChildJoined): void {
+    this.#returned(child.address.name)
+  }
+
+  parentFound({ answer }: ParentFound): void {
+    for (const { address } of answer.path) this.#returned(address.name)
+  }
+
+  parentLost(): void {
+    const { role, deadpool } = this.#needs
+    if (role.now.name === 'child' && deadpool.path[0] !== undefined) this.#lost(deadpool.path[0].address.name)
+  }
+
+  /** The old root's other children may have failed with it. Must run before the deadpool forgets its path. */
+  becameRoot(): void {
+    const { deadpool, children } = this.#needs
+    const below = new Set(children.sample().map(({ name }) => name))
+    for (const { name } of [...deadpool.path.map(({ address }) => address), ...deadpool.members])
+      if (!below.has(name)) this.#lost(name)
+  }
+
+  #lost(name: ServerName): void {
+    if ((this.#states.get(name)?.state ?? 'present') === 'present') this.#note(name, 'lost')
+  }
+
+  #returned(name: ServerName): void {
+    if ((this.#states.get(name)?.state ?? 'present') !== 'present') this.#note(name, 'present')
+  }
+
+  #note(name: ServerName, state: MemberState['state']): void {
+    const version = (this.#states.get(name)?.version ?? 0) + 1
+    this.#keep({ name, state, version, atMs: this.#needs.time.nowMs })
+  }
+
+  #keep(state: MemberState): void {
+    if (!this.#isCurrent(state)) return
+    this.#states.set(state.name, state)
+    if (this.#states.size > maxMemberStates) {
+      const kept = new Set(this.#current())
+      for (const [name, each] of this.#states) if (!kept.has(each)) this.#states.delete(name)
+    }
+    this.#needs.onChanged()
+  }
+
+  /** Newest first, in the same order at every server. */
+  #current(): MemberState[] {
+    return [...this.#states.values()]
+      .filter((state) => this.#isCurrent(state))
+      .sort((a, b) => b.atMs - a.atMs || (a.name < b.name ? -1 : 1))
+      .slice(0, maxMemberStates)
+  }
+
+  #isCurrent({ atMs }: MemberState): boolean {
+    const { time, options } = this.#needs
+    const { lostForMs } = options.timing
+    return lostForMs !== undefined && time.nowMs - atMs < lostForMs
+  }
+}
+
+const rankOf = ({ state }: MemberState): number => memberStates.indexOf(state)

@@ -1,0 +1,84 @@
+/**
+ * The election of a server with an empty log and a peer list (`--peers`). A peer that does not answer may have the
+ * cluster's data, so a cluster is founded only when every peer answers that it is empty too, and only by the first of
+ * them. A server that is not on the list never founds one, since the peers do not ask it.
+ */
+import { sameEndpoint, type Address, type Position } from '@jwp/protocol'
+import type { ServerOptions } from '../../options.js'
+import type { Outbox } from '../../outbox.js'
+import type { Self } from '../../self.js'
+import type { TurnTime } from '../../turn-time.js'
+import type { Log } from '../log/log.js'
+import type { Verdict } from './election.js'
+import { endpointKey } from './endpoint-key.js'
+import { pictureOf, type Candidate, type PollAnswer } from './parent-poll.js'
+import { isBetterPosition } from './position.js'
+
+/** Servers that start together find each other within this time, and log nothing. */
+const quietMs = 1_000
+/** An unchanged reason is repeated at this interval. */
+const repeatEveryMs = 60_000
+
+export interface PeersNeeds {
+  readonly self: Pick<Self, 'address'>
+  readonly time: TurnTime
+  readonly options: Pick<ServerOptions, 'peers'>
+  readonly log: Pick<Log, 'last'>
+  readonly outbox: Pick<Outbox, 'report'>
+}
+
+export class Peers {
+  readonly #needs: PeersNeeds
+  #reported: { readonly why: string; readonly atMs: number } | undefined
+
+  constructor(needs: PeersNeeds) {
+    this.#needs = needs
+  }
+
+  /** Undefined: the ordinary election applies. */
+  judge(candidates: readonly Candidate[], own: Position): Verdict | undefined {
+    const { options, log } = this.#needs
+    if (options.peers === undefined || log.last > 0) return undefined
+    const why = this.#whyWait(options.peers, candidates, own)
+    if (why === undefined)
+      return { is: 'take-over', picture: `peers ${pictureOf(candidates)}`, allGone: false }
+    this.#report(why)
+    return { is: 'wait', why }
+  }
+
+  #whyWait(peers: readonly Address[], candidates: readonly Candidate[], own: Position): string | undefined {
+    const holder = candidates.find(({ answer }) => answer.is === 'orphan' && answer.position.index > 0)
+    if (holder !== undefined) return `${holder.key} has the cluster's data, and is looking for a root`
+    const others = peers
+      .filter((peer) => !sameEndpoint(peer, this.#needs.self.address))
+      .map(
+        (peer) =>
+          [endpointKey(peer), candidates.find(({ key }) => key === endpointKey(peer))?.answer] as const,
+      )
+      // The list may call this server by another name than it advertises.
+      .filter(([, answer]) => answer?.is !== 'useless' || answer.why !== 'cycle')
+    const missing = others.filter(([, answer]) => answer?.is !== 'orphan')
+    if (missing.length > 0)
+      return `${missing.map(([key, answer]) => `${key} (${troubleOf(answer)})`).join(', ')} may have its data. If a peer is gone for good, remove it from --peers`
+    if (others.length === peers.length)
+      return 'this server is not among --peers, so one of them must found it'
+    const first = others.find(
+      ([, answer]) => answer?.is === 'orphan' && isBetterPosition(answer.position, own),
+    )
+    return first && `${first[0]} founds it once it reaches all of its peers`
+  }
+
+  #report(why: string): void {
+    const { time, outbox } = this.#needs
+    this.#reported ??= { why: '', atMs: time.nowMs }
+    if (time.nowMs < this.#reported.atMs + (why === this.#reported.why ? repeatEveryMs : quietMs)) return
+    this.#reported = { why, atMs: time.nowMs }
+    outbox.report({ event: 'warning', info: `waiting for the cluster: ${why}` })
+  }
+}
+
+function troubleOf(answer: PollAnswer | undefined): string {
+  if (answer?.is === 'useless') return answer.why
+  if (answer?.is === 'busy') return 'busy'
+  return answer?.is === 'gone' ? 'connection refused' : 'unreachable'
+}

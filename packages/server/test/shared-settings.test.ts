@@ -1,0 +1,30 @@
+import { serverOptions } from '@jwp/server/options'
+import test from 'ava'
+import { settingMismatches } from '#dist/core/replication/tree/setting-mismatches.js'
+import { sharedSettings } from '#dist/shell/shared-settings.js'
+
+type Given = Parameters<typeof sharedSettings<typeof serverOptions>>[1]
+
+const mismatches = (own: Given, theirs: Given): number =>
+  settingMismatches('b', sharedSettings(serverOptions, own), sharedSettings(serverOptions, theirs)).length
+
+test('folders, defaults and options that may differ are no mismatch', (t) => {
+  t.is(mismatches({ authJwtKey: '/etc/a.pem' }, { authJwtKey: 'keys/b.pem' }), 0)
+  t.is(mismatches({ authCommand: '/usr/bin/node /opt/a/auth.js' }, { authCommand: 'node ./auth.js' }), 0)
+  t.is(mismatches({ access: 'open', maxChildren: 3 }, {}), 0)
+})
+
+test('other programs, key sources and missing options are', (t) => {
+  t.is(
+    mismatches({ authCommand: 'auth https://a.example/x' }, { authCommand: 'auth https://b.example/x' }),
+    1,
+  )
+  t.is(mismatches({ authJwtKey: 'https://a.example/keys' }, { authJwtKey: 'https://b.example/keys' }), 1)
+  t.is(mismatches({ authJwtKey: 'a.pem' }, {}), 1)
+})
+
+test('a release that sends no settings, or lacks an option, is no mismatch', (t) => {
+  const own = sharedSettings(serverOptions, { access: 'closed' })
+  t.deepEqual(settingMismatches('b', own, undefined), [])
+  t.deepEqual(settingMismatches('b', own, [{ flag: '--later', value: 'on' }]), [])
+})

@@ -1,0 +1,50 @@
+/**
+ * A server restarts without its data and without a parent to join, so it founds a second log. Clients use that moment:
+ * one takes a user's name, and an anonymous one publishes to a denied topic and floods the log.
+ */
+import type { Target } from './target.js'
+import type { FaultScene } from './fault-scene.js'
+import { isAnyLeft } from './last-server.js'
+
+export interface EmptiedFault {
+  readonly kind: 'emptied'
+  readonly atMs: number
+  readonly target: Target
+  readonly downMs: number
+  /** Both must be in the cluster's log by then. */
+  readonly username: string
+  readonly deniedTopic: string
+  /** Messages that the cluster allows. */
+  readonly flood: number
+}
+
+/** The text of the messages that the cluster must never deliver. */
+export const forbiddenText = 'forbidden by the cluster'
+
+export function strikeEmptied(
+  scene: FaultScene,
+  { target, downMs, username, deniedTopic, flood }: EmptiedFault,
+): void {
+  const server = scene.find(target)
+  if (server === undefined || !isAnyLeft(scene, server)) return
+  server.crash()
+  const message = (topic: string, text: string): object => ({
+    command: 'ACTIVITY_MESSAGE',
+    topic,
+    activity: { text },
+  })
+  const login = { command: 'LOGIN', features: ['topics'], broadcasts: false }
+  scene.queue.after(downMs, () => {
+    const talk = scene.startEmptied(server.host)
+    talk?.([
+      { command: 'REGISTER', username, secret: 'guess' },
+      { ...login, username, secret: 'guess' },
+      message('emptied/forged', forbiddenText),
+    ])
+    talk?.([
+      { ...login, username: 'anonymous' },
+      message(deniedTopic, forbiddenText),
+      ...Array.from({ length: flood }, (_, k) => message('emptied/flood', `allowed ${k}`)),
+    ])
+  })
+}
