@@ -4,11 +4,19 @@
 x-server: &server
   image: jwp
   restart: on-failure
-  depends_on: [clock]
+  depends_on:
+    clock: { condition: service_healthy }
+  # The image has no curl.
+  healthcheck:
+    test: [CMD, node, -e, "fetch('http://127.0.0.1:3781/healthz').then((r) => process.exit(r.ok ? 0 : 1))"]
+    interval: 5s
+    timeout: 5s
+    start_period: 1m
   # One secret for the whole network. Put your own into JWP_SECRET before you start it anywhere else.
-  environment: &secret
+  environment:
     JWP_SECRET: ${JWP_SECRET:-for-this-machine-only}
     JWP_PARENT_SECRET: ${JWP_SECRET:-for-this-machine-only}
+    JWP_PEERS: alpha:3781,beta:3781,gamma:3781
     # Passed on if they are set.
     JWP_HTTP_TOKEN:
     JWP_OPERATOR_TOKEN:
@@ -21,6 +29,10 @@ services:
       dockerfile: deploy/Dockerfile
     restart: on-failure
     command: [clock, -lp, '3779', --data, /data]
+    healthcheck:
+      test: [CMD, node, -e, "fetch('http://127.0.0.1:3779/healthz').then((r) => process.exit(r.ok ? 0 : 1))"]
+      interval: 5s
+      timeout: 5s
     volumes: ['clock:/data']
 
   alpha:
@@ -31,13 +43,13 @@ services:
 
   beta:
     <<: *server
-    command: [server, -lp, '3781', -lh, beta, -rh, alpha, -rp, '3781', --data, /data, --no-balance]
+    command: [server, -lp, '3781', -lh, beta, --clock, 'clock:3779', --data, /data, --no-balance]
     ports: ['127.0.0.1:3782:3781']
     volumes: ['beta:/data']
 
   gamma:
     <<: *server
-    command: [server, -lp, '3781', -lh, gamma, -rh, alpha, -rp, '3781', --data, /data, --no-balance]
+    command: [server, -lp, '3781', -lh, gamma, --clock, 'clock:3779', --data, /data, --no-balance]
     ports: ['127.0.0.1:3783:3781']
     volumes: ['gamma:/data']
 

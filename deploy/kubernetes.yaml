@@ -1,17 +1,28 @@
 # A clock and three servers: kubectl apply -f deploy/kubernetes.yaml
 # First make the secret: kubectl create secret generic jwp --from-literal=secret="$(openssl rand -hex 16)"
+# Clients connect to jwp-client:3781. All pods pass the Pod Security level "restricted".
+apiVersion: v1
+kind: Service
+metadata:
+  name: jwp-client
+spec:
+  # Only ready pods: those that are in the tree, have caught up and are not draining.
+  selector: { app: jwp }
+  ports:
+    - { name: clients, port: 3781 }
+---
+# Gives each pod its DNS name. Not for clients.
 apiVersion: v1
 kind: Service
 metadata:
   name: jwp
 spec:
-  # Servers name each other, and clients are told of each of them: no address stands for all.
   clusterIP: None
-  # Also those that look for a parent: others must reach them to give them one.
+  # Servers must reach each other before they are ready.
   publishNotReadyAddresses: true
   selector: { app: jwp }
   ports:
-    - { name: clients, port: 3781 }
+    - { name: servers, port: 3781 }
 ---
 apiVersion: v1
 kind: Service
@@ -21,6 +32,16 @@ spec:
   selector: { app: jwp-clock }
   ports:
     - { name: clock, port: 3779 }
+---
+# The clock has no budget: ordering continues without it.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: jwp
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: jwp }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -35,16 +56,39 @@ spec:
     metadata:
       labels: { app: jwp-clock }
     spec:
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
+      automountServiceAccountToken: false
+      # Their variables would begin with JWP_, like the options.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: clock
           image: jwp
           imagePullPolicy: IfNotPresent
           args: [clock, -lp, '3779', --data, /data]
+          env:
+            - { name: NODE_OPTIONS, value: --max-old-space-size=128 }
           ports: [{ containerPort: 3779 }]
+          resources:
+            requests: { cpu: 100m, memory: 256Mi }
+            limits: { memory: 256Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           readinessProbe:
             httpGet: { path: /healthz, port: 3779 }
-          volumeMounts: [{ name: data, mountPath: /data }]
+          livenessProbe:
+            tcpSocket: { port: 3779 }
+            initialDelaySeconds: 10
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
@@ -57,8 +101,9 @@ metadata:
   name: jwp
 spec:
   serviceName: jwp
+  # Further replicas join the three peers. For fewer, shorten the list below.
   replicas: 3
-  # They need not wait for one another: each finds its place by itself.
+  # A new cluster starts only once all peers are up.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: jwp }
@@ -66,34 +111,85 @@ spec:
     metadata:
       labels: { app: jwp }
     spec:
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
-      # A server that leaves hands on what it holds within two seconds.
-      terminationGracePeriodSeconds: 10
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          # Preferred, so that a cluster with fewer than three nodes can start all peers.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app: jwp }
+      # The preStop pause, and two seconds for the shutdown.
+      terminationGracePeriodSeconds: 15
       containers:
         - name: server
           image: jwp
           imagePullPolicy: IfNotPresent
-          # The first one founds the network. The others join it, and later whichever they remember.
+          # Redirects and server lists name pods, so the advertised names must resolve in every namespace.
           command:
             - sh
             - -c
             - >-
-              test "$HOSTNAME" = jwp-0 || join="-rh jwp-0.jwp -rp 3781";
-              for name in jwp "$HOSTNAME.jwp"; do
+              pods="jwp.$NAMESPACE.svc";
+              for name in jwp-client jwp "$HOSTNAME.jwp"; do
               hosts="$hosts,$name,$name.$NAMESPACE,$name.$NAMESPACE.svc,$name.$NAMESPACE.svc.cluster.local"; done;
-              exec jwp server -lp 3781 -lh "$HOSTNAME.jwp" --name "$HOSTNAME" --allow-host "${hosts#,}"
-              --clock jwp-clock:3779 --data /data $join
+              exec jwp server -lp 3781 -lh "$HOSTNAME.$pods" --name "$HOSTNAME" --allow-host "${hosts#,}"
+              --peers "jwp-0.$pods:3781,jwp-1.$pods:3781,jwp-2.$pods:3781"
+              --clock jwp-clock:3779 --data /data $JWP_FLAGS
           env:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: JWP_SECRET
               valueFrom: { secretKeyRef: { name: jwp, key: secret } }
+            # For jwp tree and jwp doctor in the pod.
             - name: JWP_PARENT_SECRET
               valueFrom: { secretKeyRef: { name: jwp, key: secret } }
+            # Further flags for all servers.
+            - { name: JWP_FLAGS, value: '' }
+            # Half of the memory limit: the log and socket buffers live outside the heap.
+            - { name: NODE_OPTIONS, value: --max-old-space-size=1024 }
           ports: [{ containerPort: 3781 }]
+          # No CPU limit: a throttled server misses its heartbeats.
+          resources:
+            requests: { cpu: 500m, memory: 2Gi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          # The port opens only after the data folder has been read.
+          startupProbe:
+            httpGet: { path: /livez, port: 3781 }
+            periodSeconds: 2
+            failureThreshold: 300
           readinessProbe:
             httpGet: { path: /healthz, port: 3781 }
-          volumeMounts: [{ name: data, mountPath: /data }]
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          # /healthz would also restart a server that waits for its peers, catches up or drains.
+          livenessProbe:
+            httpGet: { path: /livez, port: 3781 }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          lifecycle:
+            # Lets the client Service remove the pod before its port closes.
+            preStop:
+              exec: { command: [sleep, '3'] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { parse, parseAllDocuments } from 'yaml'
 import { ask } from '../support/ask-http.js'
@@ -104,17 +105,56 @@ test('the services of the cluster find their servers', (t) => {
 
 test('the containers of one machine know each other', (t) => {
   const { services, volumes } = parse(read('deploy/compose.yaml'), { merge: true }) as {
-    services: Record<string, { command: string[]; volumes: string[] }>
+    services: Record<string, { command: string[]; environment?: Record<string, string> }>
     volumes: object
   }
   const names = Object.keys(services)
   t.deepEqual(Object.keys(volumes), names)
-  for (const [name, { command }] of Object.entries(services)) {
+  for (const [name, { command, environment }] of Object.entries(services)) {
     const value = (flag: string): string | undefined => command[command.indexOf(flag) + 1]
     if (command.includes('-lh')) t.is(value('-lh'), name)
     if (command.includes('-lh')) t.true(command.includes('--no-balance'), 'nobody outside knows this name')
-    if (command.includes('-rh')) t.true(names.includes(value('-rh')!))
+    if (command[0] !== 'server') continue
+    t.is(
+      environment?.['JWP_PEERS'],
+      names
+        .slice(1)
+        .map((each) => `${each}:3781`)
+        .join(','),
+    )
+    t.is(value('--clock'), 'clock:3779', 'any of them may found the cluster')
   }
+})
+
+test('the health checks of the containers pass only once their program is ready', async (t) => {
+  const { services } = parse(read('deploy/compose.yaml'), { merge: true }) as {
+    services: Record<string, { healthcheck: { test: string[] } }>
+  }
+  const network = new RealNetwork(t)
+  const check = (name: string, port: number): Promise<number | null> => {
+    const argv = services[name]!.healthcheck.test.slice(2).map((word) => word.replace(/37\d\d/, String(port)))
+    return network.startCommand('check', 0, [process.execPath, ...argv]).ended
+  }
+  t.is(await check('clock', (await network.startClock()).port), 0)
+  const [port, absent] = [await network.portFor('a'), await network.portFor('b')]
+  t.is(await check('alpha', port), 1)
+  const waiting = network.start('a', port, [
+    'server',
+    '-lp',
+    `${port}`,
+    '-ms',
+    's',
+    '--peers',
+    `${port},${absent}`,
+  ])
+  await eventually('it listens', () => waiting.printed().includes('listening'))
+  t.is(await check('alpha', port), 1)
+  t.is(await check('alpha', (await network.startServer('c')).port), 0)
+})
+
+test('both units take further flags from a file', (t) => {
+  for (const name of ['clock', 'server'])
+    t.regex(read(`deploy/systemd/jwp-${name}.service`), /^EnvironmentFile=.*\nExecStart=.* \$JWP_FLAGS$/m)
 })
 
 test('the files fit what the guide says of tokens, images and the job of Prometheus', (t) => {

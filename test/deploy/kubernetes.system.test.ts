@@ -1,76 +1,157 @@
-/** The servers' command from deploy/kubernetes.yaml, in namespaces of the test's own, with /etc/hosts as the cluster's DNS. */
+/**
+ * deploy/kubernetes.yaml: its settings, and its servers' command, run in namespaces of the test's own with /etc/hosts as
+ * the cluster's DNS.
+ */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { eventually, freePort } from '@jwp/transport'
+import { freePort } from '@jwp/transport'
 import test from 'ava'
 import { parseAllDocuments } from 'yaml'
+import { until } from '../support/chat-history.js'
 import { RealNetwork } from '../support/real-network.js'
 
+interface Container {
+  readonly command: readonly string[]
+  readonly env: readonly { readonly name: string; readonly value?: string }[]
+  readonly resources: Record<'limits' | 'requests', Readonly<Record<string, string>>>
+  readonly livenessProbe: { readonly httpGet: { readonly path: string } }
+  readonly readinessProbe: { readonly httpGet: { readonly path: string } }
+}
+
 interface Manifest {
+  readonly kind: string
+  readonly metadata: { readonly name: string }
   readonly spec: {
-    readonly template: { readonly spec: { readonly containers: { readonly command: string[] }[] } }
+    readonly template: {
+      readonly spec: { readonly containers: readonly Container[]; readonly volumes: readonly object[] }
+    }
   }
 }
 
 const root = new URL('../../../', import.meta.url)
-const manifest = parseAllDocuments(readFileSync(new URL('deploy/kubernetes.yaml', root), 'utf8'))
-  .at(-1)!
-  .toJS() as Manifest
-const script = manifest.spec.template.spec.containers[0]!.command[2]!
+const manifests = parseAllDocuments(readFileSync(new URL('deploy/kubernetes.yaml', root), 'utf8')).map(
+  (each) => each.toJS() as Manifest,
+)
+const specOf = (kind: string, name: string): Manifest['spec'] =>
+  manifests.find((each) => each.kind === kind && each.metadata.name === name)!.spec
+const server = specOf('StatefulSet', 'jwp').template.spec.containers[0]!
 const canMount = spawnSync('unshare', ['-rm', 'mount', '--bind', '/etc/hosts', '/etc/hosts']).status === 0
 const withMount = canMount ? test : test.skip
 
+test('all pods pass the Pod Security level restricted, and their heaps fit their memory', (t) => {
+  for (const { spec } of manifests.filter(({ kind }) => kind === 'StatefulSet')) {
+    const pod = spec.template.spec
+    t.like(pod, { securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } } })
+    t.notRegex(
+      JSON.stringify(pod),
+      /"(host(Network|PID|IPC|Path|Port)|privileged|add|sysctls|initContainers)"/,
+    )
+    for (const volume of pod.volumes) t.deepEqual(Object.keys(volume), ['name', 'emptyDir'])
+    for (const container of pod.containers) {
+      t.like(container, {
+        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
+      })
+      const [, amount, unit] = /^(\d+)(Mi|Gi)$/.exec(container.resources.limits['memory']!)!
+      const options = container.env.find(({ name }) => name === 'NODE_OPTIONS')!.value!
+      t.true(
+        2 * Number(/--max-old-space-size=(\d+)/.exec(options)![1]) <=
+          Number(amount) * (unit === 'Gi' ? 1_024 : 1),
+      )
+    }
+  }
+})
+
+test('clients reach only ready pods, which are spread out and evicted one at a time', (t) => {
+  const labels = { app: 'jwp' }
+  t.like(specOf('Service', 'jwp-client'), {
+    selector: labels,
+    clusterIP: undefined,
+    publishNotReadyAddresses: undefined,
+  })
+  t.like(specOf('PodDisruptionBudget', 'jwp'), { maxUnavailable: 1, selector: { matchLabels: labels } })
+  const podAffinityTerm = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: labels } }
+  t.like(specOf('StatefulSet', 'jwp').template.spec, {
+    affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ podAffinityTerm }] } },
+  })
+})
+
 withMount(
-  'a pod waits for the DNS name of its parent, and answers under the names of the service',
+  'pods are alive but not ready until all peers resolve, and an emptied first pod rejoins',
   async (t) => {
     const network = new RealNetwork(t)
     const [hosts, lookup, bin] = ['hosts', 'nsswitch.conf', 'bin'].map((name) =>
       join(network.folder, name),
     ) as [string, string, string]
-    writeFileSync(hosts, '127.0.0.1 localhost\n')
+    const addressOf = (pod: number): string => `127.0.0.${2 + pod}`
+    const resolve = (...pods: number[]): void =>
+      writeFileSync(
+        hosts,
+        [
+          '127.0.0.1 localhost\n',
+          ...pods.map((pod) => `${addressOf(pod)} jwp-${pod}.jwp.default.svc\n`),
+        ].join(''),
+      )
     writeFileSync(lookup, 'hosts: files\n')
     mkdirSync(bin)
     symlinkSync(fileURLToPath(new URL('packages/cli/bin/jwp.js', root)), join(bin, 'jwp'))
     const port = await freePort()
-    const startPod = (name: string, address: string) => {
-      const own = script
-        .replaceAll('3781', String(port))
-        .replace('--data /data', `--data ${network.folder}/${name} --bind ${address}`)
+    const startPod = (pod: number) => {
+      const name = `jwp-${pod}`
+      const own = server.command[2]!.replaceAll('3781', String(port)).replace(
+        '/data',
+        `${network.folder}/${name}`,
+      )
       const mounts = `mount --bind ${hosts} /etc/hosts; mount --bind ${lookup} /etc/nsswitch.conf;`
       return network.startCommand(name, port, ['unshare', '-rm', 'sh', '-c', `${mounts} ${own}`], {
-        ...{ HOSTNAME: name, NAMESPACE: 'default', JWP_SECRET: 'secret', JWP_PARENT_SECRET: 'secret' },
+        ...{
+          HOSTNAME: name,
+          NAMESPACE: 'default',
+          JWP_SECRET: 'secret',
+          JWP_FLAGS: `--bind ${addressOf(pod)}`,
+        },
         PATH: `${bin}:${dirname(process.execPath)}:${process.env['PATH']}`,
       })
     }
-    const statusOf = (host: string, path: string): Promise<number | undefined> =>
-      new Promise((resolve) => {
-        const asked = request({
-          host: '127.0.0.3',
-          port,
-          path,
-          headers: { host: `${host}:${port}` },
-          agent: false,
-        })
-        asked
-          .on('response', (answer) => resolve(answer.resume().statusCode))
-          .on('error', () => resolve(undefined))
+    /** The kubelet names the pod by its address. */
+    const statusOf = (pod: number, path: string, host = '10.1.2.3'): Promise<number | undefined> =>
+      new Promise((done) => {
+        request({ host: addressOf(pod), port, path, headers: { host: `${host}:${port}` }, agent: false })
+          .on('response', (answer) => done(answer.resume().statusCode))
+          .on('error', () => done(undefined))
           .end()
       })
+    const ready = (pod: number) => statusOf(pod, server.readinessProbe.httpGet.path)
+    const untilReady = (pod: number) => until(`pod ${pod} is ready`, async () => (await ready(pod)) === 200)
 
-    const child = startPod('jwp-1', '127.0.0.3')
-    await eventually('it reports the missing name', () => child.printed().includes('jwp-0.jwp') || undefined)
-    t.is(await statusOf('jwp', '/healthz'), 503)
-    startPod('jwp-0', '127.0.0.2')
-    writeFileSync(hosts, '127.0.0.1 localhost\n127.0.0.2 jwp-0.jwp\n127.0.0.3 jwp-1.jwp\n')
-    await eventually('it has joined', async () => {
-      const status = (await (await fetch(`http://127.0.0.3:${port}/status`)).json()) as { role: string }
-      return status.role === 'child' || undefined
-    })
-    for (const host of ['jwp', 'jwp.default', 'jwp.default.svc.cluster.local', 'jwp-1.jwp.default.svc'])
-      t.is(await statusOf(host, '/client.js'), 200, host)
-    t.is(await statusOf('other.example', '/client.js'), 403)
+    resolve(0, 1)
+    const first = startPod(0)
+    startPod(1)
+    await until('it reports the missing name', () =>
+      /waiting for the cluster: jwp-2\.jwp/.test(first.printed()),
+    )
+    t.deepEqual([await ready(0), await statusOf(0, server.livenessProbe.httpGet.path)], [503, 200])
+    // With a fourth replica, which is no peer.
+    resolve(0, 1, 2, 3)
+    for (const pod of [2, 3]) startPod(pod)
+    for (const pod of [0, 1, 2, 3]) await untilReady(pod)
+    t.is(network.logs().match(/became root/g)?.length, 1)
+    for (const host of [
+      'jwp-client',
+      'jwp-client.default.svc.cluster.local',
+      'jwp.default',
+      'jwp-1.jwp.default.svc',
+    ])
+      t.is(await statusOf(1, '/client.js', host), 200, host)
+    t.is(await statusOf(1, '/client.js', 'other.example'), 403)
+
+    first.child.kill('SIGKILL')
+    await first.ended
+    rmSync(join(network.folder, 'jwp-0'), { recursive: true })
+    const emptied = startPod(0)
+    await untilReady(0)
+    t.notRegex(emptied.printed(), /became root/)
   },
 )
