@@ -10,6 +10,7 @@ import type { Log } from '../replication/log/log.js'
 import type { Capacity } from './placement/capacity.js'
 import type { DurableCursors } from './presence/durable-cursors.js'
 import type { PresenceTracker } from './presence/presence-tracker.js'
+import type { LoginGate } from './screening/login-gate.js'
 import type { SessionCursors } from './sessions/session-cursors.js'
 import type { TurnTime } from '../turn-time.js'
 import { noFeatures, type ClientState } from './sessions/client-state.js'
@@ -34,6 +35,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
   readonly readFlow: Pick<ReadFlow, 'resume'>
   readonly silence: Pick<SilentClients, 'heard' | 'opened'>
   readonly capacity: Pick<Capacity, 'ask' | 'ended'>
+  readonly loginGate: Pick<LoginGate, 'isOpen' | 'wait'>
   readonly login: Pick<Login, 'begin'>
   readonly loginRenewal: Pick<LoginRenewal, 'begin'>
   readonly registration: Pick<Registration, 'begin'>
@@ -58,6 +60,11 @@ export type Decoder<Input> = (input: Input, client: Pick<ClientState, 'certifica
 
 /** Besides `publish`, these can add log entries as fast as a client sends them. */
 const changesTables = new Set<Command['type']>(['login', 'subscribe', 'unsubscribe', 'consume', 'unconsume'])
+
+const authenticates = (client: ClientState, command: Command): boolean =>
+  command.type === 'login' ||
+  command.type === 'register' ||
+  (command.type === 'publish' && logsIn(client, command))
 
 export class Clients {
   readonly #needs: ClientsNeeds
@@ -134,9 +141,13 @@ export class Clients {
   }
 
   #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>): void {
-    const { sessions, backpressure } = this.#needs
+    const { sessions, backpressure, loginGate } = this.#needs
     try {
       const command = decode(input, client)
+      if (client.member === undefined && !loginGate.isOpen && authenticates(client, command)) {
+        const failure = command.type === 'register' ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
+        return loginGate.wait(client, failure, () => this.#run(client, command, () => command))
+      }
       this.#dispatch(client, command)
       if (changesTables.has(command.type) && sessions.get(client.id) === client)
         backpressure.applyToChanges(client)

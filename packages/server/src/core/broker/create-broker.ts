@@ -83,6 +83,8 @@ import { Purges } from './retention/purges.js'
 import { RetainedClears } from './retention/retained-clears.js'
 import { RetainedMerge } from './retention/retained-merge.js'
 import { RetentionChanges } from './retention/retention-changes.js'
+import { LoginGate } from './screening/login-gate.js'
+import { Screening } from './screening/screening.js'
 import { CatchingUp } from './sessions/catching-up.js'
 import { Decisions } from './sessions/decisions.js'
 import { LoginEnds } from './sessions/login-ends.js'
@@ -322,6 +324,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const clients = new Clients({
     ...base,
     backpressure,
+    loginGate: new LoginGate({ ...base, loads, catchingUp, decisions }),
     durableCursors,
     decisions,
     silence,
@@ -366,6 +369,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
     { clientLeft: () => news.note() },
   ]
 
+  const screening = new Screening({ ...base, memberRights })
   const host: ReplicationHost = {
     publishers: {
       isLocal: (publisher) => sessions.isLocal(publisher),
@@ -381,12 +385,12 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       ...base,
       registration,
       accountChanges,
-      accessChanges,
       retentionChanges,
-      retainedMerge: new RetainedMerge(base),
+      ...screening.guard({ accessChanges, retainedMerge: new RetainedMerge(base) }),
     }),
     logMemory,
     publisherQuota: publisherOwners.pressureOn(quotas.publishers),
+    screening,
     archiver: past.archiver,
     cursors,
     stamps: takeovers,
