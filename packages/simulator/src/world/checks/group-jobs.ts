@@ -10,8 +10,9 @@ import type { ClientProcess } from '../processes/client-process.js'
 import type { JobRun } from '../processes/groups/records.js'
 import type { Worker } from '../processes/groups/worker.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import { Checker, isOneHistory } from './checker.js'
+import { isOneHistory } from './checker.js'
 import { GroupHistory, type LoggedJob } from './group-history.js'
+import { GroupRights } from './group-rights.js'
 import { whyGroupsAreBusy } from './groups-at-rest.js'
 import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
 
@@ -21,7 +22,7 @@ const askEveryMs = 1_000
 /** Within an attempt, a returned run precedes the one that is done, even if it reached its worker later. */
 const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
 
-export class GroupJobs extends Checker implements Observer {
+export class GroupJobs extends GroupRights implements Observer {
   readonly watchesTopics = true
   readonly judged = { done: 0, dead: 0, repeated: 0, missed: 0 }
   readonly #published = new Map<ClientProcess, number[]>()
@@ -86,7 +87,7 @@ export class GroupJobs extends Checker implements Observer {
     const runsOf = new Map<string, JobRun[]>()
     for (const run of workers
       .flatMap(({ runs }) => runs)
-      .sort((a, b) => a.attempt - b.attempt || isDone(a) - isDone(b)))
+      .sort((a, b) => a.attempt - b.attempt || isDone(a) - isDone(b) || a.atMs - b.atMs))
       runsOf.set(run.key, [...(runsOf.get(run.key) ?? []), run])
     const publishedMs = this.#publishedTo(group)
     const isOrdered = isOneHistory(this.run)

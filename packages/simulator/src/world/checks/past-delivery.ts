@@ -124,7 +124,7 @@ export class PastDelivery {
     for (const [k, { topic, retain, kind }] of entries.entries()) {
       const index = k + 1
       if (index > Math.max(begunBefore, since.index)) break
-      if (index > since.index && kind === 'access') haveRulesChanged = true
+      if (index > since.index && (kind === 'access' || kind === 'rule')) haveRulesChanged = true
       if (retain === undefined || !isRoom(topic) || !isTaken(late, topic!)) continue
       if (index > since.index) replacedEarly.add(topic!)
       else if (retain === 'clear') last.delete(topic!)

@@ -22,7 +22,7 @@ export class RoomRules {
   constructor({ entries }: ShadowLog) {
     let changes: readonly Change[] = []
     for (const [k, { kind, topic, publisher, n, body }] of entries.entries()) {
-      if (kind === 'access') {
+      if (kind === 'access' || kind === 'rule') {
         const said = jsonOf(body) as Omit<Change, 'publisher' | 'n' | 'rule'> & {
           readonly may: string
         }
@@ -58,7 +58,8 @@ function isForbidden(topic: string, changes: readonly Change[]): boolean {
     (change) =>
       change.verdict === 'deny' &&
       (change.who === 'everyone' || change.who === 'anonymous') &&
-      (change.filter === topic || change.filter === 'room/+') &&
+      // The readers have neither a name nor a client id, so a placeholder denies every value.
+      (change.filter.replace(/^\{\w+\}/, 'room') === topic || change.filter === 'room/+') &&
       !changes.some(
         ({ rule, knows }) =>
           rule === change.rule && knows.some(([by, n]) => by === change.publisher && n >= change.n),

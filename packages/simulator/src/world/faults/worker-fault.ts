@@ -1,10 +1,13 @@
-/** A worker hangs, stops, crashes or reconnects, or the server that it is connected to crashes. */
+/** A worker hangs, stops, crashes or reconnects, its server crashes, or an ACL rule excludes it. */
 import type { Random } from '@jwp/protocol'
 import type { WorkerPlan } from '../plan/worker-plan.js'
 import type { FaultScene } from './fault-scene.js'
+import { describeGroupRule, strikeGroupRule, type GroupRuleFault } from './group-rule-fault.js'
 import { isAnyLeft } from './last-server.js'
 
-export interface WorkerFault {
+export type WorkerFault = ProcessFault | GroupRuleFault
+
+interface ProcessFault {
   readonly kind: 'worker'
   readonly atMs: number
   readonly worker: string
@@ -21,7 +24,7 @@ export function drawWorkerFaults(
 ): WorkerFault[] {
   const faults: WorkerFault[] = []
   const drawTime = (): number => Math.floor(random.between(1_500, harmMs))
-  const add = ({ name }: WorkerPlan, does: WorkerFault['does'], forMs: number, atMs = drawTime()): void =>
+  const add = ({ name }: WorkerPlan, does: ProcessFault['does'], forMs: number, atMs = drawTime()): void =>
     void faults.push({ kind: 'worker', atMs, worker: name, does, forMs })
   for (let k = random.below(6); k > 0; k--)
     add(random.pick(workers), random.pick(['stop', 'crash', 'close'] as const), random.pick([0, 50, 1_500]))
@@ -36,7 +39,9 @@ export function drawWorkerFaults(
   return faults
 }
 
-export function strikeWorker(scene: FaultScene, { worker: name, does, forMs }: WorkerFault): void {
+export function strikeWorker(scene: FaultScene, fault: WorkerFault): void {
+  if (fault.does === 'rule') return strikeGroupRule(scene, fault)
+  const { worker: name, does, forMs } = fault
   const worker = scene.workers.find(({ plan }) => plan.name === name)
   if (worker === undefined) return
   if (does === 'lose-server') {
@@ -49,7 +54,9 @@ export function strikeWorker(scene: FaultScene, { worker: name, does, forMs }: W
   scene.atHeal(end)
 }
 
-export function describeWorker({ worker, does, forMs }: WorkerFault): string {
+export function describeWorker(fault: WorkerFault): string {
+  if (fault.does === 'rule') return describeGroupRule(fault)
+  const { worker, does, forMs } = fault
   if (does === 'lose-server') return `crash the server of ${worker}`
   return does === 'hang' ? `${worker} hangs for ${forMs}ms` : `${worker} leaves for ${forMs}ms (${does})`
 }

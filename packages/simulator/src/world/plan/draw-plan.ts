@@ -24,6 +24,7 @@ import {
   drawRetainedBytes,
   drawRooms,
   withSilences,
+  withLevel4Rules,
 } from './draw-rooms.js'
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
@@ -106,6 +107,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
     ground,
   )
   const twins = families.length > 0 ? drawTwins(seed, ground, faults) : []
+  const rooms = drawRooms(new Random(seed ^ 0x4005), harmMs)
   const plan: WorldPlan = {
     seed,
     servers: withOldSoftware(upgraded, calendars ? withCalendarsOff(seed, servers) : servers),
@@ -122,7 +124,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
           rooms: withSilences(
             seed,
             {
-              ...drawRooms(new Random(seed ^ 0x4005), harmMs),
+              ...(upgraded.length > 0 ? rooms : withLevel4Rules(seed, rooms)),
               ...drawLetters(seed),
               ...drawPast(seed),
               ...drawEventSource(seed),

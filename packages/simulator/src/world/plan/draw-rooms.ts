@@ -27,6 +27,22 @@ export function withSilences(seed: number, rooms: RoomsPlan, harmMs: number): Ro
   return { ...rooms, changes: [...rooms.changes, ...changes] }
 }
 
+/**
+ * Drawn apart, too: some changes are for `users`, or have a placeholder as their first level. The readers are anonymous
+ * and have no client id, so only a deny rule with a placeholder affects them.
+ */
+export function withLevel4Rules(seed: number, rooms: RoomsPlan): RoomsPlan {
+  const random = new Random(seed ^ 0xac14)
+  if (!random.chance(0.5)) return rooms
+  const changes = rooms.changes.map((change) => ({
+    ...change,
+    who: random.chance(0.2) ? 'users' : change.who,
+    // Denying `+/0` or `+/1` would end the subscriptions to those filters.
+    filter: change.filter.replace('room/2', random.pick(['room/2', '{user}/2', '{client}/2'])),
+  }))
+  return { ...rooms, changes }
+}
+
 /** In some of the worlds where something is retained there is room for little of it. */
 export function drawRetainedBytes(seed: number): Pick<Limits, 'retainedBytes'> | undefined {
   const random = new Random(seed ^ 0x2e7a1)

@@ -1,6 +1,7 @@
 /** Turns a run into one about consumer groups: publishers of jobs, workers that come and go, and often a short log. */
 import { Random } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
+import { drawGroupRules } from '../faults/group-rule-fault.js'
 import { withBriefPartitions } from '../faults/partitions.js'
 import { drawWorkerFaults } from '../faults/worker-fault.js'
 import { longestPartitionMs } from '../simulated-timing.js'
@@ -46,9 +47,11 @@ export function withGroups(plan: WorldPlan): WorldPlan {
       ...plan.clients.slice(0, 1).map((client) => ({ ...client, publishEveryMs: 500 })),
       ...publishers,
     ],
-    faults: [...faults, ...drawWorkerFaults(random, workers, harmMs, !isCutOff)].sort(
-      (a, b) => a.atMs - b.atMs,
-    ),
+    faults: [
+      ...faults,
+      ...drawWorkerFaults(random, workers, harmMs, !isCutOff),
+      ...drawGroupRules(new Random(seed ^ 0xac1), harmMs),
+    ].sort((a, b) => a.atMs - b.atMs),
     limits: {
       backlogMs: 3_600_000,
       ...(random.chance(0.6) && { retentionBytes: random.pick([8_000, 32_000]) }),

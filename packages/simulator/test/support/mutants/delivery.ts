@@ -59,6 +59,13 @@ export const deliveryMutants: readonly Mutant[] = [
     in: 'all',
   },
   {
+    title: 'a client without a name or id escapes a deny rule with a placeholder',
+    file: 'server/dist/core/broker/acl/rule.js',
+    from: "? ['+'] : ['+', value]",
+    to: "? [] : ['+', value]",
+    in: 'all',
+  },
+  {
     title: 'of what was said before the first is left out',
     file: 'server/dist/core/broker/delivery/replay.js',
     from: 'this.#after = this.#cursor = Math.min(end, request.after ?? end);',

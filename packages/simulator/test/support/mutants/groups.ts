@@ -10,6 +10,20 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'groups',
   },
   {
+    title: 'a member stays in its group after it has lost its permission',
+    file: 'server/dist/core/broker/groups/members.js',
+    from: 'hasChanged ? this.#all() : renewed',
+    to: 'renewed',
+    in: 'groups',
+  },
+  {
+    title: 'a part of the filter is enough to join a group',
+    file: 'server/dist/core/broker/groups/group-rights.js',
+    from: 'rules.opens(subject, each)',
+    to: '!rules.shuts(subject, each)',
+    in: 'groups',
+  },
+  {
     title: 'a job becomes a dead letter one attempt early',
     file: 'server/dist/core/broker/groups/dispatcher.js',
     from: 'lease.attempt > row.maxAttempts',

@@ -167,7 +167,8 @@ export class Worker {
 
   #refused({ code, info }: Said<'CONSUME_FAILED'>, server: ServerProcess): void {
     this.#report(`is no member: ${info}`)
-    if (!isTemporary(code)) this.complaints.push(info)
+    // `GroupRights` judges whether it was rightly forbidden.
+    if (!isTemporary(code) && code !== 'forbidden') this.complaints.push(info)
     this.#lose()
     if (this.#isStopping) return this.#disconnect()
     const dialler = this.#dialler
