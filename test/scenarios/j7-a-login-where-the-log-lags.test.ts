@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto'
 import test from 'ava'
 import { eventually } from '@jwp/transport'
+import { ChatHistory } from '../support/chat-history.js'
 import { flood } from '../support/flood.js'
 import { LineClient, type Line } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
@@ -46,6 +47,8 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   const register = { command: 'REGISTER', username: 'aaron', secret: 'sesame' }
   t.is((await new LineClient(t, a.port).ask(register))['command'], 'REGISTER_SUCCESS')
 
+  await new ChatHistory(network).operate('a', 'access', 'deny', 'publish', 'secret/#')
+
   // A log of 100 MB, and aaron at its end.
   const line = await SlowLine.to(t, a.port, { bytesPerSecond: 5_000_000, mostBytes: 80_000_000 })
   const b = await network.startServer('b', 'a', patient, { throughPort: line.port })
@@ -68,7 +71,24 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   t.like(right, { command: 'LOGIN_SUCCESS', info: 'logged in as user aaron' })
   t.deepEqual(wrong, { command: 'LOGIN_FAILED', info: 'wrong secret for aaron', code: 'bad-credentials' })
 
+  // What it publishes waits for the ACLs at the end of the log.
+  const early = new LineClient(t, b.port)
+  early.say({
+    command: 'LOGIN',
+    username: 'aaron',
+    secret: 'sesame',
+    features: ['resume', 'topics'],
+    broadcasts: false,
+    resume: { session, publisher, lineage: [] },
+  })
+  await early.take('LOGIN_SUCCESS')
+  early.say({ command: 'ACTIVITY_MESSAGE', topic: 'secret/x', activity: {} })
+
   line.hurry()
+  // On a slow machine the wait runs out first.
+  await eventually('the message is refused', () =>
+    early.lines.some(({ code }) => code === 'forbidden' || code === 'unavailable'),
+  )
   await eventually('b has heard of aaron', async () => ((await hasHeard()) ? true : undefined))
   const plain = await new LineClient(t, b.port).ask({ ...register, command: 'LOGIN' })
   t.is(plain['command'], 'LOGIN_SUCCESS')

@@ -1,10 +1,12 @@
-/** Delays logins and registrations while this server lacks its cluster's accounts and ACLs. */
+/** Delays logins, registrations and publishing while this server lacks its cluster's accounts and ACLs. */
 import { unavailable } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { Outbox } from '../../outbox.js'
 import type { Quarantine } from '../../replication/log/quarantine.js'
 import type { RoleKeeper } from '../../replication/tree/role.js'
 import type { TurnTime } from '../../turn-time.js'
+import type { Command } from '../commands.js'
+import { logsIn } from '../publishing/login-by-message.js'
 import type { Loads } from '../placement/loads.js'
 import type { CatchingUp } from '../sessions/catching-up.js'
 import type { ClientState } from '../sessions/client-state.js'
@@ -23,6 +25,9 @@ export interface LoginGateNeeds {
   readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
+/** They grant nothing, and keep a reader going. */
+const flowCommands: readonly Command['type'][] = ['ping', 'pong', 'confirm', 'credit', 'logout']
+
 export class LoginGate {
   readonly #needs: LoginGateNeeds
 
@@ -33,6 +38,22 @@ export class LoginGate {
   get isOpen(): boolean {
     const { quarantine, loads } = this.#needs
     return !quarantine.isOn && (!quarantine.hasStartedEmpty || loads.hasCaughtUp())
+  }
+
+  /**
+   * A session may resume at a server that is catching up: it reads under the ACLs of each entry's index. Whatever else it
+   * asks for waits.
+   */
+  holds(client: ClientState, command: Command): boolean {
+    if (this.isOpen) return false
+    const { role, quarantine } = this.#needs
+    if (command.type === 'login') {
+      const { features, resume } = command.request
+      const isResuming = features.confirmsDelivery && resume?.lineage !== undefined
+      return !isResuming || role.isOrphan || quarantine.isOn
+    }
+    if (client.member !== undefined) return !flowCommands.includes(command.type)
+    return command.type === 'register' || (command.type === 'publish' && logsIn(client, command))
   }
 
   /** @param failure the command that refuses this request */
