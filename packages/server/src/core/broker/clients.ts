@@ -35,7 +35,7 @@ export interface ClientsNeeds extends LoginByMessageNeeds {
   readonly readFlow: Pick<ReadFlow, 'resume'>
   readonly silence: Pick<SilentClients, 'heard' | 'opened'>
   readonly capacity: Pick<Capacity, 'ask' | 'ended'>
-  readonly loginGate: Pick<LoginGate, 'isOpen' | 'wait'>
+  readonly loginGate: Pick<LoginGate, 'holds' | 'isOpen' | 'wait'>
   readonly login: Pick<Login, 'begin'>
   readonly loginRenewal: Pick<LoginRenewal, 'begin'>
   readonly registration: Pick<Registration, 'begin'>
@@ -60,11 +60,6 @@ export type Decoder<Input> = (input: Input, client: Pick<ClientState, 'certifica
 
 /** Besides `publish`, these can add log entries as fast as a client sends them. */
 const changesTables = new Set<Command['type']>(['login', 'subscribe', 'unsubscribe', 'consume', 'unconsume'])
-
-const authenticates = (client: ClientState, command: Command): boolean =>
-  command.type === 'login' ||
-  command.type === 'register' ||
-  (command.type === 'publish' && logsIn(client, command))
 
 export class Clients {
   readonly #needs: ClientsNeeds
@@ -110,6 +105,7 @@ export class Clients {
     const client = sessions.get(id)
     if (client === undefined) return true
     silence.heard(client)
+    if (!this.#needs.loginGate.isOpen) return false
     return decisions.of(client) === undefined && publishing.publishLines(client, lines)
   }
 
@@ -144,7 +140,7 @@ export class Clients {
     const { sessions, backpressure, loginGate } = this.#needs
     try {
       const command = decode(input, client)
-      if (client.member === undefined && !loginGate.isOpen && authenticates(client, command)) {
+      if (loginGate.holds(client, command)) {
         const failure = command.type === 'register' ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
         return loginGate.wait(client, failure, () => this.#run(client, command, () => command))
       }
