@@ -65,6 +65,7 @@ test('a session resumes without a hash at a server that joined after its login h
   await register(login)
   const ann = await join(t, { ...login, broadcasts: false })
   for (let n = 0; n < 40; n++) await ann.send({ text: 'x'.repeat(100_000) })
+  while (first.status().log.first < 10) await ann.send({})
   const late = await start(first)
   t.teardown(() => late.kill())
   const watcher = await join(t, { servers: addressOf(late) })
