@@ -20,6 +20,32 @@ for (const hasPeers of [false, true])
     t.is(discards > 0, !hasPeers)
   })
 
+test('a restart or a partition during the quarantine admits nothing forbidden', (t) => {
+  for (const seed of seeds) {
+    let hasStruck = false
+    const plan = emptiedPlan(seed, { hasPeers: false })
+    // Tells the checkers that this world has partitions.
+    const partition = { kind: 'partition', atMs: 2_000, forMs: 1, side: ['a'], direction: 'both' } as const
+    const { violations } = runPlan(
+      { ...plan, faults: [partition, ...plan.faults] },
+      nodePlatform,
+      (world) => ({
+        serverReports: (server, event) => {
+          if (event.event !== 'entries-cut' || server.id !== 'a#2' || hasStruck) return
+          hasStruck = true
+          world.queue.after(seed % 3 === 0 ? seed % 20 : 0, () => {
+            if (seed % 2 === 0) {
+              server.crash()
+              world.startAgain('a')
+            } else world.atHeal(world.network.cut((from, to) => from === 'a' || to === 'a'))
+          })
+        },
+      }),
+    )
+    t.deepEqual(violations, [], `seed ${seed}`)
+  }
+})
+
 function quietWorld(seed: number, more: Partial<WorldPlan> = {}): World {
   const { servers, network } = emptiedPlan(seed, { hasPeers: false })
   const plan = {

@@ -1,0 +1,53 @@
+/** A quarantine that ends early, because its server becomes root. */
+import { asEpoch, asPublisherId, asServerId, EntryRun } from '@jwp/protocol'
+import test from 'ava'
+import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
+import { Quarantine } from '#dist/core/replication/log/quarantine.js'
+import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
+import { nodePlatform } from '#dist/shell/platform.js'
+
+const [cluster, own] = [asEpoch('1.a#1'), asEpoch('1.a#2')]
+
+for (const [firstTerm, rules, kind] of [
+  [cluster, 'incomplete', 'barrier'],
+  [own, 'later', 'activity'],
+] as const)
+  test(`a restarted root whose log begins with ${firstTerm} screens by ${rules} rules`, (t) => {
+    const queue = new OutboundQueue()
+    queue.add(EntryRun.of({ publisher: asPublisherId('p'), n: 1, kind: 'activity', body: Uint8Array.of(1) }))
+    const known: string[] = []
+    const nothing = (): void => undefined
+    const quarantineWith = (term: typeof own): Quarantine =>
+      new Quarantine({
+        ...{ queue, platform: nodePlatform, self: { id: asServerId('a#2') }, time: { nowMs: 0 } },
+        ...{
+          origins: { isOlder: () => true },
+          log: { epochAt: () => term, last: 1 },
+          commit: { applied: 1 },
+        },
+        ...{ children: { all: () => [], drop: nothing }, isSnapshotDue: () => false, resend: nothing },
+        host: {
+          screening: {
+            ...{ hasRules: () => true, begin: nothing, isBusy: false, overtaken: nothing },
+            screen: (_runs, given) => {
+              known.push(given)
+              return { admit: ({ body }) => (given === 'later' ? body : undefined), end: nothing }
+            },
+          },
+        },
+      })
+    quarantineWith(own).parentFound({
+      answer: { rootLineage: [[cluster, 9]], path: [] },
+    } as unknown as ParentFound)
+
+    const restarted = quarantineWith(firstTerm)
+    restarted.restore()
+    t.true(restarted.isOn)
+    restarted.becameRoot()
+    t.false(restarted.isOn)
+    t.deepEqual(known, [rules])
+    t.deepEqual(
+      queue.all().map((run) => [run.publisher, run.firstN, run.kind]),
+      [['p', 1, kind]],
+    )
+  })
