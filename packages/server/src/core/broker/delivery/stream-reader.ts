@@ -93,6 +93,9 @@ export class StreamReader {
         this.#needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
         readingRights.begin(isBehind)
+      } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
+        // After a failover, each of thousands of streams passes thousands of logins.
+        stream.cursor += run.count
       } else {
         stream.cursor++
         bytes += control.add(buffer, stream, run.entryAt(0))
