@@ -12,6 +12,7 @@ const mixes: Readonly<Record<FaultMix, string>> = {
   far: 'crashes and partitions with up to 1 s of latency',
   history: 'floods, retention policies, purges and damaged disks',
   mqtt: 'crashes, pauses and partitions while MQTT clients reconnect and die',
+  quotas: 'as mqtt, while one user fills small quotas',
   groups: 'crashes, pauses and partitions while workers hang, stop and crash',
   all: 'also slow networks, pauses and clock faults',
 }

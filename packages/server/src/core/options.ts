@@ -159,6 +159,8 @@ export interface Limits extends CoreSection<ServerOptionValues, 'limits'> {
    * many users behind one address may be told to retry.
    */
   readonly decidingPerAddress: number
+  /** Replaces the share of the quota memory for messages to MQTT clients, so that simulations can exhaust it alone. */
+  readonly mqttQueueBytes?: number | undefined
 }
 
 /** Reports follow the announcement interval, which must not be zero here. */

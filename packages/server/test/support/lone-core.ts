@@ -43,7 +43,7 @@ export class LoneCore {
     const client = asClientId(this.#lines.size + 1)
     const lines: Line[] = []
     this.#lines.set(client, lines)
-    const freshToken = asSessionToken(String(client).padStart(32, '0'))
+    const freshToken = asSessionToken(`${client}f`.padEnd(32, '0'))
     this.turn({ type: 'client-opened', client, freshToken, dialect: 'lines' })
     const say = (...commands: object[]): Line[] => {
       this.turn(...commands.map((value) => ({ type: 'client-line', client, value }) as const))

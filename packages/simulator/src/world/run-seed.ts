@@ -99,6 +99,8 @@ function healed(world: World, judge: Judge): RunResult {
   }
   const healedInMs = world.elapsedMs - healsFromMs
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)
+  // Room that was claimed for a lost entry is free again after this.
+  if (isSteady && world.greedyClients.length > 0) world.advance(10_000)
   if (isSteady && world.workers.length > 0) awaitJobs(world)
   if (hasUsers(plan) && isSteady) watchPresence(world, judge)
   if (plan.balance === true && isSteady) {

@@ -32,6 +32,7 @@ import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
 import { Worker } from './processes/groups/worker.js'
 import { HistoryReader } from './processes/history-reader.js'
 import { LibraryClient } from './processes/library-client.js'
+import { GreedyClient, greedyUser, type GreedyVisit } from './processes/mqtt/greedy-client.js'
 import { MqttClient } from './processes/mqtt/mqtt-client.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
@@ -83,6 +84,8 @@ export class World implements FaultScene {
   readonly roomClients: RoomClient[] = []
   readonly eventSources: EventSourceClient[] = []
   readonly mqttClients: MqttClient[] = []
+  readonly greedyClients: GreedyClient[] = []
+  readonly #greedyAccount = new Account(greedyUser)
   readonly workers: Worker[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
@@ -351,6 +354,10 @@ export class World implements FaultScene {
 
   startMqttClient(plan: MqttClientPlan): void {
     this.mqttClients.push(new MqttClient(this.#withDirectory(), plan))
+  }
+
+  startGreedy(visit: GreedyVisit): void {
+    this.greedyClients.push(new GreedyClient(this.#withDirectory(), this.#greedyAccount, visit))
   }
 
   startWorker(plan: WorkerPlan): void {

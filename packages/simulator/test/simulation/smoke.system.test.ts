@@ -39,6 +39,11 @@ test("history is a union where only a junior side's history has some messages", 
   for (const seed of [37, 76]) t.true(keepsItsPromises(t, seed, 'history').history.united > 0)
 })
 
+test('a greedy user leaves room for others, seeds 1 to 25', (t) => {
+  const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'quotas'))
+  t.true(runs.some(({ quotaRefusals }) => quotaRefusals > 0))
+})
+
 test('MQTT sessions survive their servers, seeds 1 to 25', (t) => {
   const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'mqtt').mqtt)
   for (const judged of ['atLeastOnce', 'exactlyOnce', 'due', 'forbidden'] as const)

@@ -42,6 +42,7 @@ import { PresenceTables } from './presence-tables.js'
 import { QuietMoves } from './quiet-moves.js'
 import { RunCuts, type CutsInRuns } from './run-cuts.js'
 import { ReadingRightsChecker } from './reading-rights.js'
+import { Quotas } from './quotas.js'
 import { Redirects } from './redirects.js'
 import { Settled } from './settled.js'
 import { TimestampAges } from './timestamp-ages.js'
@@ -105,6 +106,8 @@ export interface Verdict {
   readonly history: Readonly<HistoryPages['judged']>
   /** Messages and wills that MQTT subscribers had to get, and wills that they must not. */
   readonly mqtt: Readonly<MqttDelivery['judged'] & MqttWills['judged']>
+  /** Requests of a greedy user that quotas have refused. */
+  readonly quotaRefusals: number
   /** Jobs of consumer groups by their end, and runs that were followed by another. */
   readonly jobs: Readonly<GroupJobs['judged']>
   /** Servers that came to a newer level, and old ones that were refused for theirs. */
@@ -168,6 +171,7 @@ export class Judge {
   readonly #history = new HistoryPages(this.#run)
   readonly #mqtt = new MqttDelivery(this.#run)
   readonly #wills = new MqttWills(this.#run)
+  readonly #quotas = new Quotas(this.#run)
   readonly #jobs = new GroupJobs(this.#run)
   readonly #founders = new Founders(this.#run)
   #orderBrokenElsewhere = false
@@ -202,6 +206,7 @@ export class Judge {
     this.#history,
     this.#readingRights,
     this.#wills,
+    this.#quotas,
     this.#jobs,
     this.#founders,
     new FairOffers(this.#run),
@@ -272,6 +277,7 @@ export class Judge {
     this.#history.judge(log)
     this.#mqtt.judge()
     this.#wills.judge()
+    this.#quotas.judge(log, hasOneHistory)
     this.#jobs.judge(log)
     this.#untakeable.judge()
     this.#toldPlaces.judge(log)
@@ -320,6 +326,7 @@ export class Judge {
       letters: this.#letters.judged,
       history: this.#history.judged,
       mqtt: { ...this.#mqtt.judged, ...this.#wills.judged },
+      quotaRefusals: this.#quotas.judged,
       jobs: this.#jobs.judged,
       levels: { raised: this.#levels.raised, refused: this.#levels.refused },
       refused: this.#refusals.judged,

@@ -43,6 +43,7 @@ const draws = {
   tokens: () => [],
   history: () => [],
   mqtt: () => [],
+  quotas: () => [],
   groups: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],

@@ -20,6 +20,7 @@ export type FaultMix =
   | 'far'
   | 'history'
   | 'mqtt'
+  | 'quotas'
   | 'groups'
   | 'all'
 
@@ -42,6 +43,8 @@ export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   history: [...processFaults, 'partition', 'blackout', 'history'],
   /** As `processes`, with partitions and pauses, while MQTT clients reconnect and die. */
   mqtt: [...processFaults, 'partition', 'pause', 'mqtt'],
+  /** As `mqtt`, with small quotas and a user that tries to fill them. */
+  quotas: [...processFaults, 'partition', 'pause', 'mqtt', 'quotas'],
   /** As `processes`, with partitions, pauses and power loss, while the workers of consumer groups come and go. */
   groups: [...processFaults, 'partition', 'pause', 'blackout', 'groups'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */

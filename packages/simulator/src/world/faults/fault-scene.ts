@@ -5,6 +5,7 @@ import type { Observer } from '../observers.js'
 import type { ClockProcess } from '../processes/clock-process.js'
 import type { ForeignEra } from '../processes/foreign-server.js'
 import type { Worker } from '../processes/groups/worker.js'
+import type { GreedyVisit } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Target } from './target.js'
@@ -46,6 +47,7 @@ export interface FaultScene {
   install(host: string, speaks: number): void
   /** It is drained until the returned function is called. */
   drain(server: ServerProcess): () => void
+  startGreedy(visit: GreedyVisit): void
   crashClient(name: string): void
   /** The client of that name publishes this text, if it can. */
   publish(client: string, text: (n: number) => string): void

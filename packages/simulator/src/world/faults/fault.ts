@@ -18,6 +18,7 @@ import type { TwinFault } from './twin-fault.js'
 import type { ClientCrashFault } from './client-crash-fault.js'
 import type { DrainFault } from './drain-fault.js'
 import type { FlapFault } from './flap-fault.js'
+import type { GreedFault } from './greed-fault.js'
 import type { HistoryFault } from './history-fault.js'
 import type { JumpFault } from './jump-fault.js'
 import type { LastWordsFault } from './last-words-fault.js'
@@ -54,6 +55,7 @@ export type Fault =
   | UpgradeFault
   | HistoryFault
   | MqttFault
+  | GreedFault
   | WorkerFault
 
 export type FaultKind = Fault['kind']

@@ -11,6 +11,7 @@ import type { Fault, FaultKind } from './fault.js'
 import type { FaultScene } from './fault-scene.js'
 import { strikeFlap } from './flap-fault.js'
 import { describeForeign, strikeForeign } from './foreign-fault.js'
+import { describeGreed, strikeGreed } from './greed-fault.js'
 import { describeHistory, strikeHistory } from './history-fault.js'
 import { describeJump, strikeJump } from './jump-fault.js'
 import { strikeLastWords } from './last-words-fault.js'
@@ -76,6 +77,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   hide: [strikeHistory, describeHistory],
   damage: [strikeHistory, describeHistory],
   mqtt: [strikeMqtt, describeMqtt],
+  greed: [strikeGreed, describeGreed],
   worker: [strikeWorker, describeWorker],
   install: [strikeUpgrade, describeUpgrade],
   'raise-level': [strikeUpgrade, describeUpgrade],

@@ -31,6 +31,7 @@ import { drawMembers } from './draw-members.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withMqtt } from './with-mqtt.js'
+import { withQuotas } from './with-quotas.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
@@ -164,7 +165,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   }
   if (isAboutHistory) return withHistory(plan, ground)
   if (isAboutGroups) return withGroups(plan)
-  if (isAboutMqtt) return withMqtt(plan)
+  if (isAboutMqtt) return families.includes('quotas') ? withQuotas(withMqtt(plan)) : withMqtt(plan)
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

@@ -89,7 +89,7 @@ export function createQuotas(needs: QuotasNeeds) {
     mqttQueues: quota(
       ['mqtt-queues', 'bytes', `memory for messages to MQTT clients ${byMemory}`],
       connectionUsage.queues,
-      local(percents.mqttQueues),
+      () => limits.mqttQueueBytes ?? local(percents.mqttQueues)(),
     ),
     mqttSessions: quota(
       ['mqtt-sessions', 'count', 'persistent MQTT sessions (--mqtt-max-sessions)'],

@@ -1,0 +1,72 @@
+/** A greedy user stays within the limits and leaves room for others, and every server counts what users really hold. */
+import type { mqtt } from '@jwp/server/core'
+import { greedyUser } from '../processes/mqtt/greedy-client.js'
+import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
+import type { Observer } from '../observers.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { Checker } from './checker.js'
+import type { ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
+
+const quotaExceeded = 0x97
+/** As `--retained-bytes` documents it. */
+const overheadBytes = 256
+
+export class Quotas extends Checker implements Observer {
+  /** Refusals of the greedy user. */
+  judged = 0
+
+  /** A user is refused only if it holds more than 15 times what is free, and a reserve is a sixteenth. */
+  mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void {
+    const reasons =
+      packet.type === 'suback' ? packet.reasons : ['reason' in packet ? packet.reason : undefined]
+    if (this.world.greedyClients.length === 0 || !reasons.includes(quotaExceeded)) return
+    const server = client.connections.at(-1)!.server
+    const { users = [] } = server.core.usage('anonymous').find(({ name }) => name === 'mqtt-sessions') ?? {}
+    if (packet.type !== 'connack' || users[0]?.used === 0)
+      this.accuse('the heaviest user leaves a reserve', `${client.plan.name} is refused in ${packet.type}`)
+  }
+
+  judge(log: ShadowLog, hasOneHistory: boolean): void {
+    const { greedyClients, plan } = this.world
+    if (greedyClients.length === 0) return
+    for (const { visit, accepted, refused } of greedyClients) {
+      this.judged += refused
+      // Other visits may have cleared or shortened topics meanwhile, and a message needs no room if it replaces one.
+      if (
+        accepted * (visit.retains.bytes + overheadBytes) > 2 * plan.limits!.retainedBytes! &&
+        visit.retains.bytes > 50
+      )
+        this.accuse('quotas count what is in flight', `${visit.name} has retained ${accepted} messages`)
+    }
+    for (const server of this.world.alive()) this.#judgeCounts(server, hasOneHistory ? log : undefined)
+  }
+
+  #judgeCounts({ core, id }: ServerProcess, log: ShadowLog | undefined): void {
+    const used = new Map(core.usage(greedyUser).map(({ name, users }) => [name, users[0]!.used]))
+    const { sessions } = core.mqttSessions({ username: greedyUser })
+    const expected = new Map([
+      ['mqtt-sessions', sessions.length],
+      ['mqtt-session-memory', sessions.reduce((sum, { bytes }) => sum + bytes, 0)],
+      ['connection-memory', 0],
+      ['mqtt-queues', 0],
+    ])
+    if (log !== undefined) expected.set('retained-bytes', retainedBytesIn(log))
+    for (const [name, amount] of expected)
+      if (used.get(name) !== amount)
+        this.accuse('quotas add up', `${id} counts ${used.get(name)} of ${name}, not ${amount}`)
+  }
+}
+
+function retainedBytesIn({ entries }: ShadowLog): number {
+  const kept = new Map<string, { readonly bytes: number; readonly timestamp: number }>()
+  for (const { kind, topic = '', retain, body, timestamp } of entries) {
+    if (retain === 'keep') kept.set(topic, { bytes: topic.length + body.length + overheadBytes, timestamp })
+    else if (retain === 'clear') kept.delete(topic)
+    else if (kind === 'retained') {
+      const cleared = jsonOf(body) as { topic: string; timestamp: number }
+      if ((kept.get(cleared.topic)?.timestamp ?? Infinity) <= cleared.timestamp) kept.delete(cleared.topic)
+    }
+  }
+  return [...kept.values()].reduce((sum, { bytes }) => sum + bytes, 0)
+}

@@ -1,0 +1,82 @@
+/** One visit of a named user that takes as much as it can: a new persistent session, filters and retained messages. */
+import { mqtt } from '@jwp/server/core'
+import type { WorldParts } from '../../world-parts.js'
+import type { Account } from '../account.js'
+import { Dialler } from '../dialler.js'
+import type { Directory } from '../directory.js'
+import { Registration } from '../registration.js'
+import { lineOf, packetsOf } from './wire.js'
+
+export const greedyUser = 'greedy'
+
+export interface GreedyVisit {
+  readonly server: string
+  /** Its client id. */
+  readonly name: string
+  readonly filters: number
+  /** Pipelined, to the topics `greedy/FIRST` and up. An empty payload clears. */
+  readonly retains: { readonly first: number; readonly count: number; readonly bytes: number }
+}
+
+const staysMs = 400
+
+export class GreedyClient {
+  /** Retained messages that a server has acknowledged. */
+  accepted = 0
+  /** CONNECTs, filters and messages that a quota has refused. */
+  refused = 0
+
+  constructor(
+    private readonly parts: WorldParts & Directory,
+    private readonly account: Account,
+    readonly visit: GreedyVisit,
+  ) {
+    if (account.state === 'owned') this.#dial()
+    else {
+      const endpoints = (): string[] => [parts.endpointOf(visit.server)]
+      const registration = new Registration(parts, visit.name, account, endpoints, () => this.#dial())
+      parts.queue.after(staysMs, () => registration.crash())
+    }
+  }
+
+  #dial(): void {
+    const { parts, visit } = this
+    const { platform } = parts
+    const dialler = new Dialler(parts, visit.name, 'mqtt')
+    const { username, secret: password } = this.account
+    const subscriptions = Array.from({ length: visit.filters }, (_, k) => ({
+      ...{ filter: `greedy/${visit.name}/${k}`, qos: 1 as const, retainHandling: 2 },
+    }))
+    const { first, count, bytes } = visit.retains
+    const payload = platform.encodeUtf8('x'.repeat(bytes))
+    const packets: mqtt.ClientPacket[] = [
+      {
+        ...{ type: 'connect', version: 5, clientId: visit.name, username, password },
+        ...{ cleanStart: false, sessionExpirySeconds: 3_600, keepAliveSeconds: 1 },
+      },
+      { type: 'subscribe', id: 1, subscriptions },
+      ...Array.from({ length: count }, (_, k) => {
+        const topic = `greedy/${first + k}`
+        return { type: 'publish', id: k + 2, dup: false, qos: 1, retain: true, topic, payload } as const
+      }),
+    ]
+    const ignore = (): void => undefined
+    dialler.dial(parts.endpointOf(visit.server), {
+      opened: (socket) => {
+        socket.writeLine(lineOf(packets, platform))
+        socket.flush()
+      },
+      line: (line) => packetsOf<mqtt.ServerPacket>(line, platform).forEach((packet) => this.#receive(packet)),
+      closed: ignore,
+      failed: ignore,
+    })
+    parts.queue.after(staysMs, () => dialler.close())
+  }
+
+  #receive(packet: mqtt.ServerPacket): void {
+    const reasons =
+      packet.type === 'suback' ? packet.reasons : ['reason' in packet ? packet.reason : undefined]
+    this.refused += reasons.filter((reason) => reason === mqtt.reasons.quotaExceeded).length
+    if (packet.type === 'puback' && packet.reason === undefined) this.accepted++
+  }
+}
