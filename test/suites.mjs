@@ -20,6 +20,7 @@ export const suites = {
       mosquitto: 'mosquitto',
       mosquitto_sub: 'mosquitto-clients',
       nginx: 'nginx-light libnginx-mod-stream',
+      openssl: 'openssl',
       pgrep: 'procps',
       '/usr/lib/python3/dist-packages/paho/mqtt': 'python3-paho-mqtt',
       script: 'bsdutils',

@@ -64,3 +64,23 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is stalling'
           description: Peers may time it out. Give it more CPU, or raise --silence-limit on all servers.
+      - alert: JwpQuotaIsNearlyFull
+        expr: jwp_quota_used / jwp_quota_limit >= 0.8
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: The quota {{ $labels.quota }} is nearly full at {{ $labels.instance }}
+          description: Run jwp usage to see who holds it. Remove what is not needed, or raise the limit.
+      - alert: JwpQuotaRefusesRequests
+        expr: increase(jwp_quota_refusals_total[10m]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: The quota {{ $labels.quota }} has refused requests at {{ $labels.instance }}
+          description: The log names the user. Run jwp usage to see who holds it.
+      - alert: JwpLoginsFail
+        expr: sum by (instance) (rate(jwp_login_failures_total{reason!="unavailable"}[5m])) > 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: Logins keep failing at {{ $labels.instance }}
+          description: The log has their addresses, client ids and reasons.

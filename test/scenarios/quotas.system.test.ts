@@ -82,7 +82,7 @@ test.serial(
     await eventually('its devices are offline', async () => !(await jwp('users')).includes('greedy'))
     t.regex(
       await jwp('usage', 'clear', 'greedy'),
-      /^0 removed \d+ MQTT sessions?\nremoved \d+ retained messages\nremoved \d+ offline devices\nremoved 960 consumer groups/,
+      /^0 removed [\d,]+ MQTT sessions\nremoved \d+ retained messages\nremoved \d+ offline devices\nremoved 960 consumer groups/,
     )
     t.regex(await jwp('usage', 'show', 'greedy'), /\nretained-bytes .* 0 B\n/)
     t.regex(await jwp('sessions'), /^0 CLIENT ID.*\n(modest-\d+ +modest +10 .*offline since.*\n){2}$/)

@@ -40,11 +40,13 @@ export const chapters: readonly Chapter[] = [
     title: 'Operate',
     pages: [
       'docs/operate/deployment.md',
+      'docs/operate/checklist.md',
       'docs/operate/servers.md',
       'docs/operate/scaling.md',
       'docs/operate/clocks.md',
       'docs/operate/storage.md',
       'docs/operate/retention.md',
+      'docs/operate/quotas.md',
       'docs/operate/backup.md',
       'docs/operate/upgrades.md',
       'docs/operate/monitoring.md',

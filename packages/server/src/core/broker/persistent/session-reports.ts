@@ -47,8 +47,8 @@ export function sessionReports(
   selection: SessionSelection,
 ): { readonly sessions: SessionReport[]; readonly more: number } {
   const found = Array.from(sessionsMatching(persistent, selection), ([key, row]) => {
-    const { stored, live } = persistent.takenBy(key)!.taken
-    return { key, row, bytes: stored + live }
+    const { stored, live, ids } = persistent.takenBy(key)!.taken
+    return { key, row, bytes: stored + live + ids }
   }).sort((a, b) => b.bytes - a.bytes)
   const sessions = found.slice(0, maxReports).map(({ key, row, bytes }): SessionReport => {
     const { username, clientId, home, endedAt, expiryMs } = row

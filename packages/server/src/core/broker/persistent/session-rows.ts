@@ -39,15 +39,15 @@ export const sessionsTable: StoredTable = {
 }
 
 /** What one session's rows take of each quota, and their number of packet ids. */
-type Size = Record<'count' | 'stored' | 'live' | 'receipts', number>
+type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts', number>
 
 /** One session's rows by name. A will can outlast its session, and then keeps its owner. */
 class SessionParts extends Map<string, unknown> {
   owner = unknownOwner
-  readonly taken: Size = { count: 0, stored: 0, live: 0, receipts: 0 }
+  readonly taken: Size = { count: 0, stored: 0, live: 0, ids: 0, receipts: 0 }
 }
 
-const quotaNames = ['count', 'stored', 'live'] as const
+const quotaNames = ['count', 'stored', 'live', 'ids'] as const
 
 function sizeOf(name: string, row: unknown): Partial<Size> {
   if (row === undefined) return {}
@@ -62,25 +62,30 @@ function sizeOf(name: string, row: unknown): Partial<Size> {
     case 'p': {
       const { acknowledged, assigned } = row as rows.ProgressRow
       return {
-        live: assigned.reduce(
+        ids: assigned.reduce(
           (sum, { retained }) => sum + heapCosts.mqttAssignment(retained),
           8 * acknowledged.length,
         ),
       }
     }
-    case 'w':
-      return { live: heapCosts.mqttWill(row as rows.WillRow) }
+    case 'w': {
+      const will = row as rows.WillRow
+      return { [will.delayMs > 0 ? 'stored' : 'live']: heapCosts.mqttWill(will) }
+    }
     case 'i':
     case 'r':
-      return { live: heapCosts.mqttReceipt, receipts: 1 }
+      return { ids: heapCosts.mqttReceipt, receipts: 1 }
     case 'g':
       return {}
   }
 }
 
 export abstract class SessionRows extends KeyedTable<unknown> {
-  /** Persistent sessions; their heap; and the heap of what only connections need. Claims are keyed like rows. */
-  readonly usage = { count: new Usage(), stored: new Usage(), live: new Usage() }
+  /**
+   * The number of persistent sessions, and the heap of what outlives a connection, of what does not, and of packet ids.
+   * Claims are keyed like rows.
+   */
+  readonly usage = { count: new Usage(), stored: new Usage(), live: new Usage(), ids: new Usage() }
   readonly #parts = new Map<string, SessionParts>()
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #connectedAt = new Map<string, number>()

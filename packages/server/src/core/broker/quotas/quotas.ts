@@ -10,7 +10,8 @@ const percents = {
   connections: 16,
   mqttQueues: 5,
   mqttStored: 13,
-  mqttLive: 6,
+  mqttLive: 4,
+  mqttPacketIds: 2,
   retainedTopics: 11,
   users: 8,
   publishers: 5,
@@ -35,7 +36,7 @@ export interface QuotasNeeds extends QuotaNeeds {
   /** The lowest quota memory in the cluster, since every server holds the replicated tables. */
   readonly clusterMemoryBytes: () => number
   readonly connectionUsage: Readonly<Record<'count' | 'memory' | 'queues', Usage>>
-  readonly persistent: { readonly usage: Readonly<Record<'count' | 'stored' | 'live', Usage>> }
+  readonly persistent: { readonly usage: Readonly<Record<'count' | 'stored' | 'live' | 'ids', Usage>> }
   readonly retained: { readonly usage: Readonly<Record<'bytes' | 'topics', Usage>> }
   readonly groups: { readonly usage: Readonly<Record<'count' | 'memory', Usage>> }
   readonly presence: { readonly usage: Usage }
@@ -102,9 +103,14 @@ export function createQuotas(needs: QuotasNeeds) {
       shared(percents.mqttStored),
     ),
     mqttLive: quota(
-      ['mqtt-live-memory', 'bytes', `memory for MQTT connections, wills and packet ids ${byMemory}`],
+      ['mqtt-live-memory', 'bytes', `memory for MQTT connections and their wills ${byMemory}`],
       persistent.usage.live,
       shared(percents.mqttLive),
+    ),
+    mqttPacketIds: quota(
+      ['mqtt-packet-ids', 'bytes', `memory for packet ids of persistent MQTT sessions ${byMemory}`],
+      persistent.usage.ids,
+      shared(percents.mqttPacketIds),
     ),
     retainedBytes: quota(
       ['retained-bytes', 'bytes', 'retained messages (--retained-bytes)'],

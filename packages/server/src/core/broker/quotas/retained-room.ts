@@ -5,7 +5,7 @@ import { heapCosts } from './heap-costs.js'
 import type { Quota } from './quota.js'
 
 export interface RetainedRoomNeeds {
-  readonly retained: Pick<Retained, 'bytes' | 'of' | 'ownerOf'>
+  readonly retained: Pick<Retained, 'of' | 'ownerOf'>
   readonly quotas: Readonly<Record<'retainedBytes' | 'retainedTopics', Quota>>
 }
 
@@ -34,7 +34,7 @@ export function whyNotRetained(
   for (const [quota, amount] of needed) {
     const whyNot = quota.whyNot(user, amount, topic)
     if (whyNot === undefined) continue
-    const total = retained.bytes + growth
+    const total = quota.usage.total + amount
     const reserve = total > quota.limit ? '' : ' less the reserve for other users'
     const why =
       quota === retainedBytes

@@ -14,7 +14,7 @@ import { hasOverflowed } from './session.js'
 /** How long a live server gets to log the previous connection's final progress. A dead one costs this delay. */
 const handoverMs = 500
 const maxShownId = 256
-const smallWillBytes = 2_048
+const smallWillBytes = 1_280
 
 export class Connecting implements Holder {
   readonly key: string
@@ -108,7 +108,7 @@ export class Connecting implements Holder {
       this.will = {
         topic: will!.topic,
         body: platform.decodeUtf8(body),
-        delayMs: 1_000 * will!.delaySeconds,
+        delayMs: this.isPersistent ? 1_000 * will!.delaySeconds : 0,
         ...(retain && { retain }),
         author: {
           username: member.username,
@@ -138,14 +138,15 @@ export class Connecting implements Holder {
     const row = persistent.sessions.get(key)
     const isNew = (row?.expiryMs ?? 0) === 0
     const willBytes = will === undefined ? 0 : heapCosts.mqttWill(will)
-    // A device that fails over must not need room for its will twice.
-    const replacesWill = willBytes <= smallWillBytes && persistent.get(key, 'w', row?.stamp) !== undefined
+    const isDelayed = (will?.delayMs ?? 0) > 0
+    // A device must be able to return with its will, also while its previous one is still there.
+    const isReturning = isDelayed ? !isNew : persistent.get(key, 'w', row?.stamp) !== undefined
     const bytes = heapCosts.mqttSession(username, shownId)
     const needed = [
       [quotas.mqttSessions, `${key}/h`, isPersistent && isNew ? 1 : 0],
       [quotas.mqttStored, `${key}/h`, isPersistent && isNew ? bytes : 0],
       [quotas.mqttLive, `${key}/h`, isPersistent || row?.expiryMs === 0 ? 0 : bytes],
-      [quotas.mqttLive, `${key}/w${stamp}`, replacesWill ? 0 : willBytes],
+      [isDelayed ? quotas.mqttStored : quotas.mqttLive, `${key}/w${stamp}`, isReturning && willBytes <= smallWillBytes ? 0 : willBytes],
     ] as const
     return takeAll(username, needed)
   }

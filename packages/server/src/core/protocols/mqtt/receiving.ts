@@ -78,7 +78,7 @@ export class Receiving {
     if (this.#open.has(id) || count < freeReceipts) return undefined
     if (!isPersistent) return quotas.connectionMemory.whyNot(username, heapCosts.openPacketId)
     if (persistent.get(key, 'i', id) !== undefined) return undefined
-    return quotas.mqttLive.take(`${key}/i${id}`, username, heapCosts.mqttReceipt)
+    return quotas.mqttPacketIds.take(`${key}/i${id}`, username, heapCosts.mqttReceipt)
   }
 
   /** @param isNamed the message must name its session */

@@ -175,7 +175,7 @@ export class Session {
     sending.reached(position)
     if (sending.queued > 0 && !streams.isBlocked(client.id)) {
       // Messages in flight are logged when the connection ends.
-      const isTight = [quotas.mqttQueues, quotas.mqttLive].some(
+      const isTight = [quotas.mqttQueues, quotas.mqttPacketIds].some(
         (each) => each.roomOf(client.member!.username) < 1,
       )
       sending.pump(calendar.hybridMs, isTight ? leastWindow : undefined)

@@ -1,0 +1,28 @@
+/** Quotas: the reserve, claims, and what the tables count. */
+import type { Mutant } from './mutant.js'
+
+const quota = 'server/dist/core/broker/quotas/quota.js'
+
+export const quotaMutants: readonly Mutant[] = [
+  {
+    title: 'quotas: requests in flight claim no room',
+    file: quota,
+    from: 'this.limit < Infinity && amount > this.usage.claimed(key)',
+    to: 'false',
+    in: 'quotas',
+  },
+  {
+    title: 'quotas: a deleted subscription stays counted',
+    file: 'server/dist/core/broker/persistent/session-rows.js',
+    from: '(after[quota] ?? 0) - (before[quota] ?? 0)',
+    to: "(after[quota] ?? 0) - (name[0] === 's' ? 0 : before[quota] ?? 0)",
+    in: 'quotas',
+  },
+  {
+    title: 'quotas: what a full MQTT queue has not taken is not read again',
+    file: 'server/dist/core/protocols/mqtt/queueing.js',
+    from: 'streams.rewind(id, this.#stoppedAt)',
+    to: 'void 0',
+    in: 'quotas',
+  },
+]

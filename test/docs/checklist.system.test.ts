@@ -1,0 +1,25 @@
+/** The commands of the production checklist, with real processes and openssl. */
+import { eventually } from '@jwp/transport'
+import test from 'ava'
+import { readPage, stepsOf, Walkthrough } from '../support/walkthrough.js'
+
+test('the production checklist gives a cluster that admits only what it allows', async (t) => {
+  const reader = await Walkthrough.start(t)
+  /** What a shell remembers from one command to the next. */
+  let settings = ''
+  for (const { command, expected } of stepsOf(readPage('docs/operate/checklist.md'))) {
+    const run = async () => {
+      const terminal = reader.open(`${settings}${command}`)
+      return { exitCode: await terminal.ended, printed: terminal.printed() }
+    }
+    if (/^(umask |\w+=)/.test(command)) settings += `${command}\n`
+    else if (command.endsWith(' &')) reader.open(`${settings}${command.slice(0, -2)}`)
+    else if (command.startsWith('jwp doctor'))
+      await eventually('doctor finds a healthy cluster', async () => (await run()).exitCode === 0)
+    else {
+      const { exitCode, printed } = await run()
+      t.is(exitCode !== 0, expected[0]?.startsWith('error:') === true, `${command}\n${printed}`)
+      for (const text of expected) t.true(printed.includes(text), `${command}\n${printed}`)
+    }
+  }
+})
