@@ -18,7 +18,7 @@ test('the production checklist gives a cluster that admits only what it allows',
       await eventually('doctor finds a healthy cluster', async () => (await run()).exitCode === 0)
     else {
       const { exitCode, printed } = await run()
-      t.is(exitCode !== 0, expected[0]?.startsWith('error:') === true, `${command}\n${printed}`)
+      t.is(exitCode !== 0, /^error:|not published/.test(expected[0] ?? ''), `${command}\n${printed}`)
       for (const text of expected) t.true(printed.includes(text), `${command}\n${printed}`)
     }
   }

@@ -56,7 +56,7 @@ test('three servers behind nginx serve HTTP, SSE, WebSocket and TCP over TLS, to
     ({ command }) => command,
   )
   const registered = await run(register!)
-  reader.environment['JWP_CLIENT_SECRET'] = /secret (?:is )?(\S+)/.exec(registered.printed())![1]!
+  reader.environment['JWP_CLIENT_SECRET'] = /password for ann: (\S+)/.exec(registered.printed())![1]!
   await run(allowPublish!)
   await run(allowSubscribe!)
   await run(publish!, '"index"')

@@ -45,7 +45,7 @@ test('whatever users take and free, the total holds and the heaviest leaves room
         usage.add(user, Math.max(amount, -usage.of(user)))
         t.true(usage.total <= 1_000)
         if (amount > 0) t.true(15 * (1_000 - usage.total) + 1 >= usage.of(user))
-        t.is(usage.largest, Math.max(0, ...usage.byUser.values()))
+        t.is(usage.of(usage.heaviest), Math.max(0, ...usage.byUser.values()))
       }
       t.pass()
     }),
@@ -57,6 +57,14 @@ test('what one user has stored above the limit leaves the reserve to the others'
   const { usage, fill } = quotaOf(1_600)
   usage.add('old', 5_000)
   t.deepEqual([fill('old'), fill('new')], [5_000, 93])
+})
+
+test('a user that exceeds its share through several servers leaves the reserve too', (t) => {
+  const { usage, fill, quota } = quotaOf(1_600)
+  for (const user of ['a', 'b']) usage.add(user, 400)
+  quota.noteExcess()
+  usage.add('greedy', 3 * 750)
+  t.deepEqual([fill('greedy'), fill('c'), fill('d'), fill('e'), fill('f')], [2_250, 46, 3, 1, 0])
 })
 
 test('a claim counts until its row is written, or else for a while', (t) => {

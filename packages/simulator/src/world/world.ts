@@ -32,7 +32,7 @@ import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
 import { Worker } from './processes/groups/worker.js'
 import { HistoryReader } from './processes/history-reader.js'
 import { LibraryClient } from './processes/library-client.js'
-import { GreedyClient, greedyUser, type GreedyVisit } from './processes/mqtt/greedy-client.js'
+import { GreedyClient, greedyUser, modestUser, type GreedyVisit } from './processes/mqtt/greedy-client.js'
 import { MqttClient } from './processes/mqtt/mqtt-client.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
@@ -85,7 +85,7 @@ export class World implements FaultScene {
   readonly eventSources: EventSourceClient[] = []
   readonly mqttClients: MqttClient[] = []
   readonly greedyClients: GreedyClient[] = []
-  readonly #greedyAccount = new Account(greedyUser)
+  readonly #quotaAccounts = { greedy: new Account(greedyUser), modest: new Account(modestUser) }
   readonly workers: Worker[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
@@ -357,7 +357,7 @@ export class World implements FaultScene {
   }
 
   startGreedy(visit: GreedyVisit): void {
-    this.greedyClients.push(new GreedyClient(this.#withDirectory(), this.#greedyAccount, visit))
+    this.greedyClients.push(new GreedyClient(this.#withDirectory(), this.#quotaAccounts[visit.user], visit))
   }
 
   startWorker(plan: WorkerPlan): void {

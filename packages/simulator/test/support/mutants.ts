@@ -9,6 +9,7 @@ import { mqttMutants } from './mutants/mqtt.js'
 import type { Mutant } from './mutants/mutant.js'
 import { placementMutants } from './mutants/placement.js'
 import { presenceMutants } from './mutants/presence.js'
+import { quotaMutants } from './mutants/quotas.js'
 import { treeMutants } from './mutants/tree.js'
 
 export type { Mutant }
@@ -43,5 +44,6 @@ export const mutants: readonly Mutant[] = [
   ...mqttMutants,
   ...placementMutants,
   ...presenceMutants,
+  ...quotaMutants,
   ...treeMutants,
 ]

@@ -76,7 +76,7 @@ import { ConnectionUsage } from './quotas/connection-usage.js'
 import { heapCosts } from './quotas/heap-costs.js'
 import { LogMemory } from './quotas/log-memory.js'
 import { PublisherOwners } from './quotas/publisher-owners.js'
-import { createQuotas } from './quotas/quotas.js'
+import { createQuotas, watchQuotas } from './quotas/quotas.js'
 import { Removals } from './quotas/removals.js'
 import { Policies } from './retention/policies.js'
 import { Purges } from './retention/purges.js'
@@ -491,6 +491,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       past.archiver,
       past.copier,
       pages,
+      watchQuotas(quotas, time),
       sessionDeadlines,
       members,
       dispatcher,

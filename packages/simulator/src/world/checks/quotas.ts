@@ -32,6 +32,8 @@ export class Quotas extends Checker implements Observer {
     if (greedyClients.length === 0) return
     for (const { visit, accepted, refused } of greedyClients) {
       this.judged += refused
+      if (visit.user !== greedyUser && refused > 0)
+        this.accuse('the heaviest user leaves a reserve', `${visit.name} of ${visit.user} is refused`)
       // Other visits may have cleared or shortened topics meanwhile, and a message needs no room if it replaces one.
       if (
         accepted * (visit.retains.bytes + overheadBytes) > 2 * plan.limits!.retainedBytes! &&
@@ -61,7 +63,8 @@ export class Quotas extends Checker implements Observer {
 function retainedBytesIn({ entries }: ShadowLog): number {
   const kept = new Map<string, { readonly bytes: number; readonly timestamp: number }>()
   for (const { kind, topic = '', retain, body, timestamp } of entries) {
-    if (retain === 'keep') kept.set(topic, { bytes: topic.length + body.length + overheadBytes, timestamp })
+    if (retain === 'keep' && topic.startsWith(greedyUser))
+      kept.set(topic, { bytes: topic.length + body.length + overheadBytes, timestamp })
     else if (retain === 'clear') kept.delete(topic)
     else if (kind === 'retained') {
       const cleared = jsonOf(body) as { topic: string; timestamp: number }

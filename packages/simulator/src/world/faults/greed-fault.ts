@@ -1,6 +1,6 @@
-/** A greedy user visits a server, or an operator removes what it has stored. */
+/** A greedy or a modest user visits a server, or an operator removes what it has stored. */
 import type { Random } from '@jwp/protocol'
-import { greedyUser, type GreedyVisit } from '../processes/mqtt/greedy-client.js'
+import { greedyUser, modestUser, type GreedyVisit } from '../processes/mqtt/greedy-client.js'
 import type { FaultScene } from './fault-scene.js'
 
 export type GreedFault = { readonly kind: 'greed'; readonly atMs: number } & (
@@ -19,12 +19,25 @@ export function drawGreed(random: Random, servers: readonly string[], harmMs: nu
         clears: random.pick(['sessions', 'retained'] as const),
         server: random.below(8),
       }
+    const server = random.pick(servers)
+    if (random.chance(0.25))
+      return {
+        kind: 'greed',
+        atMs,
+        visit: {
+          user: modestUser,
+          server,
+          name: `g${k}`,
+          filters: 1,
+          retains: { first: 0, count: 1, bytes: 400 },
+        },
+      }
     const retains = {
       first: random.below(100),
       count: random.pick([0, 5, 80]),
       bytes: random.pick([0, 50, 400, 400]),
     }
-    const visit = { server: random.pick(servers), name: `g${k}`, filters: 1 + random.below(30), retains }
+    const visit = { user: greedyUser, server, name: `g${k}`, filters: 1 + random.below(30), retains } as const
     return { kind: 'greed', atMs, visit }
   })
 }

@@ -75,15 +75,15 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'the calendar of a server decides how old its entries are',
     file: 'server/dist/core/replication/log/retention.js',
-    from: 'const isOld = at <= (at > backlogFrom ? oldInBacklogUpTo : oldUpTo);',
+    from: 'const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? oldInBacklogUpTo : oldUpTo);',
     to: 'const isOld = (run.firstTimestamp + k) / 4096 + 1577836800000 < this.#needs.time.nowMs - (at > backlogFrom ? backlogMs : retentionMs);',
     in: 'people',
   },
   {
     title: 'what has come of a snapshot outlives its link',
     file: 'server/dist/core/replication/log/snapshot-install.js',
-    from: 'this.#intake = new SnapshotIntake();',
-    to: '',
+    from: 'this.#isDue = false;\n        this.#intake = this.#newIntake();',
+    to: 'this.#isDue = false;',
     in: 'a-snapshot-that-breaks-off.json',
   },
   {

@@ -5,6 +5,13 @@ const quota = 'server/dist/core/broker/quotas/quota.js'
 
 export const quotaMutants: readonly Mutant[] = [
   {
+    title: 'quotas: the heaviest user may take everything',
+    file: quota,
+    from: '(timesFree * free - own + slack) / (timesFree + 1)',
+    to: 'free',
+    in: 'quotas',
+  },
+  {
     title: 'quotas: requests in flight claim no room',
     file: quota,
     from: 'this.limit < Infinity && amount > this.usage.claimed(key)',

@@ -34,6 +34,8 @@ export interface QuotaNeeds {
 export class Quota {
   readonly #definition: QuotaDefinition
   readonly #needs: QuotaNeeds
+  /** As of when the heaviest user was last seen within its share. */
+  #fair = { heaviest: unknownOwner, own: 0, total: 0 }
   #refusals = 0
   #warnedMs = -Infinity
 
@@ -48,7 +50,7 @@ export class Quota {
 
   /** The most that a single user can hold. */
   get share(): number {
-    return Math.ceil((this.limit * timesFree) / (timesFree + 1))
+    return Math.floor(fairRoom(this.limit, 0, this.#definition.slack))
   }
 
   get usage(): Usage {
@@ -63,12 +65,28 @@ export class Quota {
     return { name, unit, used: this.usage.total, limit: this.limit, refusals: this.#refusals }
   }
 
+  /**
+   * What the heaviest user holds beyond its share: under an earlier limit, or by writing at several servers at once. That
+   * does not use up the reserve. The share is fixed when it is exceeded, so the others get the reserve only once.
+   */
+  noteExcess(): number {
+    const { usage, limit } = this
+    const { heaviest, total } = usage
+    const own = usage.of(heaviest)
+    const excessBeside = (others: number): number =>
+      own - Math.floor(fairRoom(limit - others, 0, this.#definition.slack))
+    if (excessBeside(total - own) <= 0) this.#fair = { heaviest, own, total }
+    const fair = this.#fair
+    const others = Math.min(total - own, fair.total - (fair.heaviest === heaviest ? fair.own : 0))
+    if (fair.heaviest !== heaviest) this.#fair = { heaviest, own: 0, total: others }
+    return Math.max(0, excessBeside(others))
+  }
+
   /** How much more this user may take. */
   roomOf(user: string): number {
-    const { usage, limit, share } = this
+    const { usage, limit } = this
     if (limit === Infinity) return limit
-    // What one user has stored beyond its share, under an earlier limit, does not use up the reserve.
-    const free = limit - usage.total + (usage.total > share ? Math.max(0, usage.largest - share) : 0)
+    const free = limit - usage.total + (2 * usage.total > limit ? this.noteExcess() : 0)
     return fairRoom(free, usage.of(user), this.#definition.slack)
   }
 

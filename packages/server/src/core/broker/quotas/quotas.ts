@@ -153,3 +153,17 @@ export function createQuotas(needs: QuotasNeeds) {
 /** Those that have a limit. */
 export const limitedIn = (quotas: Quotas): Quota[] =>
   Object.values(quotas).filter(({ limit }) => limit < Infinity)
+
+const watchEveryMs = 1_000
+
+/** Looks at the quotas now and then, since a user may exceed its share through other servers. */
+export function watchQuotas(quotas: Quotas, time: QuotaNeeds['time']): { tick(): void } {
+  let nextMs = 0
+  return {
+    tick() {
+      if (time.nowMs < nextMs) return
+      nextMs = time.nowMs + watchEveryMs
+      for (const quota of limitedIn(quotas)) quota.noteExcess()
+    },
+  }
+}

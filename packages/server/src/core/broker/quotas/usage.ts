@@ -26,12 +26,12 @@ export class Usage {
     return this.#amounts
   }
 
-  /** The most that one user holds. */
-  get largest(): number {
+  /** The user that holds the most. */
+  get heaviest(): string {
     if (this.#heaviest === undefined)
       for (const [user, amount] of this.#amounts)
         if (this.#heaviest === undefined || amount > this.of(this.#heaviest)) this.#heaviest = user
-    return this.#heaviest === undefined ? 0 : this.of(this.#heaviest)
+    return this.#heaviest ?? unknownOwner
   }
 
   of(user: string): number {

@@ -1,4 +1,4 @@
-/** One visit of a named user that takes as much as it can: a new persistent session, filters and retained messages. */
+/** One visit of a named user that competes for quotas: a new session, filters and retained messages. */
 import { mqtt } from '@jwp/server/core'
 import type { WorldParts } from '../../world-parts.js'
 import type { Account } from '../account.js'
@@ -8,13 +8,16 @@ import { Registration } from '../registration.js'
 import { lineOf, packetsOf } from './wire.js'
 
 export const greedyUser = 'greedy'
+/** It needs one small retained message, and a clean session. */
+export const modestUser = 'modest'
 
 export interface GreedyVisit {
+  readonly user: typeof greedyUser | typeof modestUser
   readonly server: string
   /** Its client id. */
   readonly name: string
   readonly filters: number
-  /** Pipelined, to the topics `greedy/FIRST` and up. An empty payload clears. */
+  /** Pipelined, to the topics `USER/FIRST` and up. An empty payload clears. */
   readonly retains: { readonly first: number; readonly count: number; readonly bytes: number }
 }
 
@@ -52,11 +55,15 @@ export class GreedyClient {
     const packets: mqtt.ClientPacket[] = [
       {
         ...{ type: 'connect', version: 5, clientId: visit.name, username, password },
-        ...{ cleanStart: false, sessionExpirySeconds: 3_600, keepAliveSeconds: 1 },
+        ...{
+          cleanStart: false,
+          sessionExpirySeconds: username === greedyUser ? 3_600 : 0,
+          keepAliveSeconds: 1,
+        },
       },
       { type: 'subscribe', id: 1, subscriptions },
       ...Array.from({ length: count }, (_, k) => {
-        const topic = `greedy/${first + k}`
+        const topic = `${username}/${first + k}`
         return { type: 'publish', id: k + 2, dup: false, qos: 1, retain: true, topic, payload } as const
       }),
     ]
