@@ -10,13 +10,17 @@ const floods: Readonly<Record<string, (user: GreedyUser) => Promise<unknown>>> =
   'session-filters': (user) => user.sessions(100, 20_000),
   connections: (user) => user.connections(15_000),
   wills: (user) => user.connections(2_000, 60_000),
+  ids: (user) => user.longIds(2_000),
+  aliases: (user) => user.aliases(1_000),
+  headers: (user) => user.streams(2_000),
   receipts: (user) => user.receipts(500),
   filters: (user) => user.filters(500),
   retained: (user) => user.messages(300_000, { retain: true }),
   publishers: (user) => user.publishers(100_000),
   groups: (user) => user.groups(2_000, 'jobs').then(() => user.messages(10_000, { topic: 'jobs' })),
   queues: (user) => user.subscribers(1_000, 'slow').then(() => user.messages(20_000, { topic: 'slow' })),
-  requests: (user) => user.messages(1_000, { topic: 'past', bytes: 4_000 }).then(() => user.requests(30, 'past')),
+  requests: (user) =>
+    user.messages(1_000, { topic: 'past', bytes: 4_000 }).then(() => user.requests(30, 'past')),
   churn: (user) => user.churn(500),
   topics: (user) => user.messages(500_000),
 }
@@ -31,16 +35,26 @@ export async function runQuotas(names: readonly string[]): Promise<void> {
       const inspector = await freePort()
       await network.startClock()
       const nodeFlags = ['--max-old-space-size=256', `--inspect=127.0.0.1:${inspector}`]
-      const { port } = await network.startServer(undefined, ['--trusted-address', '127.0.0.1'], undefined, nodeFlags)
+      const { port } = await network.startServer(
+        undefined,
+        ['--trusted-address', '127.0.0.1'],
+        undefined,
+        nodeFlags,
+      )
       const before = (await liveHeapBytes(inspector))!
       const user = new GreedyUser(port)
       await floods[name]!(user)
       const grown = (await liveHeapBytes(inspector))! - before
       const { quotas = [] } = (await (await fetch(`http://127.0.0.1:${port}/status`)).json()) as ServerStatus
       user.leave()
-      const counted = quotas.reduce((sum, { unit, name, used }) => sum + (unit === 'bytes' && name !== 'retained-bytes' ? used : 0), 0)
+      const counted = quotas.reduce(
+        (sum, { unit, name, used }) => sum + (unit === 'bytes' && name !== 'retained-bytes' ? used : 0),
+        0,
+      )
       const [fullest] = quotas.toSorted((a, b) => b.used / b.limit - a.used / a.limit)
-      process.stdout.write(`${name.padEnd(16)}${mebibytes(grown)} ${mebibytes(counted)}  ${fullest!.name} ${fullest!.used} of ${fullest!.limit}\n`)
+      process.stdout.write(
+        `${name.padEnd(16)}${mebibytes(grown)} ${mebibytes(counted)}  ${fullest!.name} ${fullest!.used} of ${fullest!.limit}\n`,
+      )
     } finally {
       await network.end()
     }

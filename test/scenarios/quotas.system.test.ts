@@ -84,6 +84,15 @@ test.serial(
       await jwp('usage', 'clear', 'greedy'),
       /^0 removed [\d,]+ MQTT sessions\nremoved \d+ retained messages\nremoved \d+ offline devices\nremoved 960 consumer groups/,
     )
+    t.regex(
+      await jwp('usage', 'clear', 'greedy', 'publishers', '--as', 'eve'),
+      /^0 removed [\d,]+ publisher sessions/,
+    )
+    t.is(await greedy.publishers(5), undefined)
+    t.regex(
+      await jwp('log', '--admin'),
+      /usage clear greedy groups: 960 removed\n.*eve.*usage clear greedy publishers/,
+    )
     t.regex(await jwp('usage', 'show', 'greedy'), /\nretained-bytes .* 0 B\n/)
     t.regex(await jwp('sessions'), /^0 CLIENT ID.*\n(modest-\d+ +modest +10 .*offline since.*\n){2}$/)
     t.is(await greedy.messages(5, { retain: true }), undefined)
@@ -95,6 +104,9 @@ test.serial('connections, queues and churn stay within the heap, and leave room 
   const floods: Record<string, () => Promise<unknown>> = {
     connections: async () => t.is(await greedy.connections(5_000), '0x88'),
     filters: async () => t.regex((await greedy.filters(100))!, /memory for connections/),
+    ids: async () => t.is(await greedy.longIds(1_000), '0x88'),
+    aliases: async () => t.regex((await greedy.aliases(300))!, /^0x(97|88)$/),
+    headers: async () => t.truthy(await greedy.streams(1_000)),
     wills: async () => t.is(await greedy.connections(1_000, 60_000), '0x97'),
     queues: async () =>
       t.is(

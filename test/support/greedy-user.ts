@@ -33,7 +33,8 @@ class Answers<Answer> {
 
 const range = (count: number): number[] => [...Array(count).keys()]
 const deep = '/x'.repeat(28)
-const code = (packet: Packet | undefined): number => (packet as { reasonCode?: number } | undefined)?.reasonCode ?? 0
+const code = (packet: Packet | undefined): number =>
+  (packet as { reasonCode?: number } | undefined)?.reasonCode ?? 0
 const refusalIn = (packet: Packet | undefined): string | undefined =>
   packet === undefined ? 'closed' : code(packet) < 0x80 ? undefined : `0x${code(packet).toString(16)}`
 
@@ -56,7 +57,10 @@ export class GreedyUser {
   /** Persistent sessions under new client ids, which go offline. */
   sessions(count: number, filters = 0): Promise<string | undefined> {
     return this.#repeat(count, filters === 0 ? 32 : 1, async () => {
-      const { answers, send, refusal } = await this.#mqtt({ clean: false, properties: { sessionExpiryInterval: 3_600 } })
+      const { answers, send, refusal } = await this.#mqtt({
+        clean: false,
+        properties: { sessionExpiryInterval: 3_600 },
+      })
       if (refusal !== undefined) return refusal
       const name = this.#name()
       const subscriptions = range(filters).map((k) => ({ topic: `${name}/${k}`, qos: 1 as const }))
@@ -74,6 +78,48 @@ export class GreedyUser {
     return this.#repeat(count, 32, async () => (await this.#mqtt(will)).refusal)
   }
 
+  /** Clean connections with the longest client id and, if it is ignored, password. */
+  longIds(count: number): Promise<string | undefined> {
+    const long = (): string => `${this.#name()}€${'x'.repeat(60_000)}`
+    const credentials = () =>
+      this.secret === undefined && { username: this.username, password: Buffer.from(long()) }
+    return this.#repeat(
+      count,
+      8,
+      async () => (await this.#mqtt({ clientId: long(), ...credentials() })).refusal,
+    )
+  }
+
+  /** Connections that define every topic alias. */
+  aliases(count: number): Promise<string | undefined> {
+    return this.#repeat(count, 1, async () => {
+      const { answers, send, refusal } = await this.#mqtt()
+      if (refusal !== undefined) return refusal
+      const publish = { cmd: 'publish', dup: false, retain: false, payload: '', messageId: 1 } as const
+      send(
+        ...range(256).map((k) => ({
+          ...publish,
+          qos: k === 255 ? (1 as const) : (0 as const),
+          topic: `€${k}${'x'.repeat(500)}`,
+          properties: { topicAlias: k + 1 },
+        })),
+      )
+      return refusalIn(await answers.next())
+    })
+  }
+
+  /** Event streams whose requests have a large header. */
+  streams(count: number): Promise<string | undefined> {
+    const login =
+      this.secret === undefined ? '' : `authorization: Basic ${btoa(`${this.username}:${this.secret}`)}\r\n`
+    return this.#repeat(count, 1, async () => {
+      const socket = this.#socket().on('error', () => undefined)
+      socket.write(`GET /events HTTP/1.1\r\nhost: localhost\r\n${login}cookie: ${'x'.repeat(60_000)}\r\n\r\n`)
+      const answer = String(await once(socket, 'data'))
+      return answer.includes('memory for connections') ? answer : undefined
+    })
+  }
+
   /** Pipelined, each to a deep topic of its own. */
   async messages(count: number, { bytes = 1, retain = false, topic = '' } = {}): Promise<string | undefined> {
     const { answers, send, refusal } = await this.#mqtt()
@@ -83,7 +129,13 @@ export class GreedyUser {
       refusal ??
       this.#repeat(count / batch, 1, async () => {
         const publish = { cmd: 'publish', qos: 1, dup: false, retain, payload } as const
-        send(...range(batch).map((k) => ({ ...publish, messageId: k + 1, topic: topic || `${this.#name()}${deep}` })))
+        send(
+          ...range(batch).map((k) => ({
+            ...publish,
+            messageId: k + 1,
+            topic: topic || `${this.#name()}${deep}`,
+          })),
+        )
         let refused: string | undefined
         for (let k = 0; k < batch; k++) refused = refusalIn(await answers.next()) ?? refused
         return refused
@@ -94,9 +146,19 @@ export class GreedyUser {
   /** QoS 2 messages of persistent sessions that are never released. */
   receipts(sessions: number, each = 1_000): Promise<string | undefined> {
     return this.#repeat(sessions, 1, async () => {
-      const { answers, send, refusal } = await this.#mqtt({ clean: false, properties: { sessionExpiryInterval: 3_600 } })
+      const { answers, send, refusal } = await this.#mqtt({
+        clean: false,
+        properties: { sessionExpiryInterval: 3_600 },
+      })
       if (refusal !== undefined) return refusal
-      const publish = { cmd: 'publish', qos: 2, dup: false, retain: false, payload: 'x', topic: 'receipts' } as const
+      const publish = {
+        cmd: 'publish',
+        qos: 2,
+        dup: false,
+        retain: false,
+        payload: 'x',
+        topic: 'receipts',
+      } as const
       send(...range(each).map((k) => ({ ...publish, messageId: k + 1 })))
       return this.#repeat(each, 1, async () => refusalIn(await answers.next()))
     })
@@ -116,7 +178,10 @@ export class GreedyUser {
 
   /** One persistent session subscribes and unsubscribes again and again. */
   async churn(rounds: number, filters = 1_000): Promise<string | undefined> {
-    const { answers, send, refusal } = await this.#mqtt({ clean: false, properties: { sessionExpiryInterval: 1 } })
+    const { answers, send, refusal } = await this.#mqtt({
+      clean: false,
+      properties: { sessionExpiryInterval: 1 },
+    })
     return (
       refusal ??
       this.#repeat(rounds, 1, async () => {
@@ -135,7 +200,10 @@ export class GreedyUser {
     return this.#repeat(connections, 1, async () => {
       const { ask, refusal } = await this.#lines(isDurable ? { device: this.#name() } : {})
       const filters = range(each).map(() => `${this.#name()}${deep}/+/${'y'.repeat(400)}`)
-      return refusal ?? ((await ask({ command: 'SUBSCRIBE', filters, durable: isDurable }))?.['why'] as string | undefined)
+      return (
+        refusal ??
+        ((await ask({ command: 'SUBSCRIBE', filters, durable: isDurable }))?.['why'] as string | undefined)
+      )
     })
   }
 
@@ -147,7 +215,13 @@ export class GreedyUser {
       const consume = { command: 'CONSUME', filter, concurrency: 10_000, leaseMs: 600_000 }
       return (
         refusal ??
-        this.#repeat(each, 1, async () => (await ask({ ...consume, id: ++this.#serial, group: this.#name() }))?.['info'] as string | undefined)
+        this.#repeat(
+          each,
+          1,
+          async () =>
+            (await ask({ ...consume, id: ++this.#serial, group: this.#name() }))?.['info'] as
+              string | undefined,
+        )
       )
     })
   }
@@ -159,7 +233,8 @@ export class GreedyUser {
       const filters = [topic, ...range(200).map((k) => `${k}/${'y'.repeat(400)}`)]
       socket.pause()
       for (const id of range(refusal === undefined ? 200 : 0))
-        if (!socket.write(`${JSON.stringify({ command: 'HISTORY', id, filters, limit: 1_000 })}\n`)) await drained(socket)
+        if (!socket.write(`${JSON.stringify({ command: 'HISTORY', id, filters, limit: 1_000 })}\n`))
+          await drained(socket)
       return refusal
     })
   }
@@ -167,7 +242,11 @@ export class GreedyUser {
   /** Lines that never end. Returns once the server has closed one of their connections. */
   async unfinishedLines(count: number): Promise<string | undefined> {
     const line = Buffer.alloc(1_000_000, ' ').fill('{', 0, 1)
-    const sockets = range(count).map(() => this.#socket().resume().on('error', () => undefined))
+    const sockets = range(count).map(() =>
+      this.#socket()
+        .resume()
+        .on('error', () => undefined),
+    )
     for (const socket of sockets) socket.write(line)
     await Promise.race(sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve))))
     return 'closed'
@@ -180,9 +259,26 @@ export class GreedyUser {
     const post = (): Promise<string | undefined> =>
       new Promise((resolve, reject) => {
         const headers = { 'content-type': 'application/json', 'idempotency-key': this.#name() }
-        request({ agent, host: '127.0.0.1', port: this.port, method: 'POST', path: '/publish?topic=keyed', headers, ...auth }, (response) => {
-          void response.toArray().then((body) => resolve(response.statusCode === 200 ? undefined : `${response.statusCode} ${body.join('')}`))
-        }).on('error', reject).end('{"n":1}')
+        request(
+          {
+            agent,
+            host: '127.0.0.1',
+            port: this.port,
+            method: 'POST',
+            path: '/publish?topic=keyed',
+            headers,
+            ...auth,
+          },
+          (response) => {
+            void response
+              .toArray()
+              .then((body) =>
+                resolve(response.statusCode === 200 ? undefined : `${response.statusCode} ${body.join('')}`),
+              )
+          },
+        )
+          .on('error', reject)
+          .end('{"n":1}')
       })
     return this.#repeat(count, 32, post).finally(() => agent.destroy())
   }
@@ -197,7 +293,11 @@ export class GreedyUser {
     return socket
   }
 
-  async #repeat(count: number, atOnce: number, step: () => Promise<string | undefined>): Promise<string | undefined> {
+  async #repeat(
+    count: number,
+    atOnce: number,
+    step: () => Promise<string | undefined>,
+  ): Promise<string | undefined> {
     let [left, refusal] = [count, undefined as string | undefined]
     const loop = async (): Promise<void> => {
       while (refusal === undefined && left-- > 0) {
@@ -214,9 +314,19 @@ export class GreedyUser {
     const reader = parser({ protocolVersion: 5 }).on('packet', (packet) => answers.add(packet))
     answers.socket.on('data', (chunk: Buffer) => reader.parse(chunk))
     const send = (...packets: Packet[]): void =>
-      void answers.socket.write(Buffer.concat(packets.map((packet) => generate(packet, { protocolVersion: 5 }))))
-    const credentials = this.secret === undefined ? {} : { username: this.username, password: Buffer.from(this.secret) }
-    send({ cmd: 'connect', protocolVersion: 5, clientId: this.#name(), keepalive: 0, ...credentials, ...fields })
+      void answers.socket.write(
+        Buffer.concat(packets.map((packet) => generate(packet, { protocolVersion: 5 }))),
+      )
+    const credentials =
+      this.secret === undefined ? {} : { username: this.username, password: Buffer.from(this.secret) }
+    send({
+      cmd: 'connect',
+      protocolVersion: 5,
+      clientId: this.#name(),
+      keepalive: 0,
+      ...credentials,
+      ...fields,
+    })
     return { answers, send, refusal: refusalIn(await answers.next()) }
   }
 
@@ -238,10 +348,19 @@ export class GreedyUser {
     const { username, secret } = this
     const features = ['topics', 'history', 'groups']
     const answer = await ask({ command: 'LOGIN', username, secret, features, broadcasts: false, ...fields })
-    return { socket, ask, refusal: answer?.['command'] === 'LOGIN_SUCCESS' ? undefined : ((answer?.['info'] as string | undefined) ?? 'closed') }
+    return {
+      socket,
+      ask,
+      refusal:
+        answer?.['command'] === 'LOGIN_SUCCESS'
+          ? undefined
+          : ((answer?.['info'] as string | undefined) ?? 'closed'),
+    }
   }
 }
 
 /** Or closed, or stalled for long: a server may stop reading from a client that does not read. */
 const drained = (socket: Socket): Promise<unknown> =>
-  socket.destroyed ? Promise.resolve() : once(socket, 'drain', { signal: AbortSignal.timeout(200) }).catch(() => undefined)
+  socket.destroyed
+    ? Promise.resolve()
+    : once(socket, 'drain', { signal: AbortSignal.timeout(200) }).catch(() => undefined)

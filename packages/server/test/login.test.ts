@@ -108,7 +108,7 @@ class Bench extends Ground {
     loads: { hasCaughtUp: () => true },
     presence: { row: () => undefined, hasRoomFor: () => this.hasRoomForDevice },
     quotas: { connections: unlimited, connectionMemory: unlimited, devices: unlimited },
-    connectionUsage: { has: () => false, loggedIn: () => undefined },
+    connectionUsage: { replacedBy: () => undefined, loggedIn: () => undefined },
     capacity: {
       ask: (request) => {
         this.place = request

@@ -7,6 +7,7 @@ import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import { Quota } from '#dist/core/broker/quotas/quota.js'
 import { Usage } from '#dist/core/broker/quotas/usage.js'
+import { ConnectionMemory } from '#dist/core/protocols/mqtt/connection-memory.js'
 import { LoneCore } from './support/lone-core.js'
 import { serve, serveBelow, Talker } from './support/server-under-test.js'
 
@@ -191,6 +192,27 @@ test('--max-connections keeps a reserve once it is large enough for one', async 
   t.like(await logIn({ username, secret }), { command: 'LOGIN_SUCCESS' })
 })
 
+test('at its share of the connections, a user can still take over its own MQTT client id', async (t) => {
+  const server = await serve(t, { maxConnections: 48 })
+  for (let k = 0; k < 45; k++) await device(t, server, persistent(`d${k}`))
+  await t.throwsAsync(device(t, server, persistent('new')), { code: 0x88 })
+  for (let k = 0; k < 3; k++) await device(t, server, persistent('d7'))
+  await eventually('the earlier ones are closed', () => usedOf(server, 'connections').used === 45)
+  await t.throwsAsync(device(t, server, persistent('new')), { code: 0x88 })
+})
+
+test('packets that wait for CONNACK are bounded, and their room is freed', (t) => {
+  const usage = new Usage()
+  const at = (addressGroup: string) => new ConnectionMemory({} as never, { addressGroup } as never, usage)
+  const large = { type: 'unsubscribe', id: 1, filters: ['x'.repeat(60_000)] } as const
+  const all = Array.from({ length: 200 }, () => at('greedy'))
+  t.is(all.filter((each) => each.hold(large) === undefined).length, 140)
+  t.is(at('greedy').hold({ type: 'pingreq' }), undefined)
+  t.is(at('other').hold({ ...large, filters: ['x'.repeat(4_016)] }), undefined)
+  for (const each of all) each.release()
+  t.is(usage.total, 0)
+})
+
 test('the smallest heap in the cluster sets the limits of replicated tables', async (t) => {
   const root = await serve(t)
   const large = usedOf(root, 'devices').limit
@@ -239,6 +261,26 @@ test('a full table of publishers refuses new sessions, and frees idle ones after
     lone.pass(10_000)
   }
   t.like(visit(), { command: 'ACTIVITY_ACK' })
+})
+
+test('a connected publisher continues after an operator has cleared its session', async (t) => {
+  const server = await serve(t, { ...small, operatorToken: 'operator' })
+  const talker = new Talker(t, server)
+  await talker.ask({
+    command: 'LOGIN',
+    username: 'anonymous',
+    features: ['ack', 'topics'],
+    broadcasts: false,
+  })
+  const send = (id: number) => talker.ask({ command: 'ACTIVITY_MESSAGE', id, activity: {} })
+  t.like(await send(1), { command: 'ACTIVITY_ACK', id: 1 })
+  const answer = await fetch(`http://localhost:${server.port}/usage`, {
+    method: 'POST',
+    headers: { authorization: 'Bearer operator', 'content-type': 'application/json' },
+    body: JSON.stringify({ does: 'clear', kind: 'publishers', username: 'anonymous' }),
+  })
+  t.like(await answer.json(), { count: 1 })
+  t.like(await send(2), { command: 'ACTIVITY_ACK', id: 2 })
 })
 
 test('the log is shortened when its undo records would not fit the heap', (t) => {

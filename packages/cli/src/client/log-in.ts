@@ -1,5 +1,5 @@
 /** From the flags of `jwp client` to a connection: anonymous, registering, or logging in. */
-import { connect, register, type ClientTls, type Connection } from '@jwp/client'
+import { connect, NotConnected, register, type ClientTls, type Connection } from '@jwp/client'
 import { anonymous, visibleText, type Endpoint } from '@jwp/protocol'
 import { randomBytes } from 'node:crypto'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -33,8 +33,6 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
   const username = settings.username === anonymous ? undefined : settings.username
   await reachServer(server, tls)
   const address = { host: server.hostname, port: server.port }
-  const stop = new AbortController()
-  const limit = setTimeout(() => stop.abort(), onlineLimitMs).unref()
   const hasCertificate = tls?.cert !== undefined
   const isNew = username !== undefined && (settings.secret ?? settings.token) === undefined && !hasCertificate
   const newSecret = isNew ? randomBytes(12).toString('base64url') : undefined
@@ -49,14 +47,12 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
       token: settings.token,
       device: settings.device,
       tls,
-      signal: stop.signal,
+      withinMs: onlineLimitMs,
     })
   } catch (error) {
-    throw stop.signal.aborted
-      ? notOnline(server)
+    throw error instanceof NotConnected
+      ? CliFailure.unreachable(error.message, 'jwp doctor, to check the state of the cluster')
       : explainLogin(error, { username, newSecret, hasCertificate })
-  } finally {
-    clearTimeout(limit)
   }
 }
 
@@ -70,9 +66,3 @@ async function registerWith(
   await register({ servers: [server], username, secret, tls })
   process.stderr.write(`registered ${visibleText(username)} with the secret ${secret}\n`)
 }
-
-const notOnline = ({ hostname, port }: Endpoint) =>
-  CliFailure.unreachable(
-    `login at ${hostname}:${port} timed out after ${onlineLimitMs / 1_000} seconds`,
-    'jwp tree, to check the state of the cluster',
-  )

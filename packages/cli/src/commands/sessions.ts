@@ -1,8 +1,10 @@
 import { text, toggle } from '@jwp/protocol/options'
 import type { ServerCore } from '@jwp/server/core'
+import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
 import { isConfirmed } from '../terminal/confirm.js'
 import { print, printJson } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
@@ -29,9 +31,10 @@ export default operatorCommand({
     offline: { flag: 'offline', kind: toggle, help: 'Only sessions without a connection' },
     yes: { flag: 'yes', kind: toggle, help: 'Do not ask for confirmation' },
     json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+    as: operatorOptions.as,
   },
   advice: 'jwp sessions',
-  async run({ action = 'list', clientId, user, offline, yes, json }, server) {
+  async run({ action = 'list', clientId, user, offline, yes, json, as }, server) {
     if (!['list', 'show', 'delete'].includes(action))
       throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, delete`)
     if (action === 'list' && clientId !== undefined) throw wrong('"list" takes no client id')
@@ -60,7 +63,7 @@ export default operatorCommand({
     const question = `Delete ${counted(sessions.length + more, 'MQTT session')} with all pending messages?`
     if (!yes && process.stdin.isTTY && sessions.length > 0 && !(await isConfirmed(question)))
       throw CliFailure.usage('not confirmed: nothing was deleted', 'jwp sessions --help')
-    const change = { does: action, username: user, clientId, offline }
+    const change = { does: action, username: user, clientId, offline, by: operatorName(as) }
     const { index, count } = await server.ask<{ index: number; count: number }>('/sessions', change)
     if (json) printJson({ index, deleted: count })
     else print(`done: deleted ${counted(count, 'session')} at log index ${index}`)

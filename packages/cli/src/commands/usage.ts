@@ -1,24 +1,27 @@
 import { toggle } from '@jwp/protocol/options'
 import type { ServerCore } from '@jwp/server/core'
+import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
 import { isConfirmed } from '../terminal/confirm.js'
 import { print, printJson } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
 
-/** What "clear" removes. Sessions come first, since they can keep groups alive. */
+/** What "clear" removes. Sessions come first, since they can keep groups alive. Publishers go only on request. */
 const nouns: Readonly<Record<string, string>> = {
   sessions: 'MQTT session',
   retained: 'retained message',
   devices: 'offline device',
   groups: 'consumer group',
+  publishers: 'publisher session',
 }
 
 export default operatorCommand({
-  summary: 'Show how much of each quota is used and by whom, or remove what a user has stored.',
+  summary: 'Show who uses how much of each quota, or remove what a user has stored.',
   description:
-    'Connection quotas are those of the server that is asked; the others cover the cluster. "clear" removes the user\'s MQTT\nsessions, retained messages, offline devices and consumer groups, or one of these kinds. Their pending messages are lost. It\nasks for confirmation on a terminal.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    'Connection quotas are those of the server that is asked; the others cover the cluster. "clear" removes the user\'s MQTT\nsessions, retained messages, offline devices and consumer groups, or one of these kinds. Their pending messages are lost.\n"publishers" must be named: it ends deduplication, so a later retry of a message may publish it again.\nIt asks for confirmation on a terminal.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'usage [list] | usage show <user> | usage clear <user> [kind] [flags]',
   examples: {
     'List the quotas with their heaviest users': 'jwp usage',
@@ -28,14 +31,15 @@ export default operatorCommand({
   args: {
     action: argument({ description: 'list (default), show or clear' }),
     user: argument({ description: 'User name' }),
-    kind: argument({ description: 'With clear: sessions, retained, devices or groups; by default all' }),
+    kind: argument({ description: 'With clear: sessions, retained, devices, groups or publishers' }),
   },
   options: {
     yes: { flag: 'yes', kind: toggle, help: 'Do not ask for confirmation' },
     json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+    as: operatorOptions.as,
   },
   advice: 'jwp usage',
-  async run({ action = 'list', user, kind, yes, json }, server) {
+  async run({ action = 'list', user, kind, yes, json, as }, server) {
     if (!['list', 'show', 'clear'].includes(action))
       throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, clear`)
     if (action === 'list' ? user !== undefined : !user)
@@ -49,13 +53,13 @@ export default operatorCommand({
       const { drawUsage } = await import('../usage/draw-usage.js')
       return print(drawUsage(quotas, user !== undefined))
     }
-    const kinds = kind === undefined ? Object.keys(nouns) : [kind]
+    const kinds = kind === undefined ? Object.keys(nouns).slice(0, -1) : [kind]
     const question = `Remove all ${kinds.map((each) => `${nouns[each]}s`).join(', ')} of ${JSON.stringify(user)}?`
     if (!yes && process.stdin.isTTY && !(await isConfirmed(question)))
       throw CliFailure.usage('not confirmed: nothing was removed', 'jwp usage --help')
     const removed: Record<string, number> = {}
     for (const each of kinds) {
-      const change = { does: action, kind: each, username: user }
+      const change = { does: action, kind: each, username: user, by: operatorName(as) }
       removed[each] = (await server.ask<{ count: number }>('/usage', change)).count
       if (!json) print(`removed ${counted(removed[each], nouns[each]!)}`)
     }

@@ -10,6 +10,7 @@ const remedies: Readonly<Record<string, string>> = {
   connections: 'raise --max-connections, or add a server',
   'mqtt-sessions': 'remove sessions with "jwp sessions delete", or raise --mqtt-max-sessions',
   'retained-bytes': 'remove messages with "jwp usage clear" or "jwp purge", or raise --retained-bytes',
+  publishers: 'keep connections open, lower --session-lifetime, or run "jwp usage clear USER publishers"',
   groups: 'remove groups with "jwp groups delete"',
 }
 

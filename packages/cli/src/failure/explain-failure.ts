@@ -17,6 +17,8 @@ export function explainFailure(
   if ('oclif' in thrown || thrown.message.startsWith('Parsing -')) return usageFailure(thrown, command, known)
   // A session that the network has ended. By its name, so that no other command has to load the client library.
   if (thrown.name === 'LoginFailed') return CliFailure.refused(thrown.message)
+  if (thrown.name === 'Refused' && code === 'no-room')
+    return CliFailure.refused(thrown.message.replace(/^[A-Z_]+: /, ''), 'jwp usage, to see who holds it')
   return systemFailure(thrown) ?? unexpectedFailure(thrown)
 }
 

@@ -188,13 +188,15 @@ const status = fc.record(
 const hex = fc.uint8Array({ minLength: 4, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('hex'))
 const user = fc.record({ username: text, salt: hex, verifier: hex })
 const publisherMarks = fc.array(fc.tuple(publisher, count), { maxLength: 3 })
-const accessRow = fc.record({
-  who: fc.constantFrom('everyone', 'anonymous', 'user:ann'),
-  may: fc.constantFrom(...accessKinds),
-  filter: fc.constantFrom('team/#', 'a', broadcastFilter),
-  heads: fc.array(fc.tuple(publisher, count, fc.constantFrom(...verdicts)), { maxLength: 3 }),
-  knows: publisherMarks,
-})
+const accessRow = fc
+  .record({
+    who: fc.constantFrom('everyone', 'anonymous', 'user:ann'),
+    may: fc.constantFrom(...accessKinds),
+    filter: fc.constantFrom('team/#', 'a', broadcastFilter),
+    heads: fc.array(fc.tuple(publisher, count, fc.constantFrom(...verdicts)), { maxLength: 3 }),
+    knows: publisherMarks,
+  })
+  .map((row) => (row.may === 'group' ? { ...row, filter: 'mailer' } : row))
 const retainedRow = fc.record({
   ...{ topic, line: body, publisher, n: rising, epoch, index: count, timestamp: rising },
 })

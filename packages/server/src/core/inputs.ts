@@ -90,6 +90,8 @@ export type ServerInput =
       /** The local address that the client connected to, if known. */
       readonly reachedAt?: string
       readonly certificate?: ClientCertificate | undefined
+      /** The heap that its HTTP headers take. */
+      readonly heldBytes?: number | undefined
       readonly freshToken: SessionToken
       readonly dialect: 'lines' | 'write-utf' | 'mqtt'
       /** Publish-only: it receives no messages, and its user does not count as online. */
@@ -101,8 +103,13 @@ export type ServerInput =
   | { readonly type: 'record-publisher'; readonly publisher: PublisherId }
   /** One line from `readClientLine`, including ACTIVITY_MESSAGE. An activity given only in `value` is serialised. */
   | ({ readonly type: 'client-line'; readonly client: ClientId } & ClientLine)
-  /** All complete packets of one read. */
-  | { readonly type: 'mqtt-packets'; readonly client: ClientId; readonly packets: readonly ClientPacket[] }
+  /** All complete packets of one read. `aliasBytes`: the heap that the client's topic aliases take after them. */
+  | {
+      readonly type: 'mqtt-packets'
+      readonly client: ClientId
+      readonly packets: readonly ClientPacket[]
+      readonly aliasBytes?: number
+    }
   /** From an adapter that decodes in the shell. */
   | { readonly type: 'client-command'; readonly client: ClientId; readonly command: Decoded<Command> }
   /** A batch from `readActivityLines`; equivalent to one `client-line` each. */
@@ -161,7 +168,12 @@ export type ServerInput =
   /** An operator deletes all consumer groups of this name. Answered by `answer-operator`. */
   | { readonly type: 'delete-group'; readonly request: number; readonly name: string }
   /** An operator removes what users have stored. Answered by `answer-operator`. */
-  | { readonly type: 'remove-stored'; readonly request: number; readonly removal: Removal }
+  | {
+      readonly type: 'remove-stored'
+      readonly request: number
+      readonly removal: Removal
+      readonly by: string
+    }
   /** An operator sets or removes a retention policy, or purges. Answered by `answer-operator`. */
   | { readonly type: 'change-retention'; readonly request: number; readonly change: RetentionChange }
 

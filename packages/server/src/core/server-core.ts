@@ -250,7 +250,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'delete-group':
         return components.groupDeletions.make(input.request, input.name)
       case 'remove-stored':
-        return components.removals.make(input.request, input.removal)
+        return components.removals.make(input.request, input.removal, input.by)
       case 'change-retention':
         return components.retentionChanges.make(input.request, input.change)
       case 'change-access':

@@ -10,6 +10,8 @@ type Source =
   | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled' | 'write'>
   | {
       onCommand: ((command: BrokerCommand) => void) | undefined
+      /** The heap that its request takes. */
+      readonly heldBytes?: number
       /** Encodes and writes the events. @returns the number of bytes */
       deliver(events: readonly StreamEvent[]): number
     }

@@ -102,6 +102,7 @@ export class ClientShell {
       isTrusted: this.#trusted.has(remoteHost),
       reachedAt,
       certificate: certificateForCore(connection.certificate, Date.now()),
+      heldBytes: 'onCommand' in connection ? connection.heldBytes : undefined,
       freshToken,
       dialect,
       isVisitor,

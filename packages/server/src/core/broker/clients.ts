@@ -71,7 +71,14 @@ export class Clients {
   opened(
     connection: Pick<
       ClientState,
-      'id' | 'freshToken' | 'capabilities' | 'addressGroup' | 'isTrusted' | 'reachedAt' | 'certificate'
+      | 'id'
+      | 'freshToken'
+      | 'capabilities'
+      | 'addressGroup'
+      | 'isTrusted'
+      | 'reachedAt'
+      | 'certificate'
+      | 'heldBytes'
     >,
   ): void {
     this.#needs.sessions.add({

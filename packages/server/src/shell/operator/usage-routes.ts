@@ -1,18 +1,19 @@
 /** `jwp usage` and `jwp sessions`: GET reports what users hold, POST removes some of it. */
 import { storedKinds } from '../../core/broker/quotas/removals.js'
-import { oneOf } from './body-fields.js'
+import { oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-door.js'
 
 export const usageRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
   path: '/usage',
   read: (query) => [200, { quotas: core().usage(query.get('user') ?? undefined) }],
-  change: ({ does, kind, username }) => {
+  change: ({ does, kind, username, by }) => {
     oneOf(['clear'] as const, does, 'the action')
     const name = optionalText(username, 'a user name')
     if (name === undefined) throw new Error('a user name is required')
     return requests.ask({
       type: 'remove-stored',
       removal: { kind: oneOf(storedKinds, kind, 'the kind'), username: name },
+      by: operatorNameIn(by),
     })
   },
 })
@@ -27,7 +28,7 @@ export const sessionsRoute = ({ core, requests }: OperatorServer): OperatorRoute
       isOffline: query.has('offline'),
     }),
   ],
-  change: ({ does, offline = false, ...body }) => {
+  change: ({ does, offline = false, by, ...body }) => {
     oneOf(['delete'] as const, does, 'the action')
     if (typeof offline !== 'boolean') throw new Error('offline must be true or false')
     const username = optionalText(body['username'], 'a user name')
@@ -37,6 +38,7 @@ export const sessionsRoute = ({ core, requests }: OperatorServer): OperatorRoute
     return requests.ask({
       type: 'remove-stored',
       removal: { kind: 'sessions', username, clientId, isOffline: offline },
+      by: operatorNameIn(by),
     })
   },
 })

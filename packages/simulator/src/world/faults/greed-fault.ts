@@ -46,7 +46,7 @@ export function strikeGreed(scene: FaultScene, fault: GreedFault): void {
   if ('visit' in fault) return scene.startGreedy(fault.visit)
   const alive = scene.alive()
   const removal = { kind: fault.clears, username: greedyUser }
-  alive[fault.server % alive.length]?.receive({ type: 'remove-stored', request: 0, removal })
+  alive[fault.server % alive.length]?.receive({ type: 'remove-stored', by: '', request: 0, removal })
 }
 
 export const describeGreed = (fault: GreedFault): string =>

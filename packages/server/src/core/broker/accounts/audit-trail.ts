@@ -11,7 +11,7 @@ import {
 import { operatorDeedIn } from '../../replication/log/entry-words.js'
 import type { Restart } from '../../replication/log/log-projection.js'
 import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
-import { unlessEmpty, type DroppedEntries, type StoredTable, type TableProjection } from '../projection.js'
+import type { DroppedEntries, StoredTable, TableProjection } from '../projection.js'
 
 export interface AuditTrailNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
@@ -58,12 +58,9 @@ export class AuditTrail implements TableProjection {
     return { audit: this.rowsAt(index) }
   }
 
-  changesFor(dropped: DroppedEntries, { audit }: Partial<TableChanges>): Partial<TableChanges> {
-    return {
-      audit: dropped.has('account', 'access', 'rule', 'level', 'policy', 'purge')
-        ? unlessEmpty(this.rowsAt(dropped.upTo))
-        : audit,
-    }
+  changesFor({ after, upTo }: DroppedEntries, { audit }: Partial<TableChanges>): Partial<TableChanges> {
+    const hasChanged = (this.#rows.findLast(({ index }) => index <= upTo)?.index ?? 0) > after
+    return { audit: hasChanged ? this.rowsAt(upTo) : audit }
   }
 
   restart({ base: { audit = [] } }: Restart): void {

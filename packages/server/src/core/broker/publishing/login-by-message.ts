@@ -6,6 +6,7 @@ import type { Streams } from '../delivery/streams.js'
 import type { Capacity } from '../placement/capacity.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
 import type { ConnectionUsage } from '../quotas/connection-usage.js'
+import { heapCosts } from '../quotas/heap-costs.js'
 import type { ClientState } from '../sessions/client-state.js'
 import type { Decisions } from '../sessions/decisions.js'
 import type { Sessions } from '../sessions/sessions.js'
@@ -47,7 +48,11 @@ export function loginByMessage(
     replaces: undefined,
     admit: () => {
       decisions.end(client)
-      needs.connectionUsage.loggedIn(client.id, member.username)
+      needs.connectionUsage.loggedIn(
+        client.id,
+        member.username,
+        heapCosts.connection + heapCosts.login(member),
+      )
       client.member = member
       client.registered = undefined
       streams.join(client.id, { format: 'plain', after: commit.applied })

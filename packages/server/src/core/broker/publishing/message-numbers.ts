@@ -139,7 +139,7 @@ export class MessageNumbers {
       this.#holderOf(session).member!.username,
       1,
     )
-    if (whyNot !== undefined) throw new InvalidCommand(`the activity was not published: ${whyNot}`, 'no-room')
+    if (whyNot !== undefined) throw new InvalidCommand(`a new session cannot publish: ${whyNot}`, 'no-room')
   }
 
   #holderOf({ id }: NumberedSession): ClientState {

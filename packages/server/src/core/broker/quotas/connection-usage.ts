@@ -2,13 +2,18 @@
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../sessions/client-state.js'
 import type { SessionListener } from '../sessions/session-listener.js'
-import { heapCosts } from './heap-costs.js'
 import { Usage } from './usage.js'
 
 interface Held {
+  readonly id: ClientId
   user: string
   memory: number
+  /** The part of `memory` that its login takes. */
+  login: number
   queues: number
+  mqttId: string | undefined
+  /** The earlier connection with that id, which is about to be closed. */
+  replaces: ClientId | undefined
 }
 
 export class ConnectionUsage implements SessionListener {
@@ -17,16 +22,30 @@ export class ConnectionUsage implements SessionListener {
   /** Messages on their way to MQTT clients. They wait in the log if there is no room, so they refuse nothing. */
   readonly queues = new Usage()
   readonly #held = new Map<ClientId, Held>()
+  /** The newest connection with each MQTT client id. */
+  readonly #byMqttId = new Map<string, Held>()
 
-  has(client: ClientId): boolean {
-    return this.#held.has(client)
+  /** The bytes of this user's login that a new one replaces: on this connection, or under this MQTT client id. */
+  replacedBy(client: ClientId, user: string, mqttId: string | undefined): number | undefined {
+    const own = this.#held.get(client)
+    const held = own ?? (mqttId === undefined ? undefined : this.#byMqttId.get(mqttId))
+    const isTakingOver = held?.replaces !== undefined && this.#held.has(held.replaces)
+    return held?.user === user && !isTakingOver ? held.login : undefined
+  }
+
+  /** It had an earlier connection's MQTT client id, and so frees what that one held. */
+  hasTakenOver(client: ClientId): boolean {
+    return this.#held.get(client)?.replaces !== undefined
   }
 
   /** After a second login, what the connection holds belongs to the new user. */
-  loggedIn(client: ClientId, user: string): void {
-    const held = this.#remove(client) ?? { user, memory: heapCosts.connection, queues: 0 }
-    held.user = user
-    this.#held.set(client, held)
+  loggedIn(id: ClientId, user: string, login: number, mqttId?: string): void {
+    const { memory = 0, login: before = 0, queues = 0 } = this.#remove(id) ?? {}
+    const earlier = mqttId === undefined ? undefined : this.#byMqttId.get(mqttId)
+    const replaces = earlier?.user === user ? earlier.id : undefined
+    const held = { id, user, memory: memory - before + login, login, queues, mqttId, replaces }
+    this.#held.set(id, held)
+    if (mqttId !== undefined) this.#byMqttId.set(mqttId, held)
     this.#count(held, 1)
   }
 
@@ -51,8 +70,11 @@ export class ConnectionUsage implements SessionListener {
 
   #remove(client: ClientId): Held | undefined {
     const held = this.#held.get(client)
-    if (held !== undefined) this.#count(held, -1)
+    if (held === undefined) return undefined
+    this.#count(held, -1)
     this.#held.delete(client)
+    if (held.mqttId !== undefined && this.#byMqttId.get(held.mqttId) === held)
+      this.#byMqttId.delete(held.mqttId)
     return held
   }
 

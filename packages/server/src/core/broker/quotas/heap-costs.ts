@@ -2,6 +2,7 @@
  * The heap that each thing takes, in bytes, as quotas count it. `npm run bench -- quotas` compares these estimates with
  * the real heap. Payloads are outside the heap, unless they are counted here.
  */
+import type { Member } from '../sessions/client-state.js'
 
 /** V8 stores a string with one byte per character if it can. */
 // eslint-disable-next-line no-control-regex
@@ -9,6 +10,20 @@ export const textBytes = (text: string): number => (/[^\x00-\xff]/.test(text) ? 
 
 export const heapCosts = {
   connection: 7_000,
+  /** What a connection keeps of its login. */
+  login: ({
+    secret = '',
+    clientId = '',
+    rules = [],
+  }: Pick<Member, 'clientId' | 'rules' | 'secret'>): number =>
+    rules.reduce(
+      (sum, { filter }) => sum + 250 + 2 * textBytes(filter),
+      textBytes(secret) + textBytes(clientId),
+    ),
+  /** Node keeps them as a list and as an object. */
+  httpHead: (url: string, rawHeaders: readonly string[]): number =>
+    rawHeaders.reduce((sum, text) => sum + 40 + 2 * text.length, 2 * url.length),
+  topicAlias: (topic: string): number => 60 + textBytes(topic),
   /** Of a connected client. */
   filter: (filter: string): number => 700 + 3 * textBytes(filter),
   /** A replay or a page of history that waits for its turn. */

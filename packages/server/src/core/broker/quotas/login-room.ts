@@ -8,7 +8,7 @@ import type { Quota } from './quota.js'
 
 export interface LoginRoomNeeds {
   readonly quotas: Readonly<Record<'connectionMemory' | 'connections' | 'devices', Pick<Quota, 'whyNot'>>>
-  readonly connectionUsage: Pick<ConnectionUsage, 'has' | 'loggedIn'>
+  readonly connectionUsage: Pick<ConnectionUsage, 'loggedIn' | 'replacedBy'>
   readonly presence: Pick<Presence, 'row'>
 }
 
@@ -29,19 +29,22 @@ export function whyNoRoomForDevice(
  */
 export function takeConnection(
   { quotas, connectionUsage, presence }: LoginRoomNeeds,
-  { id, member: before }: ClientState,
-  { username, device }: Member,
+  { id, heldBytes = 0 }: ClientState,
+  member: Member,
   filters: readonly string[] = [],
 ): Refusal | undefined {
+  const { username, device } = member
+  const mqttId = device === undefined ? member.clientId : undefined
   const durable = device === undefined ? undefined : presence.row(recipientOf(username, device))?.durable
-  let bytes = heapCosts.connection
+  const login = heapCosts.connection + heldBytes + heapCosts.login(member)
+  let bytes = login
   for (const filter of new Set([...filters, ...(durable ?? []).map(([each]) => each)]))
     bytes += heapCosts.filter(filter)
-  const isCounted = connectionUsage.has(id) && before?.username === username
+  const replaced = connectionUsage.replacedBy(id, username, mqttId)
   const whyNot =
-    quotas.connections.whyNot(username, isCounted ? 0 : 1) ??
-    quotas.connectionMemory.whyNot(username, isCounted ? bytes - heapCosts.connection : bytes)
+    quotas.connections.whyNot(username, replaced === undefined ? 1 : 0) ??
+    quotas.connectionMemory.whyNot(username, bytes - (replaced ?? 0))
   if (whyNot !== undefined) return unavailable(whyNot)
-  connectionUsage.loggedIn(id, username)
+  connectionUsage.loggedIn(id, username, login, mqttId)
   return undefined
 }

@@ -7,7 +7,9 @@ import {
   type Platform,
 } from '@jwp/protocol'
 import type { Outbox } from '../../outbox.js'
+import type { OperatorDeed } from '../../replication/log/entry-words.js'
 import type { LevelGate } from '../../replication/log/level-gate.js'
+import type { Log } from '../../replication/log/log.js'
 import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { Self } from '../../self.js'
 import type { Groups } from '../groups/groups.js'
@@ -18,8 +20,9 @@ import { sessionsMatching, type SessionSelection } from '../persistent/session-r
 import type { Presence } from '../presence/presence.js'
 import { encodeChange } from '../retention/retained-merge.js'
 import type { Retained } from '../subscriptions/retained.js'
+import type { PublisherOwners } from './publisher-owners.js'
 
-export const storedKinds = ['sessions', 'retained', 'devices', 'groups'] as const
+export const storedKinds = ['sessions', 'retained', 'devices', 'groups', 'publishers'] as const
 export type StoredKind = (typeof storedKinds)[number]
 
 /** All that a user has of one kind, or the MQTT sessions that match. */
@@ -37,6 +40,8 @@ export interface RemovalsNeeds {
   readonly retained: Pick<Retained, 'ownerOf' | 'rows'>
   readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
   readonly groups: Pick<Groups, 'all'>
+  readonly publisherOwners: Pick<PublisherOwners, 'of'>
+  readonly log: Pick<Log, 'lastNumber'>
 }
 
 /** Things to remove, and the entries that remove some of them. */
@@ -52,14 +57,20 @@ const stepItems = maxConnectionsPerEntry
 export class Removals {
   constructor(private readonly needs: RemovalsNeeds) {}
 
-  /** @param request the shell's request id, repeated in the answer */
-  make(request: number, removal: Removal): void {
+  /**
+   * @param request the shell's request id, repeated in the answer
+   * @param by the operator, for the audit log
+   */
+  make(request: number, removal: Removal, by: string): void {
+    const { ownEntries, levelGate, outbox, platform } = this.needs
     // The barrier brings the tables up to date.
-    this.needs.ownEntries.publish('barrier', new Uint8Array(0), (index) => {
+    ownEntries.publish('barrier', new Uint8Array(0), (index) => {
       const plan = this.#planOf(removal)
-      const info = plan.items.length === 0 ? undefined : this.needs.levelGate.open(plan.kind)
-      if (info === undefined) this.#step(request, plan, 0, index)
-      else this.needs.outbox.push({ type: 'answer-operator', request, info })
+      const info = plan.items.length === 0 ? undefined : levelGate.open(plan.kind)
+      if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
+      const deed: OperatorDeed = { by, says: `${wordsOf(removal)}: ${plan.items.length} removed` }
+      if (plan.items.length > 0) ownEntries.publish('barrier', platform.encodeUtf8(JSON.stringify(deed)))
+      this.#step(request, plan, 0, index)
     })
   }
 
@@ -75,7 +86,7 @@ export class Removals {
 
   /** Each entry names the version that it removes, so what is written meanwhile stays. */
   #planOf(removal: Removal): Plan<unknown> {
-    const { platform, persistent, retained, presence, groups, self } = this.needs
+    const { platform, persistent, retained, presence, groups, publisherOwners, log, self } = this.needs
     const json = (value: unknown): Uint8Array[] => [platform.encodeUtf8(JSON.stringify(value))]
     const plan = <Item>(kind: EntryKind, items: Item[], bodiesOf: Plan<Item>['bodiesOf']): Plan<Item> => ({
       kind,
@@ -108,6 +119,11 @@ export class Removals {
           json({ server: self.publisher, connections: [], devices } satisfies GoneBody),
         )
       }
+      // The server of a connected session continues its numbering, as after a partition.
+      case 'publishers':
+        return plan('expire', publisherOwners.of(removal.username), (some) =>
+          json(some.map((publisher) => [publisher, log.lastNumber(publisher)]).filter(([, n]) => n !== 0)),
+        )
       case 'groups': {
         const owned = [...groups.all.values()].filter(({ owner }) => owner === removal.username)
         return plan('group', owned, (some) =>
@@ -116,4 +132,18 @@ export class Removals {
       }
     }
   }
+}
+
+const maxShownLength = 256
+
+function wordsOf(removal: Removal): string {
+  const shown = (text: string): string => text.slice(0, maxShownLength)
+  if (removal.kind !== 'sessions') return `usage clear ${shown(removal.username)} ${removal.kind}`
+  const { clientId, username, isOffline } = removal
+  return [
+    'sessions delete',
+    ...(clientId === undefined ? [] : [shown(clientId)]),
+    ...(username === undefined ? [] : ['--user', shown(username)]),
+    ...(isOffline === true ? ['--offline'] : []),
+  ].join(' ')
 }

@@ -110,6 +110,8 @@ export interface ClientState {
   /** The local address that a remote client connected to; undefined: a loopback client. */
   readonly reachedAt: string | undefined
   readonly certificate?: ClientCertificate | undefined
+  /** The heap that its protocol keeps of the request that opened it. */
+  heldBytes?: number | undefined
   /** Time of the last input, or of resuming reads. */
   heardMs: number
   /** A PING has been sent since. */

@@ -59,6 +59,7 @@ export class JsonLines {
       addressGroup,
       isTrusted,
       certificate: input.certificate,
+      heldBytes: input.heldBytes,
       reachedAt: remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : reachedAt,
     })
   }

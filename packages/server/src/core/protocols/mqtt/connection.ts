@@ -1,11 +1,13 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
 import { anonymous, type LogIndex, type RefusalCode, type ServerCommand } from '@jwp/protocol'
 import type { Ticket } from '../../broker/persistent/journal.js'
+import { textBytes } from '../../broker/quotas/heap-costs.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import { loginCommand } from '../http/http-commands.js'
 import { valid } from '../../broker/invalid-command.js'
 import type { Command } from '../../broker/commands.js'
 import { Connecting } from './connecting.js'
+import type { ConnectionMemory } from './connection-memory.js'
 import type { Fifo } from './fifo.js'
 import type { LoginQueue, QueuedLogin } from './login-queue.js'
 import { reasonFor, type MqttNeeds } from './needs.js'
@@ -49,6 +51,7 @@ export class Connection {
   constructor(
     private readonly needs: MqttNeeds,
     readonly client: ClientState,
+    readonly memory: ConnectionMemory,
     private readonly logins: LoginQueue,
     private readonly onRefused: () => void,
   ) {}
@@ -78,7 +81,9 @@ export class Connection {
 
   receive(packet: ClientPacket): void {
     if (this.#isOver) return
-    if (this.session !== undefined) this.#run(packet, this.session)
+    if (this.session !== undefined) return this.#run(packet, this.session)
+    const noRoom = this.memory.hold(packet)
+    if (noRoom !== undefined) this.close(noRoom)
     else if (this.#connect !== undefined) this.#early.push(packet)
     else if (packet.type === 'connect') this.#logIn(packet)
     else if (packet.type === 'violation') this.close(packet)
@@ -122,6 +127,8 @@ export class Connection {
     if (!this.#isOver && this.session === undefined && this.connecting?.advance() === true)
       this.#accept(this.connecting)
     const { session, client } = this
+    const noRoom = this.#isOver || session === undefined ? undefined : this.memory.countAliases()
+    if (noRoom !== undefined) this.close(noRoom)
     if (this.#isOver || session === undefined) return !this.#isOver && this.connecting !== undefined
     if (this.#receiving!.published.n <= sessionJournal.committed) this.#runDeferred(session)
     const isWaiting = session.advance() || this.#deferred.length > 0
@@ -176,6 +183,7 @@ export class Connection {
         info: 'the server is shutting down',
       })
     this.#isOver = true
+    this.memory.release()
     this.#leaveQueue()
     const { connecting } = this
     if (connecting === undefined || connecting.stamp === 0) return
@@ -211,7 +219,8 @@ export class Connection {
   #logIn(packet: Connect): void {
     const { clients, readFlow, options } = this.needs
     const { version, clientId, cleanStart, username = '', password } = packet
-    this.#connect = packet
+    this.#connect = { ...packet, password: undefined }
+    this.client.heldBytes = textBytes(username)
     if (packet.hasAuthenticationMethod === true)
       return this.close({
         reason: reasons.badAuthenticationMethod,
@@ -262,9 +271,11 @@ export class Connection {
     const packet = this.#connect!
     const { expiryMs, clientId, isPresent } = connecting
     // Other sessions may have brought their stored subscriptions since this one logged in.
-    const info = isPresent
-      ? this.needs.quotas.connectionMemory.whyNot(this.client.member!.username, 1)
-      : undefined
+    const isTakeover = this.needs.connectionUsage.hasTakenOver(this.client.id)
+    const info =
+      isPresent && !isTakeover
+        ? this.needs.quotas.connectionMemory.whyNot(this.client.member!.username, 1)
+        : undefined
     if (info !== undefined) return this.close({ reason: reasons.unavailable, info })
     const { maxKeepAliveMs } = this.needs.options.limits
     const asked = packet.keepAliveSeconds
@@ -285,6 +296,7 @@ export class Connection {
     this.client.holds = connecting
     this.#receiving = new Receiving(this.needs, connecting, this.client.id)
     this.session = new Session(this.needs, this.client, connecting, packet)
+    this.memory.release()
     for (const early of this.#early.splice(0)) this.receive(early)
   }
 

@@ -2,9 +2,11 @@
 import { isLoopbackHost, type ClientId, type LogIndex, type ServerCommand } from '@jwp/protocol'
 import type { Adapter } from '../../broker/adapter.js'
 import type { MessageBatch, StreamEvent } from '../../broker/delivery/stream-event.js'
+import { Usage } from '../../broker/quotas/usage.js'
 import type { ClientState } from '../../broker/sessions/client-state.js'
 import type { Departure } from '../../broker/sessions/session-listener.js'
 import type { ServerInputOf } from '../../inputs.js'
+import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
 import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
@@ -25,6 +27,7 @@ export class Mqtt implements Adapter {
   readonly #active = new Set<Connection>()
   readonly #changedKeys = new Set<string>()
   readonly #logins = new LoginQueue()
+  readonly #beforeConnack = new Usage()
   #isAfterSnapshot = false
   #sweptMs = 0
   #sweepMs = Infinity
@@ -61,20 +64,20 @@ export class Mqtt implements Adapter {
       certificate: input.certificate,
       reachedAt: isLocal ? undefined : reachedAt,
     })
-    this.#connections.set(
-      id,
-      new Connection(this.#needs, sessions.get(id)!, this.#logins, () => this.refused++),
-    )
+    const client = sessions.get(id)!
+    const memory = new ConnectionMemory(this.#needs, client, this.#beforeConnack)
+    this.#connections.set(id, new Connection(this.#needs, client, memory, this.#logins, () => this.refused++))
     this.#sweepBy(time.nowMs + 1_000)
   }
 
-  packets({ client, packets }: ServerInputOf<'mqtt-packets'>): void {
+  packets({ client, packets, aliasBytes = 0 }: ServerInputOf<'mqtt-packets'>): void {
     const { time, news } = this.#needs
     const connection = this.#connections.get(client)
     if (connection === undefined) return
     connection.client.heardMs = time.nowMs
     if (connection.session === undefined) news.note()
     this.#active.add(connection)
+    connection.memory.aliasBytes = aliasBytes
     for (const packet of packets) connection.receive(packet)
     if (connection.session?.hasAdvanced === true && connection.connecting!.isPersistent)
       this.#sweepBy(time.nowMs + sweepEveryMs)

@@ -8,6 +8,8 @@ import {
   policyBodyShape,
   policyFlags,
   purgeBodyShape,
+  record,
+  text as textShape,
   visibleText,
   type AccountBody,
   type LogEntry,
@@ -23,6 +25,8 @@ export interface OperatorDeed {
   readonly by: string
   readonly says: string
 }
+
+const deedShape = record({ by: textShape(1_024), says: textShape(4_096) })
 
 const operatorKinds: ReadonlySet<LogEntry['kind']> = new Set([
   'access',
@@ -44,9 +48,11 @@ export function operatorDeedIn(
   platform: Pick<Platform, 'decodeUtf8'>,
 ): OperatorDeed | undefined {
   const { kind, body } = entry
-  if (!operatorKinds.has(kind)) return undefined
+  // A barrier describes a removal that the following entries carry out. Older servers ignore its body.
+  if (kind === 'barrier' ? body.length === 0 : !operatorKinds.has(kind)) return undefined
   try {
     const value: unknown = JSON.parse(platform.decodeUtf8(body))
+    if (kind === 'barrier') return deedShape(value, kind)
     if (kind === 'access' || kind === 'rule') {
       const { by = '', ...change } = accessBodyShape(value, kind)
       const { verdict, may, filter, who } = shownRuleOf(change, change.verdict)

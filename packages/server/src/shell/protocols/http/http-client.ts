@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { certificateOf, hostOf, reachedAtOf } from '@jwp/lines'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
 import { sseMessages, type StreamEvent } from '@jwp/server/core'
+import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
 import { nodePlatform } from '../../platform.js'
 
@@ -26,6 +27,7 @@ export class HttpClient implements ClientTransport {
   readonly remoteHost: string
   readonly reachedAt: string
   readonly certificate: ClientTransport['certificate']
+  readonly heldBytes: number
   readonly #socket: IncomingMessage['socket']
   readonly #handlers: HttpClientHandlers
   /** Commands queued while paused. */
@@ -33,10 +35,11 @@ export class HttpClient implements ClientTransport {
   #isPaused = false
   #isOver = false
 
-  constructor({ socket }: IncomingMessage, handlers: HttpClientHandlers) {
+  constructor({ socket, url = '', rawHeaders }: IncomingMessage, handlers: HttpClientHandlers) {
     this.remoteHost = hostOf(socket)
     this.reachedAt = reachedAtOf(socket)
     this.certificate = certificateOf(socket)
+    this.heldBytes = heapCosts.httpHead(url, rawHeaders)
     this.#socket = socket
     this.#handlers = handlers
   }

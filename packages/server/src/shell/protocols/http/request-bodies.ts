@@ -2,10 +2,11 @@
 import type { IncomingMessage } from 'node:http'
 import { maxLineBytes } from '@jwp/protocol'
 import { addressGroup } from '@jwp/transport'
+import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import { fairRoom } from '../../../core/broker/quotas/quota.js'
 import { Usage } from '../../../core/broker/quotas/usage.js'
 
-/** A body of this size needs no room. */
+/** A body, or headers, of this size need no room. */
 const firstBytes = 4_096
 
 export class RequestBodies {
@@ -16,12 +17,19 @@ export class RequestBodies {
   read(request: IncomingMessage): Promise<Buffer | 'too long' | 'no room' | 'gone'> {
     const address = addressGroup(request.socket.remoteAddress ?? '') ?? ''
     const usage = this.#usage
+    const take = (bytes: number): boolean => {
+      const fits = bytes <= fairRoom(this.limitBytes - usage.total, usage.of(address))
+      if (fits) usage.add(address, bytes)
+      return fits
+    }
+    const headBytes = Math.max(0, heapCosts.httpHead(request.url ?? '', request.rawHeaders) - firstBytes)
     return new Promise((resolve) => {
+      if (!take(headBytes)) return resolve('no room')
       // One buffer that grows: a byte at a time must not cost an object per byte.
       let body: Buffer | undefined = Buffer.allocUnsafe(firstBytes)
       let length = 0
       const end = (result: Buffer | 'too long' | 'no room' | 'gone'): void => {
-        if (body !== undefined) usage.add(address, firstBytes - body.length)
+        if (body !== undefined) usage.add(address, firstBytes - body.length - headBytes)
         body = undefined
         resolve(result)
       }
@@ -30,9 +38,7 @@ export class RequestBodies {
         if (length + chunk.length > maxLineBytes) return end('too long')
         if (length + chunk.length > body.length) {
           const size = Math.min(maxLineBytes, Math.max(2 * body.length, length + chunk.length))
-          if (size - body.length > fairRoom(this.limitBytes - usage.total, usage.of(address)))
-            return end('no room')
-          usage.add(address, size - body.length)
+          if (!take(size - body.length)) return end('no room')
           body = Buffer.concat([body.subarray(0, length)], size)
         }
         length += chunk.copy(body, length)

@@ -1,6 +1,7 @@
 /** Splits a client's bytes into packets, and decodes them. After a violation it ignores everything. */
 import { mqtt } from '@jwp/server/core'
 import { parser, type IConnectPacket, type ISubscribePacket, type Packet } from 'mqtt-packet'
+import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import {
   forwarded,
   malformed,
@@ -44,6 +45,8 @@ export class Decoder {
   maximumPacketSize = Infinity
   /** Undefined: the client accepts none. */
   outgoingAliases: TopicAliases | undefined
+  /** The heap that the client's own aliases take. */
+  aliasBytes = 0
   #isConnected = false
   #isBroken = false
   /** The start of a packet. */
@@ -160,13 +163,14 @@ export class Decoder {
     if (alias === undefined) return name
     if (alias === 0 || alias > topicAliasMaximum)
       throw new Violation(mqtt.reasons.badTopicAlias, `a topic alias is from 1 to ${topicAliasMaximum}`)
+    const before = this.#aliases?.get(alias)
+    if (name === '') return before ?? ''
     // A longer topic is refused in any case, so its start stands for it.
-    if (name !== '')
-      (this.#aliases ??= new Map()).set(
-        alias,
-        name.length > 1_024 ? Buffer.from(name.slice(0, 1_024)).toString() : name,
-      )
-    return name === '' ? (this.#aliases?.get(alias) ?? '') : name
+    const kept = name.length > 1_024 ? Buffer.from(name.slice(0, 1_024)).toString() : name
+    this.#aliases ??= new Map()
+    this.#aliases.set(alias, kept)
+    this.aliasBytes += heapCosts.topicAlias(kept) - (before === undefined ? 0 : heapCosts.topicAlias(before))
+    return name
   }
 
   #connect(reader: PacketReader, whole: Buffer): mqtt.Connect {

@@ -30,7 +30,7 @@ export class MqttClients {
       // Also without a complete packet: a long one may take longer than the keep-alive interval.
       const packets = decoder.take(bytes)
       if (packets.length > 0) this.clients.buffers.completed(connection)
-      this.handle({ type: 'mqtt-packets', client, packets })
+      this.handle({ type: 'mqtt-packets', client, packets, aliasBytes: decoder.aliasBytes })
       for (const { type } of packets) if (type === 'publish') this.clients.took(client)
     }
     connection.onGarbled = () =>

@@ -1,5 +1,7 @@
 /** The topic aliases towards one client. The first topics keep theirs: reassigning costs more than it saves. */
 import { mqtt } from '@jwp/server/core'
+import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
+import { heapLimitBytes } from '../../heap-limit.js'
 
 /** In each direction. */
 export const topicAliasMaximum = 256
@@ -8,8 +10,13 @@ export const maxAliasBytes = 5
 
 export type AliasedPublish = mqtt.OutgoingPublish & { readonly alias?: number }
 
+/** All tables of this process share 1% of its heap. Beyond that, topics are sent in full. */
+let freeBytes = heapLimitBytes() / 100
+const collected = new FinalizationRegistry<{ bytes: number }>(({ bytes }) => (freeBytes += bytes))
+
 export class TopicAliases {
   readonly #aliases = new Map<string, number>()
+  readonly #taken = { bytes: 0 }
 
   /** Both limits are the client's. */
   constructor(
@@ -23,6 +30,11 @@ export class TopicAliases {
     const alias = this.#aliases.get(packet.topic)
     if (alias !== undefined) return { ...packet, topic: '', alias }
     if (this.#aliases.size >= Math.min(this.maximum, topicAliasMaximum)) return packet
+    const bytes = heapCosts.topicAlias(packet.topic)
+    if (bytes > freeBytes) return packet
+    if (this.#aliases.size === 0) collected.register(this, this.#taken)
+    freeBytes -= bytes
+    this.#taken.bytes += bytes
     this.#aliases.set(packet.topic, this.#aliases.size + 1)
     return { ...packet, alias: this.#aliases.size }
   }
