@@ -84,15 +84,7 @@ test.serial(
       await jwp('usage', 'clear', 'greedy'),
       /^0 removed [\d,]+ MQTT sessions\nremoved \d+ retained messages\nremoved \d+ offline devices\nremoved 960 consumer groups/,
     )
-    t.regex(
-      await jwp('usage', 'clear', 'greedy', 'publishers', '--as', 'eve'),
-      /^0 removed [\d,]+ publisher sessions/,
-    )
-    t.is(await greedy.publishers(5), undefined)
-    t.regex(
-      await jwp('log', '--admin'),
-      /usage clear greedy groups: 960 removed\n.*eve.*usage clear greedy publishers/,
-    )
+    t.regex(await jwp('log', '--admin'), /usage clear greedy groups: 960 removed/)
     t.regex(await jwp('usage', 'show', 'greedy'), /\nretained-bytes .* 0 B\n/)
     t.regex(await jwp('sessions'), /^0 CLIENT ID.*\n(modest-\d+ +modest +10 .*offline since.*\n){2}$/)
     t.is(await greedy.messages(5, { retain: true }), undefined)

@@ -185,3 +185,12 @@ test('a membership that the server ends is a warning, and rejects `ended`', asyn
   await consumer.stop()
   t.deepEqual(warnings, ['a consumer has ended: group g: no'])
 })
+
+test('a full quota refuses a subscription as it does a group, with a code', async (t) => {
+  const server = await start(undefined, { quotaMemoryBytes: 1_048_576 })
+  t.teardown(() => server.kill())
+  const connection = await join(t, { servers: [addressOf(server)] })
+  const { ready } = connection.subscribe(numbers(500).map((n) => `f/${n}`))
+  await t.throwsAsync(ready, { instanceOf: Refused, code: 'no-room', message: /memory for connections/ })
+  await connection.subscribe('f/0').ready
+})

@@ -318,6 +318,8 @@ export type ServerCommand =
       readonly denied?: readonly string[]
       /** In UNSUBSCRIBED: the client has not asked for it, a permission was withdrawn. */
       readonly why?: string
+      /** In SUBSCRIBED: a quota is why they are denied. */
+      readonly reason?: 'no-room'
       /** In SUBSCRIBED: `filters` are durable. */
       readonly durable?: boolean
       readonly epoch?: Epoch

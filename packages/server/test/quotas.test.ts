@@ -175,6 +175,7 @@ test('filters past the quota are denied with the reason, and are freed with thei
   for (let from = 0; answer?.['why'] === undefined; from += 100)
     answer = await greedy.ask({ command: 'SUBSCRIBE', filters: filters(from) })
   t.regex(answer['why'] as string, /memory for connections .*--quota-memory/)
+  t.is(answer['reason'], 'no-room')
   t.like(await greedy.ask({ command: 'SUBSCRIBE', filters: ['f/0'] }), { filters: ['f/0'] })
   await other.ask({ command: 'LOGIN', username, secret, features: ['topics'] })
   t.like(await other.ask({ command: 'SUBSCRIBE', filters: ['mine'] }), { filters: ['mine'] })
@@ -263,24 +264,16 @@ test('a full table of publishers refuses new sessions, and frees idle ones after
   t.like(visit(), { command: 'ACTIVITY_ACK' })
 })
 
-test('a connected publisher continues after an operator has cleared its session', async (t) => {
-  const server = await serve(t, { ...small, operatorToken: 'operator' })
-  const talker = new Talker(t, server)
-  await talker.ask({
-    command: 'LOGIN',
-    username: 'anonymous',
-    features: ['ack', 'topics'],
-    broadcasts: false,
-  })
-  const send = (id: number) => talker.ask({ command: 'ACTIVITY_MESSAGE', id, activity: {} })
-  t.like(await send(1), { command: 'ACTIVITY_ACK', id: 1 })
-  const answer = await fetch(`http://localhost:${server.port}/usage`, {
-    method: 'POST',
-    headers: { authorization: 'Bearer operator', 'content-type': 'application/json' },
-    body: JSON.stringify({ does: 'clear', kind: 'publishers', username: 'anonymous' }),
-  })
-  t.like(await answer.json(), { count: 1 })
-  t.like(await send(2), { command: 'ACTIVITY_ACK', id: 2 })
+test('connections that do not log in give up the reserve, the oldest first', (t) => {
+  const lone = new LoneCore({ limits: { maxConnections: 32 } })
+  const resident = lone.connect()
+  const idle = Array.from({ length: 31 }, () => lone.open())
+  const closed = () => idle.flatMap((say, k) => (say().some(({ code }) => code === 'unavailable') ? [k] : []))
+  lone.pass(1_500)
+  t.deepEqual(closed(), [])
+  lone.pass(2_000)
+  t.deepEqual(closed(), [0, 1])
+  t.like(resident({ command: 'PING' }).at(-1), { command: 'PONG' })
 })
 
 test('the log is shortened when its undo records would not fit the heap', (t) => {

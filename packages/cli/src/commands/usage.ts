@@ -9,19 +9,18 @@ import { isConfirmed } from '../terminal/confirm.js'
 import { print, printJson } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
 
-/** What "clear" removes. Sessions come first, since they can keep groups alive. Publishers go only on request. */
+/** What "clear" removes. Sessions come first, since they can keep groups alive. */
 const nouns: Readonly<Record<string, string>> = {
   sessions: 'MQTT session',
   retained: 'retained message',
   devices: 'offline device',
   groups: 'consumer group',
-  publishers: 'publisher session',
 }
 
 export default operatorCommand({
   summary: 'Show who uses how much of each quota, or remove what a user has stored.',
   description:
-    'Connection quotas are those of the server that is asked; the others cover the cluster. "clear" removes the user\'s MQTT\nsessions, retained messages, offline devices and consumer groups, or one of these kinds. Their pending messages are lost.\n"publishers" must be named: it ends deduplication, so a later retry of a message may publish it again.\nIt asks for confirmation on a terminal.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    'Connection quotas are those of the server that is asked; the others cover the cluster. "clear" removes the user\'s MQTT\nsessions, retained messages, offline devices and consumer groups, or one of these kinds. Their pending messages are lost. It\nasks for confirmation on a terminal.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'usage [list] | usage show <user> | usage clear <user> [kind] [flags]',
   examples: {
     'List the quotas with their heaviest users': 'jwp usage',
@@ -31,7 +30,7 @@ export default operatorCommand({
   args: {
     action: argument({ description: 'list (default), show or clear' }),
     user: argument({ description: 'User name' }),
-    kind: argument({ description: 'With clear: sessions, retained, devices, groups or publishers' }),
+    kind: argument({ description: 'With clear: sessions, retained, devices or groups; by default all' }),
   },
   options: {
     yes: { flag: 'yes', kind: toggle, help: 'Do not ask for confirmation' },
@@ -53,7 +52,7 @@ export default operatorCommand({
       const { drawUsage } = await import('../usage/draw-usage.js')
       return print(drawUsage(quotas, user !== undefined))
     }
-    const kinds = kind === undefined ? Object.keys(nouns).slice(0, -1) : [kind]
+    const kinds = kind === undefined ? Object.keys(nouns) : [kind]
     const question = `Remove all ${kinds.map((each) => `${nouns[each]}s`).join(', ')} of ${JSON.stringify(user)}?`
     if (!yes && process.stdin.isTTY && !(await isConfirmed(question)))
       throw CliFailure.usage('not confirmed: nothing was removed', 'jwp usage --help')

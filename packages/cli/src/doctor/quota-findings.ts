@@ -1,4 +1,4 @@
-/** The quotas that are nearly full. */
+/** The quotas that are nearly full, or that one server lowers. */
 import type { QuotaStatus, ServerStatus } from '@jwp/protocol'
 import { amountOf } from '../terminal/readable-numbers.js'
 import type { Finding } from './machine-findings.js'
@@ -10,14 +10,40 @@ const remedies: Readonly<Record<string, string>> = {
   connections: 'raise --max-connections, or add a server',
   'mqtt-sessions': 'remove sessions with "jwp sessions delete", or raise --mqtt-max-sessions',
   'retained-bytes': 'remove messages with "jwp usage clear" or "jwp purge", or raise --retained-bytes',
-  publishers: 'keep connections open, lower --session-lifetime, or run "jwp usage clear USER publishers"',
+  publishers:
+    "the heaviest user's disconnected sessions expire after --retention-age; if that is not enough, give the servers a larger heap",
   groups: 'remove groups with "jwp groups delete"',
 }
 
 const loadOf = ({ used, limit }: QuotaStatus): number => used / Math.max(1, limit)
 
+/** Every server has this quota, as a fixed share of its own `--quota-memory`. */
+const memoryOf = ({ quotas }: ServerStatus): number | undefined =>
+  quotas?.find(({ name }) => name === 'connection-memory')?.limit
+
+function smallServerFindings(servers: readonly ServerStatus[]): Finding[] {
+  const known = servers
+    .filter((each) => memoryOf(each) !== undefined)
+    .sort((a, b) => memoryOf(a)! - memoryOf(b)!)
+  const [smallest, largest] = [known[0], known.at(-1)]
+  if (smallest === undefined || 2 * memoryOf(smallest)! > memoryOf(largest!)!) return []
+  const percent = Math.ceil((100 * memoryOf(smallest)!) / memoryOf(largest!)!)
+  return [
+    {
+      kind: 'risk',
+      what: `${smallest.name} has ${percent}% of the quota memory of ${largest!.name}, and so lowers the quotas of the cluster`,
+      next: 'give all servers the same heap (NODE_OPTIONS=--max-old-space-size=MB) and --quota-memory',
+    },
+  ]
+}
+
+export const quotaFindings = (servers: readonly ServerStatus[]): Finding[] => [
+  ...fullQuotaFindings(servers),
+  ...smallServerFindings(servers),
+]
+
 /** Most quotas are the same at every server, so each is reported once, where it is fullest. */
-export function quotaFindings(servers: readonly ServerStatus[]): Finding[] {
+function fullQuotaFindings(servers: readonly ServerStatus[]): Finding[] {
   const fullest = new Map<string, readonly [QuotaStatus, server: string]>()
   for (const { name, quotas = [] } of servers)
     for (const quota of quotas) {

@@ -79,7 +79,12 @@ export type ClientEffect =
   | { readonly type: 'dial'; readonly endpoint: Endpoint }
   | { readonly type: 'send'; readonly command: ClientCommand }
   /** Nothing more comes for these filters: we may not read what they match. They count as unsubscribed. */
-  | { readonly type: 'denied'; readonly filters: readonly string[]; readonly info: string }
+  | {
+      readonly type: 'denied'
+      readonly filters: readonly string[]
+      readonly info: string
+      readonly code?: 'no-room'
+    }
   /** Close the connection, or give up dialling, after what was sent has left. */
   | { readonly type: 'disconnect' }
   /** Do not read the connection for now; its successor is read again. */

@@ -148,7 +148,11 @@ export class Subscribing {
     if (fields['durable'] === true) this.#durable.keep(filters)
     this.#hold(this.#filters.confirm(filters))
     const { id, replay, info, why } = fields
-    const waiting = this.#refused(deniedOf(fields), typeof why === 'string' ? why : undefined)
+    const waiting = this.#refused(
+      deniedOf(fields),
+      typeof why === 'string' ? why : undefined,
+      fields['reason'] === 'no-room',
+    )
     const { readFlow } = this.#needs
     const wish = this.#openings.get(id)
     const begun = this.#openings.answered(id, epochOf(fields), {
@@ -213,20 +217,22 @@ export class Subscribing {
   }
 
   /** @param why default: we may not read them. @returns those that go on all the same */
-  #refused(filters: readonly string[], why?: string): readonly string[] {
+  #refused(filters: readonly string[], why?: string, isQuota = false): readonly string[] {
     const { outbox, options } = this.#needs
     const user = options.username === '' ? 'this user' : options.username
     // The device keeps these, and gets what comes after the permission is back, without asking again.
     const kept = filters.filter((filter) => this.#durable.isKept(filter))
     if (kept.length > 0) {
-      const mayNot = `${user} may not read ${kept.join(', ')} now`
-      outbox.report({ event: 'warning', info: `${mayNot}: delivery is suspended until access is restored` })
+      const info = isQuota
+        ? `delivery of ${kept.join(', ')} is suspended: ${why}`
+        : `${user} may not read ${kept.join(', ')} now: delivery is suspended until access is restored`
+      outbox.report({ event: 'warning', info })
     }
     const wanted = this.#filters.refuse(filters.filter((filter) => !kept.includes(filter)))
     if (wanted.length === 0) return kept
     this.#durable.giveUp(wanted)
     const info = why ?? `${user} may not read ${wanted.join(', ')}`
-    outbox.push({ type: 'denied', filters: wanted, info })
+    outbox.push({ type: 'denied', filters: wanted, info, ...(isQuota && { code: 'no-room' }) })
     return kept
   }
 

@@ -4,7 +4,7 @@ import type { Broadcast as PositionedBroadcast, ClientEffect, ClientInput } from
 import { shownBroadcast, type Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import type { Emit } from './connection-events.js'
-import { NotAllowed } from './errors.js'
+import { NotAllowed, Refused } from './errors.js'
 import { HandledMark } from './handled-mark.js'
 import { afterThisCode, afterThisTurn } from './platform.js'
 import type { ReadingBrake } from './reading-brake.js'
@@ -151,7 +151,12 @@ export class Readers {
         this.#hasSubscribed = true
         return
       case 'denied':
-        return this.#subscriptions.denied(effect.filters, new NotAllowed(effect.info))
+        return this.#subscriptions.denied(
+          effect.filters,
+          effect.code === undefined
+            ? new NotAllowed(effect.info)
+            : new Refused(effect.info, { code: effect.code }),
+        )
       default:
         return
     }

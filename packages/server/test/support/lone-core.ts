@@ -38,17 +38,22 @@ export class LoneCore {
     }
   }
 
-  /** Logs in anonymously. The result sends commands as one turn, and returns the lines received since the last call. */
-  connect(login: object = {}): (...commands: object[]) => Line[] {
+  /** The result sends commands as one turn, and returns the lines received since the last call. */
+  open(): (...commands: object[]) => Line[] {
     const client = asClientId(this.#lines.size + 1)
     const lines: Line[] = []
     this.#lines.set(client, lines)
     const freshToken = asSessionToken(`${client}f`.padEnd(32, '0'))
     this.turn({ type: 'client-opened', client, freshToken, dialect: 'lines' })
-    const say = (...commands: object[]): Line[] => {
+    return (...commands: object[]): Line[] => {
       this.turn(...commands.map((value) => ({ type: 'client-line', client, value }) as const))
       return lines.splice(0)
     }
+  }
+
+  /** As `open`, and logs in anonymously. */
+  connect(login: object = {}): (...commands: object[]) => Line[] {
+    const say = this.open()
     say({
       command: 'LOGIN',
       username: 'anonymous',

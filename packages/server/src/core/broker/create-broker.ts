@@ -75,6 +75,7 @@ import { Publishing } from './publishing/publishing.js'
 import { ConnectionUsage } from './quotas/connection-usage.js'
 import { heapCosts } from './quotas/heap-costs.js'
 import { LogMemory } from './quotas/log-memory.js'
+import { IdleConnections } from './quotas/idle-connections.js'
 import { PublisherOwners } from './quotas/publisher-owners.js'
 import { createQuotas, watchQuotas } from './quotas/quotas.js'
 import { Removals } from './quotas/removals.js'
@@ -492,6 +493,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       past.copier,
       pages,
       watchQuotas(quotas, time),
+      new IdleConnections({ ...base, decisions, readFlow }),
       sessionDeadlines,
       members,
       dispatcher,
@@ -506,7 +508,7 @@ export function createBroker(shared: Shared, services: Replication['services'], 
       sessions,
       quotas,
       connectionUsage,
-      removals: new Removals({ ...base, publisherOwners }),
+      removals: new Removals(base),
       clients,
       jobs,
       accessChanges,

@@ -35,10 +35,6 @@ export class PublisherOwners implements LogProjection {
     return this.#usage
   }
 
-  of(user: string): PublisherId[] {
-    return [...this.#owners].flatMap(([publisher, owner]) => (owner === user ? [publisher] : []))
-  }
-
   /** Whether the table is nearly full, and which sessions may therefore expire early. */
   pressureOn(quota: Pick<Quota, 'limit' | 'roomOf'>): ReplicationHost['publisherQuota'] {
     const { sessions } = this.#needs

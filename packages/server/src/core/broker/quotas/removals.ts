@@ -9,7 +9,6 @@ import {
 import type { Outbox } from '../../outbox.js'
 import type { OperatorDeed } from '../../replication/log/entry-words.js'
 import type { LevelGate } from '../../replication/log/level-gate.js'
-import type { Log } from '../../replication/log/log.js'
 import type { OwnEntries } from '../../replication/log/own-entries.js'
 import type { Self } from '../../self.js'
 import type { Groups } from '../groups/groups.js'
@@ -20,9 +19,8 @@ import { sessionsMatching, type SessionSelection } from '../persistent/session-r
 import type { Presence } from '../presence/presence.js'
 import { encodeChange } from '../retention/retained-merge.js'
 import type { Retained } from '../subscriptions/retained.js'
-import type { PublisherOwners } from './publisher-owners.js'
 
-export const storedKinds = ['sessions', 'retained', 'devices', 'groups', 'publishers'] as const
+export const storedKinds = ['sessions', 'retained', 'devices', 'groups'] as const
 export type StoredKind = (typeof storedKinds)[number]
 
 /** All that a user has of one kind, or the MQTT sessions that match. */
@@ -40,8 +38,6 @@ export interface RemovalsNeeds {
   readonly retained: Pick<Retained, 'ownerOf' | 'rows'>
   readonly presence: Pick<Presence, 'recipientsOf' | 'row'>
   readonly groups: Pick<Groups, 'all'>
-  readonly publisherOwners: Pick<PublisherOwners, 'of'>
-  readonly log: Pick<Log, 'lastNumber'>
 }
 
 /** Things to remove, and the entries that remove some of them. */
@@ -86,7 +82,7 @@ export class Removals {
 
   /** Each entry names the version that it removes, so what is written meanwhile stays. */
   #planOf(removal: Removal): Plan<unknown> {
-    const { platform, persistent, retained, presence, groups, publisherOwners, log, self } = this.needs
+    const { platform, persistent, retained, presence, groups, self } = this.needs
     const json = (value: unknown): Uint8Array[] => [platform.encodeUtf8(JSON.stringify(value))]
     const plan = <Item>(kind: EntryKind, items: Item[], bodiesOf: Plan<Item>['bodiesOf']): Plan<Item> => ({
       kind,
@@ -119,11 +115,6 @@ export class Removals {
           json({ server: self.publisher, connections: [], devices } satisfies GoneBody),
         )
       }
-      // The server of a connected session continues its numbering, as after a partition.
-      case 'publishers':
-        return plan('expire', publisherOwners.of(removal.username), (some) =>
-          json(some.map((publisher) => [publisher, log.lastNumber(publisher)]).filter(([, n]) => n !== 0)),
-        )
       case 'groups': {
         const owned = [...groups.all.values()].filter(({ owner }) => owner === removal.username)
         return plan('group', owned, (some) =>

@@ -126,7 +126,13 @@ export class Subscribing implements SessionListener {
     const past = this.#pastFor(client, allowed, broadcasts, from)
     const why = this.#whyNoRoom(client, allowed, isDurable, past)
     if (why !== undefined)
-      return this.#answer(client, 'SUBSCRIBED', { filters: [], denied: filters, why, ...id })
+      return this.#answer(client, 'SUBSCRIBED', {
+        filters: [],
+        denied: filters,
+        why,
+        reason: 'no-room',
+        ...id,
+      })
     if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past)
     topicReaders.add(client.id, allowed)
     this.#answer(client, 'SUBSCRIBED', { filters: allowed, ...listed(denied), ...id, ...past?.answer })

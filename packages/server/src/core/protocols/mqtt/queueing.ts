@@ -17,6 +17,8 @@ import type { Match } from './subscriptions.js'
 /** The stream pauses while this many messages, or bytes, wait for the window. */
 const holdAt = 1_024
 const holdAtBytes = 1_048_576
+/** A client may have so short a queue whatever its quota, so that it makes progress. */
+const leastBytes = 8_192
 /** Retained messages that may wait for one client. */
 const maxRetained = 1_000_000
 
@@ -130,8 +132,9 @@ export class Queueing {
     const { id } = this.client
     const { queued, queuedBytes } = this.sending
     const isRetainedDue = this.#retained.length > 0 && this.#retained.first!.after <= (this.position ?? 0)
-    const isShort = this.#isShort
-    const isFull = queued >= holdAt || queuedBytes >= holdAtBytes || (!isShort && this.#quotaRoom <= 0)
+    const hasRoom = this.#quotaRoom > 0
+    const isShort = this.#isShorterThan(hasRoom ? holdAtBytes : leastBytes)
+    const isFull = queued >= holdAt || queuedBytes >= holdAtBytes || (!isShort && !hasRoom)
     const isHeld = isFull || isRetainedDue
     const wasStopped = this.#isHeld || this.#stoppedAt !== undefined
     if (this.#stoppedAt !== undefined) streams.rewind(id, this.#stoppedAt)
@@ -146,13 +149,12 @@ export class Queueing {
     return this.sending.queued + this.outgoing.length
   }
 
-  /** A client may have a short queue whatever its quota, so that it makes progress. */
-  get #isShort(): boolean {
-    return this.#waiting < leastWindow && this.sending.queuedBytes < holdAtBytes
+  #isShorterThan(bytes: number): boolean {
+    return this.#waiting < leastWindow && this.sending.queuedBytes < bytes
   }
 
   get #canQueue(): boolean {
-    return this.#room > 0 || this.#isShort
+    return this.#room > 0 || this.#isShorterThan(leastBytes)
   }
 
   /** Less than a byte counts as none. */
