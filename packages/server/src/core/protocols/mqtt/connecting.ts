@@ -75,8 +75,10 @@ export class Connecting implements Holder {
       .all(this.key, 's')
       .flatMap(([filter, { qos }]) => (qos > 0 && !isShared(filter) ? [filter] : []))
     // Session Present = 0 reveals the loss.
-    if (hasOverflowed(this.needs, reliable, persistent.get(this.key, 'p')?.mark ?? Infinity)) this.#log(true)
-    else {
+    if (hasOverflowed(this.needs, reliable, persistent.get(this.key, 'p')?.mark ?? Infinity)) {
+      this.needs.overflows.add(this.member.username, this.clientId)
+      this.#log(true)
+    } else {
       this.#step = 'wills'
       // So that "offline" cannot overwrite what this connection publishes.
       for (const [, will] of persistent.all(this.key, 'w'))
@@ -146,7 +148,11 @@ export class Connecting implements Holder {
       [quotas.mqttSessions, `${key}/h`, isPersistent && isNew ? 1 : 0],
       [quotas.mqttStored, `${key}/h`, isPersistent && isNew ? bytes : 0],
       [quotas.mqttLive, `${key}/h`, isPersistent || row?.expiryMs === 0 ? 0 : bytes],
-      [isDelayed ? quotas.mqttStored : quotas.mqttLive, `${key}/w${stamp}`, isReturning && willBytes <= smallWillBytes ? 0 : willBytes],
+      [
+        isDelayed ? quotas.mqttStored : quotas.mqttLive,
+        `${key}/w${stamp}`,
+        isReturning && willBytes <= smallWillBytes ? 0 : willBytes,
+      ],
     ] as const
     return takeAll(username, needed)
   }

@@ -381,6 +381,7 @@ export class Connection {
   /** Ends the session, so that Session Present = 0 reveals the loss. Lost QoS 0 messages do not count. */
   #gap(after: LogIndex, upTo: LogIndex): void {
     if (!hasOverflowed(this.needs, this.session?.subscriptions.reliable() ?? [], after, upTo)) return
+    this.needs.overflows.add(this.client.member!.username, this.connecting!.clientId)
     this.#expiryMs = 0
     this.close({ reason: reasons.quotaExceeded, info: 'messages for this session are past their retention' })
   }

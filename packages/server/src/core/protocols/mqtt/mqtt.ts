@@ -10,6 +10,7 @@ import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
 import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
+import { OverflowLog } from './overflow-log.js'
 import { reasons } from './packets.js'
 
 /** Timers have this resolution. It is also the longest delay before acknowledged QoS 1 messages are logged. */
@@ -37,8 +38,8 @@ export class Mqtt implements Adapter {
   /** Messages dropped because of an ACL, a quota or their topic. */
   refused = 0
 
-  constructor(needs: MqttNeeds) {
-    this.#needs = needs
+  constructor(needs: Omit<MqttNeeds, 'overflows'>) {
+    this.#needs = { ...needs, overflows: new OverflowLog(needs) }
     needs.persistent.onChanged = (key) => {
       if (key === undefined) this.#isAfterSnapshot = true
       else if (this.#byKey.has(key)) this.#changedKeys.add(key)

@@ -3,6 +3,7 @@ import type { RefusalCode } from '@jwp/protocol'
 import type { Broker } from '../../broker/create-broker.js'
 import type { Replication } from '../../replication/create-replication.js'
 import type { Shared } from '../../shared.js'
+import type { OverflowLog } from './overflow-log.js'
 import { reasons } from './packets.js'
 
 export type MqttNeeds = Pick<Shared, 'news' | 'options' | 'outbox' | 'platform' | 'random' | 'time'> &
@@ -30,7 +31,7 @@ export type MqttNeeds = Pick<Shared, 'news' | 'options' | 'outbox' | 'platform' 
     | 'sessions'
     | 'streams'
     | 'topicReaders'
-  >
+  > & { readonly overflows: OverflowLog }
 
 const reasonsByCode: Partial<Record<RefusalCode, number>> = {
   unavailable: reasons.unavailable,

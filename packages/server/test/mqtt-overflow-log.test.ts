@@ -1,0 +1,15 @@
+/** The log lines for MQTT sessions that overflow. */
+import test from 'ava'
+import { OverflowLog } from '#dist/core/protocols/mqtt/overflow-log.js'
+
+test('ten overflows a minute are logged, with the client id and the user quoted', (t) => {
+  const [time, events] = [{ nowMs: 1 }, [] as { info: string }[]]
+  const log = new OverflowLog({ time, outbox: { report: (event: never) => events.push(event) } } as never)
+  for (let k = 0; k < 100; k++) log.add('ann', `d\n${k}`)
+  t.is(events.length, 10)
+  t.true(events[0]!.info.startsWith(String.raw`ended the MQTT session "d\n0" of "ann"`))
+  t.regex(events[9]!.info, /no more are logged/)
+  time.nowMs += 60_000
+  log.add('ann', 'd')
+  t.is(events.length, 11)
+})
