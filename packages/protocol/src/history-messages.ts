@@ -23,6 +23,8 @@ interface Part {
   readonly removed: Positions
   /** By policy. */
   readonly forgotten: Positions
+  /** By backlog filter, where that is more exact than `forgotten`. Older servers ignore it. */
+  readonly tracked?: Positions | undefined
   readonly untracked: Timestamp
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
@@ -60,6 +62,7 @@ const part = record({
   chunks: list(bytes(maxFrameBytes), maxRows),
   removed: positions,
   forgotten: positions,
+  tracked: maybe(positions),
   untracked: count,
   skips: list(record({ index: count, publisher: text(352), from: count, to: count }), maxRows),
   ages: list(pair(count, count), maxRows),

@@ -115,7 +115,7 @@ test('removal marks travel with the range, and purged messages do not', (t) => {
   const [source, fresh] = [add('memory'), add('memory')]
   source.fill(0, base)
   source.archive.topics.markRemoved('busy', { index: 35, timestamp: 35 })
-  source.archive.forgotten.advance(undefined, { index: 500, timestamp: 500 })
+  source.archive.forgotten.merge([['', { index: 500, timestamp: 500 }]])
   source.archive.addSkips([[ours, 7, asPublisherId('q'), 1, 4]])
   fresh.policies.purged = 15
   join(0, 1)

@@ -225,6 +225,7 @@ const part = fc.record({
     chunks: fc.array(body, { maxLength: 3 }),
     removed: positions,
     forgotten: positions,
+    tracked: positions,
     untracked: count,
   },
   skips: fc.array(fc.record({ index: count, publisher, from: count, to: count }), { maxLength: 3 }),

@@ -10,6 +10,7 @@ export class LoneCore {
   /** How far the clock server is ahead of real time. */
   clockSkewMs = 0
   readonly #lines = new Map<number, Line[]>()
+  #welcome: Line[] = []
 
   /** @param answer gives the inputs that follow an effect */
   constructor(
@@ -54,7 +55,7 @@ export class LoneCore {
   /** As `open`, and logs in anonymously. */
   connect(login: object = {}): (...commands: object[]) => Line[] {
     const say = this.open()
-    say({
+    this.#welcome = say({
       command: 'LOGIN',
       username: 'anonymous',
       features: ['topics', 'history'],
@@ -62,6 +63,11 @@ export class LoneCore {
       ...login,
     })
     return say
+  }
+
+  /** All lines that the newest client has received, from its login on. */
+  linesOfLast(): readonly Line[] {
+    return [...this.#welcome, ...this.#lines.get(this.#lines.size)!]
   }
 
   #execute(effect: ServerEffect): ServerInput[] {

@@ -15,6 +15,8 @@ export interface ArchiveState {
   readonly coverage: readonly Range[]
   readonly skips: readonly Skip[]
   readonly forgotten: ForgottenRows
+  /** Absent in what older releases wrote. */
+  readonly tracked?: ForgottenRows
   readonly untracked: Timestamp
   readonly ages: readonly AgeMark[]
 }
@@ -53,7 +55,7 @@ export class Archive {
     this.#coverage = state.coverage
     this.#skips = state.skips
     this.untracked = state.untracked
-    this.forgotten.merge(state.forgotten)
+    this.forgotten.merge(state.forgotten, state.tracked)
     this.ages.add(state.ages, store.downtimeMs)
   }
 
@@ -81,7 +83,8 @@ export class Archive {
 
   get state(): ArchiveState {
     const { coverage, skips, untracked } = this
-    return { coverage, skips, untracked, forgotten: this.forgotten.rows, ages: this.ages.marks }
+    const { rows: forgotten, tracked } = this.forgotten
+    return { coverage, skips, untracked, forgotten, tracked, ages: this.ages.marks }
   }
 
   /**

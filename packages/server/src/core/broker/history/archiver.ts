@@ -144,7 +144,9 @@ export class Archiver implements LogProjection {
     const { archive } = this.#needs
     archive.forgotten.addPolicies()
     const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    return new Rules(this.#needs, archive.ages, end, old)
+    const rules = new Rules(this.#needs, archive.ages, end, old)
+    archive.forgotten.trackOnly(rules.durable)
+    return rules
   }
 
   *#batchesOf({ epoch, from, to }: Range): Generator<[Range, Slice[]]> {
@@ -166,9 +168,10 @@ export class Archiver implements LogProjection {
 
   /** The chunks that the rules keep. @param newer each topic's messages in the log after those seen so far */
   #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): Slice[][] {
+    const admits = this.#eviction.admission(rules)
     const admitted = slices.filter((slice) => {
       const { topic = '', lastTimestamp: timestamp } = slice.run
-      if (this.#eviction.admits(topic, rules)) return true
+      if (admits(topic)) return true
       this.#eviction.removed(topic, { index: lastOf(slice), timestamp }, rules)
       return false
     })

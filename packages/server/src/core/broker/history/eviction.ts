@@ -1,11 +1,12 @@
 /** Removes archived messages that no rule keeps, and the heaviest topics' oldest ones when space runs out. */
 import type { ServerOptions } from '../../options.js'
 import type { Log } from '../../replication/log/log.js'
+import { heapCosts } from '../quotas/heap-costs.js'
 import { heapFor } from '../quotas/quotas.js'
 import type { Archive } from './archive.js'
 import { sizeOf } from './chunks.js'
 import { bytesIn, overShare } from './fair-shares.js'
-import type { Position } from './forgotten.js'
+import { later, type Position } from './forgotten.js'
 import type { LogTopics } from './log-topics.js'
 import type { PolicyTable, Rules } from './rules.js'
 import type { Chunk } from './store.js'
@@ -29,17 +30,23 @@ const lowWaterOfManyTopics = 0.7
 /** Per step, to keep turns short. */
 const maxChunks = 4_096
 const maxRows = 1_000
-/** Beyond this many topics, losses are tracked for all topics together. */
+/** Beyond this many topics, losses are tracked by policy and by durable filter. */
 const maxRemovalMarks = 8_192
 /** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
 const topicBytes = 8_192
 const freeTopics = 1_024
+/** As with quotas, a filter's topics take at most this many times the heap that stays free. */
+const reserveRatio = 15
 
 export class Eviction {
   readonly #needs: EvictionNeeds
   /** The position of the round through all topics. */
   #round: Iterator<TopicRow> | undefined
   #chunksLeft = 0
+  /** The rules whose durable filters are tracked. */
+  #trackedFor: Rules | undefined
+  /** By filter: the heap that its topics and all topics took when they were counted. */
+  readonly #counted = new Map<string, { bytes: number; total: number }>()
 
   constructor(needs: EvictionNeeds) {
     this.#needs = needs
@@ -62,16 +69,42 @@ export class Eviction {
   }
 
   /**
-   * A branch with so many topics that they would soon be evicted gets no further ones, unless a rule names them. Those
-   * that a rule names also have half of the heap for topics to themselves.
+   * Decides which topics of one batch the archive takes. A branch with so many topics that they would soon be evicted
+   * gets no further ones, unless a rule names them. Those that a rule names also have half of the heap for topics to
+   * themselves, of which the heaviest filter leaves a reserve.
    */
-  admits(topic: string, rules: Rules): boolean {
+  admission(rules: Rules): (topic: string) => boolean {
+    const { archive, options } = this.#needs
+    const { topics } = archive
+    const heap = heapFor('history', options)
+    const fresh = new Set<string>()
+    let used = topics.heapBytes
+    return (topic) => {
+      if (this.capacity === 0) return false
+      if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return true
+      const hasRoom =
+        used < heap / 2 && topicBytes * (topics.filledBeside(topic) - freeTopics) < this.capacity / 2
+      const share = reserveRatio * (heap - used)
+      const isWithinShare = (filter: string): boolean =>
+        used < share || this.#heapOf(filter) + used - topics.heapBytes < share
+      if (!hasRoom && !(used < heap && rules.filtersFor(topic).some(isWithinShare))) return false
+      fresh.add(topic)
+      used += heapCosts.historyTopic(topic)
+      return true
+    }
+  }
+
+  /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */
+  #heapOf(filter: string): number {
     const { topics } = this.#needs.archive
-    if (this.capacity === 0) return false
-    if ((topics.all.get(topic)?.count ?? 0) > 0) return true
-    const load = topics.heapBytes / heapFor('history', this.#needs.options)
-    const hasRoom = load < 0.5 && topicBytes * (topics.filledBeside(topic) - freeTopics) < this.capacity / 2
-    return hasRoom || (load < 1 && rules.isNamed(topic))
+    let counted = this.#counted.get(filter)
+    if (counted === undefined) {
+      counted = { bytes: 0, total: topics.heapBytes }
+      for (const { topic, count } of topics.matching({ filters: [filter], broadcasts: false }))
+        if (count > 0) counted.bytes += heapCosts.historyTopic(topic)
+      this.#counted.set(filter, counted)
+    }
+    return counted.bytes + Math.max(0, topics.heapBytes - counted.total)
   }
 
   get #used(): number {
@@ -115,6 +148,7 @@ export class Eviction {
   expire(rules: Rules): boolean {
     const { topics } = this.#needs.archive
     this.#chunksLeft = maxChunks
+    this.#counted.clear()
     this.#round ??= topics.all.values()
     for (let k = 0; k < maxRows; k++) {
       const row = this.#round.next().value as TopicRow | undefined
@@ -132,16 +166,22 @@ export class Eviction {
 
   /** Records that the topic's messages up to this one are gone. */
   removed(topic: string, message: Position, rules: Rules): void {
-    const { archive, policies } = this.#needs
+    const { archive } = this.#needs
+    const { topics, forgotten } = archive
     if (rules.isPurged(topic, message)) return
-    if (rules.isMissed(topic, message)) {
-      const { topics } = archive
-      const { count = 0, removedTimestamp = 0 } = topics.all.get(topic) ?? {}
-      if (topics.withRemovals.size < maxRemovalMarks || count > 0 || removedTimestamp > 0)
-        return topics.markRemoved(topic, message)
-      archive.untracked = Math.max(archive.untracked, message.timestamp)
-    }
-    archive.forgotten.advance(policies.of(topic || undefined)?.filter, message)
+    if (!rules.isMissed(topic, message)) return forgotten.add(topic, message)
+    const row = topics.all.get(topic)
+    const isMarked = row !== undefined && row.removedTimestamp > 0
+    if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
+      return topics.markRemoved(topic, message)
+    // Before any mark is given up, here or in a copy.
+    if (this.#trackedFor !== rules) forgotten.track(rules.durable.keys())
+    this.#trackedFor = rules
+    if (row !== undefined && row.count > 0) return topics.markRemoved(topic, message)
+    const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
+    if (isMarked) topics.clearRemoved(row)
+    archive.untracked = Math.max(archive.untracked, last.timestamp)
+    forgotten.add(topic, last)
   }
 
   #expire(row: TopicRow, rules: Rules): void {

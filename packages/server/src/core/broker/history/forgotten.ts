@@ -1,9 +1,11 @@
 /**
  * Up to where messages have expired without a trace in their topic's row, per retention policy. A reader from before
- * that position may have missed something.
+ * that position may have missed something. While too many topics lose messages to mark each, the filters of backlogs
+ * have positions of their own, which only their topics advance.
  */
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../retention/policies.js'
+import { TopicTree } from '../topic-tree.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -17,13 +19,23 @@ export const later = (a: Position, b: Position): Position => ({
   timestamp: Math.max(a.timestamp, b.timestamp),
 })
 
-/** By the policy's filter. */
-export type ForgottenRows = readonly (readonly [policy: string, Position])[]
+/** By the filter of a policy or of a backlog. */
+export type ForgottenRows = readonly (readonly [filter: string, Position])[]
 
 const byDefault = ''
+/** In place of a filter or topic. */
+const broadcasts = ''
+
+const earlier = (a: Position, b: Position): Position => ({
+  index: Math.min(a.index, b.index),
+  timestamp: Math.min(a.timestamp, b.timestamp),
+})
 
 export class Forgotten {
   readonly #positions = new Map<string, Position>()
+  /** The policies' positions include these losses too, so a tracked filter can be dropped at any time. */
+  readonly #tracked = new Map<string, Position>()
+  readonly #trackedTree = new TopicTree<string>()
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
 
@@ -31,8 +43,45 @@ export class Forgotten {
     return [...this.#positions]
   }
 
+  get tracked(): ForgottenRows {
+    return [...this.#tracked]
+  }
+
   /** For the topics that match this filter; undefined: for broadcasts. */
   of(filter: string | undefined): Position {
+    return this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter)
+  }
+
+  /** From here on, losses of other topics do not count for these filters, nor for broadcasts. */
+  track(filters: Iterable<string>): void {
+    for (const filter of [broadcasts, ...filters])
+      if (!this.#tracked.has(filter)) this.#setTracked(filter, this.of(filter || undefined))
+  }
+
+  trackOnly(filters: Pick<ReadonlySet<string>, 'has'>): void {
+    for (const filter of this.#tracked.keys()) {
+      if (filter === broadcasts || filters.has(filter)) continue
+      this.#tracked.delete(filter)
+      this.#trackedTree.delete(filter)
+    }
+  }
+
+  /** The topic's messages up to this position are gone. */
+  add(topic: string, position: Position): void {
+    this.#advance(this.policies.of(topic || undefined)?.filter, position)
+    if (this.#tracked.size === 0) return
+    for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
+      const before = this.#tracked.get(filter)
+      if (before !== undefined) this.#tracked.set(filter, later(before, position))
+    }
+  }
+
+  #setTracked(filter: string, position: Position): void {
+    if (filter !== broadcasts) this.#trackedTree.set(filter, filter)
+    this.#tracked.set(filter, position)
+  }
+
+  #byPolicies(filter: string | undefined): Position {
     const policy = filter === undefined ? this.policies.of(undefined) : this.policies.covering(filter)
     let position = this.#get(policy?.filter ?? byDefault)
     for (const [other, its] of this.#positions)
@@ -41,29 +90,44 @@ export class Forgotten {
     return position
   }
 
-  advance(policy: string | undefined, position: Position): void {
+  #advance(policy: string | undefined, position: Position): void {
     this.#positions.set(policy ?? byDefault, later(this.#get(policy ?? byDefault), position))
   }
 
   /** Call before advancing: a new policy's topics start from the default policy's position. */
   addPolicies(): void {
-    for (const { filter } of this.policies.all()) this.advance(filter, origin)
+    for (const { filter } of this.policies.all()) this.#advance(filter, origin)
   }
 
   /** @param upTo what these rows say of later positions is ignored */
-  merge(rows: ForgottenRows, upTo: Position = { index: Infinity, timestamp: Infinity }): void {
-    const theirs = new Map(rows)
-    const merged = [...new Set([...this.#positions.keys(), ...theirs.keys()])].map((policy) => {
-      const { index, timestamp } = theirs.get(policy) ?? theirs.get(byDefault) ?? origin
-      const bounded = { index: Math.min(index, upTo.index), timestamp: Math.min(timestamp, upTo.timestamp) }
-      return [policy, later(this.#get(policy), bounded)] as const
-    })
+  merge(
+    rows: ForgottenRows,
+    tracked: ForgottenRows = [],
+    upTo: Position = { index: Infinity, timestamp: Infinity },
+  ): void {
+    const other = new Forgotten(this.policies)
+    for (const [policy, position] of rows) other.#positions.set(policy, position)
+    for (const [filter, position] of tracked) other.#tracked.set(filter, position)
+    for (const key of new Set([...this.#tracked.keys(), ...other.#tracked.keys()])) {
+      const filter = key || undefined
+      this.#setTracked(key, later(this.of(filter), earlier(other.of(filter), upTo)))
+    }
+    const merged = [...new Set([...this.#positions.keys(), ...other.#positions.keys()])].map(
+      (policy) => [policy, later(this.#get(policy), earlier(other.#get(policy), upTo))] as const,
+    )
     for (const [policy, position] of merged) this.#positions.set(policy, position)
   }
 
+  copy(): Forgotten {
+    const copy = new Forgotten(this.policies)
+    copy.merge(this.rows, this.tracked)
+    return copy
+  }
+
   truncateTo(end: LogIndex): void {
-    for (const [policy, { index, timestamp }] of this.#positions)
-      this.#positions.set(policy, { index: Math.min(index, end), timestamp })
+    for (const positions of [this.#positions, this.#tracked])
+      for (const [filter, { index, timestamp }] of positions)
+        positions.set(filter, { index: Math.min(index, end), timestamp })
   }
 
   #get(policy: string): Position {

@@ -31,7 +31,7 @@ export class Rules {
   readonly #oldestCursor: LogIndex = Infinity
   /** The lowest cursor of each durable filter that has messages pending up to `upTo`. */
   readonly durable = new Map<string, LogIndex>()
-  readonly #durableTree = new TopicTree<LogIndex>()
+  readonly #durableTree = new TopicTree<string>()
   /** By age. */
   readonly #expired = new Map<number, Timestamp>()
 
@@ -54,13 +54,14 @@ export class Rules {
       this.#oldestCursor = Math.min(this.#oldestCursor, cursor)
       if (cursor < (this.durable.get(filter) ?? upTo)) this.durable.set(filter, cursor)
     }
-    for (const [filter, cursor] of this.durable) this.#durableTree.set(filter, cursor)
+    for (const filter of this.durable.keys()) this.#durableTree.set(filter, filter)
   }
 
-  /** Whether a policy or a durable subscription asks for this topic. */
-  isNamed(topic: string): boolean {
-    if (this.needs.policies.of(topic) !== undefined) return true
-    return this.durable.size > 0 && this.#durableTree.matchedBy(topic).length > 0
+  /** The filters of the policy and of the durable subscriptions that ask for this topic. */
+  filtersFor(topic: string): string[] {
+    const policy = this.needs.policies.of(topic)
+    const durable = this.durable.size > 0 ? this.#durableTree.matchedBy(topic) : []
+    return policy === undefined ? durable : [policy.filter, ...durable]
   }
 
   isPurged(topic: string, { timestamp }: Position): boolean {
@@ -82,7 +83,7 @@ export class Rules {
     if (!this.#isPending(message)) return false
     if (isWithinShare) return true
     if (topic === '' || newer.bytes >= backlogBytes) return false
-    return this.#durableTree.matchedBy(topic).some((cursor) => cursor < message.index)
+    return this.#durableTree.matchedBy(topic).some((filter) => this.durable.get(filter)! < message.index)
   }
 
   /** Whether readers must be told exactly that this topic has lost this message. */

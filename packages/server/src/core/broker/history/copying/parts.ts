@@ -73,16 +73,22 @@ function partOf(archive: Archive, chunk: Chunk, { from, to }: Range): LooseChunk
 /** Read together with the messages, since the source keeps evicting during a copy. */
 function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   const removed: [string, Position][] = []
+  const forgotten = archive.forgotten.copy()
   let others = origin
   for (const { topic, removedIndex: index, removedTimestamp: timestamp } of archive.topics.withRemovals)
     if (timestamp <= range.fromTimestamp) continue
     else if (removed.length < maxMarks) removed.push([topic, { index, timestamp }])
-    else others = later(others, { index, timestamp })
+    else {
+      others = later(others, { index, timestamp })
+      forgotten.add(topic, { index, timestamp })
+    }
   const { rows } = archive.forgotten
+  const tracked = forgotten.tracked.slice(0, maxMarks)
   return {
     range,
     removed,
     forgotten: [['', origin] as const, ...rows].map(([policy, at]) => [policy, later(at, others)]),
+    ...(tracked.length > 0 && { tracked }),
     untracked: Math.max(archive.untracked, others.timestamp),
     skips: archive.skips
       .filter(([epoch, index]) => epoch === range.epoch && index > range.from && index <= range.to)
@@ -154,7 +160,7 @@ export function importPart(
       index: Math.min(index, end.index),
       timestamp: Math.min(timestamp, end.timestamp),
     })
-  archive.forgotten.merge(part.forgotten, end)
+  archive.forgotten.merge(part.forgotten, part.tracked, end)
   archive.untracked = Math.max(archive.untracked, Math.min(part.untracked, toTimestamp))
   archive.addSkips(part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]))
   archive.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))

@@ -1,0 +1,102 @@
+/** A flood of distinct topics costs other backlogs nothing, and hides no real loss. */
+import test from 'ava'
+import { MemoryHistoryStore } from '@jwp/server/core'
+import { Archive } from '#dist/core/broker/history/archive.js'
+import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
+import { LoneCore } from './support/lone-core.js'
+
+const numbers = (count: number) => [...Array(count).keys()]
+
+/** The store puts the history on a disk, where the heap limits its topics. In memory, its capacity does. */
+function server(store?: MemoryHistoryStore) {
+  const core = new LoneCore(
+    {
+      outsideAccounts: true,
+      limits: { retentionBytes: 20_000, quotaMemoryBytes: 10_000_000 },
+      timing: { clientSilenceMs: 86_400_000 },
+      ...(store && { disk: { history: store } }),
+    },
+    (effect) => {
+      if (effect.type === 'ask-accounts') {
+        const answer = { ok: true, username: effect.question.token!, rules: [], validMs: 3_600_000 } as const
+        return [{ type: 'accounts-answered', job: effect.job, answer }]
+      }
+      if (effect.type !== 'store-history') return []
+      store!.write(effect.write)
+      return [{ type: 'history-stored' }]
+    },
+  )
+  const say = core.connect()
+  const publish = (topics: readonly string[]): void => {
+    for (let k = 0; k < topics.length; k += 500) {
+      say(...topics.slice(k, k + 500).map((topic) => ({ command: 'ACTIVITY_MESSAGE', topic, activity: {} })))
+      core.pass(500)
+    }
+  }
+  const logIn = (username: string) =>
+    core.connect({ username, token: username, device: 'd', features: ['resume', 'topics'], broadcasts: true })
+  return {
+    leave: (username: string, filter: string): void => {
+      const say = logIn(username)
+      say({ command: 'SUBSCRIBE', filters: [filter], durable: true })
+      say({ command: 'LOGOUT' })
+    },
+    /** Around each half of the flood, `good/#` gets 10 new topics. */
+    flood: (junk: (k: number) => string): void => {
+      for (const half of [0, 1]) {
+        publish(numbers(10).map((k) => `good/${half}/${k}`))
+        publish(numbers(7_000).map((k) => junk(7_000 * half + k)))
+      }
+    },
+    backlogOf: (username: string) => {
+      logIn(username)
+      core.pass(2_000)
+      const lines = core.linesOfLast()
+      const topics = lines.flatMap(({ topic }) => (typeof topic === 'string' ? [topic] : []))
+      return { messages: topics.length, hasGap: lines.some(({ missed }) => Number(missed) > 0) }
+    },
+  }
+}
+
+const inOneBranch = (k: number): string => `junk/${k}`
+const inManyBranches = (k: number): string => `junk${k}/x`
+
+for (const medium of ['memory', 'disk'])
+  for (const [junk, filter] of [
+    [inOneBranch, undefined],
+    [inOneBranch, 'junk/#'],
+    [inManyBranches, '#'],
+  ] as const)
+    test(`${medium}: a flood on ${junk(1)} with ${filter ?? 'no'} backlog is a gap only for its own readers`, (t) => {
+      const { leave, flood, backlogOf } = server(medium === 'disk' ? new MemoryHistoryStore() : undefined)
+      leave('good', 'good/#')
+      leave('reader', junk(13_000))
+      if (filter !== undefined) leave('greedy', filter)
+      flood(junk)
+      t.deepEqual(backlogOf('good'), { messages: 20, hasGap: false })
+      t.deepEqual(backlogOf('reader'), { messages: 1, hasGap: false })
+      if (filter !== undefined) t.true(backlogOf('greedy').hasGap)
+    })
+
+test('the losses of each backlog survive a restart and a copy, and an older server sees them all', (t) => {
+  const store = new MemoryHistoryStore()
+  const { leave, flood } = server(store)
+  leave('good', 'good/#')
+  leave('greedy', 'junk/#')
+  flood(inOneBranch)
+  const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }
+  const lossesIn = ({ forgotten }: Archive) =>
+    [undefined, 'good/#', 'junk/#', 'junk/+'].map((filter) => forgotten.of(filter).index > 9_000)
+  const restarted = new Archive(store, policies)
+  t.deepEqual(lossesIn(restarted), [false, false, true, true])
+  t.true(restarted.topics.withRemovals.size <= 8_192)
+
+  const range = restarted.coverage.at(-1)!
+  const part = exportPart(restarted, range, new Set())!
+  const log = { epochAt: () => range.epoch, lastTimestamp: range.toTimestamp }
+  const archive = new Archive(new MemoryHistoryStore(), policies)
+  importPart({ archive, log, policies }, part, [])
+  t.deepEqual(lossesIn(archive), [false, false, true, true])
+  importPart({ archive, log, policies }, { ...part, tracked: undefined }, [])
+  t.deepEqual(lossesIn(archive), [true, true, true, true])
+})
