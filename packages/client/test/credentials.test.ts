@@ -173,6 +173,29 @@ test('renew outlasts a failover, and has nothing to do for anonymous', async (t)
   await t.notThrowsAsync((await join(t, { servers: addressOf(root) })).renew())
 })
 
+test("a failover after renew does not bring back another server's cached permissions", async (t) => {
+  const file = joinPath(folder, 'answer.json')
+  const allow = (filter: string): void =>
+    writeFileSync(
+      file,
+      `${JSON.stringify({ allowed: true, permissions: [{ may: 'publish', filter, verdict: 'allow' }] })}\n`,
+    )
+  const options = { authCommand: `while read -r line; do cat '${file}'; done`, access: 'closed' } as const
+  const root = await start(undefined, options)
+  t.teardown(() => root.kill())
+  const leaf = await start(root, options)
+  const login = { username: 'ann', secret: 'horse' }
+  allow('old')
+  await (await connect({ servers: addressOf(root), ...login })).close()
+  const ann = await join(t, { servers: addressOf(leaf), ...login })
+  allow('new')
+  await ann.renew()
+  leaf.kill()
+  await ann.send({}, { topic: 'new' })
+  t.is(ann.server?.port, root.port)
+  await t.throwsAsync(ann.send({}, { topic: 'old' }), { message: /may not publish/ })
+})
+
 test('renew is answered behind messages that the program has not read', async (t) => {
   const servers = await serve(t)
   const ann = await join(t, { servers, token: () => tokenFor(600), maxBuffered: 2 })

@@ -92,6 +92,8 @@ export type ClientCommand =
       readonly secret?: string | null
       /** In place of a secret, where accounts are kept outside of the network. */
       readonly token?: string
+      /** A provider's cached answer serves this login only if it is younger than this. */
+      readonly maxAgeMs?: number
       /** With the secret: the last ticket that a server has issued for it. Any server then skips the password hash. */
       readonly ticket?: string
       readonly features?: readonly Feature[]

@@ -42,7 +42,7 @@ export interface LoginNeeds {
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
   readonly consuming: Pick<Consuming, 'loggedIn'>
-  readonly renewal: Pick<Renewal, 'loggedIn' | 'loggingIn'>
+  readonly renewal: Pick<Renewal, 'loggedIn' | 'loggingIn' | 'maxAgeMs'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
   readonly subscribing: Pick<Subscribing, 'isEmpty' | 'takeForLogin' | 'loggedIn' | 'missed'>
@@ -82,15 +82,14 @@ export class Login {
 
   /** The connection is open. */
   begin(): void {
-    const { outbox, progress, own, subscribing, ownSecret } = this.#needs
+    const { outbox, progress, own, subscribing, ownSecret, renewal } = this.#needs
     const options = { ...this.#needs.options, secret: ownSecret.now }
     const { lineage } = progress
     const { settledUpTo } = own
     const filters = subscribing.takeForLogin(this.#session !== undefined)
-    this.#needs.renewal.loggingIn()
-    outbox.send(
-      loginCommand(options, this.#session, { lineage, settledUpTo, filters, ticket: ownSecret.ticket }),
-    )
+    renewal.loggingIn()
+    const [{ ticket }, { maxAgeMs }] = [ownSecret, renewal]
+    outbox.send(loginCommand(options, this.#session, { lineage, settledUpTo, filters, ticket, maxAgeMs }))
   }
 
   failed(info: string, code: RefusalCode | undefined): void {

@@ -38,6 +38,7 @@ export class Renewal {
   /** Calls that need credentials which are yet to be fetched. */
   #waiting: number[] = []
   #timeoutMs = Infinity
+  #renewedMs: number | undefined
 
   constructor(needs: RenewalNeeds) {
     this.#needs = needs
@@ -48,10 +49,16 @@ export class Renewal {
     return this.#sent.length + this.#waiting.length > 0
   }
 
+  /** Time since the last renewal began. What a provider answered before then is stale. */
+  get maxAgeMs(): number | undefined {
+    return this.#renewedMs === undefined ? undefined : Math.floor(this.#needs.time.nowMs - this.#renewedMs)
+  }
+
   /** The program asks. While offline, the next login answers. */
   request(call: number): void {
     if (!this.isAwaiting) this.#timeoutMs = this.#needs.time.nowMs + answerWithinMs
     this.#waiting.push(call)
+    this.#renewedMs = this.#needs.time.nowMs
     this.#serveWaiting()
   }
 
@@ -115,6 +122,7 @@ export class Renewal {
     const { username, secret } = options
     this.#sent = this.#waiting.splice(0)
     this.#unanswered++
+    this.#renewedMs = time.nowMs
     this.#timeoutMs = time.nowMs + answerWithinMs
     outbox.send({
       command: 'RENEW',

@@ -12,19 +12,22 @@ export interface Progress {
   readonly filters: readonly string[]
   /** Spares the server the hash of our secret. */
   readonly ticket: string | undefined
+  /** The oldest cached answer of a provider that may serve this login. */
+  readonly maxAgeMs: number | undefined
 }
 
 /** `session` undefined: the server begins a new one. */
 export function loginCommand(
   { username, secret, ackLevel, presence, broadcasts, device, window, holder, cursors }: ClientOptions,
   session: Session | undefined,
-  { lineage, settledUpTo, filters, ticket }: Progress,
+  { lineage, settledUpTo, filters, ticket, maxAgeMs }: Progress,
 ): ClientCommand {
   return {
     command: 'LOGIN',
     ...(username === '' ? {} : { username }),
     ...(secret === undefined ? {} : { secret }),
     ...(ticket === undefined ? {} : { ticket }),
+    ...(maxAgeMs === undefined ? {} : { maxAgeMs }),
     features: [
       'ack',
       'resume',

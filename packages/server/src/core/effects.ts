@@ -132,6 +132,8 @@ export type ServerEffect =
       readonly question: AccountQuestion
       /** A cached answer would not extend the login. */
       readonly isRenewal?: boolean
+      /** A cached answer must be younger than this. */
+      readonly maxAgeMs?: number | undefined
     }
 
   // Growth

@@ -22,9 +22,9 @@ export class AnswerCache {
     return createHmac('sha256', this.#key).update(question).digest('base64')
   }
 
-  find(trace: string, nowMs: number): AccountAnswer | undefined {
+  find(trace: string, nowMs: number, afterMs = -Infinity): AccountAnswer | undefined {
     const found = this.#answers.get(trace)
-    if (found === undefined) return undefined
+    if (found === undefined || found.sinceMs <= afterMs) return undefined
     const ageMs = nowMs - found.sinceMs
     const { answer } = found
     if (ageMs >= this.#lifetimeMs) this.#answers.delete(trace)
@@ -36,8 +36,8 @@ export class AnswerCache {
 
   /** Refusals are asked for again: somebody may have just got an account. */
   keep(trace: string, answer: AccountAnswer, nowMs: number): void {
-    if (!answer.ok || this.#lifetimeMs === 0) return
     this.#answers.delete(trace)
+    if (!answer.ok || this.#lifetimeMs === 0) return
     this.#answers.set(trace, { answer, sinceMs: nowMs })
     const [oldest] = this.#answers.keys()
     if (this.#answers.size > mostAnswers) this.#answers.delete(oldest!)

@@ -45,8 +45,8 @@ export class ExternalAccounts {
     this.#options.tokens?.renewKeys(text)
   }
 
-  ask({ job, question, isRenewal = false }: ServerEffectOf<'ask-accounts'>): void {
-    this.#answerTo(question, isRenewal)
+  ask({ job, question, isRenewal = false, maxAgeMs = Infinity }: ServerEffectOf<'ask-accounts'>): void {
+    this.#answerTo(question, isRenewal ? Infinity : performance.now() - maxAgeMs)
       .then(
         (answer): ServerInput => ({ type: 'accounts-answered', job, answer }),
         (error: unknown): ServerInput => ({ type: 'job-failed', job, info: (error as Error).message }),
@@ -65,8 +65,8 @@ export class ExternalAccounts {
     this.#options.source?.end()
   }
 
-  /** Rejects with words for the client. */
-  async #answerTo(question: Question, isRenewal: boolean): Promise<AccountAnswer> {
+  /** Rejects with words for the client. A cached answer serves only if it was given after `afterMs`. */
+  async #answerTo(question: Question, afterMs: number): Promise<AccountAnswer> {
     const { source, tokens } = this.#options
     const { username, token } = question
     if (token !== undefined && tokens !== undefined)
@@ -76,14 +76,13 @@ export class ExternalAccounts {
         ok: false,
         info: `${username ?? 'this user'} is not registered: this network lets in who has a token`,
       }
-    return this.#askSource(source, question, isRenewal)
+    return this.#askSource(source, question, afterMs)
   }
 
-  async #askSource(source: AccountSource, question: Question, isRenewal: boolean): Promise<AccountAnswer> {
+  async #askSource(source: AccountSource, question: Question, afterMs: number): Promise<AccountAnswer> {
     // With the address: the answer may depend on it.
     const trace = this.#cache.traceOf(JSON.stringify(question))
-    const cached = (): AccountAnswer | undefined =>
-      isRenewal ? undefined : this.#cache.find(trace, performance.now())
+    const cached = (): AccountAnswer | undefined => this.#cache.find(trace, performance.now(), afterMs)
     const known = cached()
     if (known !== undefined) return known
     if (this.#queue.size >= maxWaiting) throw new Error('too many logins at once')

@@ -47,7 +47,13 @@ export class ExternalAccounts {
   }
 
   check(
-    { username, secret, token, clientId }: LoginCredentials & { readonly clientId?: string | undefined },
+    {
+      username,
+      secret,
+      token,
+      clientId,
+      maxAgeMs,
+    }: LoginCredentials & { readonly clientId?: string | undefined },
     { addressGroup }: ClientState,
     asked: Applicant,
   ): void {
@@ -64,7 +70,7 @@ export class ExternalAccounts {
       address: addressGroup,
       ...(clientId !== undefined && clientId !== '' && { clientId }),
     }
-    jobs.askAccounts(question, asked.isRenewal === true, (result) => {
+    jobs.askAccounts(question, { isRenewal: asked.isRenewal === true, maxAgeMs }, (result) => {
       if (!asked.isAlive()) return
       if (result.type !== 'accounts-answered')
         return asked.undecided(result.type === 'job-failed' ? result.info : 'no answer')

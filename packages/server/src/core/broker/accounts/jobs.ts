@@ -42,9 +42,13 @@ export class Jobs {
     })
   }
 
-  askAccounts(question: AccountQuestion, isRenewal: boolean, done: (result: JobResult) => void): void {
+  askAccounts(
+    question: AccountQuestion,
+    freshness: { readonly isRenewal: boolean; readonly maxAgeMs: number | undefined },
+    done: (result: JobResult) => void,
+  ): void {
     const job = this.#start(done)
-    this.#outbox.push({ type: 'ask-accounts', job, question, isRenewal })
+    this.#outbox.push({ type: 'ask-accounts', job, question, ...freshness })
   }
 
   finished(result: JobResult): void {

@@ -18,6 +18,8 @@ export interface LoginCredentials {
   readonly secret: string | undefined
   /** From an external provider; undefined for a password login. */
   readonly token: string | undefined
+  /** A provider's cached answer must be younger than this. */
+  readonly maxAgeMs?: number | undefined
 }
 
 export interface LoginRequest extends LoginCredentials {

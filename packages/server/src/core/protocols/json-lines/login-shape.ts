@@ -9,6 +9,7 @@ import {
   choiceOf,
   deviceOf,
   holderOf,
+  isCount,
   placedUpToOf,
   resumeOf,
   versionsOf,
@@ -30,6 +31,7 @@ export function loginRequestOf(fields: Fields, hasCertificate = false): LoginReq
     ...{ username, secret, token, features, ackLevel, resume, holder, placedUpTo, choice, device, versions },
     clientId: device,
     ticket: ticketOf(fields),
+    maxAgeMs: maxAgeOf(fields),
     version: highestInCommon(clientProtocolVersions, versions),
   }
 }
@@ -57,6 +59,10 @@ export function featuresOf(asked: unknown): ClientFeatures {
     tracksCursors: names.includes('cursors'),
   }
 }
+
+/** A malformed age allows no cached answer. */
+const maxAgeOf = ({ maxAgeMs }: Fields): number | undefined =>
+  maxAgeMs === undefined || isCount(maxAgeMs) ? maxAgeMs : 0
 
 const maxTicketLength = 2_048
 
