@@ -3,14 +3,24 @@ import type { Epoch, ServerName } from './ids.js'
 import { maxServerNameLength } from './limits.js'
 import { count, finite, flag, list, maybe, oneOf, record, text } from './shape.js'
 
+/** Time since a log was founded, measured on monotonic clocks. */
+export interface LogAge {
+  readonly ms: number
+  /** False: a lower bound, since the log was read from disk or came from an older release. */
+  readonly isExact: boolean
+}
+
+export const logAgeShape = record({ ms: finite, isExact: flag })
+
 /** Logs that begin with different terms share no history. */
 export interface Origin {
   readonly term: Epoch
   /** It has accounts or ACLs, or has had a second term or server. */
   readonly isEstablished: boolean
+  readonly age?: LogAge | undefined
 }
 
-export const originShape = record({ term: text(352), isEstablished: flag })
+export const originShape = record({ term: text(352), isEstablished: flag, age: maybe(logAgeShape) })
 
 /** The value of an option that must match on all servers. */
 export interface SharedSetting {
@@ -20,9 +30,14 @@ export interface SharedSetting {
   readonly value: string
   /** A digest of a value that may hold credentials. Like other secrets, it travels only on authenticated links. */
   readonly secret?: string | undefined
+  /** A mismatch is only a risk. */
+  readonly isAdvisory?: boolean | undefined
 }
 
-export const settingsShape = list(record({ flag: text(64), value: text(256), secret: maybe(text(64)) }), 256)
+export const settingsShape = list(
+  record({ flag: text(64), value: text(256), secret: maybe(text(64)), isAdvisory: maybe(flag) }),
+  256,
+)
 
 const memberStates = ['present', 'lost', 'left'] as const
 

@@ -6,7 +6,7 @@
  */
 import type { Address } from './address.js'
 import type { ClockAddresses } from './clock-messages.js'
-import type { MemberState, Origin, SharedSetting } from './cluster-facts.js'
+import type { LogAge, MemberState, Origin, SharedSetting } from './cluster-facts.js'
 import type { EntryRun, LogRun } from './entry-run.js'
 import type { HistoryMessage } from './history-messages.js'
 import type { Epoch, LogIndex, PublisherId, ServerId, ServerName, Timestamp } from './ids.js'
@@ -129,6 +129,8 @@ export type ServerMessage =
       readonly you: Address
       /** The root has accounts or ACLs; absent: unknown. */
       readonly hasRules?: boolean | undefined
+      /** Of the root's log. */
+      readonly age?: LogAge | undefined
       readonly settings?: readonly SharedSetting[] | undefined
     }
   | {

@@ -5,7 +5,7 @@
  */
 import type { Address } from './address.js'
 import { maxStandbys } from './clock-messages.js'
-import { memberStatesShape, originShape, settingsShape } from './cluster-facts.js'
+import { logAgeShape, memberStatesShape, originShape, settingsShape } from './cluster-facts.js'
 import {
   maxAnnouncedLoads,
   maxContacts,
@@ -231,6 +231,7 @@ const checks: Checks = {
     levels,
     you: address,
     hasRules: maybe(flag),
+    age: maybe(logAgeShape),
     settings,
   }),
   REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels }),

@@ -48,7 +48,7 @@ class Bench extends Ground {
   logEnd = Infinity
   readonly requests = new JoinRequests({
     host: { screening: { hasRules: () => false } },
-    origins: { senior: () => undefined },
+    origins: { senior: () => undefined, ageOf: () => undefined },
     ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
     ...{ position: this.position, log: this.log, links: this.links, children: this.children },
     ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },

@@ -21,7 +21,7 @@ for (const [firstTerm, rules, kind] of [
       new Quarantine({
         ...{ queue, platform: nodePlatform, self: { id: asServerId('a#2') }, time: { nowMs: 0 } },
         ...{
-          origins: { isOlder: () => true },
+          origins: { isOlder: () => true, ageOf: () => undefined },
           log: { epochAt: () => term, last: 1 },
           commit: { applied: 1 },
         },

@@ -73,6 +73,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     supportedLevels,
     levelGuard,
     lostServers,
+    origins,
     quarantine,
     host.treeListeners.first,
     deadpool,

@@ -37,7 +37,7 @@ export interface QuarantineNeeds {
   readonly self: Pick<Self, 'id'>
   readonly time: TurnTime
   readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
-  readonly origins: Pick<Origins, 'isOlder'>
+  readonly origins: Pick<Origins, 'ageOf' | 'isOlder'>
   readonly log: Pick<Log, 'epochAt' | 'last'>
   readonly commit: Pick<Commit, 'applied'>
   readonly queue: Pick<OutboundQueue, 'all' | 'get' | 'replace' | 'take'>
@@ -112,12 +112,14 @@ export class Quarantine implements TreeListener {
   }
 
   /** An established cluster that an older release has ranked by length is not screened by the younger log's rules. */
-  #isForeignTo(cluster: Epoch, { hasRules, path }: ParentFound['answer']): boolean {
+  #isForeignTo(cluster: Epoch, { hasRules, path, age }: ParentFound['answer']): boolean {
     const { log, origins, self, host } = this.#needs
     const own = log.epochAt(1)
     if (own === undefined || own === cluster || hasRules === false) return false
-    const root = { term: cluster, id: path.at(-1)?.id ?? self.id }
-    return origins.isOlder(root, { term: own, id: self.id }) || !host.screening.hasRules()
+    const root = { term: cluster, id: path.at(-1)?.id ?? self.id, age }
+    return (
+      origins.isOlder(root, { term: own, id: self.id, age: origins.ageOf(own) }) || !host.screening.hasRules()
+    )
   }
 
   #hasCaughtUp(): boolean {

@@ -23,7 +23,7 @@ import { endpointKey } from './endpoint-key.js'
 import type { ForeignServers } from './foreign-servers.js'
 import type { LinkTable } from './link-table.js'
 import type { Merging } from './merging.js'
-import type { Origins } from './origins.js'
+import { originOf, type Origins } from './origins.js'
 import type { OwnPosition } from './position.js'
 import { twoNetworks } from './restored-words.js'
 import type { RoleKeeper } from './role.js'
@@ -56,7 +56,7 @@ export interface JoinRequestsNeeds {
   readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'limits' | 'settings'>
   readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'hasRules'> }
-  readonly origins: Pick<Origins, 'senior'>
+  readonly origins: Pick<Origins, 'ageOf' | 'senior'>
   readonly role: Pick<RoleKeeper, 'isDraining' | 'isRoot' | 'isOrphan' | 'parentLink'>
   readonly terms: Pick<Terms, 'highest' | 'saw'>
   readonly position: Pick<OwnPosition, 'now'>
@@ -168,10 +168,12 @@ export class JoinRequests {
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
     const { merging, log, origins, host } = this.#needs
     if (merging.isMerging) return refuse('busy')
+    const ranked = { ...requester, origin: originIn(requester) }
     // As our child, an orphan of an older cluster would have its log replaced by ours.
-    if (!requester.root && origins.senior(requester) === 'they') return refuse('senior')
-    if (requester.root && merging.weAreJuniorTo(requester)) {
-      if (address !== undefined) merging.askToMerge(address)
+    if (!requester.root && origins.senior(ranked) === 'they') return refuse('senior')
+    if (requester.root && merging.weAreJuniorTo(ranked)) {
+      const ranksByLength = requester.origin === undefined && origins.senior(ranked) === 'they'
+      if (address !== undefined) merging.askToMerge(address, ranksByLength)
       return refuse('senior')
     }
     return { ok: true, rootLineage: log.lineage, hasRules: host.screening.hasRules() }
@@ -242,6 +244,7 @@ export class JoinRequests {
       levels: supportedLevels.whole(),
       you: address,
       hasRules,
+      age: this.#needs.origins.ageOf(rootLineage[0]?.[0]),
       settings: options.settings,
     })
     deadpool.met([address])
@@ -259,7 +262,7 @@ export class JoinRequests {
     const [oldest] = this.#openChecks.keys()
     if (this.#openChecks.size >= maxOpenChecks) this.#openChecks.delete(oldest!)
     this.#openChecks.set(nonce, { expiresMs: time.nowMs + checkLifetimeMs, answer })
-    const { id, name, hostname, port, root, size, sinceMs, length, levels, origin } = requester
+    const { id, name, hostname, port, root, size, sinceMs, length, levels } = requester
     links.send(parent, {
       type: 'CHECK',
       nonce,
@@ -272,7 +275,7 @@ export class JoinRequests {
       sinceMs,
       length,
       levels,
-      origin,
+      origin: originIn(requester),
     })
   }
 
@@ -335,6 +338,9 @@ export class JoinRequests {
     return elsewhere(childOfThatName) || children.sample().some(elsewhere)
   }
 }
+
+const originIn = (requester: Authenticate | Check): Check['origin'] =>
+  requester.type === 'CHECK' ? requester.origin : originOf(requester)
 
 function addressOf(message: Authenticate): Address {
   return { name: message.name, host: message.hostname, port: message.port, secret: message.mysecret }

@@ -43,6 +43,7 @@ interface Request {
   deadlineMs: number
   /** The request has been sent. Until then nothing depends on it, and other requests are served normally. */
   isAsked: boolean
+  readonly hidesLength: boolean
 }
 
 export interface MergingNeeds {
@@ -108,12 +109,13 @@ export class Merging implements TreeListener, LinkOwner {
     return self.id > other.id
   }
 
-  askToMerge(address: Address): void {
+  /** @param hidesLength the other root is senior by origin, but of a release that accepts only a shorter log */
+  askToMerge(address: Address, hidesLength = false): void {
     const { role, links, time, retry, otherNetworks } = this.#needs
     if (!role.isRoot || this.#request !== undefined || otherNetworks.isPausing(address, time.nowMs)) return
     const link = links.dial(address, 'merge')
     const deadlineMs = time.nowMs + retry.longestOpeningMs(address)
-    this.#request = { link, address, deadlineMs, isAsked: false }
+    this.#request = { link, address, deadlineMs, isAsked: false, hidesLength }
   }
 
   opened(link: LinkId): void {
@@ -125,7 +127,8 @@ export class Merging implements TreeListener, LinkOwner {
     if (this.#request?.link === link) {
       this.#request.isAsked = true
       this.#request.deadlineMs = deadlineMs
-      links.send(link, question.to(this.#request.address, { dry: false, root: true }))
+      const request = question.to(this.#request.address, { dry: false, root: true })
+      links.send(link, this.#request.hidesLength ? { ...request, length: 0 } : request)
     } else if (probe !== undefined) {
       probe.deadlineMs = deadlineMs
       this.#sendProbe(link)

@@ -5,33 +5,63 @@
 import { asServerId, serverNameOf, type Epoch, type ServerId, type ServerMessageOf } from '@jwp/protocol'
 import type { ServerOptions } from '../../options.js'
 import type { Self } from '../../self.js'
+import type { TurnTime } from '../../turn-time.js'
 import type { ReplicationHost } from '../host.js'
 import type { Log } from '../log/log.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
+import type { ParentFound, TreeListener } from './tree-listener.js'
 
 export type Origin = NonNullable<ServerMessageOf<'PROBE'>['origin']>
+type Age = Origin['age']
 
 /** A log's first term, and a running server that has this log. */
 interface Side {
   readonly term: Epoch
   readonly id: ServerId
+  readonly age?: Age
 }
+
+/**
+ * Ages must differ by this much, for message delay and clock drift. The margin grows, so two servers that measure a
+ * difference on either side of it soon agree.
+ */
+const marginMs = (ageMs: number): number => 500 + ageMs / 100
 
 export interface OriginsNeeds {
   readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'hasRules'> }
   readonly self: Pick<Self, 'id'>
+  readonly time: TurnTime
   readonly options: Pick<ServerOptions, 'startedAtMs'>
   readonly log: Pick<Log, 'epochAt' | 'lastEpoch'>
   readonly children: Pick<Children, 'count'>
   readonly deadpool: Pick<Deadpool, 'path'>
 }
 
-export class Origins {
+export class Origins implements TreeListener {
   readonly #needs: OriginsNeeds
+  /** When the logs that this process has held were founded, at the latest; by first term. */
+  readonly #founded = new Map<Epoch, { readonly atMs: number; readonly isExact: boolean }>()
 
   constructor(needs: OriginsNeeds) {
     this.#needs = needs
+  }
+
+  becameRoot(): void {
+    const { log, self } = this.#needs
+    const term = log.epochAt(1)
+    if (term !== undefined) this.#note(term, { ms: 0, isExact: founderOf(term) === self.id })
+  }
+
+  parentFound({ answer }: Pick<ParentFound, 'answer'>): void {
+    const term = answer.rootLineage[0]?.[0]
+    if (term !== undefined) this.#note(term, answer.age)
+  }
+
+  /** Of the log that begins with this term. Undefined: this process has not held it. */
+  ageOf(term: Epoch | undefined): Age {
+    const founded = term === undefined ? undefined : this.#founded.get(term)
+    return founded && { ms: this.#needs.time.nowMs - founded.atMs, isExact: founded.isExact }
   }
 
   /** Undefined: the log is empty. */
@@ -39,16 +69,18 @@ export class Origins {
     const { log, children, deadpool, host } = this.#needs
     const term = log.epochAt(1)
     if (term === undefined) return undefined
+    this.#note(term)
     const hasCompany = children.count > 0 || deadpool.path.length > 0
-    return { term, isEstablished: hasCompany || log.lastEpoch !== term || host.screening.hasRules() }
+    const isEstablished = hasCompany || log.lastEpoch !== term || host.screening.hasRules()
+    return { term, isEstablished, age: this.ageOf(term) }
   }
 
   /** Which of two roots is senior by origin. Undefined: their lengths decide. */
   senior(other: { readonly id: ServerId; readonly origin?: Origin | undefined }): 'we' | 'they' | undefined {
     const [ours, theirs] = [this.own(), other.origin]
     if (ours === undefined || theirs === undefined) return undefined
-    const we = { term: ours.term, id: this.#needs.self.id }
-    const they = { term: theirs.term, id: other.id }
+    const we = { ...ours, id: this.#needs.self.id }
+    const they = { ...theirs, id: other.id }
     if (ours.isEstablished && this.isOlder(we, they)) return 'we'
     return theirs.isEstablished && this.isOlder(they, we) ? 'they' : undefined
   }
@@ -63,10 +95,27 @@ export class Origins {
       (a.id === founderOfA) !== (b.id === founderOfB)
     )
       return b.id === founderOfB
+    if (predates(a.age, b.age)) return true
+    if (predates(b.age, a.age)) return false
     const { startedAtMs } = this.#needs.options
     const [startOfA, startOfB] = [startedAtMs?.(founderOfA), startedAtMs?.(founderOfB)]
     return startOfA !== undefined && startOfB !== undefined && startOfA < startOfB
   }
+
+  #note(term: Epoch, age: Age = { ms: 0, isExact: false }): void {
+    const known = this.#founded.get(term)
+    const atMs = Math.min(known?.atMs ?? Infinity, this.#needs.time.nowMs - age.ms)
+    this.#founded.set(term, { atMs, isExact: age.isExact || known?.isExact === true })
+  }
 }
+
+/** An older release sends no origin, but its join request shows its first term. */
+export function originOf({ origin, lineage, size }: ServerMessageOf<'AUTHENTICATE'>): Origin | undefined {
+  const term = lineage[0]?.[0]
+  return origin ?? (term === undefined ? undefined : { term, isEstablished: lineage.length > 1 || size > 1 })
+}
+
+const predates = (a: Age, b: Age): boolean =>
+  a !== undefined && b?.isExact === true && a.ms > b.ms + marginMs(b.ms)
 
 const founderOf = (term: Epoch): ServerId => asServerId(term.slice(term.indexOf('.') + 1))

@@ -1,0 +1,61 @@
+/** The ranking of unrelated logs when wall clocks are wrong, or one side is of an older release. */
+import { asEpoch, asServerId, type ServerMessageOf } from '@jwp/protocol'
+import test from 'ava'
+import { originOf, Origins } from '#dist/core/replication/tree/origins.js'
+import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
+
+/** By the wall clocks, `emptied` started first. */
+function server(name: string, founder: string, time: { nowMs: number }) {
+  const [id, term] = [asServerId(`${name}#1`), asEpoch(`1.${founder}#1`)]
+  const origins = new Origins({
+    ...{ time, self: { id }, children: { count: 0 }, deadpool: { path: [] } },
+    host: { screening: { hasRules: () => true } },
+    options: { startedAtMs: (each) => (each.startsWith('emptied') ? 0 : 1) },
+    log: { epochAt: () => term, lastEpoch: term },
+  })
+  return { id, term, origins }
+}
+type Server = ReturnType<typeof server>
+
+const ranks = (a: Server, b: Server): unknown[] => [
+  a.origins.senior({ id: b.id, origin: b.origins.own() }),
+  b.origins.senior({ id: a.id, origin: a.origins.own() }),
+]
+
+function childOf({ term, origins }: Server, founder: string, time: { nowMs: number }): Server {
+  const child = server(`child-of-${founder}`, founder, time)
+  child.origins.parentFound({
+    answer: { rootLineage: [[term, 1]], age: origins.ageOf(term) },
+  } as unknown as ParentFound)
+  return child
+}
+
+for (const name of ['first', 'restarted'])
+  test(`a new log with a slow clock is junior to that of the ${name} server, also at their children`, (t) => {
+    const time = { nowMs: 0 }
+    const real = server(name, 'first', time)
+    real.origins.becameRoot()
+    time.nowMs = 5_000
+    const emptied = server('emptied', 'emptied', time)
+    emptied.origins.becameRoot()
+    time.nowMs = 9_000
+    for (const a of [real, childOf(real, 'first', time)])
+      for (const b of [emptied, childOf(emptied, 'emptied', time)]) t.deepEqual(ranks(a, b), ['we', 'they'])
+  })
+
+test('a log that was just read from disk does not count as young', (t) => {
+  const time = { nowMs: 0 }
+  const younger = server('second', 'second', time)
+  younger.origins.becameRoot()
+  time.nowMs = 60_000
+  t.deepEqual(ranks(server('restarted', 'emptied', time), younger), ['we', 'they'])
+})
+
+test('the join request of an older release is ranked by its first term', (t) => {
+  const lineage = [
+    [asEpoch('1.emptied#1'), 5],
+    [asEpoch('2.b#1'), 9],
+  ]
+  const origin = originOf({ lineage, size: 1 } as unknown as ServerMessageOf<'AUTHENTICATE'>)
+  t.is(server('new', 'new', { nowMs: 0 }).origins.senior({ id: asServerId('b#1'), origin }), 'they')
+})
