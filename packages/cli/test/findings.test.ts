@@ -14,6 +14,15 @@ test('a tree that is well has no findings', (t) => {
   t.deepEqual(whats([root, child]), [])
 })
 
+test('a retention that differs is a risk, and so is a server whose options are unknown', (t) => {
+  const keeping = (value: string) => ({ settings: [{ flag: '--retention-age', value, isAdvisory: true }] })
+  const first = { ...root, ...keeping('1min') }
+  t.deepEqual(whats([first, { ...child, ...keeping('2min') }]), [
+    'risk: --retention-age differs: 1min at a; 2min at b',
+  ])
+  t.deepEqual(whats([first, child]), ['risk: b runs an older release: its options cannot be compared'])
+})
+
 const on = (machine: Partial<MachineFacts>): ServerStatus[] => [
   root,
   { ...child, times: { machineMs: 1e9 }, machine: { stoodStillMs: 0, hasFarClients: false, ...machine } },

@@ -2,6 +2,7 @@ import { serverOptions } from '@jwp/server/options'
 import test from 'ava'
 import { settingMismatches } from '#dist/core/replication/tree/setting-mismatches.js'
 import { sharedSettings } from '#dist/shell/shared-settings.js'
+import { serve } from './support/server-under-test.js'
 
 type Given = Parameters<typeof sharedSettings<typeof serverOptions>>[1]
 
@@ -23,8 +24,20 @@ test('other programs, key sources and missing options are', (t) => {
   t.is(mismatches({ authJwtKey: 'a.pem' }, {}), 1)
 })
 
-test('a release that sends no settings, or lacks an option, is no mismatch', (t) => {
+test('the retention is compared, as it is after a reload', async (t) => {
+  const server = await serve(t)
+  server.renew({ limits: { retentionMs: 60_000 } })
+  t.deepEqual(
+    settingMismatches('b', server.status().settings, sharedSettings(serverOptions, { retentionMs: 60_000 })),
+    [],
+  )
+  t.is(mismatches({ retentionMs: 60_000, retentionBytes: 1_048_576 }, {}), 2)
+})
+
+test('a release that sends no settings is named, and one that lacks an option is no mismatch', (t) => {
   const own = sharedSettings(serverOptions, { access: 'closed' })
-  t.deepEqual(settingMismatches('b', own, undefined), [])
+  t.like(settingMismatches('b', own, undefined), [
+    { info: 'b runs an older release: its options cannot be compared' },
+  ])
   t.deepEqual(settingMismatches('b', own, [{ flag: '--later', value: 'on' }]), [])
 })

@@ -7,7 +7,17 @@ export function lostFindings(view: NetworkView): Finding[] {
   return (sampleOf(view, 0).lost ?? []).map(({ name, agoMs }) => ({
     kind: 'wrong',
     what: `${name} was lost ${agoMs < 120_000 ? `${Math.round(agoMs / 1_000)} s` : `${Math.round(agoMs / 60_000)} min`} ago: it crashed or is cut off`,
-    next: 'restart it or restore connectivity; a server that does not return is forgotten after an hour',
+    next: 'restart it or restore connectivity; a server that does not return is forgotten after an hour, or when all others restart without --peers',
+  }))
+}
+
+export function uncomparedFindings(servers: readonly ServerStatus[]): Finding[] {
+  const older = servers.filter(({ settings }) => settings === undefined)
+  if (older.length === servers.length) return []
+  return older.map(({ name }) => ({
+    kind: 'risk',
+    what: `${name} runs an older release: its options cannot be compared`,
+    next: 'check that --access and the other shared options match, and upgrade it',
   }))
 }
 
@@ -26,7 +36,7 @@ export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
     const values = [...variants.values()].map(({ value, names }) => `${value} at ${names.sort().join(', ')}`)
     return [
       {
-        kind: 'wrong',
+        kind: all.some((each) => each.flag === flag && each.isAdvisory === true) ? 'risk' : 'wrong',
         what: `${flag} differs: ${values.join('; ')}`,
         next: `restart the servers with the same ${flag}`,
       },

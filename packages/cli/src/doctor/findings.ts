@@ -1,7 +1,7 @@
 /** What is wrong with a network, or will be, as its servers tell it, and what to do next. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
-import { lostFindings, settingFindings } from './cluster-findings.js'
+import { lostFindings, settingFindings, uncomparedFindings } from './cluster-findings.js'
 import { machineFindings, type Finding } from './machine-findings.js'
 import { quotaFindings } from './quota-findings.js'
 
@@ -25,7 +25,11 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `${endpoint.hostname}:${endpoint.port} is unreachable: ${reason}`,
       'check that it is running and that no firewall blocks its port',
     )
-  findings.push(...lostFindings({ servers, silent }), ...settingFindings(servers))
+  findings.push(
+    ...lostFindings({ servers, silent }),
+    ...settingFindings(servers),
+    ...uncomparedFindings(servers),
+  )
   for (const server of servers.filter(({ role }) => role === 'orphan'))
     wrong(`${server.name} cannot find a parent`, 'check its log for rejected or failed join attempts')
   if (roots.length > 1)

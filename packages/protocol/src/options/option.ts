@@ -40,6 +40,8 @@ export interface Option<Value = unknown> {
   readonly ownOnly?: true
   /** All servers of a cluster need the same value. */
   readonly mustMatch?: true
+  /** Servers work with different values, but their clients notice. */
+  readonly shouldMatch?: true
   /** Where a core finds it: `timing.silenceLimitMs`. */
   readonly core?: string
 }

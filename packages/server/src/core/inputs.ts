@@ -10,6 +10,7 @@ import type {
   ServerMessage,
   SessionToken,
   Timestamp,
+  ServerStatus,
 } from '@jwp/protocol'
 import type { RetentionChange } from './broker/retention/retention-changes.js'
 import type { AccessChange } from './broker/acl/access-changes.js'
@@ -188,7 +189,7 @@ export type ServerInput =
   | { readonly type: 'change-account'; readonly request: number; readonly change: AccountChange }
 
   /** An operator has changed the limits. Nothing that exceeds them is evicted at once. */
-  | { readonly type: 'limits'; readonly limits: LiveLimits }
+  | { readonly type: 'limits'; readonly limits: LiveLimits; readonly settings?: ServerStatus['settings'] }
 
   /** SIGTERM or Ctrl-C: shut down gracefully. */
   | { readonly type: 'leave' }

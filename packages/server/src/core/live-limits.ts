@@ -22,7 +22,11 @@ export class LimitsInForce {
     this.options = { ...given, limits: this.#limits, growth: this.#growth }
   }
 
-  change({ maxClients, ...limits }: LiveLimits): void {
+  change(
+    { maxClients, ...limits }: LiveLimits,
+    settings: ServerOptions['settings'] = this.options.settings,
+  ): void {
+    Object.assign(this.options, { settings })
     Object.assign(this.#limits, limits)
     this.#growth.maxClients = maxClients
   }

@@ -266,7 +266,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'change-account':
         return components.accountChanges.make(input.request, input.change)
       case 'limits':
-        return components.limitsInForce.change(input.limits)
+        return components.limitsInForce.change(input.limits, input.settings)
       case 'leave':
         return components.leaving.begin()
     }

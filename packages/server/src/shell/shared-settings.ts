@@ -21,8 +21,12 @@ export function sharedSettings<Defined extends Options>(
 ): SharedSetting[] {
   const values: Readonly<Record<string, unknown>> = settingsFrom(options, given)
   return Object.entries(options)
-    .filter(([, { mustMatch }]) => mustMatch)
-    .map(([name, option]) => ({ flag: flagName(option), ...compared(option, values[name]) }))
+    .filter(([, { mustMatch, shouldMatch }]) => mustMatch ?? shouldMatch)
+    .map(([name, option]) => ({
+      flag: flagName(option),
+      ...compared(option, values[name]),
+      ...(option.shouldMatch && { isAdvisory: true }),
+    }))
 }
 
 function compared({ kind }: Option, value: unknown): Omit<SharedSetting, 'flag'> {

@@ -34,6 +34,7 @@ import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
 import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
 import type { Renewal } from './renewal.js'
+import { sharedSettings } from './shared-settings.js'
 import { SecretHashing } from './secret-hashing.js'
 import { ServerLog } from './server-log.js'
 import type { ServerProcessOptions } from './server-process-options.js'
@@ -440,7 +441,8 @@ class ServerShell implements RunningServer {
     })
     this.#http.limitRate(maxRate)
     this.#clients.limitRate(maxRate)
-    this.#driver.handle({ type: 'limits', limits: ofCore })
+    const settings = sharedSettings(serverOptions, { ...this.#options, ...limits })
+    this.#driver.handle({ type: 'limits', limits: ofCore, settings })
   }
 
   #lookAtCertificate(tls: TlsIdentity | undefined): void {
