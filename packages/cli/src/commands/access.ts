@@ -4,6 +4,7 @@ import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { operatorName } from '../access/operator-name.js'
+import type { OperatorClient } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { print, printJson } from '../terminal/print.js'
 
@@ -49,10 +50,18 @@ export default operatorCommand({
   shortest: 'jwp access list',
   async run(settings, server) {
     if (settings.action !== 'list') {
-      const { index } = await server.ask('/access', { ...ruleOf(settings), by: operatorName(settings.as) })
+      const rule = ruleOf(settings)
+      if (needsLevel4(rule) && !(await supportsLevel4(server)))
+        throw CliFailure.failed(
+          'placeholders, --who users and group rules need feature level 4, which this server does not support',
+          'upgrade all servers, then run jwp level 4',
+        )
+      const { index } = await server.ask('/access', { ...rule, by: operatorName(settings.as) })
       return print(`done: applies after log index ${index}`)
     }
-    const { rules } = await server.ask<{ rules: Rule[] }>('/access')
+    let { rules } = await server.ask<{ rules: Rule[] }>('/access')
+    if (rules.some(hasPlaceholders) && !(await supportsLevel4(server)))
+      rules = rules.map((rule) => (hasPlaceholders(rule) ? { ...rule, literal: true } : rule))
     if (settings.json) printJson({ rules })
     else if (rules.length === 0) print('no ACL rules')
     else
@@ -85,5 +94,15 @@ function ruleOf({
   if (whyNot !== undefined) throw wrong(whyNot)
   return { who, may: kind, filter, verdict, ...(literal && { literal }) }
 }
+
+const hasPlaceholders = ({ filter, literal }: Rule): boolean =>
+  literal !== true && filter.split('/').some((level) => level === '{user}' || level === '{client}')
+
+/** An older server would store a placeholder as text. Resetting such a rule is harmless. */
+const needsLevel4 = (rule: Rule): boolean =>
+  rule.who === 'users' || rule.may === 'group' || (rule.verdict !== 'default' && hasPlaceholders(rule))
+
+const supportsLevel4 = async (server: OperatorClient): Promise<boolean> =>
+  (await server.ask<{ newest: number }>('/level')).newest >= 4
 
 const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp access deny subscribe 'team/#'")
