@@ -1,5 +1,4 @@
 /** The commands of the production checklist, with real processes and openssl. */
-import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { readPage, stepsOf, Walkthrough } from '../support/walkthrough.js'
 
@@ -14,8 +13,6 @@ test('the production checklist gives a cluster that admits only what it allows',
     }
     if (/^(umask |\w+=)/.test(command)) settings += `${command}\n`
     else if (command.endsWith(' &')) reader.open(`${settings}${command.slice(0, -2)}`)
-    else if (command.startsWith('jwp doctor'))
-      await eventually('doctor finds a healthy cluster', async () => (await run()).exitCode === 0)
     else {
       const { exitCode, printed } = await run()
       t.is(exitCode !== 0, /^error:|not published/.test(expected[0] ?? ''), `${command}\n${printed}`)

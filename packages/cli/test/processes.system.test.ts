@@ -102,7 +102,12 @@ test.serial('a name that is taken, an unknown host, a secret that is missing acr
       advises: /-s <secret>/,
     },
     { line: `tree ${first} -s wrong`, exitCode: 4, says: /wrong secret/, advises: /-s/ },
-    { line: `tree ${second}`, exitCode: 5, says: /no secret for/, advises: /-s <secret>/ },
+    {
+      line: `tree ${second}`,
+      exitCode: 5,
+      says: /no server of this user is running/,
+      advises: /-s <secret>/,
+    },
   ]
   for (const { line, exitCode, says, advises } of table) {
     const ended = await jwp.run(line)

@@ -28,10 +28,10 @@ function namedServer(address: string, secret: string | undefined): StatusTarget 
   if (known === undefined) {
     throw new CliFailure(
       isLoopbackHost(hostname)
-        ? `the local keyring has no secret for ${hostname}:${port}`
+        ? `no server of this user is running at ${hostname}:${port}`
         : 'a remote server requires its secret',
       {
-        advice: `jwp tree ${address} -s <secret>, using that server's -ms`,
+        advice: `${isLoopbackHost(hostname) ? 'wait until it has started; for the server of another user, ' : ''}add -s <secret>, using that server's -ms`,
         exitCode: isLoopbackHost(hostname) ? exitCodes.unreachable : exitCodes.refused,
       },
     )
