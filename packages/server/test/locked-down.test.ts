@@ -1,5 +1,6 @@
 /** `--anonymous deny` and `--registration closed` on every protocol, and the trace that refusals leave. */
 import { Writable } from 'node:stream'
+import { connect as connectTls } from 'node:tls'
 import test, { type ExecutionContext } from 'ava'
 import { connect, connectAsync, type IClientOptions } from 'mqtt'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
@@ -166,6 +167,53 @@ test('failed logins are logged and counted, without their passwords', async (t) 
   ])
   t.notRegex(JSON.stringify(lines), /hunter2/)
   t.regex(await metrics(), /^jwp_login_failures_total\{.*reason="bad-credentials".*\} 4$/m)
+})
+
+test('wrong operator and HTTP tokens, and TLS at a plain port, are logged', async (t) => {
+  const { server, lines, logged, metrics } = await serveWithLog(t, locked)
+  for (const path of ['/access', '/metrics', '/tree/events'])
+    t.is(await statusOf(server, path, 'Bearer hunter2'), 403)
+  t.like(await logged('login-refused', 2), [
+    { code: 'bad-token', info: 'wrong operator token' },
+    { code: 'bad-token' },
+  ])
+  t.regex(await metrics(), /^jwp_login_failures_total\{.*reason="bad-token".*\} 3$/m)
+  t.notRegex(JSON.stringify(lines), /hunter2/)
+  connectTls({ host: '127.0.0.1', port: server.port }).on('error', () => undefined)
+  t.like(await logged('protocol-error', 1), [{ protocol: 'tls', address: '127.0.0.1' }])
+})
+
+test('a new HTTP token ends the streams of the old one, and no others', async (t) => {
+  const server = await serve(t, { httpToken: 'old' })
+  const url = `http://127.0.0.1:${server.port}/events`
+  const [withToken, without] = await Promise.all([fetch(`${url}?access_token=old`), fetch(url)])
+  server.renew({ httpToken: 'new' })
+  await withToken.text()
+  t.regex(await (await fetch(`${url}?access_token=old`)).text(), /wrong token/)
+  t.is(await statusOf(server, '/publish', 'Bearer new'), 200)
+  let text = ''
+  for await (const part of without.body!)
+    if ((text += Buffer.from(part).toString()).includes('authenticated_user')) break
+  t.regex(text, /authenticated_user/)
+})
+
+test("the password in a provider's URL is not shown", async (t) => {
+  const url = 'https://u:hunter2@127.0.0.1:1/'
+  for (const options of [{ authUrl: url }, { authJwtKey: url }]) {
+    const { message } = await t.throwsAsync(serve(t, options), { message: /without a user name or password/ })
+    t.notRegex(message, /hunter2/)
+  }
+})
+
+test('a restored password works at once, although its repeats were throttled', async (t) => {
+  const server = await serve(t, { ...locked, maxFailedLogins: 3 })
+  await addUser(t, server)
+  const logIn = (): Promise<number> => statusOf(server, '/publish', `Basic ${btoa('ann:old')}`)
+  for (let n = 0; n < 3; n++) t.is(await logIn(), 401)
+  t.not(await logIn(), 401)
+  const change = { does: 'passwd', by: 'test', username: 'ann', secret: 'old' }
+  t.is((await askServer(server, '/users', 'op', change)).code, 200)
+  t.is(await logIn(), 200)
 })
 
 test('a CONNECT that is refused after its login is logged', async (t) => {

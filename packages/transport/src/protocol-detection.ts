@@ -113,8 +113,10 @@ export class ProtocolDetection {
       },
       (told) => {
         if (told === 'proxied') this.#refuseProxy(socket)
-        else if (told === 'tls') noTlsHere(socket)
-        else this.#needs.handOver(socket, told, undefined)
+        else if (told === 'tls') {
+          this.#needs.onFailedHandshake(hostOf(socket), 'this server does not use TLS')
+          noTlsHere(socket)
+        } else this.#needs.handOver(socket, told, undefined)
       },
     )
   }

@@ -185,7 +185,9 @@ export const secretUrl: OptionKind<string> = checkedText('<url>', (value) =>
     value,
   )
     ? undefined
-    : 'an https:// URL, or an http:// URL on this host',
+    : withoutUserInfo(value) === value
+      ? 'an https:// URL, or an http:// URL on this host'
+      : 'a URL without a user name or password',
 )
 
 /** A line for the shell. An empty one would do nothing, and the shell would call it a success. */
@@ -249,7 +251,10 @@ export function shownBriefly(value: unknown): string {
     isPlain || value === null
       ? String(value)
       : typeof value === 'string'
-        ? JSON.stringify(value)
+        ? JSON.stringify(withoutUserInfo(value))
         : `a ${typeof value}`
   return words.length > longestShown ? `${words.slice(0, longestShown)}…` : words
 }
+
+/** Hides the user name and password of a URL, which may contain any character. */
+const withoutUserInfo = (text: string): string => text.replace(/^(\s*\w+:\/\/).*@/s, '$1***@')

@@ -1,4 +1,5 @@
 /** `/healthz` and `/livez` for all; `/status` and `/metrics` for programs of this machine, or for requests with the token. */
+import type { IncomingMessage } from 'node:http'
 import type { ServerStatus } from '@jwp/protocol'
 import {
   HttpRouter,
@@ -13,6 +14,8 @@ import {
 export interface HttpRoutesOptions extends HttpAccessOptions {
   /** Answered besides. */
   readonly others: readonly HttpRoute[]
+  /** Sees why each request for `/status` or `/metrics` is refused, and passes that on. */
+  readonly noteRefusal: (request: IncomingMessage, info: string | undefined) => string | undefined
   readonly status: () => ServerStatus
   readonly hasCaughtUp: () => boolean
   /** The library of the metrics is loaded after the start, because it would slow the start down. */
@@ -20,7 +23,7 @@ export interface HttpRoutesOptions extends HttpAccessOptions {
 }
 
 export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
-  const whyNot: HttpRoute['whyNot'] = (request) => whyNoAccess(request, options)
+  const whyNot: HttpRoute['whyNot'] = (request) => options.noteRefusal(request, whyNoAccess(request, options))
   return new HttpRouter([
     { path: '/healthz', answer: () => healthOf(options.status(), options.hasCaughtUp()) },
     // An answer shows that the event loop runs. A restart would not help a server that is merely not ready.

@@ -4,9 +4,15 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
 import { hostOf, type DialTls } from '@jwp/lines'
-import type { Address } from '@jwp/protocol'
+import type { Address, Refusal } from '@jwp/protocol'
 import type { ServerCore, ServerEvent, ServerInput } from '@jwp/server/core'
-import { whyForeign, type MetricsRegistry, type SharedPort, type WebAccessOptions } from '@jwp/transport'
+import {
+  bearerOf,
+  whyForeign,
+  type MetricsRegistry,
+  type SharedPort,
+  type WebAccessOptions,
+} from '@jwp/transport'
 import type { ClientShell } from './client-shell.js'
 import { HttpClients } from './protocols/http/http-clients.js'
 import { bufferLimitsOf } from './heap-limit.js'
@@ -102,7 +108,16 @@ export class HttpServer {
     const httpToken = (): string | undefined => this.#httpToken
     const maxRate = (): number | undefined => this.#maxRate
     const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
+    const onRefused = ({ socket }: IncomingMessage, refusal: Refusal): void =>
+      server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal })
+    // The live page first asks without a token, which is no failed login.
+    const noteRefusal = (request: IncomingMessage, info: string | undefined): string | undefined => {
+      if (info !== undefined && bearerOf(request) !== undefined)
+        onRefused(request, { code: 'bad-token', info })
+      return info
+    }
     const http = httpRoutes({
+      noteRefusal,
       status: () => server.core().status(),
       hasCaughtUp: () => server.core().hasCaughtUp(),
       metrics: () => this.metrics(),
@@ -120,8 +135,8 @@ export class HttpServer {
       passes: this.#passes,
       feeds: this.#openFeeds,
       whyForeign: whyNot,
-      whyNoAccess: (request) => whyNoTree(request, { token: httpToken(), ownHosts }),
-      whyNoCode: (request) => whyNoOperator(request, this.#operatorToken),
+      whyNoAccess: (request) => noteRefusal(request, whyNoTree(request, { token: httpToken(), ownHosts })),
+      whyNoCode: (request) => noteRefusal(request, whyNoOperator(request, this.#operatorToken)),
       whyFull: (request, response) => server.port().admitAsClient(request, response, true),
     })
     const httpClients = new HttpClients({
@@ -130,8 +145,8 @@ export class HttpServer {
       },
       takesTokens: server.takesTokens,
       httpToken,
-      onRefused: ({ socket }, refusal) =>
-        server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal }),
+      feeds: this.#openFeeds,
+      onRefused,
       bodyBytes: bufferLimitsOf(options).requestBodies,
       lineageTo: (place) => server.core().lineageTo(place),
       isBehind: (position) => server.core().isBehind(position),
@@ -159,12 +174,17 @@ export class HttpServer {
       usageRoute,
       usersRoute,
     ]
-    const operators = new OperatorDoor(() => this.#operatorToken, this.#openFeeds, [
-      ...routes.map((route) => route({ ...server, requests: this.requests })),
-      eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
-      serversRoute(this.#watch),
-      this.traces,
-    ])
+    const operators = new OperatorDoor(
+      () => this.#operatorToken,
+      this.#openFeeds,
+      [
+        ...routes.map((route) => route({ ...server, requests: this.requests })),
+        eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
+        serversRoute(this.#watch),
+        this.traces,
+      ],
+      (request, info) => onRefused(request, { code: 'bad-token', info }),
+    )
     this.whyForeign = whyNot
     this.answer = (request, response) => {
       if (![operators, httpClients, watchDoor].some((door) => door.answer(request, response)))

@@ -50,6 +50,8 @@ function tokensFrom(
       nameClaim,
     })
   } catch (error) {
-    throw new CannotStart('bad-option', `invalid --auth-jwt-key ${location}: ${(error as Error).message}`)
+    // A URL may hold a password.
+    const shown = location.includes('://') ? 'URL' : location
+    throw new CannotStart('bad-option', `invalid --auth-jwt-key ${shown}: ${(error as Error).message}`)
   }
 }

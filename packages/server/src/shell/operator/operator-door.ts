@@ -41,9 +41,16 @@ export class OperatorDoor {
   readonly #token: () => string
   readonly #feeds: Pick<OpenFeeds, 'add'>
   readonly #routes: readonly OperatorRoute[]
+  readonly #onRefused: (request: IncomingMessage, info: string) => void
 
   /** @param token as it is at that moment */
-  constructor(token: () => string, feeds: Pick<OpenFeeds, 'add'>, routes: readonly OperatorRoute[]) {
+  constructor(
+    token: () => string,
+    feeds: Pick<OpenFeeds, 'add'>,
+    routes: readonly OperatorRoute[],
+    onRefused: (request: IncomingMessage, info: string) => void,
+  ) {
+    this.#onRefused = onRefused
     this.#token = token
     this.#feeds = feeds
     this.#routes = routes
@@ -56,6 +63,7 @@ export class OperatorDoor {
     if (route === undefined) return false
     const whyNot = whyNoOperator(request, this.#token())
     if (whyNot !== undefined) {
+      this.#onRefused(request, whyNot)
       request.resume()
       send(response, [403, { error: whyNot }])
     } else if (request.method === 'GET' && route.stream !== undefined) {

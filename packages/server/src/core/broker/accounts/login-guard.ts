@@ -157,8 +157,11 @@ export class LoginGuard {
       this.#wrong.delete(this.#hashOf(addressGroup, username, secret))
   }
 
+  /** Includes the verifier: after a password change, one that has failed may be right. */
   #hashOf(addressGroup: string, username: string, secret: string | undefined): string {
-    return this.#needs.platform.sha256Hex(JSON.stringify([addressGroup, username, secret]))
+    const { directory, platform } = this.#needs
+    const verifier = directory.find(username)?.verifier
+    return platform.sha256Hex(JSON.stringify([addressGroup, username, secret, verifier]))
   }
 
   #isKnown(username: string): boolean {

@@ -28,6 +28,8 @@ export function credentialsOf(
   // Released programs send it with every request. It names no user, and must not reach a provider.
   if (token !== undefined && httpToken !== undefined && isSameText(token, httpToken))
     return { username: anonymous }
+  if (token !== undefined && httpToken !== undefined && !takesTokens)
+    return 'wrong token: use the --http-token of this server, or Basic authentication'
   if (token !== undefined)
     return takesTokens ? { username: '', token } : 'this server accepts no tokens: use Basic authentication'
   const encoded = /^Basic +([\w+/-]+={0,2})$/i.exec(headers[0]!)?.[1]

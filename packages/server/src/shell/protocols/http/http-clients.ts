@@ -1,9 +1,10 @@
 /** Routes `POST /publish`, `GET /events` and `GET /history`. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { maxLineBytes, refusal, type Refusal } from '@jwp/protocol'
+import { anonymous, maxLineBytes, refusal, type Refusal } from '@jwp/protocol'
 import { failRequest, Pace, type HttpAnswer } from '@jwp/transport'
 import type { ClientConnection } from '../../client-connection.js'
+import type { OpenFeeds } from '../../open-feeds.js'
 import { allowOrigin, answerOptions } from './cors.js'
 import { credentialsOf, type Credentials } from './credentials.js'
 import { rejectStream, streamEvents, type EventStreamNeeds } from './event-stream.js'
@@ -36,6 +37,7 @@ export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, Idempo
   readonly takesTokens: boolean
   /** `--http-token`, which counts as `anonymous` here. */
   readonly httpToken: () => string | undefined
+  readonly feeds: Pick<OpenFeeds, 'add'>
   /** The request was refused before its login reached the broker. */
   readonly onRefused: (request: IncomingMessage, refusal: Refusal) => void
   /** Why the request is forbidden, if it is. */
@@ -109,6 +111,11 @@ export class HttpClients {
         open(connection, { isVisitor: true, isPinned: true }),
       )
     if (!isStream) return this.#publish(request, response, credentials)
+    if (credentials.username === anonymous)
+      this.#needs.feeds.add(response, () => {
+        const now = credentialsOf(request, false, httpToken())
+        return typeof now === 'string' ? now : undefined
+      })
     return streamEvents(request, response, credentials, {
       ...this.#needs,
       open: (connection) => open(connection, { isVisitor: false, isPinned: true }),
