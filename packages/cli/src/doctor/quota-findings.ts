@@ -12,6 +12,8 @@ const remedies: Readonly<Record<string, string>> = {
   'retained-bytes': 'remove messages with "jwp usage clear" or "jwp purge", or raise --retained-bytes',
   publishers:
     "the heaviest user's disconnected sessions expire after --retention-age; if that is not enough, give the servers a larger heap",
+  'history-topics':
+    'shorten the policies with "jwp retention", delete unused sessions and groups, or raise the heap',
   groups: 'remove groups with "jwp groups delete"',
 }
 

@@ -159,7 +159,14 @@ export function createBroker(shared: Shared, services: Replication['services'], 
   const publisherOwners = new PublisherOwners({ ...below, sessions })
   const logMemory = new LogMemory({ ...below, ...past, copying: [presence, groups] })
   const clusterMemoryBytes = (): number => loads.quotaMemoryBytes
-  const quotas = createQuotas({ ...below, ...tables, connectionUsage, publisherOwners, clusterMemoryBytes })
+  const quotas = createQuotas({
+    ...below,
+    ...tables,
+    ...past,
+    connectionUsage,
+    publisherOwners,
+    clusterMemoryBytes,
+  })
   const base = { ...below, ...tables, ...past, sessions, quotas, connectionUsage, logMemory }
 
   // Sessions, subscriptions and delivery

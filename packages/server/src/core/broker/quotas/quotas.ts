@@ -42,6 +42,7 @@ export interface QuotasNeeds extends QuotaNeeds {
   readonly presence: { readonly usage: Usage }
   readonly publisherOwners: { readonly usage: Usage }
   readonly directory: { readonly size: number }
+  readonly archive: { readonly topics: { readonly heapBytes: number } }
 }
 
 export type Quotas = ReturnType<typeof createQuotas>
@@ -72,7 +73,7 @@ export function createQuotas(needs: QuotasNeeds) {
       },
       needs,
     )
-  const users = new Usage()
+  const [users, archived] = [new Usage(), new Usage()]
   const byMemory = '(--quota-memory)'
   return {
     // A small limit has no reserve: a server for ten clients serves ten anonymous ones.
@@ -137,6 +138,15 @@ export function createQuotas(needs: QuotasNeeds) {
       ['publishers', 'count', `publisher sessions ${byMemory}`],
       () => publisherOwners.usage,
       shared(percents.publishers, heapCosts.publisher),
+    ),
+    // Only reported: the history decides by branch and filter which topics it takes.
+    historyTopics: quota(
+      ['history-topics', 'bytes', `memory for the history's topics ${byMemory}`],
+      () => {
+        archived.set(unknownOwner, needs.archive.topics.heapBytes)
+        return archived
+      },
+      () => heapFor('history', options),
     ),
     // Clients that register count as one user, which leaves the reserve to operators.
     users: quota(
