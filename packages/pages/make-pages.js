@@ -70,7 +70,9 @@ const idle = {
   'simulator/dist/world/checks/mqtt-delivery': 'MqttDelivery',
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
 }
+const usageFile = '../server/dist/core/broker/quotas/usage.js'
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
+  usage = Object.fromEntries(['count', 'stored', 'live', 'ids', 'memory'].map((name) => [name, new Usage()]))
   owns() { return false } has() { return false } decide() { return false } isHome() { return false }
   homes() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
   ask() { return 'all servers are full, try again later' }
@@ -82,7 +84,8 @@ const withoutThem = {
   setup({ onLoad }) {
     for (const [file, name] of Object.entries(idle))
       onLoad({ filter: new RegExp(`${file}\\.js$`) }, () => ({
-        contents: `export class ${name} { ${idleMembers} }`,
+        contents: `import { Usage } from ${JSON.stringify(usageFile)}; export class ${name} { ${idleMembers} }`,
+        resolveDir: here,
       }))
     // Its logs are short.
     onLoad({ filter: /run-page\.js$/ }, () => ({

@@ -86,7 +86,10 @@ test.serial(
     )
     t.regex(await jwp('log', '--admin'), /usage clear greedy groups: 960 removed/)
     t.regex(await jwp('usage', 'show', 'greedy'), /\nretained-bytes .* 0 B\n/)
-    t.regex(await jwp('sessions'), /^0 CLIENT ID.*\n(modest-\d+ +modest +10 .*offline since.*\n){2}$/)
+    t.regex(
+      await jwp('sessions', '--offline'),
+      /^0 CLIENT ID.*\n(modest-\d+ +modest +10 .*offline since.*\n){2}$/,
+    )
     t.is(await greedy.messages(5, { retain: true }), undefined)
   },
 )
