@@ -68,7 +68,7 @@ export class GreedyUser {
       const answer = filters === 0 ? undefined : await answers.next()
       send({ cmd: 'disconnect' })
       await answers.next()
-      return answer?.cmd === 'suback' && answer.granted.includes(0x97 as never) ? '0x97' : undefined
+      return answer?.cmd === 'suback' && answer.granted.includes(0x97) ? '0x97' : undefined
     })
   }
 

@@ -36,7 +36,9 @@ export class SessionJournal extends Journal<Operation> {
     const { topic, retain } = this.#isAllowed(will) ? will : { topic: deniedWillsTopic, retain: undefined }
     const { platform, codec } = this.#needs
     const message = { topic, retain, body: platform.encodeUtf8(will.body) }
-    const fits = retain !== 'keep' || whyNotRetained(this.#needs, codec.userOf(message.body), message, 'take') === undefined
+    const fits =
+      retain !== 'keep' ||
+      whyNotRetained(this.#needs, codec.userOf(message.body), message, 'take') === undefined
     return this.publishJudged(fits ? message : { ...message, retain: undefined })
   }
 

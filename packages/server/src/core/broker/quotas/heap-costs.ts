@@ -5,7 +5,6 @@
 import type { Member } from '../sessions/client-state.js'
 
 /** V8 stores a string with one byte per character if it can. */
-// eslint-disable-next-line no-control-regex
 export const textBytes = (text: string): number => (/[^\x00-\xff]/.test(text) ? 2 : 1) * text.length
 
 export const heapCosts = {
