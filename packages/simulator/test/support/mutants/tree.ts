@@ -42,7 +42,7 @@ export const treeMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/tree/merging.js',
     from: 'return log.last < other.length;',
     to: 'return log.last > other.length;',
-    in: 'two-trees-of-different-length.json',
+    in: 'all',
   },
   {
     title: 'a new root opens its term without a marker',
