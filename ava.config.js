@@ -1,9 +1,13 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { groupTests } from './test/grouping.mjs'
+
 // What takes longest begins first: else one process of two is idle while the last of them goes on alone. The others as they come.
 const longest = [
   'simulation/smoke',
   'simulation/mutations',
   'simulation/quiet-moves',
   'simulation/rushes',
+  'grouped/',
   'transcripts/',
   'simulation/',
   'scenarios/',
@@ -13,9 +17,31 @@ const rankOf = (file) => {
   return rank === -1 ? longest.length : rank
 }
 
+const root = new URL('.', import.meta.url)
+const at = (path) => new URL(path, root)
+const isGrouping = process.env.JWP_GROUP_TESTS === '1'
+const [staleTests, quickTests] = [[], {}]
+for (const name of ['', ...readdirSync(at('packages'))]) {
+  const folder = name === '' ? 'test' : `packages/${name}/test`
+  if (!existsSync(at(`${folder}/dist`))) continue
+  for (const file of readdirSync(at(`${folder}/dist`), { recursive: true }).sort()) {
+    if (!file.endsWith('.test.js') || (isGrouping && file.startsWith('grouped/'))) continue
+    // tsc keeps the output of a renamed or deleted test, which would go on running.
+    if (!existsSync(at(`${folder}/${file.slice(0, -2)}ts`))) staleTests.push(`${folder}/dist/${file}`)
+    else if (!file.endsWith('.system.test.js'))
+      (quickTests[name || 'test'] ??= []).push(`${folder}/dist/${file}`)
+  }
+}
+
 export default {
-  files: ['test/dist/**/*.test.js', 'packages/*/test/dist/**/*.test.js'],
+  files: [
+    'test/dist/**/*.test.js',
+    'packages/*/test/dist/**/*.test.js',
+    ...staleTests.map((file) => `!${file}`),
+    ...(isGrouping ? groupTests(root, quickTests) : []),
+  ],
   sortTestFiles: (a, b) => rankOf(a) - rankOf(b) || (a < b ? -1 : 1),
+  require: ['./test/lazy-source-maps.mjs'],
   // Tests start real processes and sockets: few files at once, each in a process of its own.
   workerThreads: false,
   concurrency: 2,

@@ -5,7 +5,9 @@ import { freePort } from '@jwp/transport'
 import { BenchNetwork } from './processes.js'
 import { liveHeapBytes } from './soak/live-heap.js'
 
-const floods: Readonly<Record<string, (user: GreedyUser) => Promise<unknown>>> = {
+type Flood = (user: GreedyUser) => Promise<unknown>
+
+const single: Readonly<Record<string, Flood>> = {
   sessions: (user) => user.sessions(100_000),
   'session-filters': (user) => user.sessions(100, 20_000),
   connections: (user) => user.connections(15_000),
@@ -24,6 +26,15 @@ const floods: Readonly<Record<string, (user: GreedyUser) => Promise<unknown>>> =
   churn: (user) => user.churn(500),
   topics: (user) => user.messages(500_000),
 }
+
+/** Every store at once: first what is stored, then what needs open connections. */
+const all: Flood = async (user) => {
+  for (const name of ['session-filters', 'sessions', 'retained', 'publishers', 'topics'])
+    await single[name]!(user)
+  for (const name of ['groups', 'receipts', 'wills', 'queues', 'connections']) await single[name]!(user)
+}
+
+const floods: Readonly<Record<string, Flood>> = { ...single, all }
 
 const mebibytes = (bytes: number): string => (bytes / 1_048_576).toFixed(1).padStart(8)
 

@@ -15,6 +15,10 @@ function fail(message) {
   process.exit(1)
 }
 
+// Reading this file slows every start of Node, and only npm leaves loopback (see support/registry.ts).
+if (process.env.NODE_EXTRA_CA_CERTS) process.env.JWP_REGISTRY_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS
+delete process.env.NODE_EXTRA_CA_CERTS
+
 const argv = process.argv.slice(2)
 if (argv[0] === '--suite') {
   const [, name] = argv.splice(0, 2)
@@ -22,6 +26,12 @@ if (argv[0] === '--suite') {
   const missing = missingPrograms(suite)
   if (missing !== undefined) fail(missing)
   argv.unshift(...suite.files)
+  if (name === 'quick') {
+    process.env.JWP_GROUP_TESTS = '1'
+    // Its processes end before eager optimisation pays off. Later versions of Node have no interrupt budget.
+    const later = process.versions.node.startsWith('20.') ? ' --interrupt-budget=500000' : ''
+    argv.push(`--node-arguments=--max-inlined-bytecode-size-cumulative=200${later}`)
+  }
 }
 
 // What tests print goes to stderr, so stdout holds ava's report alone: a line per test, then rules (a lone ─) around

@@ -37,6 +37,9 @@ export class LineClient {
       broadcasts: false,
     }
     await client.ask(JSON.stringify(login), 'LOGIN_SUCCESS')
+    // It does not read PINGs, and a replay may outlast the server's wait for an answer.
+    const keepAlive = setInterval(() => client.socket.write('{"command":"PONG"}\n'), 10_000).unref()
+    client.socket.once('close', () => clearInterval(keepAlive))
     return client
   }
 

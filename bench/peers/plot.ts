@@ -1,4 +1,5 @@
 /** Bars on a logarithmic axis, as an SVG for light and dark pages: to the right JWP is better, to the left its peer. */
+import { dark, light } from '../palette.js'
 export interface Bar {
   readonly title: string
   /** How many times better JWP is, in the median run between the two extremes. */
@@ -12,11 +13,11 @@ const middle = (labelWidth + width) / 2
 const octaveWidth = (width - middle - 44) / octaves
 
 const style = `
-  .sheet { fill: #fffefb } text { fill: #1f2a33; font: 12px sans-serif } .grid { stroke: #dcd7cb }
-  .range { stroke: #1f2a33 } .better { fill: #1272a5 } .worse { fill: #c2570c }
+  .sheet { fill: ${light.sheet} } text { fill: ${light.ink}; font: 12px sans-serif } .grid { stroke: ${light.grid} }
+  .range { stroke: ${light.ink} } .better { fill: ${light.blue} } .worse { fill: ${light.orange} }
   @media (prefers-color-scheme: dark) {
-    .sheet { fill: #1a2227 } text { fill: #e9eeee } .grid { stroke: #2f3a41 }
-    .range { stroke: #e9eeee } .better { fill: #62bdf0 } .worse { fill: #ff9c52 }
+    .sheet { fill: ${dark.sheet} } text { fill: ${dark.ink} } .grid { stroke: ${dark.grid} }
+    .range { stroke: ${dark.ink} } .better { fill: ${dark.blue} } .worse { fill: ${dark.orange} }
   }`
 
 const xOf = (factor: number): number =>

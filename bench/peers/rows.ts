@@ -35,7 +35,7 @@ const pick = <Kind extends Measured>(all: readonly Kind[], names: string): reado
   names.split(' ').map((name) => all.find((one) => one.name === name)!)
 
 const small = 'jwp ref-node-ordered ref-node-tree nats'
-const durable = `${small} jwp-data nats-jetstream redis`
+const durable = `${small} jwp-data jwp-strict nats-jetstream redis`
 const whole = `${durable} ref-node ref-c-tree ref-c`
 
 const ratios: Row['ratios'] = [
@@ -43,6 +43,7 @@ const ratios: Row['ratios'] = [
   ['jwp', 'nats'],
   ['jwp', 'redis'],
   ['jwp-data', 'jwp'],
+  ['jwp-strict', 'jwp-data'],
   ['jwp-data', 'nats-jetstream'],
 ]
 const mqttRatios = (suffix: string): Row['ratios'] =>
@@ -185,6 +186,15 @@ const workloadRows: readonly Row[] = [
     workload: kill,
     options: { isUndisturbed: true },
     systems: pick(systems, 'jwp jwp-data nats'),
+    columns: silence,
+    ratios: [],
+  },
+  {
+    id: 'root-kill',
+    title: 'the same, and the root or the leader of the stream is killed',
+    workload: kill,
+    options: { killsLeader: true },
+    systems: pick(systems, 'jwp-data jwp-strict jwp-strict-etcd nats-jetstream'),
     columns: silence,
     ratios: [],
   },

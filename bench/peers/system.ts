@@ -42,6 +42,8 @@ export interface System extends Measured {
     connect(processes: PeerProcesses, server: number, filters: readonly string[]): Promise<Connection>
   }
   readonly queue?: WorkQueue
+  /** The server that orders messages (default: the first). */
+  leader?(processes: PeerProcesses): Promise<number>
   /** The product's own client, which goes to another server by itself when one dies; undefined: there is nowhere to go. */
   readonly own?: {
     whyMissing(): string | undefined

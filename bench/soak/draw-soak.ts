@@ -1,4 +1,5 @@
 /** Small charts of a soak, one for each thing that might grow, as one SVG that can be read on light and dark pages. */
+import { dark, light } from '../palette.js'
 import type { Column, Sample } from './measure.js'
 
 interface Line {
@@ -49,12 +50,12 @@ const [width, height, perRow] = [420, 190, 2] as const
 const plot = { left: 48, top: 34, right: 16, bottom: 26 } as const
 
 const style = `
-  .sheet { fill: #fffefb } .title { fill: #1f2a33; font-weight: 600 } text { fill: #56636e; font: 12px sans-serif }
-  .grid { stroke: #dcd7cb } .line { fill: none; stroke-width: 2; stroke-linejoin: round }
-  .l0 { stroke: #1272a5 } .l1 { stroke: #c2570c } .t0 { fill: #1272a5 } .t1 { fill: #c2570c }
+  .sheet { fill: ${light.sheet} } .title { fill: ${light.ink}; font-weight: 600 } text { fill: ${light.faint}; font: 12px sans-serif }
+  .grid { stroke: ${light.grid} } .line { fill: none; stroke-width: 2; stroke-linejoin: round }
+  .l0 { stroke: ${light.blue} } .l1 { stroke: ${light.orange} } .t0 { fill: ${light.blue} } .t1 { fill: ${light.orange} }
   @media (prefers-color-scheme: dark) {
-    .sheet { fill: #1a2227 } .title { fill: #e9eeee } text { fill: #a5b1b7 } .grid { stroke: #2f3a41 }
-    .l0 { stroke: #62bdf0 } .l1 { stroke: #ff9c52 } .t0 { fill: #62bdf0 } .t1 { fill: #ff9c52 }
+    .sheet { fill: ${dark.sheet} } .title { fill: ${dark.ink} } text { fill: ${dark.faint} } .grid { stroke: ${dark.grid} }
+    .l0 { stroke: ${dark.blue} } .l1 { stroke: ${dark.orange} } .t0 { fill: ${dark.blue} } .t1 { fill: ${dark.orange} }
   }`
 
 export function drawSoak(samples: readonly Sample[]): string {

@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot find a parent'
           description: Check its log for rejected or failed join attempts.
+      - alert: JwpStrictModeHasTrouble
+        expr: jwp_strict_has_trouble == 1
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} is not committing, or cannot fail over'
+          description: Run jwp doctor, which names the missing server or clock.
       - alert: JwpClockLost
         expr: jwp_clock_is_lost == 1
         for: 1m
@@ -58,6 +65,12 @@ groups:
         annotations:
           summary: Clients missed messages that were past log retention
           description: Raise --retention-age or --retention-bytes.
+      - alert: JwpDropsPendingMessages
+        expr: increase(jwp_pending_dropped_total[10m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} dropped messages that a backlog, session or group waited for ({{ $labels.cause }})'
+          description: Run jwp doctor for the remedy. Other servers may still have them.
       - alert: JwpTimersAreLate
         expr: increase(jwp_events_total{event="late-timers"}[10m]) > 5
         labels: { severity: ticket }

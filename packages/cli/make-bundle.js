@@ -4,7 +4,7 @@
  */
 import { build } from 'esbuild'
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { isBundleNew } from './bin/bundle.js'
@@ -146,6 +146,14 @@ const resolveFromBundle = (name) => require('node:url').pathToFileURL(require.re
   writeFileSync(`${unfinished}made-from.json`, JSON.stringify(timesOf(Object.keys(metafile.inputs), readMs)))
   rmSync(`${here}bundle`, { recursive: true, force: true })
   renameSync(unfinished, `${here}bundle`)
+}
+
+// V8 rejects code that another version has compiled.
+const compiledFor = `${here}bundle/v8-${process.versions.v8}`
+if (!existsSync(compiledFor)) {
+  for (const file of readdirSync(`${here}bundle`))
+    if (/^v8-|\.compiled$/.test(file)) rmSync(`${here}bundle/${file}`)
   for (const argv of [['--help'], ['server', '-lp', '3781', '-ms', 'secret']])
     execFileSync(process.execPath, [`${here}compile-bundle.js`, ...argv], { stdio: 'inherit' })
+  writeFileSync(compiledFor, '')
 }

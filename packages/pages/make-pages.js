@@ -34,58 +34,87 @@ const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.jso
 
 /** Processes of a simulation that the playground never starts, and code that only they would reach. */
 const leftOut = new RegExp(
-  `(?:message-record|monitoring/trace|persistent/rows|groups/rows|group-shapes)\\.js$|simulator/dist/world/(${[
+  `(?:message-record|monitoring/trace|persistent/rows|groups/rows|group-shapes|outdated-retained|socket-buffers)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
-    'processes/mqtt/(mqtt-client|wire)',
+    'processes/mqtt/(greedy-client|mqtt-client|wire)',
     'processes/(groups/worker|token-issuer)',
     'trace/describe-packet',
     'processes/(foreign-server|handling|history-reader|provisioner|registration|user|wire-copy)',
-    'processes/(event-source|independent|member|plain|room|visit|visitor)-client',
+    'processes/(counter|event-source|independent|member|plain|room|visit|visitor)-client',
   ].join('|')})\\.js$`,
 )
 
-/** Components that every server has, but that stay idle without MQTT clients, topics, history pages and operators. */
+/** Components that every server has, but that stay idle without MQTT clients, topics, accounts and operators. */
 const idle = {
   'client/dist/core/consuming': 'Consuming',
   'client/dist/core/history-pages': 'HistoryPages',
   'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
-  'server/dist/core/broker/accounts/account-changes': 'AccountChanges',
-  'server/dist/core/broker/accounts/external-accounts': 'ExternalAccounts',
-  'server/dist/core/broker/accounts/secret-change': 'SecretChange',
+  'server/dist/core/broker/operators/account-changes': 'AccountChanges',
+  'server/dist/core/broker/operators/removals': 'Removals',
+  'server/dist/core/broker/operators/users': 'Users',
+  'server/dist/core/broker/logins/login-renewal': 'LoginRenewal',
+  'server/dist/core/broker/logins/external-accounts': 'ExternalAccounts',
+  'server/dist/core/broker/logins/secret-change': 'SecretChange',
+  'server/dist/core/broker/logins/session-admission': 'SessionAdmission',
   'server/dist/core/broker/acl/access-changes': 'AccessChanges',
   'server/dist/core/broker/delivery/replays': 'Replays',
   'server/dist/core/broker/groups/groups': 'Groups',
   'server/dist/core/broker/groups/dispatcher': 'Dispatcher',
   'server/dist/core/broker/groups/members': 'Members',
   'server/dist/core/broker/groups/consumers': 'Consumers',
-  'server/dist/core/broker/groups/jobs-reader': 'JobsReader',
-  'server/dist/core/broker/groups/group-deletions': 'GroupDeletions',
+  'server/dist/core/broker/groups/group-changes': 'GroupChanges',
   'server/dist/core/broker/groups/group-reports': 'GroupReports',
   'server/dist/core/broker/placement/provisioning': 'Provisioning',
-  'server/dist/core/broker/history/pages': 'Pages',
+  'server/dist/core/broker/delivery/pages': 'Pages',
   'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
   'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
   'server/dist/core/broker/retention/retention-changes': 'RetentionChanges',
+  'server/dist/core/broker/retention/conditions': 'Conditions',
+  'server/dist/core/broker/retention/retained-expiry': 'RetainedExpiry',
+  'server/dist/core/broker/delivery/subscribing': 'Subscribing',
+  'server/dist/core/broker/logins/login-flood': 'LoginFlood',
+  'server/dist/core/broker/logins/registration': 'Registration',
+  'server/dist/core/broker/monitoring/tracing': 'Tracing',
+  'server/dist/core/broker/placement/draining': 'Draining',
+  'server/dist/core/broker/placement/drain-targets': 'DrainTargets',
+  'server/dist/core/broker/placement/shutdown': 'Shutdown',
+  'server/dist/core/broker/placement/start-permits': 'StartPermits',
+  'server/dist/core/replication/tree/peers': 'Peers',
   'simulator/dist/world/checks/history-pages': 'HistoryPages',
   'simulator/dist/world/checks/mqtt-delivery': 'MqttDelivery',
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
+  'simulator/dist/world/checks/mqtt-merges': 'MqttMerges',
+  'server/dist/core/broker/history/dropped-backlogs': 'DroppedBacklogs',
+  'server/dist/core/broker/persistent/isolation': 'Isolation',
 }
 const usageFile = '../server/dist/core/broker/quotas/usage.js'
-const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
+const idleAnswers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
   usage = Object.fromEntries(['count', 'stored', 'live', 'ids', 'memory'].map((name) => [name, new Usage()]))
-  owns() { return false } has() { return false } decide() { return false } isHome() { return false }
-  homes() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
-  ask() { return 'all servers are full, try again later' }
-  loggedIn() {} disconnected() {} fail() {} tick() {} nextDeadlineMs() {} advance() {} close() {} clientLeft() {}
-  wake() {} flush() {} judge() {} truncateTo() {} keep() {} keepPolicies() {} keepTombstones() {}`
+  owns() { return false } has() { return false } decide() { return false } isOwnerServer() { return false }
+  ownerServers() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
+  ask() { return 'all servers are full, try again later' }`
+
+/** Their other methods do nothing. The names come from the real classes, so that a new method cannot be missing. */
+async function idleClass() {
+  const names = new Set()
+  for (const [file, name] of Object.entries(idle)) {
+    let { prototype } = (await import(`../${file}.js`))[name]
+    for (; prototype !== Object.prototype; prototype = Object.getPrototypeOf(prototype))
+      for (const [member, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype)))
+        if (typeof value === 'function' && member !== 'constructor') names.add(member)
+  }
+  return `import { Usage } from ${JSON.stringify(usageFile)}
+    export class Idle extends class { ${[...names].map((name) => `${name}() {}`).join(' ')} } { ${idleAnswers} }`
+}
 
 const withoutThem = {
   name: 'without-what-is-never-started',
-  setup({ onLoad }) {
+  setup({ onLoad, onResolve }) {
+    onResolve({ filter: /^idle$/ }, ({ path }) => ({ path, namespace: path }))
+    onLoad({ filter: /^idle$/ }, async () => ({ contents: await idleClass(), resolveDir: here }))
     for (const [file, name] of Object.entries(idle))
       onLoad({ filter: new RegExp(`${file}\\.js$`) }, () => ({
-        contents: `import { Usage } from ${JSON.stringify(usageFile)}; export class ${name} { ${idleMembers} }`,
-        resolveDir: here,
+        contents: `export { Idle as ${name} } from 'idle'`,
       }))
     // Its logs are short.
     onLoad({ filter: /run-page\.js$/ }, () => ({

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { checkInstallation, emptyProject } from '../support/installation.js'
+import { registryEnvironment } from '../support/registry.js'
 
 const url = `git+${new URL('../../..', import.meta.url).href.replace(/\/$/, '')}`
 
@@ -10,6 +11,7 @@ test('npm install git+URL provides the command and the client library', async (t
   const home = emptyProject(t)
   await promisify(execFile)('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', url], {
     cwd: home,
+    env: registryEnvironment,
   })
   await checkInstallation(t, home)
 })

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { checkInstallation, emptyProject } from '../support/installation.js'
+import { registryEnvironment } from '../support/registry.js'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
@@ -45,7 +46,7 @@ test('the packages install from tarballs, run, and have their types', async (t) 
       '--install-strategy=shallow',
       ...names.map((name) => join(tarballs, name)),
     ],
-    { cwd: home },
+    { cwd: home, env: registryEnvironment },
   )
 
   const cli = join(home, 'node_modules/@jwp/cli')

@@ -48,7 +48,9 @@ test('tickets cross a rolling upgrade from 2d5258b8 in both directions', async (
   await network.startServer('b', 'a')
   const login = { servers: `localhost:${port}`, username: 'ann', secret: 'horse' }
   await register(login)
-  const ann = await released.connect(login)
+  // A server that has just joined may not be in the client's list yet when its parent is killed.
+  const later = [await network.portFor('c'), await network.portFor('d')].map((each) => `localhost:${each}`)
+  const ann = await released.connect({ ...login, servers: [login.servers, ...later] })
   t.teardown(() => ann.close({ now: true }))
   const failOver = async (from: string, to: string): Promise<number | undefined> => {
     await ann.send({})

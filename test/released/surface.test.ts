@@ -1,4 +1,4 @@
-/** Everything that a release offered, as listed in `surface-COMMIT.json`, is still offered. */
+/** Everything that a release offered, as listed in `surface-COMMIT.json`, is still offered, and nothing by accident. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -21,6 +21,13 @@ const released = (category: string): string[] => [
   ...new Set(surfaces.flatMap((each) => each[category] ?? [])),
 ]
 const unchecked = new Set(categories)
+
+/** Exports that users need and that no release has yet. The next release makes them permanent. */
+const additions: Surface = {
+  // The element types of `ServerStatus.losses` and `ServerStatus.quotas`.
+  // `DeadLetter` is the type of `Broadcast.deadLetter`.
+  '@jwp/protocol': ['DeadLetter', 'LossStatus', 'QuotaStatus'],
+}
 
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {
   unchecked.delete(category)
@@ -73,6 +80,34 @@ test.serial('types, their members and log events', (t) => {
   for (const name of entryPointsWith('types')) expectAll(t, `types ${name}`, declarations.names(name))
   for (const name of entryPointsWith('members')) expectAll(t, `members ${name}`, declarations.members(name))
   expectAll(t, 'log events', declarations.variants('@jwp/server/core', 'ServerEvent', 'event'))
+})
+
+test.serial('a public entry point exports only released names and listed additions', (t) => {
+  const entryPoints = readdirSync(join(root, 'packages'))
+    .map((folder) => join(root, 'packages', folder, 'package.json'))
+    .filter((file) => existsSync(file))
+    .flatMap((file) => {
+      const { name, exports = {} } = JSON.parse(readFileSync(file, 'utf8')) as {
+        name: string
+        exports?: object
+      }
+      return Object.entries(exports)
+        .filter(([path, target]) => path !== './internal' && typeof target === 'object')
+        .map(([path]) => name + path.slice(1))
+    })
+  t.true(entryPoints.includes('@jwp/client'))
+  const declarations = new Declarations(entryPoints)
+  for (const entryPoint of entryPoints) {
+    const known = new Set([...released(`exports ${entryPoint}`), ...released(`types ${entryPoint}`)])
+    t.deepEqual(
+      declarations
+        .names(entryPoint)
+        .filter((name) => !known.has(name))
+        .sort(),
+      [...(additions[entryPoint] ?? [])].sort(),
+      `${entryPoint}: export a new name from /internal, or list it in additions if users need it`,
+    )
+  }
 })
 
 interface Flag {

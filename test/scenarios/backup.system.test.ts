@@ -35,7 +35,7 @@ test('users, rules, what is retained and what absent users are owed outlive all 
   await before.subscribe('mail/ann', { durable: true }).ready
   await before.close()
   const writer = await open({ broadcasts: true })
-  const refused = once(writer, 'closed')
+  const gap = once(writer, 'gap')
   await writer.send({ text: 'while she was away' }, { topic: 'mail/ann' })
   await writer.send({ is: 'on' }, { topic: 'lamp', retain: true })
   t.regex(await jwp('access', 'deny', 'publish', 'secret/#'), /^0 /)
@@ -59,8 +59,11 @@ test('users, rules, what is retained and what absent users are owed outlive all 
   t.regex(await jwp('restore', file, '--data', folder), /^1 .* is not empty/)
   await network.startOnDisk('r')
 
-  const [error] = (await refused) as [Error]
-  t.regex(error.message, /restored from a backup of .*, and your session is of the network before it/)
+  const [{ missed }] = (await gap) as [{ missed: number }]
+  t.true(missed > 0)
+  const echo = once(writer, 'broadcast')
+  await writer.send({ text: 'in a new session' })
+  t.like((await echo)[0], { activity: { text: 'in a new session' } })
   const after = await open(phone)
   t.deepEqual(after.durable, ['mail/ann'])
   const again = await open({})

@@ -30,7 +30,7 @@ test('D2: a server whose disk is full leaves in order, and its clients lose noth
   t.is(await network.server('c').ended, 1)
   const said = network.server('c').printed()
   t.regex(said, /cannot write to .*data-c: file size limit exceeded: raise it/)
-  t.regex(said, /left the network gracefully: cannot write/)
+  t.regex(said, /stopped: cannot write/)
   await eventually('a has no such child any more', async () =>
     (await network.status('a'))?.children.length === 1 ? true : undefined,
   )

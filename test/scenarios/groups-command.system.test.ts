@@ -20,7 +20,8 @@ async function metricLines(port: number, name: string): Promise<string[]> {
 test('groups are listed, measured and deleted at a server that has none of their members', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
-  const a = await network.startServer('a', undefined, ['--no-balance'])
+  // The worker neither answers PING nor renews its lease while the commands run.
+  const a = await network.startServer('a', undefined, ['--no-balance', '--client-silence', '10min'])
   const b = await network.startServer('b', 'a', ['--no-balance'])
   await network.untilOneTree('a', 'b')
   const jwp = async (...argv: string[]): Promise<string> => {
@@ -30,7 +31,15 @@ test('groups are listed, measured and deleted at a server that has none of their
   t.regex(await jwp(), /^0 no consumer groups/)
 
   const worker = await logIn(t, a.port)
-  worker.say({ command: 'CONSUME', id: 1, group: 'mailer', filter: 'jobs/#', concurrency: 2, maxAttempts: 1 })
+  worker.say({
+    command: 'CONSUME',
+    id: 1,
+    group: 'mailer',
+    filter: 'jobs/#',
+    concurrency: 2,
+    maxAttempts: 1,
+    leaseMs: 600_000,
+  })
   worker.say({ command: 'CONSUME', id: 2, group: 'x"\u202ey', filter: 'other' })
   await worker.take('CONSUMING')
   await worker.take('CONSUMING')

@@ -20,7 +20,7 @@ async function startCluster(t: ExecutionContext, ...others: string[]) {
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
   await chat.publish('a', all)
   for (const letter of ['a', ...others]) await chat.untilArchived(letter, 450)
-  /** In place, since the server has mapped the file. Every row of one topic gets another key. */
+  /** In place, since the server has mapped the file. Every row of one topic gets another key, which is beyond repair. */
   const corruptIndex = (letter: string): void => {
     const path = join(network.folder, letter, 'history', 'data.mdb')
     const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
@@ -50,6 +50,28 @@ test.serial('a running server sets a corrupt index aside, and its readers wait f
   await network.kill('a', 'b')
   await start('b')
   t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
+})
+
+test.serial('without a peer, flipped bits cost only the messages of a damaged chunk', async (t) => {
+  const { network, chat } = await startCluster(t)
+  const flipEach = (name: string, text: string, limit: number): void => {
+    const path = join(network.folder, 'a', 'history', name)
+    const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
+    for (let at = -1, k = 0; k < limit && (at = bytes.indexOf(text, at + 1, 'latin1')) >= 0; k++)
+      writeSync(file, Buffer.of(bytes[at + text.length - 1]! ^ 4), 0, 1, at + text.length - 1)
+    closeSync(file)
+  }
+  // The keys of `by-topic`, which begin with the topic's length.
+  flipEach('data.mdb', '\0\x0bchat/room-1', Infinity)
+  t.deepEqual(await chat.read('a'), { numbers: all })
+  t.regex(network.server('a').printed(), /history index in .* was corrupt \(.*\) and has been repaired/)
+
+  flipEach('0000000001.segment', '"n":100,', 1)
+  const { numbers: left, gap } = await chat.read('a')
+  const lost = all.filter((n) => !left.includes(n))
+  t.is(gap, 'removed')
+  t.true(lost.includes(100) && lost.length <= 5 && lost.every((n) => n % 3 === 1), String(lost))
+  t.regex(network.server('a').printed(), /0000000001\.segment is corrupt/)
 })
 
 test.serial('a source with a corrupt index sends no incomplete copy, and the loss is a gap', async (t) => {
@@ -83,19 +105,19 @@ test.serial('a purge holds after kill -9 at once, also at a server that missed i
 })
 
 test.serial(
-  'on a nearly full disk the history yields, readers are told, and the server goes on',
+  'below the floor the history stops growing, readers are told, and the server goes on',
   async (t) => {
     const { network, chat, start } = await startCluster(t)
+    const archived = (await network.status('a'))!.history!.messages
     await network.kill('a')
     const { blocks, bsize } = statfsSync(network.folder)
     await start('a', undefined, '--history-min-free', String(blocks * bsize))
     await chat.publish('a', numbers(600, 900))
-    const folder = join(network.folder, 'a', 'history')
-    await until('the space is free', () => !readdirSync(folder).some((name) => name.endsWith('.segment')))
-    const { numbers: left, gap } = await chat.read('a')
-    t.is(gap, 'removed')
-    t.deepEqual(left, numbers(900 - left.length, 900))
-    t.true(left.length > 50)
+    await until('the oldest messages have made room', async () => (await chat.read('a')).gap === 'removed')
+    const { numbers: left } = await chat.read('a')
+    t.deepEqual(left.slice(-300), numbers(600, 900))
+    t.true(left.length > 0.8 * archived && left.length < 900)
+    t.is((await network.status('a'))!.history!.disk!.floor, blocks * bsize)
   },
 )
 

@@ -125,6 +125,7 @@ test.serial('policies and purges limit history, and only a stale cursor has a ga
   const { cursor } = await a.history('p/few', { after: 0, limit: 1 })
   await publish(range(10, 100), () => 'p/few')
   await publish(range(0, 5), () => 'brief')
+  await eventually('b has caught up', async () => numbersOf(await b.history('p/few')).includes(99))
   for (const step of [() => Promise.resolve(), flood]) {
     await step()
     t.deepEqual(await readAll('p/few', { limit: 3 }), range(90, 100))

@@ -38,7 +38,7 @@ test.serial(
       ['invalid UTF-8', '30040001ff00', 0x81],
       ['a surrogate', '30060003eda08000', 0x81],
       ['U+0000', '300400010000', 0x81],
-      ['an oversized packet', '30ffff7f', 0x95],
+      ['an oversized packet', '30ffffff01', 0x95],
       ['# in a topic', '300400012300', 0x90],
       ['+ in a topic', '300400012b00', 0x90],
       ['QoS 3', '3606000161000100', 0x81],

@@ -1,6 +1,8 @@
 /** MQTT inside TLS and secure WebSockets, on a server's usual port and on `--mqtt-port`. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { eventually, freePort } from '@jwp/transport'
 import { TestAuthority } from '#certificates'
@@ -53,8 +55,40 @@ test('the Mosquitto clients and MQTT.js exchange messages over TLS and WSS, and 
   for (const [version, notAuthorized] of [
     [4, 5],
     [5, 0x87],
-  ] as const) {
-    const plain = new RawMqtt(t, a.port, version)
-    t.is(await plain.send(plain.connectPacket()).closed(), notAuthorized)
-  }
+  ] as const)
+    for (const port of [a.port, secondPort]) {
+      const plain = new RawMqtt(t, port, version)
+      t.is(await plain.send(plain.connectPacket()).closed(), notAuthorized)
+    }
+})
+
+test('--mqtt-plain admits MQTT in the clear on --mqtt-port, and nothing else', async (t) => {
+  const authority = new TestAuthority()
+  t.teardown(() => authority.end())
+  const network = new RealNetwork(t)
+  network.authority = authority
+  const port = await freePort()
+  const a = await network.startServer('a', undefined, ['--mqtt-port', String(port), '--mqtt-plain'])
+  await run('mosquitto_pub', [
+    '-h',
+    'localhost',
+    '-p',
+    String(port),
+    '-q',
+    '1',
+    '-r',
+    '-t',
+    'a',
+    '-m',
+    'plain',
+  ])
+  const secure = ['-h', 'localhost', '-p', String(port), '--cafile', authority.ca, '-t', 'a', '-C', '1']
+  t.is((await run('mosquitto_sub', secure)).stdout, 'plain\n')
+
+  t.is((await new RawMqtt(t, a.port, 5).connect()).reasonCode, 0x87)
+  for (const words of [
+    'GET /status HTTP/1.1\r\nHost: localhost\r\n\r\n',
+    '{"command":"LOGIN","username":"anonymous"}\n',
+  ])
+    t.regex(await text(connect(port, '127.0.0.1').end(words)), /speaks TLS only/)
 })

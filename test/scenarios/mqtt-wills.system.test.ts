@@ -1,4 +1,5 @@
 /** A server that is cut off declares all others gone. That must not publish the wills of their clients. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
@@ -38,6 +39,24 @@ test.serial('a root that is frozen for less than the grace period costs no will'
   await network.untilOneTree('a', 'b', 'c')
   for (const letter of 'abc') t.deepEqual(await willsAt(letter), [], letter)
 })
+
+for (const [frozen, others] of [
+  ['a', 'bc'],
+  ['c', 'ab'],
+] as const)
+  test.serial(
+    `${frozen} is frozen for more than one grace and less than three, which costs no will`,
+    async (t) => {
+      const { network, signal, willsAt } = await cluster(t, '5s')
+      signal(frozen, 'SIGSTOP')
+      await network.untilOneTree(...others)
+      // The length of the fault.
+      await sleep(7_000)
+      signal(frozen, 'SIGCONT')
+      await network.untilOneTree('a', 'b', 'c')
+      for (const letter of 'abc') t.deepEqual(await willsAt(letter), [], letter)
+    },
+  )
 
 test.serial(
   "a server that is frozen for longer costs only its own clients' wills, and disconnects them",

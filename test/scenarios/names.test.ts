@@ -44,7 +44,7 @@ test('names and secrets that may not be registered are refused in words', async 
   }
   const register = (username: string): Promise<string> => ask({ command: 'REGISTER', username })
   t.is(await register('é'.repeat(65)), 'INVALID_MESSAGE a username has at most 128 bytes')
-  t.regex(await register('an\u200bn'), /^REGISTER_FAILED .*cannot be registered: .* cannot be seen$/)
+  t.regex(await register('an\u200bn'), /^REGISTER_FAILED .*cannot be registered: .* invisible characters$/)
   t.regex(await register(' ann'), /^REGISTER_FAILED .*spaces/)
   t.regex(await register('\u0430nn'), /^REGISTER_FAILED .*look alike/)
   t.is(await register('ANONYMOUS'), 'REGISTER_FAILED ANONYMOUS cannot be registered')
@@ -54,7 +54,7 @@ test('names and secrets that may not be registered are refused in words', async 
   )
   t.is(
     await ask({ command: 'REGISTER', username: 'ann', secret: 'a\u0000b' }),
-    'REGISTER_FAILED ann was not registered: a secret has no control characters',
+    'REGISTER_FAILED ann was not registered: a secret must not contain control characters',
   )
   t.is(
     await ask({ command: 'REGISTER', username: 'ann', secret: '🌲'.repeat(257) }),

@@ -17,7 +17,9 @@ test('a connection to the clock that hangs is given up, and a new one serves', a
   const untilMode = (wanted: string): Promise<true> =>
     eventually(`the root's time is ${wanted}`, async () => {
       client.say({ command: 'ACTIVITY_MESSAGE', activity: { n: ++n } })
-      return (await network.status('a'))?.clock.mode === wanted ? true : undefined
+      // A new root reports clock time even before it has connected.
+      const isPossible = wanted === 'hybrid' || relay.connections > 0
+      return isPossible && (await network.status('a'))?.clock.mode === wanted ? true : undefined
     })
   await untilMode('clock')
   t.is(relay.connections, 1)

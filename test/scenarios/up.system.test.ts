@@ -151,7 +151,7 @@ test('growth: what was started ends in order with the others', async (t) => {
   await eventually('it has ended', () => !isRunning(started.pid) || undefined)
   t.regex(
     readFileSync(`${network.folder}/started-${started.port}.log`, 'utf8'),
-    /left the network gracefully/,
+    /left the cluster gracefully/,
   )
 })
 

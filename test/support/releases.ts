@@ -1,12 +1,13 @@
 /** Earlier versions of JWP, built from their commits. The first use needs the git history and npm's registry. */
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { LockedByProcess, lockForProcess } from '@jwp/transport'
+import { registryEnvironment } from './registry.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const cache = join(root, 'node_modules/.cache/jwp-releases')
@@ -54,7 +55,7 @@ async function lock(path: string): Promise<() => void> {
 
 async function build(commit: string, folder: string): Promise<void> {
   const run = (cwd: string, program: string, ...argv: string[]): Promise<unknown> =>
-    promisify(execFile)(program, argv, { cwd, maxBuffer: Infinity })
+    promisify(execFile)(program, argv, { cwd, env: registryEnvironment, maxBuffer: Infinity })
   await run(root, 'git', 'cat-file', '-e', `${commit}^{commit}`).catch((cause: unknown) => {
     throw new Error(`commit ${commit} is not in this clone: run "git fetch --unshallow"`, { cause })
   })
@@ -64,8 +65,12 @@ async function build(commit: string, folder: string): Promise<void> {
   try {
     await run(root, 'git', 'archive', `--prefix=${commit}/`, '--output', `${source}.tar`, commit)
     await run(scratch, 'tar', '-xf', `${source}.tar`)
-    // Its `prepare` script compiles it.
-    await run(source, 'npm', 'ci', '--include=dev', '--no-audit', '--no-fund')
+    // It runs on its own dependencies, but borrows our build tools, and skips type checking, tests and pages.
+    await run(source, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund')
+    symlinkSync(join(root, 'node_modules'), join(scratch, 'node_modules'))
+    await run(source, '../node_modules/.bin/tsc', '--build', '--noCheck', 'packages/cli')
+    const bundler = 'packages/cli/make-bundle.js'
+    if (existsSync(join(source, bundler))) await run(source, process.execPath, bundler)
     rmSync(folder, { recursive: true, force: true })
     // Unlike `rename`, this works across file systems.
     await run(scratch, 'mv', source, folder)

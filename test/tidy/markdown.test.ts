@@ -1,5 +1,5 @@
 import test from 'ava'
-import { brokenLinks, longLines, readMarkdown } from './support/markdown.js'
+import { brokenLinks, commitHashes, longLines, readMarkdown } from './support/markdown.js'
 
 test('every link in a Markdown file leads to a file that is there, and to a heading in it', (t) => {
   const files = readMarkdown()
@@ -9,6 +9,16 @@ test('every link in a Markdown file leads to a file that is there, and to a head
 
 test('no line of Markdown is longer than 120 columns, but for tables and code', (t) => {
   t.deepEqual(longLines(readMarkdown()), [])
+})
+
+test('only the upgrade guide and the changelog name commits', (t) => {
+  const allowed = ['CHANGELOG.md', 'docs/operate/upgrades.md']
+  t.deepEqual(commitHashes(readMarkdown().filter(({ path }) => !allowed.includes(path))), [])
+})
+
+test('a commit hash is detected, unlike a number, a word or a link target', (t) => {
+  const text = 'Since 2d5258b8 or `fe26327`.\n1048576 defaced [a](upgrades.md#from-fe26327)'
+  t.deepEqual(commitHashes([{ path: 'a.md', text }]), ['a.md: 2d5258b8', 'a.md: fe26327'])
 })
 
 test('a link to a file or a heading that is not there is noticed', (t) => {

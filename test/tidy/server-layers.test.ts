@@ -1,32 +1,86 @@
-/** In the server's core, imports point down: protocols, broker, replication, and what they share. */
+/** In the server's core, imports point down: between its layers, and between the folders of the broker. */
 import test from 'ava'
-import { neighboursOf, readPackages } from './support/source-files.js'
+import { importsOf, readPackages, resolveRelative } from './support/source-files.js'
 
 const core = 'packages/server/src/core/'
-/** Files beside the layers that all of them may use. The others there stack the layers, and stand above them. */
-const shared =
-  /^(earliest|effects|equal-in-constant-time|event-fields|inputs|options|outbox|self|shared|table-changes|turn-changes|turn-time)\.ts$/
-const layers = ['replication', 'broker', 'protocols']
+/** Lowest first. The files beside these folders stack them, and so stand above them. */
+const layers = ['flags', 'base', 'replication', 'broker', 'protocols']
+const brokerFolders = [
+  ...['common', 'quotas', 'sessions', 'accounts', 'acl', 'retention', 'durable', 'presence', 'persistent'],
+  ...[
+    'history',
+    'delivery',
+    'groups',
+    'publishing',
+    'placement',
+    'monitoring',
+    'logins',
+    'screening',
+    'operators',
+  ],
+]
 
-function heightOf(path: string): number {
-  const name = path.slice(core.length)
-  if (shared.test(name)) return -1
-  const layer = layers.indexOf(name.split('/')[0]!)
-  return layer === -1 ? layers.length : layer
-}
-
-const sources = readPackages()
+const imports = readPackages()
   .flatMap((each) => each.sources)
   .filter(({ path }) => path.startsWith(core))
+  .flatMap((file) =>
+    importsOf(file)
+      .filter((other) => other.startsWith('.'))
+      .map((other) => [file.path, resolveRelative(file.path, other)].map((path) => path.slice(core.length))),
+  )
+const shown = (pairs: string[][]): string[] => pairs.map(([from, to]) => `${from} imports ${to}`)
 
-for (const [height, layer] of layers.entries())
-  test(`${layer} imports nothing from above`, (t) => {
-    const files = sources.filter(({ path }) => heightOf(path) === height)
-    t.true(files.length > 0)
-    const upwards = files.flatMap((file) =>
-      neighboursOf(file)
-        .filter((other) => heightOf(other) > height)
-        .map((other) => `${file.path} imports ${other}`),
+for (const [root, order] of [
+  ['', layers],
+  ['broker/', brokerFolders],
+] as const)
+  test(`imports between the folders of core/${root} point down`, (t) => {
+    const heightOf = (path: string): number => {
+      const [folder, ...rest] = path.slice(root.length).split('/')
+      return rest.length === 0 ? order.length : order.indexOf(folder!)
+    }
+    const inside = imports.filter((pair) => pair.every((path) => path.startsWith(root)))
+    t.deepEqual(
+      [...new Set(inside.flat().map(heightOf))].sort((a, b) => a - b),
+      [...order.keys(), order.length],
+      'folders and list agree',
     )
-    t.deepEqual(upwards, [])
+    t.deepEqual(shown(inside.filter(([from, to]) => heightOf(to!) > heightOf(from!))), [])
   })
+
+test('the broker sees replication only through services.ts and host.ts', (t) => {
+  const reaching = imports.filter(
+    ([from, to]) => from!.startsWith('broker/') && to!.startsWith('replication/'),
+  )
+  t.true(reaching.length > 0)
+  t.deepEqual(shown(reaching.filter(([, to]) => !/^replication\/(services|host)\.ts$/.test(to!))), [])
+})
+
+test('the protocols see the broker only through services.ts and common/, and nothing of replication', (t) => {
+  const reaching = imports.filter(
+    ([from, to]) => from!.startsWith('protocols/') && /^(broker|replication)\//.test(to!),
+  )
+  t.true(reaching.length > 0)
+  // common/parts.ts would give them all of replication's services.
+  t.deepEqual(
+    shown(reaching.filter(([, to]) => !/^broker\/(services\.ts$|common\/(?!parts\.ts))/.test(to!))),
+    [],
+  )
+})
+
+test('no command of the JSON protocol is named below protocols/', (t) => {
+  const sources = readPackages().flatMap((each) => each.sources)
+  const { text } = sources.find((file) => file.text.includes('export type ServerCommand ='))!
+  const names = new Set(text.match(/(?<=readonly command: [^;\n]*')[A-Z_]+(?=')/g))
+  t.true(names.has('LOGIN') && names.has('UNSUBSCRIBED'))
+  const named = sources
+    .filter(({ path }) => ['base/', 'replication/', 'broker/'].some((layer) => path.startsWith(core + layer)))
+    .flatMap(({ path, text }) =>
+      (text.match(/\bServerCommand\b|\bcommand: '|\b[A-Z_]{2,}\b/g) ?? [])
+        .filter((word) => names.has(word) || /[a-z]/.test(word))
+        // The protocol between servers has a message of this name too.
+        .filter((word) => word !== 'AUTHENTICATION_FAIL')
+        .map((word) => `${path} names ${word}`),
+    )
+  t.deepEqual(named, [])
+})

@@ -32,6 +32,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/browser.md',
       'docs/build/http.md',
       'docs/build/mqtt.md',
+      'docs/build/from-mosquitto.md',
       'docs/build/mqtt-conformance.md',
       'examples/README.md',
     ],
@@ -44,6 +45,7 @@ export const chapters: readonly Chapter[] = [
       'docs/operate/servers.md',
       'docs/operate/scaling.md',
       'docs/operate/clocks.md',
+      'docs/operate/strict-mode.md',
       'docs/operate/storage.md',
       'docs/operate/retention.md',
       'docs/operate/quotas.md',
@@ -74,6 +76,7 @@ export const chapters: readonly Chapter[] = [
     pages: [
       'ARCHITECTURE.md',
       'docs/internals/replication.md',
+      'docs/internals/strict-mode.md',
       'docs/internals/disk-format.md',
       'docs/internals/hot-path.md',
       'docs/internals/testing.md',

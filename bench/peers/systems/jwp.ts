@@ -1,13 +1,13 @@
 /** JWP: a clock and linked servers, real processes of this checkout. */
 import { connect as connectClient } from '@jwp/client'
-import { freePort } from '@jwp/transport'
+import { freePort, freePorts } from '@jwp/transport'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { ask, dial, startOf } from '../../clock-link.js'
 import { isHealthy, jwpFile, until } from '../../processes.js'
 import { host, parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
-import type { ClockSystem, Connection, System, Take } from '../system.js'
+import { whyNotOnPath, type ClockSystem, type Connection, type System, type Take } from '../system.js'
 import { webSocketWire } from '../web-socket-wire.js'
 import { complain, jwpTopicsWire, jwpWire, jwpWorkerWire } from '../wires.js'
 
@@ -60,6 +60,11 @@ const inMemory = makeSystem('jwp', 'in memory; --no-balance: clients stay where 
   '--no-balance',
 ])
 
+const strictFlags = (server: number, folder: string): string[] => [
+  ...['--no-balance', '--strict'],
+  ...['--data', join(folder, `data-${server}`)],
+]
+
 export const jwpSystems: readonly System[] = [
   inMemory,
   {
@@ -76,6 +81,13 @@ export const jwpSystems: readonly System[] = [
     '--data',
     join(folder, `data-${server}`),
   ]),
+  makeSystem('jwp-strict', 'the same with --strict: one order through any partition', strictFlags),
+  {
+    ...makeSystem('jwp-strict-etcd', 'the same, and the clock keeps the record in etcd', strictFlags),
+    whyMissing: () => whyNotOnPath('etcd'),
+    start: (servers, shape, cpuProfiles) =>
+      startNetwork('jwp-strict-etcd', servers, shape, strictFlags, cpuProfiles, startEtcd),
+  },
   makeSystem('jwp-balance', 'all defaults: clients may be sent on to servers with fewer', () => []),
 ]
 
@@ -85,12 +97,14 @@ async function startNetwork(
   shape: Shape,
   flagsOf: (server: number, folder: string) => string[],
   cpuProfiles: string | undefined,
+  startStore?: typeof startEtcd,
 ): Promise<PeerProcesses> {
   const processes = await PeerProcesses.of(name, servers)
   const { folder } = processes
   const env = jwpEnvironment(folder)
   const clockPort = await freePort()
-  const clockFlags = ['-lp', String(clockPort), '-lh', host, '--data', join(folder, 'clock')]
+  const store = (await startStore?.(processes)) ?? ['--data', join(folder, 'clock')]
+  const clockFlags = ['-lp', String(clockPort), '-lh', host, ...store]
   processes.start(undefined, process.execPath, [jwpFile, 'clock', ...clockFlags], env)
   await untilOpen(clockPort)
   for (const [server, port] of processes.ports.entries()) {
@@ -113,9 +127,24 @@ async function startNetwork(
       env,
     )
     await untilOpen(port)
-    await until(() => isHealthy(port), `server ${port} is healthy`, patienceMs)
+    // A strict root is not healthy alone.
+    if (server > 0 || !flagsOf(server, folder).includes('--strict'))
+      await until(() => isHealthy(port), `server ${port} is healthy`, patienceMs)
   }
   return processes
+}
+
+/** @returns the clock's flags */
+async function startEtcd(processes: PeerProcesses): Promise<string[]> {
+  const ports = await freePorts(2, host)
+  const [url, peer] = [`http://${host}:${ports[0]}`, `http://${host}:${ports[1]}`]
+  processes.start(undefined, 'etcd', [
+    ...['--name', 'only', '--data-dir', join(processes.folder, 'etcd'), '--initial-cluster', `only=${peer}`],
+    ...['--listen-client-urls', url, '--advertise-client-urls', url],
+    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+  ])
+  await untilOpen(ports[0]!)
+  return ['--peers', url]
 }
 
 const profileFlags = (folder: string, server: number): string[] => [

@@ -100,6 +100,10 @@ export const jetstream: System = {
     })
     return processes
   },
+  async leader(processes) {
+    const info = await callApi(processes.portOf(0), `STREAM.INFO.${stream}`, {})
+    return Number(/"leader":"s(\d+)"/.exec(info)![1])
+  },
   async connect(processes, server, client, role) {
     const reads = role === 'publisher' ? undefined : `d.${client}`
     const connection = await RawConnection.open(
@@ -127,8 +131,8 @@ export const jetstream: System = {
     return connection
   },
   queue: {
-    create: (processes, inFlight) =>
-      create(processes.portOf(0), `CONSUMER.DURABLE.CREATE.${stream}.${consumer}`, {
+    create: async (processes, inFlight) =>
+      void (await callApi(processes.portOf(0), `CONSUMER.DURABLE.CREATE.${stream}.${consumer}`, {
         stream_name: stream,
         config: {
           durable_name: consumer,
@@ -137,7 +141,7 @@ export const jetstream: System = {
           max_waiting: inFlight,
           num_replicas: Math.min(3, processes.ports.length),
         },
-      }),
+      })),
     async produce(processes, server) {
       const connection = await RawConnection.open(processes.portOf(server), natsWire({ publishes: subject }))
       return (payload) => connection.publish(payload)
@@ -204,12 +208,12 @@ interface StreamConfig {
   readonly max_msgs?: number
 }
 
-function createStream(port: number, config: StreamConfig): Promise<void> {
-  return create(port, `STREAM.CREATE.${config.name}`, config)
+async function createStream(port: number, config: StreamConfig): Promise<void> {
+  await callApi(port, `STREAM.CREATE.${config.name}`, config)
 }
 
 /** @throws Error when the servers have no leader in time */
-async function create(port: number, request: string, config: object): Promise<void> {
+async function callApi(port: number, request: string, config: object): Promise<string> {
   const inbox = '_INBOX.create'
   const wire = natsWire({ publishes: `$JS.API.${request}`, reads: inbox, replyTo: inbox })
   const connection = await RawConnection.open(port, wire)
@@ -225,6 +229,7 @@ async function create(port: number, request: string, config: object): Promise<vo
     await pause(300)
   }
   connection.close()
+  return answer
 }
 
 async function connectToStream(

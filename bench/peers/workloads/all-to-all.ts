@@ -5,13 +5,13 @@ import { bottleneck, figuresOf, watchUse, type Use } from '../machine-use.js'
 import { nowUs, payload, sentUsOf, template } from '../payload.js'
 import { named, systems } from '../systems/index.js'
 import { drain } from './drain.js'
-import { defaultWarmUpSeconds } from './steady-state.js'
+import { warmUpMsOf } from './steady-state.js'
 import { listen, sum, warmUp } from './warm-up.js'
 import type { CellOptions, Outcome } from './workload.js'
 
 export async function allToAll(options: CellOptions): Promise<Outcome> {
   const { servers = 6, clients: clientCount = 30, rate = 2_000, seconds = 5 } = options
-  const leadMs = (options.warmUpSeconds ?? defaultWarmUpSeconds) * 1_000
+  const leadMs = warmUpMsOf(options)
   const system = named(systems, options.system)
   const processes = await system.start(servers, 'tree', options.cpuProfiles)
   try {

@@ -1,5 +1,5 @@
 /**
- * kill -9 of the middle server of a chain under load. Clients are the products' own, which go to another server by themselves.
+ * kill -9 of the middle server of a chain, or of its leader, under load. Clients are the products' own, which reconnect.
  * A silence is the longest time in which a client hears nothing from a publisher, around the kill and after it.
  */
 import { pause } from '../../processes.js'
@@ -9,7 +9,6 @@ import { named, systems } from '../systems/index.js'
 import { listen, sum, warmUp } from './warm-up.js'
 import type { CellOptions, Outcome } from './workload.js'
 
-const victim = 1
 const clientsPerServer = 4
 const [beforeMs, afterMs, drainMs] = [2_000, 9_000, 4_000]
 /** A silence may have begun so long before the kill. */
@@ -39,7 +38,9 @@ export async function kill(options: CellOptions): Promise<Outcome> {
       }),
     )
     const firstAt = (server: number) => clients.find((client) => client.server === server)!
-    const publishers = [firstAt(0), firstAt(servers - 1)]
+    const victim = options.killsLeader === true ? ((await system.leader?.(processes)) ?? 0) : 1
+    const survivors = [...processes.ports.keys()].filter((server) => server !== victim)
+    const publishers = [firstAt(survivors[0]!), firstAt(survivors.at(-1)!)]
     let killedMs = 0
     for (const client of clients) {
       listen(client, 3, (publisher, seq) => {

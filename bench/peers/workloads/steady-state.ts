@@ -7,6 +7,9 @@ import type { CellOptions } from './workload.js'
 /** V8 takes about this long to optimise a server. */
 export const defaultWarmUpSeconds = 30
 
+export const warmUpMsOf = ({ warmUpSeconds = defaultWarmUpSeconds }: CellOptions): number =>
+  warmUpSeconds * 1_000
+
 export interface Measurement {
   /** By how much the counter has risen. */
   readonly count: number
@@ -15,10 +18,11 @@ export interface Measurement {
 
 export async function measureSteadyState(
   processes: PeerProcesses,
-  { warmUpSeconds = defaultWarmUpSeconds, seconds = 5 }: CellOptions,
+  options: CellOptions,
   counter: () => number,
 ): Promise<Measurement> {
-  await pause(warmUpSeconds * 1_000)
+  const { seconds = 5 } = options
+  await pause(warmUpMsOf(options))
   const [used, before] = [watchUse(processes), counter()]
   await pause(seconds * 1_000)
   return { count: counter() - before, use: used() }

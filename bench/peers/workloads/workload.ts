@@ -17,6 +17,8 @@ export interface CellOptions {
   readonly hasWildcard?: boolean
   /** Of the row with a killed server: nobody is killed, which shows what the silences of this machine are. */
   readonly isUndisturbed?: boolean
+  /** Of the same row: the server that orders messages is killed. */
+  readonly killsLeader?: boolean
   readonly cpuProfiles?: string
 }
 

@@ -18,6 +18,7 @@ import EventsCommand from './commands/events.js'
 import GroupsCommand from './commands/groups.js'
 import HistoryCommand from './commands/history.js'
 import LogCommand from './commands/log.js'
+import PromoteCommand from './commands/promote.js'
 import PubCommand from './commands/pub.js'
 import PurgeCommand from './commands/purge.js'
 import RestoreCommand from './commands/restore.js'
@@ -62,6 +63,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     sessions: SessionsCommand,
     usage: UsageCommand,
     drain: DrainCommand,
+    promote: PromoteCommand,
     level: LevelCommand,
     backup: BackupCommand,
     restore: RestoreCommand,

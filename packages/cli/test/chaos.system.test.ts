@@ -51,6 +51,16 @@ test.serial(
   },
 )
 
+test.serial('strict mode keeps total order through every fault', async (t) => {
+  t.timeout(900_000)
+  const few = ['--seed', '5', '--seconds', '15', '--servers', '3', '--clients', '4', '--rate', '60']
+  const ended = await runJwp(['chaos', ...few, '--strict', '--with', 'topics,mqtt', '--json'])
+  t.is(ended.exitCode, 0, ended.stdout + ended.stderr)
+  const { struck, withoutOrder, audit } = JSON.parse(ended.stdout) as ChaosReport
+  t.true(struck >= 3 && audit.sent > 300)
+  t.is(withoutOrder, 0)
+})
+
 test('unknown faults are usage errors', async (t) => {
   const ended = await runJwp(['chaos', '--faults', 'kill,earthquake'])
   t.is(ended.exitCode, 2)

@@ -33,7 +33,7 @@ test('SIGTERM again and again: the server still ends in order, with exit code 0'
   const ended = await server.ended
   clearInterval(again)
   t.deepEqual([ended.signal, ended.exitCode], [null, 0])
-  t.regex(ended.stderr, /left the network gracefully/)
+  t.regex(ended.stderr, /left the cluster gracefully/)
 })
 
 test('SIGHUP never ends a server or a clock', async (t) => {
@@ -67,7 +67,7 @@ test('SIGHUP ends jwp up, with all that it has started, and jwp client, in order
   up.child.kill('SIGHUP')
   const ended = await up.ended
   t.is(ended.exitCode, 0)
-  t.is((ended.stdout.match(/left the network gracefully/g) ?? []).length, 2)
+  t.is((ended.stdout.match(/left the cluster gracefully/g) ?? []).length, 2)
 })
 
 /** Everything that it prints meets a full disk. */

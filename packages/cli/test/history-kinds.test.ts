@@ -1,5 +1,6 @@
 import test from 'ava'
 import { pageBound, policyAge, policyBytes } from '#dist/options/history-kinds.js'
+import { moment } from '#dist/options/moment-kind.js'
 
 process.env['TZ'] = 'Asia/Tokyo'
 
@@ -19,4 +20,17 @@ test('a bound is a cursor, an existing date or an age with a unit', (t) => {
   t.true(Math.abs(Date.now() - 3_600_000 - Number(pageBound.read('1h'))) < 60_000)
   for (const text of ['2024', '1704121200000', '2024-02-30', '2024-01-02T25:00', '02/01/2024', 'c1a'])
     t.throws(() => pageBound.read(text), { message: /expected a cursor/ }, text)
+})
+
+test('times may be compact dates and ages in words, and a bound may be in the future', (t) => {
+  const dayMs = 86_400_000
+  for (const kind of [moment, pageBound]) {
+    t.is(kind.read('20240102'), Date.UTC(2024, 0, 1, 15))
+    for (const [text, days] of Object.entries({ '30 days': 30, '1w': 7, '2 weeks ago': 14 }))
+      t.true(Math.abs(Date.now() - days * dayMs - Number(kind.read(text))) < 60_000, text)
+    for (const text of ['20240230', '1704121200', '1704121200000', '2024-02-30', '3 months'])
+      t.throws(() => kind.read(text), { message: /expected a/ }, text)
+  }
+  t.is(pageBound.read('2999-01-01T00:00Z'), Date.UTC(2999, 0, 1))
+  t.throws(() => moment.read('2999-01-01T00:00Z'), { message: /in the future/ })
 })

@@ -38,7 +38,9 @@ test('a default that the docs name beside a flag is the default that the flag ha
       named++
       const defaults = options
         .filter((option) => option.flag === flag)
-        .flatMap(({ default: known, kind }) => (known === undefined ? [] : [kind.show(known)]))
+        .flatMap(({ default: known, kind, otherwise }) =>
+          known === undefined ? [otherwise] : [kind.show(known)],
+        )
       const typed = asTyped(value)
       t.true(defaults.includes(typed) || defaults.includes(typed.replace(/ms$/, '')), `${file}: ${words}`)
     }

@@ -97,7 +97,18 @@ test('the options of a whole network can be set in the environment, but for swit
   const without = Object.entries<Option>(sharedServerOptions).filter(([, { env }]) => env === undefined)
   t.deepEqual(
     without.map(([name]) => name),
-    ['balance', 'trustedAddresses', 'proxyProtocolFrom', 'allowHosts', 'allowOrigins', 'page', 'maxClients'],
+    [
+      'strict',
+      'minInSync',
+      'balance',
+      'trustedAddresses',
+      'proxyProtocolFrom',
+      'allowHosts',
+      'allowOrigins',
+      'page',
+      'mqttUnknownAsAnonymous',
+      'maxClients',
+    ],
   )
 })
 

@@ -50,7 +50,7 @@ test.serial('SIGTERM and SIGINT: the server leaves in order and the exit code is
     server.child.kill(signal)
     const ended = await server.ended
     t.is(ended.exitCode, 0)
-    t.regex(ended.stderr, /left the network gracefully/)
+    t.regex(ended.stderr, /left the cluster gracefully/)
   }
   const tree = await jwp.run('tree')
   t.is(tree.exitCode, 5, 'the keyring is empty')
@@ -131,7 +131,7 @@ test.serial('jwp up ends everything in order on Ctrl-C', async (t) => {
   up.child.kill('SIGINT')
   const ended = await up.ended
   t.is(ended.exitCode, 0)
-  t.is((ended.stdout.match(/left the network gracefully/g) ?? []).length, 3)
+  t.is((ended.stdout.match(/left the cluster gracefully/g) ?? []).length, 3)
   t.regex(ended.stdout, /clock.*stopped/)
 })
 

@@ -114,7 +114,7 @@ test('who joins a topic speaks to it until leaving it', async (t) => {
   await jwp.run(`pub team/red hi -rp ${port}`)
   await terminal.shows(/ team\/red anonymous hi$/m)
   terminal.type('/leave\r')
-  await terminal.shows(/· left team\/red; publishing to everybody/)
+  await terminal.shows(/· left team\/red; publishing to all clients/)
   terminal.type('for all\r')
   await terminal.shows(/\d anonymous for all$/m)
   terminal.type('/quit\r')

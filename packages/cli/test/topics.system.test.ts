@@ -124,8 +124,8 @@ test.serial(
     const jwp = new JwpSession()
     t.teardown(() => jwp.close())
     for (const [typed, says] of [
-      ['sub a/#/b', /invalid filter "a\/#\/b": in a filter, # is the last level/],
-      ['pub team/# hello', /invalid topic "team\/#": a topic has no \+ and no #/],
+      ['sub a/#/b', /invalid filter "a\/#\/b": in a filter, # must be the last level/],
+      ['pub team/# hello', /invalid topic "team\/#": a topic must not contain \+ or #/],
       ['pub team/red {"text"', /neither plain text nor a JSON object/],
       ['client -rp 1 --topic a+', /invalid topic "a\+"/],
       ['sub', /filter/],
@@ -170,4 +170,21 @@ test.serial('--raw publishes and prints payloads byte for byte', async (t) => {
   const { stdout } = await jwp.run(`sub lamp --raw --last 3 --count 3 -rp ${port}`)
   t.is(stdout, '{ON\ntwo\nlines\n{"t": 21.0}\n')
   t.is((await jwp.run(`sub lamp --raw --json -rp ${port}`)).exitCode, 2)
+})
+
+test.serial('numbers beyond 53 bits are published and printed as they were written', async (t) => {
+  const [jwp, port] = await oneServer(t)
+  const json = '{"id":1234567890123456789}'
+  t.is((await jwp.run(`pub ids - -rp ${port}`, {}, `${json}\n`)).exitCode, 0)
+  const headers = { 'content-type': 'application/json' }
+  t.true(
+    (await fetch(`http://localhost:${port}/publish?topic=ids`, { method: 'POST', headers, body: json })).ok,
+  )
+  for (const command of ['history ids', 'history ids --json', 'sub ids --last 2 --count 2 --raw']) {
+    const { stdout } = await jwp.run(`${command} -rp ${port}`)
+    t.is(stdout.split('{"id":1234567890123456789').length, 3, stdout)
+  }
+  const broadcast = await jwp.run(`client -rp ${port}`, {}, `${json}\n`)
+  t.is(broadcast.exitCode, 1)
+  t.regex(broadcast.stderr, /1234567890123456789 would be rounded/)
 })

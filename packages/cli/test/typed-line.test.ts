@@ -1,8 +1,11 @@
 /** What a typed line means, and what is said of a command that does not exist. */
+import { Readable } from 'node:stream'
 import test from 'ava'
 import { didYouMean } from '#dist/argv/did-you-mean.js'
 import { messageIn } from '#dist/client/direct-messages.js'
 import { helpLines, terminalCommandOf } from '#dist/client/terminal-commands.js'
+import { inexactNumberIn } from '#dist/client/exact-json.js'
+import { inputLines } from '#dist/client/input-lines.js'
 import { activityOfPipedLine, activityOfTypedLine, readTypedLine } from '#dist/client/typed-line.js'
 
 const activity = (fields: Record<string, unknown>) => ({ is: 'activity', activity: fields })
@@ -74,4 +77,40 @@ test('a word is meant when it is a slip of the finger or a beginning away', (t) 
   t.is(didYouMean('Tree', known), 'tree')
   t.is(didYouMean('nonsense', known), undefined)
   t.is(didYouMean('x', known), undefined)
+})
+
+test('only numbers that parsing changes are inexact', (t) => {
+  const inexactIn = (json: string) => inexactNumberIn(json, JSON.parse(json) as never)
+  for (const number of [
+    '1234567890123456789',
+    '-9007199254740993',
+    '0.12345678901234567891',
+    '1e400',
+    '1e-400',
+  ])
+    t.is(inexactIn(`{"a":"1\\"","b":[1.50,${number}]}`), number)
+  t.is(inexactIn('{"a":"1234567890123456789","b":[1e3,1.0,0.1,1E21,0e9,100000000000000000000]}'), undefined)
+  t.is(inexactNumberIn('{"id":1234567890123456789}', { text: 'other' }), undefined)
+})
+
+test('input lines are UTF-8 or UTF-16, however they are split, and other bytes are named', async (t) => {
+  const read = async (bytes: Buffer) => {
+    const input = Readable.from(Array.from(bytes, (byte) => Buffer.of(byte)))
+    const lines: string[] = []
+    for await (const line of inputLines(input, new AbortController().signal))
+      lines.push('text' in line ? line.text : line.whyNot)
+    return lines
+  }
+  const text = '\ufeffcafé 😀\u2028\r\nb'
+  for (const bytes of [
+    Buffer.from(text),
+    Buffer.from(text, 'utf16le'),
+    Buffer.from(text, 'utf16le').swap16(),
+  ])
+    t.deepEqual(await read(bytes), text.split('\r\n'))
+  const [bad, good] = await read(Buffer.from('café\nok', 'latin1'))
+  t.regex(bad!, /not valid UTF-8/)
+  t.is(good, 'ok')
+  t.regex((await read(Buffer.from('\ufeffa\ud800b', 'utf16le')))[0]!, /not valid/)
+  t.regex((await read(Buffer.from('{}', 'utf16le')))[0]!, /UTF-16 without a byte order mark/)
 })

@@ -46,7 +46,10 @@ const wrong: readonly (readonly [options: unknown, says: RegExp])[] = [
   [{ servers, presence: 'yes' }, /^presence must be true or false, not "yes"$/],
   [{ servers, device: 'phone' }, /^device: not allowed for anonymous; pass a username$/],
   [{ servers, username: 'aaron', secret: 'x', device: '' }, /^device is empty$/],
-  [{ servers, username: 'aaron', secret: 'x', device: 'a\nb' }, /^device: .* no control characters/],
+  [
+    { servers, username: 'aaron', secret: 'x', device: 'a\nb' },
+    /^device: .* must not contain control characters/,
+  ],
   [{ servers, limits: 5 }, /^limits must be an object of numbers, not 5$/],
   [{ servers, limits: { windowsize: 5 } }, /^limits has no option windowsize; it has windowSize, /],
   [{ servers, limits: { windowSize: 'x' } }, /^limits\.windowSize must be a number, 0 or more, not "x"$/],
@@ -81,7 +84,7 @@ test('send and close name their bad options in the same way, and have done nothi
   for (const [options, says] of [
     [5_000, /^send takes an options object, such as \{"withinMs":5000\}, not 5000$/],
     [null, /^send takes an options object/],
-    [{ within: 5 }, /^send has no option within; it has topic, retain, withinMs$/],
+    [{ within: 5 }, /^send has no option within; it has topic, retain, ifLast, withinMs$/],
     [{ withinMs: 'x' }, /^withinMs must be a number of milliseconds/],
   ] as const)
     await t.throwsAsync(connection.send({}, options as never), { instanceOf: BadOption, message: says })

@@ -5,6 +5,7 @@ import { broadcastLine, welcomeLine } from './support/core-bench.js'
 
 const request = { group: 'g', filter: 'a', concurrency: 2, leaseMs: 3_000 }
 const consume = (id: number, concurrency: number) => ({ command: 'CONSUME', id, ...request, concurrency })
+const resume = (id: number, concurrency: number) => ({ ...consume(id, concurrency), consumer: 7, resumes: 2 })
 const timeout = { command: 'CONSUME_FAILED', id: 1, code: 'unavailable', info: 'the lease was not renewed' }
 
 /** A core whose consumer has joined as membership 1. Each step returns what concerns the consumer. */
@@ -16,6 +17,8 @@ function joined() {
   let nowMs = 0
   const shown = (effect: ClientEffect): unknown[] => {
     if (effect.type === 'job') return [`run ${effect.membership}.${effect.job}`]
+    if (effect.type === 'report' && effect.event.event === 'warning' && effect.event.info.includes('missed'))
+      return [effect.event.info]
     if (effect.type === 'consumed') return [`ended: ${effect.failure?.code}`]
     return effect.type === 'send' && /CONSUME|SETTLE/.test(effect.command.command) ? [effect.command] : []
   }
@@ -29,16 +32,33 @@ function joined() {
   logIn()
   give({ type: 'consumer', consumer: 7, does: 'start', request })
   hear({ command: 'CONSUMING', id: 1 })
-  const line = { ...broadcastLine({ index: 1, publisher: 'p', n: 1, text: '' }), topic: 'a', job: true }
+  const line = (n: number) => ({
+    ...broadcastLine({ index: n, publisher: 'p', n, text: '' }),
+    topic: 'a',
+    job: true,
+  })
   return {
     ...{ give, hear, logIn },
-    jobs: (id: number, first: number, count: number) => [
-      ...hear({ command: 'JOBS', id, first, count, attempt: 1 }),
-      ...Array.from({ length: count }, () => hear(line)).flat(),
+    /** @param n of the first message */
+    jobs: (id: number, first: number, count: number, n = 100 * id + first, lease = 'first') => [
+      ...hear({ command: 'JOBS', id, first, count, attempt: 1, lease }),
+      ...Array.from({ length: count }, (_, k) => hear(line(n + k))).flat(),
     ],
     finish: (membership: number, ...jobs: number[]) => {
       const results = jobs.map((job) => ({ membership, job, isDone: true }))
       return give({ type: 'consumer', consumer: 7, does: 'finish', results })
+    },
+    fail: (membership: number, job: number, error: string) =>
+      give({
+        type: 'consumer',
+        consumer: 7,
+        does: 'finish',
+        results: [{ membership, job, isDone: false, error }],
+      }),
+    reconnect: () => {
+      nowMs += 1_000
+      give({ type: 'disconnected' })
+      return logIn()
     },
     stop: () => give({ type: 'consumer', consumer: 7, does: 'stop' }),
     at: (atMs: number) => {
@@ -57,14 +77,65 @@ test('the lease is renewed while jobs are held, and results are settled together
   t.deepEqual(at(2_000), [])
 })
 
-test('handlers of a lost connection count against the concurrency, and their results are dropped', (t) => {
-  const { jobs, give, at, logIn, finish } = joined()
+test('handlers that have lost their jobs count against the concurrency, and their results are dropped', (t) => {
+  const { jobs, hear, reconnect, finish } = joined()
+  jobs(1, 1, 1)
+  t.deepEqual(reconnect(), [resume(2, 1)])
+  hear({ command: 'CONSUMING', id: 2 })
+  t.deepEqual(jobs(2, 1, 2), ['run 2.1'])
+  t.deepEqual(finish(1, 1), ['run 2.2', consume(2, 2)])
+})
+
+for (const lease of ['first', 'another'])
+  test(`a job that comes again while it runs is settled by that handler: ${lease} lease`, (t) => {
+    const { jobs, hear, reconnect, finish } = joined()
+    jobs(1, 1, 1, 50)
+    reconnect()
+    t.deepEqual(jobs(2, 9, 1, 50, lease), [])
+    t.deepEqual(hear({ command: 'CONSUMING', id: 2 }), [consume(2, 2)])
+    t.deepEqual(finish(1, 1), [{ command: 'SETTLE', id: 2, done: [9] }])
+  })
+
+test('results that a connection has lost are settled again, and only a new attempt runs', (t) => {
+  const { jobs, reconnect, finish, fail } = joined()
+  jobs(1, 1, 2, 50)
+  finish(1, 1)
+  t.deepEqual(fail(1, 2, 'no luck'), [{ command: 'SETTLE', id: 1, failed: [2], error: 'no luck' }])
+  reconnect()
+  t.deepEqual(jobs(2, 5, 2, 50), [
+    { command: 'SETTLE', id: 2, done: [5] },
+    { command: 'SETTLE', id: 2, failed: [6], error: 'no luck' },
+  ])
+  t.deepEqual(jobs(2, 7, 1, 51, 'second'), ['run 2.7'])
+})
+
+test('a consumer that stops during a move resumes to settle its jobs', (t) => {
+  const { jobs, hear, stop, reconnect, finish } = joined()
+  jobs(1, 1, 1, 50)
+  stop()
+  t.deepEqual(reconnect(), [resume(2, 0)])
+  t.deepEqual(finish(1, 1), [])
+  t.deepEqual(jobs(2, 1, 1, 50), [{ command: 'SETTLE', id: 2, done: [1] }])
+  t.deepEqual(hear({ command: 'CONSUMING', id: 2 }), [{ command: 'UNCONSUME', id: 2 }])
+  t.deepEqual(hear({ command: 'UNCONSUMED', id: 2 }), ['ended: undefined'])
+})
+
+test('a stopped consumer does not wait long for a connection', (t) => {
+  const { jobs, give, stop, at, finish } = joined()
   jobs(1, 1, 1)
   at(1_000)
   give({ type: 'disconnected' })
-  t.deepEqual(logIn(), [consume(2, 1)])
-  t.deepEqual(jobs(2, 1, 2), ['run 2.1'])
-  t.deepEqual(finish(1, 1), ['run 2.2', consume(2, 2)])
+  t.deepEqual([...stop(), ...finish(1, 1), ...at(2_999)], [])
+  t.deepEqual(at(3_000), ['ended: undefined'])
+})
+
+test('each missed job is reported once, also one that was missed during a move', (t) => {
+  const { hear, reconnect } = joined()
+  const counts = (id: number, total: number, known: number) =>
+    hear({ command: 'JOBS_MISSED', id, total, known }).map((info) => /\d+/.exec(String(info))?.[0])
+  t.deepEqual(counts(1, 30, 10), ['20'])
+  reconnect()
+  t.deepEqual([counts(2, 30, 10), counts(2, 35, 35)], [[], ['5']])
 })
 
 test('stopping returns unstarted jobs at once, and ends when the server has confirmed it', (t) => {
@@ -79,7 +150,7 @@ test('stopping returns unstarted jobs at once, and ends when the server has conf
 test('a temporary failure is followed by a pause and a new membership', (t) => {
   const { hear, at } = joined()
   t.deepEqual([...hear(timeout), ...at(999)], [])
-  t.deepEqual(at(1_000), [consume(2, 2)])
+  t.deepEqual(at(1_000), [resume(2, 2)])
 })
 
 test('a resize that crosses the end of a membership leaves no member behind', (t) => {
@@ -100,6 +171,6 @@ test('an unreadable job fails alone', (t) => {
   const { hear, give } = joined()
   hear({ command: 'JOBS', id: 1, first: 5, count: 1, attempt: 1 })
   t.deepEqual(give({ type: 'unreadable', place: undefined, info: 'too long' }), [
-    { command: 'SETTLE', id: 1, failed: [5] },
+    { command: 'SETTLE', id: 1, failed: [5], error: 'the worker cannot read the message' },
   ])
 })

@@ -111,7 +111,7 @@ test('a token is renewed on the open connection, through a failing function and 
   t.deepEqual(presence, [true])
   t.deepEqual(trouble, [
     'the login was not renewed: no secret: the issuer is down',
-    'the login was not renewed: these credentials are for another user than ann',
+    'the login was not renewed: these credentials are for a user other than ann',
     'the login was not renewed: the token is not good: it has expired',
   ])
 })

@@ -27,6 +27,30 @@ for (const window of [undefined, 8])
     }
   })
 
+for (const reader of ['the next run', 'the run that was there first'])
+  test(`a filter that a second run creates keeps its backlog for ${reader}`, async (t) => {
+    const { run, publish } = await deviceWith(t, ['a'])
+    const first = await run()
+    const a = open(first, 'a')
+    const second = await run()
+    const b = open(second, 'b')
+    await b.ready
+    await publish('b', [0])
+    t.deepEqual(await take(b, 1), [0])
+    await second.close()
+    await publish('b', [1, 2])
+    await publish('a', [0])
+    t.deepEqual(await take(a, 1), [0])
+    if (reader === 'the next run') await first.close()
+    const last = reader === 'the next run' ? await run() : first
+    const again = open(last, 'b')
+    await again.ready
+    await publish('b', [3])
+    t.deepEqual(await take(again, 1), [1])
+    await last.close()
+    t.deepEqual(await take(open(await run(), 'b'), 2), [2, 3])
+  })
+
 test('a filter that is opened late gets its backlog, then live messages', async (t) => {
   const { run, publish } = await deviceWith(t, ['a', 'b'])
   await publish('b', range(0, 1_100))

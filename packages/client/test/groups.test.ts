@@ -55,10 +55,12 @@ test('a throw is retried, and the dead letter keeps its payload', async (t) => {
   const { open, producer } = await setUp(t)
   const worker = await open()
   const [attempts, warnings, dead]: [number[], string[], Job[]] = [[], [], []]
+  let original: Job | undefined
   worker.on('warning', (warning) => warnings.push(warning))
   await worker.consume('$dead/g/#', { group: 'undertaker' }, (job) => dead.push(job))
-  await worker.consume('jobs/#', { group: 'g', maxAttempts: 3, backoffMs: 1 }, ({ attempt }) => {
-    attempts.push(attempt)
+  await worker.consume('jobs/#', { group: 'g', maxAttempts: 3, backoffMs: 1 }, (job) => {
+    original = job
+    attempts.push(job.attempt)
     throw new Error('no luck')
   })
   await producer.sendRaw('jobs/a', Uint8Array.of(0, 255))
@@ -66,6 +68,9 @@ test('a throw is retried, and the dead letter keeps its payload', async (t) => {
   t.deepEqual(attempts, [1, 2, 3])
   t.is(dead[0]!.topic, '$dead/g/jobs/a')
   t.deepEqual([...payloadOf(dead[0]!)], [0, 255])
+  const { publisher, n, timestamp } = original!
+  const identity = { topic: 'jobs/a', publisher, n, timestamp }
+  t.deepEqual(dead[0]!.deadLetter, { reason: 'failed', error: 'no luck', attempts: 3, ...identity })
   t.is(warnings[2], 'attempt 3 at a job of the group g has failed: no luck')
 })
 
@@ -121,6 +126,23 @@ test('one of several responders answers each request', async (t) => {
   )
   t.is(new Set(answers.map(({ activity }) => activity['name'])).size, 2)
   t.is(calls, 20)
+})
+
+test('a responder skips the requests whose callers have timed out', async (t) => {
+  const { open, producer } = await setUp(t)
+  const { jobs, release, handler } = blocking()
+  await (await open()).respond('slow', { group: 'g' }, async (job) => (await handler(job), {}))
+  const first = producer.request('slow', { n: 0 }, { withinMs: 60_000 })
+  await until(() => jobs.length === 1, 'the first request')
+  const late = numbers(30).map((n) => producer.request('slow', { n: n + 2 }, { withinMs: 50 }))
+  await Promise.allSettled(late)
+  // The cluster counts from the timestamp, which is later than the call.
+  await producer.send({})
+  await t.throwsAsync(producer.request('nobody', {}, { withinMs: 100 }))
+  const fresh = producer.request('slow', { n: 1 }, { withinMs: 60_000 })
+  release()
+  await Promise.all([first, fresh])
+  t.deepEqual(sorted(jobs), [0, 1])
 })
 
 test('bad arguments and refusals are clear errors, and the connection goes on', async (t) => {

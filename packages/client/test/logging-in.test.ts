@@ -136,7 +136,7 @@ test('an undecided login is tried again', (t) => {
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
   bench.take()
-  bench.say({ command: 'LOGIN_FAILED', info: 'not decided: the network did not answer, try again' })
+  bench.say({ command: 'LOGIN_FAILED', info: 'not decided: the cluster did not answer, try again' })
   t.deepEqual(dialledIn(bench.take()), [2])
 })
 

@@ -31,7 +31,7 @@ test('requests of a session that has to begin anew fail as not answered, and lat
   t.teardown(() => second.kill())
   const error = await unanswered
   t.true(error instanceof NotAnswered, String(error))
-  t.is(String(error), 'NotAnswered: the request can no longer be answered: a new session had to begin')
+  t.is(String(error), 'NotAnswered: the request can no longer be answered: the session was replaced')
   t.deepEqual(warnings, ["the cluster has lost this session's messages: a new session begins"])
   const again = kettle.subscribe('kettle')
   await again.ready

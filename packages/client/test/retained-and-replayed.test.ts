@@ -84,7 +84,7 @@ test('what cannot be asked is refused in words', async (t) => {
   for (const from of [{ last: 0 }, { time: 'now' }, { index: 3 }, 7])
     t.throws(() => connection.subscribe('a', { from: from as never }), {
       instanceOf,
-      message: /^from must be \{ last: 10 \}, \{ time \} or \{ epoch, index \}, not /,
+      message: /^from must be \{ last: 10 \}, \{ time \}, \{ cursor \} or \{ epoch, index \}, not /,
     })
   await t.throwsAsync(connection.send({}, { retain: true }), {
     instanceOf,

@@ -82,7 +82,7 @@ test('a topic that is none is published nowhere', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'publish', ticket: 1, activity: {}, topic: 'a/#' })
-  t.like(bench.take()[0], { type: 'failed', mayHaveHappened: false, info: 'a topic has no + and no #' })
+  t.like(bench.take()[0], { type: 'failed', mayHaveHappened: false, info: 'a topic must not contain + or #' })
 })
 
 test('where topics are unknown, a message for a few does not go to everybody', (t) => {

@@ -1,8 +1,9 @@
 /** What counts as handled by a program: what its loop has gone on from, and what its listeners have returned from. */
 import test, { type ExecutionContext } from 'ava'
 import { connect, type Broadcast, type Connection } from '@jwp/client'
+import { asEpoch } from '@jwp/protocol'
 import { until } from '@jwp/transport'
-import { welcomeLine } from './support/core-bench.js'
+import { broadcastLine, CoreBench, serverAt, welcomeLine } from './support/core-bench.js'
 import { ScriptedServer } from './support/scripted-server.js'
 
 async function begin(t: ExecutionContext): Promise<{ server: ScriptedServer; connection: Connection }> {
@@ -86,4 +87,43 @@ test('a program hears how much is lost when its login was told so', async (t) =>
   t.teardown(() => connection.close({ now: true }))
   const gap = await new Promise((resolve) => connection.once('gap', resolve))
   t.deepEqual(gap, { from: 1, to: 9, missed: 3 })
+})
+
+/** A named client that has handled one message, and has not confirmed it. */
+function afterOneMessage(): CoreBench {
+  const bench = new CoreBench({ username: 'aaron', secret: 'x' })
+  bench.logIn()
+  bench.say(broadcastLine({ index: 1, n: 1 }))
+  bench.give({ type: 'handled', epoch: asEpoch('1.root#1'), index: 1 })
+  bench.take()
+  return bench
+}
+
+const redirect = { command: 'REDIRECT', ...serverAt(2) }
+
+for (const when of ['before', 'after'])
+  test(`a close confirms at the next server if a redirect arrives ${when} it`, (t) => {
+    const bench = afterOneMessage()
+    if (when === 'before') bench.say(redirect)
+    bench.give({ type: 'close', gracefully: true })
+    if (when === 'after') bench.say(redirect)
+    bench.give({ type: 'connected' })
+    t.deepEqual(bench.takeAll('stop'), [])
+    bench.say(welcomeLine({ at: 1, lineage: [['1.root#1', 1]] }))
+    t.like(bench.takeAll('send'), [
+      { command: { command: 'DELIVERED', index: 1 } },
+      { command: { command: 'LOGOUT' } },
+    ])
+    bench.give({ type: 'disconnected' })
+    t.deepEqual(bench.takeAll('stop'), [{ type: 'stop', error: undefined }])
+  })
+
+test('a close without a server ends after two seconds', (t) => {
+  const bench = afterOneMessage()
+  bench.give({ type: 'disconnected' })
+  bench.give({ type: 'close', gracefully: true })
+  bench.advance(1_999)
+  t.is(bench.takeAll('stop').length, 0)
+  bench.advance(1)
+  t.is(bench.takeAll('stop').length, 1)
 })

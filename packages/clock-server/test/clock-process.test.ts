@@ -135,7 +135,7 @@ test('a file that is a link is kept where it leads, and one that leads nowhere i
   writeFileSync(elsewhere, '{"ceiling":5}')
   await (await start(t, link)).stop()
   t.true(lstatSync(link).isSymbolicLink())
-  t.deepEqual(JSON.parse(readFileSync(elsewhere, 'utf8')), { ceiling: 5 })
+  t.like(JSON.parse(readFileSync(elsewhere, 'utf8')), { ceiling: 5 })
 })
 
 test('GET_TIME is answered to any client, in both dialects', async (t) => {

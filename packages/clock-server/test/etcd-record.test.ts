@@ -2,7 +2,8 @@
 import test, { type ExecutionContext } from 'ava'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { EtcdRecord, EtcdTrouble } from '#dist/shell/etcd/etcd-record.js'
+import { EtcdTrouble } from '#dist/shell/etcd/etcd-record.js'
+import { etcdLease } from '#dist/shell/etcd/etcd-records.js'
 import type { LeaseRecord } from '@jwp/clock-server/core'
 
 const record: LeaseRecord = {
@@ -29,8 +30,8 @@ const saying =
   (_request, response) =>
     response.writeHead(code).end(text)
 
-const at = (endpoints: readonly string[], timeoutMs = 5_000): EtcdRecord =>
-  new EtcdRecord({ endpoints, key: 'k', timeoutMs })
+const at = (endpoints: readonly string[], timeoutMs = 5_000): ReturnType<typeof etcdLease> =>
+  etcdLease({ endpoints, key: 'k', timeoutMs })
 
 const header = { cluster_id: '5', revision: '9' }
 const kvs = (value: unknown, revision = '7'): string =>
@@ -50,7 +51,7 @@ const cases: readonly [string, RequestListener, RegExp][] = [
   [
     'a record of another program',
     saying(kvs({ a: 1 })),
-    /key k does not hold a clock record .*leader is not a text/,
+    /key k does not hold a clock record .*leader is not a string/,
   ],
   [
     'a record that is cut off',

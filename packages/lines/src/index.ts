@@ -1,4 +1,9 @@
-/** JSON lines over a socket, and what opens sockets: all that a client's shell needs to reach a server. */
+/**
+ * @jwp/lines: line framing over TCP and TLS. Applications need nothing from this package: they use `@jwp/client`, which
+ * also exports `ClientTls`.
+ */
+
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/lines/internal`.
 export { failLater, type DialAttempt, type DialFailure } from './dial-attempt.js'
 export {
   failureInfo,
@@ -19,7 +24,6 @@ export { openSocket, type SocketOutcome } from './open-socket.js'
 export * from './parse-json.js'
 export * from './compat.js'
 export {
-  certificateOf,
   fateOf,
   hasSeenEnd,
   hostOf,
@@ -27,17 +31,13 @@ export {
   copyOrigin,
   hasOrigin,
   nameOf,
-  setCertificate,
   setOrigin,
   reachedAtOf,
-  type PeerCertificate,
 } from './socket-facts.js'
 export {
   asClient,
   asServer,
-  certificatesIn,
   certificateWarning,
-  isSignedBy,
   tlsFailureInfo,
   contextOf,
   whyUntrusted,

@@ -23,6 +23,9 @@ export const broadcastFilter = '$broadcast'
 /** In rules it stands for the list of online users and its changes. */
 export const presenceFilter = '$presence'
 
+/** Whether this filter lies under `$SYS`, where MQTT clients find statistics and the states of bridges. */
+export const isSysFilter = (filter: string): boolean => filter === '$SYS' || filter.startsWith('$SYS/')
+
 /** Only rules are about all of them. */
 const allInboxes = ['$user/#', '$session/#']
 
@@ -77,6 +80,8 @@ function whyNoTarget(may: AccessKind, filter: string): string | undefined {
     return filter === '+' || filter === '#'
       ? undefined
       : whyNoGroupName(filter)?.concat('; + stands for any name')
+  // The longer form in which it is logged must be valid.
+  if (isSysFilter(filter)) return whyNoFilter(`$session/${filter}`)
   if (filter !== presenceFilter) return whyNoRuleFilter(filter)
   return may === 'subscribe' ? undefined : `${presenceFilter} can only be subscribed to`
 }

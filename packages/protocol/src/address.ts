@@ -10,7 +10,7 @@ export interface Address {
   readonly secret: string
 }
 
-/** An address without its secret: what clients and unauthenticated peers may know. */
+/** An address without its secret: safe to give to clients and unauthenticated peers. */
 export interface Endpoint {
   readonly hostname: string
   readonly port: number

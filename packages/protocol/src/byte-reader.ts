@@ -3,7 +3,7 @@
 /** The bytes end before what they announce, or say what cannot be. */
 export class MalformedBytes extends Error {}
 
-export const tooFewBytes = (): MalformedBytes => new MalformedBytes('fewer bytes than they announce')
+export const tooFewBytes = (): MalformedBytes => new MalformedBytes('fewer bytes than declared')
 
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -11,7 +11,7 @@ export const viewOf = (bytes: Uint8Array): DataView =>
 /** @throws MalformedBytes unless there are exactly so many */
 export function expectLength(bytes: Uint8Array, length: number): void {
   if (bytes.length < length) throw tooFewBytes()
-  if (bytes.length > length) throw new MalformedBytes('more bytes than they announce')
+  if (bytes.length > length) throw new MalformedBytes('more bytes than declared')
 }
 
 /** @throws MalformedBytes if it is no whole number, or below 0, or not exact */
@@ -24,6 +24,6 @@ export function countAt(view: DataView, at: number): number {
 /** Any number but an infinite one. @throws MalformedBytes */
 export function finiteAt(view: DataView, at: number): number {
   const value = view.getFloat64(at, true)
-  if (!Number.isFinite(value)) throw new MalformedBytes('no finite number')
+  if (!Number.isFinite(value)) throw new MalformedBytes('not a finite number')
   return value
 }

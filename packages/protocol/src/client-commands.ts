@@ -38,8 +38,8 @@ export type AckLevel = (typeof ackLevels)[number]
 /**
  * Why one message was not published:
  * - `forbidden`: its user may not publish there.
- * - `no-room`: servers retain no more.
- * - `malformed`: no server takes it as it is.
+ * - `no-room`: a storage limit is reached.
+ * - `malformed`: it is invalid or too large.
  */
 export const notPublishedReasons = ['forbidden', 'no-room', 'malformed'] as const
 export type NotPublishedReason = (typeof notPublishedReasons)[number]
@@ -62,6 +62,8 @@ export interface MessagePlace {
   readonly epoch: Epoch
   readonly index: LogIndex
   readonly timestamp: Timestamp
+  /** Their `ifLast` did not hold, so no subscriber gets them. */
+  readonly conflict?: boolean
 }
 
 export type Activity = Readonly<Record<string, unknown>>
@@ -69,11 +71,11 @@ export type Activity = Readonly<Record<string, unknown>>
 /**
  * Where a replay begins: after a place of the log; with what was ordered at a time or later (Unix milliseconds); or
  * with the last so many activities that match, of all or of those up to a place. With a time and a place: at what comes
- * first.
+ * first. A `cursor` beside a time is the exact start, exclusive; older servers go by the time.
  */
 export type ReplayStart =
   | { readonly epoch: Epoch; readonly index: LogIndex }
-  | { readonly time: number; readonly epoch?: Epoch; readonly index?: LogIndex }
+  | { readonly time: number; readonly cursor?: string; readonly epoch?: Epoch; readonly index?: LogIndex }
   | { readonly last: number; readonly epoch?: Epoch; readonly index?: LogIndex }
 
 /**
@@ -143,6 +145,10 @@ export type ClientCommand =
       readonly topic?: string
       /** With a topic: it is kept as the last one, for who comes later. One without members clears what was kept. */
       readonly retain?: boolean
+      /** With a topic: it is a request, and no responder gets it later than this after its timestamp. */
+      readonly timeoutMs?: number
+      /** With `retain`, `ack` and `places`, in strict mode: only if this is the retained message's cursor; null: if there is none. */
+      readonly ifLast?: string | null
     }
   /** With `raw` and `topics`: publishes any bytes. An empty payload clears a retained message. */
   | {
@@ -198,6 +204,13 @@ export type ClientCommand =
       readonly leaseMs?: number
       /** A group that only such members have joined ends 10 s after the last one has left. */
       readonly transient?: boolean
+      /**
+       * The client's number for this member within its session. A CONSUME that repeats it with a higher `id`, at any
+       * server, takes over the member's jobs.
+       */
+      readonly consumer?: number
+      /** With `consumer`: up to so many of the jobs that it still holds are delivered again before CONSUMING. */
+      readonly resumes?: number
     }
   /** Ends jobs by their numbers, and renews the lease on all others. A returned job costs no attempt. */
   | {
@@ -206,6 +219,8 @@ export type ClientCommand =
       readonly done?: readonly number[]
       readonly failed?: readonly number[]
       readonly returned?: readonly number[]
+      /** Why the jobs in `failed` have failed, for their dead letters. */
+      readonly error?: string
     }
   /** Leaves the group and returns all unsettled jobs. Answered by UNCONSUMED once that is committed. */
   | { readonly command: 'UNCONSUME'; readonly id: number }
@@ -237,6 +252,8 @@ export type ServerCommand =
       readonly ticket?: string
       /** With `renewal`: the login expires after this time, unless it is renewed. */
       readonly expiresInMs?: number
+      /** With any feature: the cluster is in strict mode, and so takes `ifLast`. */
+      readonly strict?: boolean
       /** With any feature: the version of the protocol that is spoken. */
       readonly version?: number
       /** With `ack` or `resume`: this session's secret half… */
@@ -324,6 +341,8 @@ export type ServerCommand =
       readonly reason?: 'no-room'
       /** In SUBSCRIBED: `filters` are durable. */
       readonly durable?: boolean
+      /** With `cursors`: the filters that another connection of the device created earlier, each with its position. */
+      readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
       readonly epoch?: Epoch
       readonly index: LogIndex
       /** As in SUBSCRIBE. */
@@ -375,7 +394,11 @@ export type ServerCommand =
       readonly first: number
       readonly count: number
       readonly attempt: number
+      /** With `consumer`. A job that comes again under the same lease is the same run, not a new one. */
+      readonly lease?: string
     }
+  /** With `consumer`: the group has missed up to `total` jobs. Earlier members were told of `known` of them. */
+  | { readonly command: 'JOBS_MISSED'; readonly id: number; readonly total: number; readonly known: number }
   /** With `topics` and `resume`: up to this place there is nothing for this client but what it has got. */
   | { readonly command: 'AT'; readonly epoch: Epoch; readonly index: LogIndex }
   /** With `servers`, on change: where to go when this server dies, nearest first. */

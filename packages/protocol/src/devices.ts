@@ -12,12 +12,12 @@ const unfit = /[\p{Cc}\p{Cs}]/u
 
 /** Why this is no device's name, in words; undefined: it is one. */
 export function whyNoDevice(value: unknown): string | undefined {
-  if (typeof value !== 'string') return 'the name of a device is a string'
+  if (typeof value !== 'string') return 'a device name must be a string'
   // No character takes less than a byte: of something huge only the length is looked at.
   if (value.length > maxDeviceBytes || utf8Length(value) > maxDeviceBytes)
-    return `the name of a device has at most ${maxDeviceBytes} bytes`
+    return `a device name has at most ${maxDeviceBytes} bytes`
   return unfit.test(value)
-    ? 'the name of a device has no control characters and no halves of characters'
+    ? 'a device name must not contain control characters or unpaired surrogates'
     : undefined
 }
 

@@ -170,6 +170,9 @@ export function unpackLog(bytes: Uint8Array, maxEntries = Infinity): LogRun[] {
   return unpackBlock(bytes, viewOf(bytes), 0, true, maxEntries) as LogRun[]
 }
 
+/** The number of entries in a block, without unpacking it. */
+export const entryCountOf = (block: Uint8Array): number => viewOf(block).getUint32(0, true)
+
 /**
  * The block that begins at `from` and ends with the bytes.
  * @returns `LogRun`s if it is one of the log
@@ -229,9 +232,9 @@ export function unpackBlock(
     const topicPlace = view.getUint16(at + 4, true)
     const topic = topicPlace === noTopic ? undefined : names[topicPlace]
     if (topicPlace !== noTopic && (topic === undefined || topic === '' || kind !== 'activity'))
-      throw new MalformedBytes('a topic that is none, or of what is no activity')
+      throw new MalformedBytes('an invalid topic, or a topic on an entry that is not an activity')
     const flags = view.getUint8(at + 3)
-    if (flags >= retainMarks.length) throw new MalformedBytes('flags that we do not know')
+    if (flags >= retainMarks.length) throw new MalformedBytes('unknown flags')
     const retain = retainMarks[flags]
     if (retain !== undefined && topic === undefined) throw new MalformedBytes('retained without a topic')
     const start = covered === 0 ? 0 : ends[covered - 1]!
@@ -254,7 +257,7 @@ export function unpackBlock(
   return runs
 }
 
-const noSuchName = (): MalformedBytes => new MalformedBytes('a name that is not there')
+const noSuchName = (): MalformedBytes => new MalformedBytes('a reference to a missing name')
 
 /**
  * Names that came lately, each at a place that follows from its characters. The same few come again and again: looking whether it is

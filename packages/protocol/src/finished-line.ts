@@ -163,5 +163,5 @@ export function whyTooLong(memberBytes: number, endingBytes: number): string | u
   const longest = opening.length + memberBytes + 1 + endingBytes + maxPlaceBytes
   return longest <= maxFinishedLineBytes
     ? undefined
-    : `the activity was not published: its line would have up to ${longest} bytes, and readers take ${maxFinishedLineBytes}`
+    : `the activity was not published: its line would have up to ${longest} bytes, over the limit of ${maxFinishedLineBytes}`
 }

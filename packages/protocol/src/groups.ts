@@ -32,6 +32,20 @@ export function deadLetterTopicOf(group: string, topic: string): string {
 /** The topic that a dead letter was published to; empty: it was too long to keep. */
 export const originOfDeadLetter = (topic: string): string => topic.split('/').slice(2).join('/')
 
+/** Why a job became a dead letter, and which message it was. */
+export interface DeadLetter {
+  /** How its last attempt ended. `unknown`: a server of an earlier release has handled that attempt. */
+  readonly reason: 'failed' | 'lease-expired' | 'member-lost' | 'unknown'
+  /** With `failed`: the handler's error, in up to 512 characters. */
+  readonly error?: string
+  readonly attempts: number
+  /** These four are the original's. Its user is that of the dead letter. */
+  readonly topic: string
+  readonly publisher: string
+  readonly n: number
+  readonly timestamp: number
+}
+
 /** A row of `jwp groups`. */
 export interface GroupReport {
   readonly name: string

@@ -25,10 +25,21 @@ interface Part {
   readonly forgotten: Positions
   /** By backlog filter, where that is more exact than `forgotten`. Older servers ignore it. */
   readonly tracked?: Positions | undefined
+  /** The same by ranges of topic names; `unnamed` covers the rest. Older servers ignore it. */
+  readonly byName?:
+    { readonly ranges: readonly NamedLoss[]; readonly unnamed: Positions[number][1] } | undefined
+  /** Where the newest removed message above QoS 0 precedes that in `removed`. Older servers ignore it. */
+  readonly removedReliable?: readonly (readonly [topic: string, LogIndex])[] | undefined
   readonly untracked: Timestamp
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
+
+type NamedLoss = Readonly<
+  Record<'low' | 'high', string> & Record<'index' | 'timestamp' | 'reliableIndex', number>
+>
+
+type Intervals = readonly (readonly [from: LogIndex, to: LogIndex])[]
 
 export type HistoryMessage =
   /** Flooded: there may be new sources. `foreign`: ranges that a merge has left outside the log's lineage. */
@@ -51,18 +62,48 @@ export type HistoryMessage =
     }
   /** The newest part of the range. Absent: the source is gone, or has found damage. */
   | { readonly type: 'HISTORY_PART'; readonly nonce: number; readonly part?: Part | undefined }
+  /** Level 4. What does your branch have of these messages in (`after`, `upTo`]? `epoch` is that of `upTo`. */
+  | {
+      readonly type: 'HISTORY_READ'
+      readonly nonce: number
+      readonly filters: readonly string[]
+      readonly broadcasts: boolean
+      /** Those of the filters whose losses are reported separately; with `reliableOnly`, those above QoS 0. */
+      readonly durable: readonly string[]
+      readonly reliableOnly: boolean
+      readonly after: LogIndex
+      readonly upTo: LogIndex
+      readonly epoch: Epoch
+    }
+  /** The messages up to `to`, and where all servers of the branch may have lost some, up to the request's end. */
+  | {
+      readonly type: 'HISTORY_EXCERPT'
+      readonly nonce: number
+      readonly to: LogIndex
+      readonly messages?: Uint8Array | undefined
+      readonly lost: Intervals
+      readonly lostDurable: Intervals
+      /** A server has just been lost: ask again. */
+      readonly isProvisional: boolean
+    }
 
 const maxRows = 100_000
 const topic = text(maxTopicBytes)
 const range = record({ epoch: text(352), from: count, to: count, fromTimestamp: count, toTimestamp: count })
 const ranges = list(range, maxRows)
-const positions = list(pair(topic, record({ index: count, timestamp: count })), maxRows)
+const filters = list(topic, 1_024)
+const intervals = list(pair(count, count), maxRows)
+const position = record({ index: count, timestamp: count })
+const positions = list(pair(topic, position), maxRows)
+const namedLoss = record({ low: topic, high: topic, index: count, timestamp: count, reliableIndex: count })
 const part = record({
   range,
   chunks: list(bytes(maxFrameBytes), maxRows),
   removed: positions,
   forgotten: positions,
   tracked: maybe(positions),
+  byName: maybe(record({ ranges: list(namedLoss, 1_024), unnamed: position })),
+  removedReliable: maybe(list(pair(topic, count), maxRows)),
   untracked: count,
   skips: list(record({ index: count, publisher: text(352), from: count, to: count }), maxRows),
   ages: list(pair(count, count), maxRows),
@@ -74,4 +115,22 @@ export const historyChecks = {
   HISTORY_RANGES: record({ nonce: count, disk: ranges, memory: ranges }),
   HISTORY_FETCH: record({ nonce: count, range, disk: flag, omit: list(topic, maxRows) }),
   HISTORY_PART: record({ nonce: count, part: maybe(part) }),
+  HISTORY_READ: record({
+    nonce: count,
+    filters,
+    broadcasts: flag,
+    durable: filters,
+    reliableOnly: flag,
+    after: count,
+    upTo: count,
+    epoch: text(352),
+  }),
+  HISTORY_EXCERPT: record({
+    nonce: count,
+    to: count,
+    messages: maybe(bytes(maxFrameBytes)),
+    lost: intervals,
+    lostDurable: intervals,
+    isProvisional: flag,
+  }),
 }

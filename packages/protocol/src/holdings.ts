@@ -29,7 +29,7 @@ export interface ResumedBody {
 const sessionId = hex(32) as Check<SessionId>
 const mark = hex(markDigits)
 const holding: Check<SessionHolding> = (value, where) => {
-  if (!Array.isArray(value) || value.length !== 3) throw new MalformedMessage(`${where} is no triple`)
+  if (!Array.isArray(value) || value.length !== 3) throw new MalformedMessage(`${where} is not a triple`)
   return [sessionId(value[0], where), count(value[1], where), mark(value[2], where)]
 }
 

@@ -11,7 +11,7 @@ export type InboxKind = 'user' | 'session'
 const unfit = /[%/+#\p{Cc}]/gu
 
 /**
- * The topic that reaches this user, and nobody else.
+ * The topic of this user's inbox, which only that user can subscribe to.
  * @example await connection.send({ text: 'psst' }, { topic: inboxOf('ann') })
  */
 export function inboxOf(username: string): string {

@@ -1,11 +1,39 @@
-export * from './access.js'
+/**
+ * @jwp/protocol: message types, codecs and limits, without I/O. Applications use `@jwp/client`. The author of another
+ * client needs the first group: the client protocol's commands and error codes, topics, limits and timestamps.
+ */
+export * from './client-commands.js'
+export * from './refusal-codes.js'
+export * from './inboxes.js'
+export * from './limits.js'
+export * from './timestamp.js'
+export * from './topics.js'
+
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/protocol/internal`.
+export {
+  accessKinds,
+  type AccessKind,
+  verdicts,
+  type Verdict,
+  broadcastFilter,
+  type AccessKey,
+  type AccessBody,
+  type AccessRow,
+  type SessionRule,
+  whyNobody,
+  whyNoRuleFilter,
+  accessKeyOf,
+  changedRule,
+  verdictOf,
+  accessBodyShape,
+  accessRowShape,
+  sessionRuleShape,
+} from './access.js'
 export * from './account.js'
 export * from './activity-lines.js'
 export * from './address.js'
 export * from './audit.js'
 export * from './byte-reader.js'
-export * from './client-commands.js'
-export * from './refusal-codes.js'
 export * from './client-line.js'
 export * from './clock-messages.js'
 export * from './compat.js'
@@ -19,13 +47,11 @@ export * from './finished-line.js'
 export * from './groups.js'
 export * from './holdings.js'
 export * from './in-batches.js'
-export * from './inboxes.js'
 export * from './ids.js'
 export * from './iso-time.js'
 export * from './json-line.js'
 export * from './json-scan.js'
 export * from './levels.js'
-export * from './limits.js'
 export * from './lineage.js'
 export * from './machine-driver.js'
 export * from './machine.js'
@@ -39,8 +65,6 @@ export * from './run-table.js'
 export type { MachineFacts } from './machine-facts.js'
 export * from './server-messages.js'
 export * from './snapshot-rows.js'
-export * from './timestamp.js'
-export * from './topics.js'
 export * from './tree-sample.js'
 export * from './utf8-length.js'
 export * from './versions.js'

@@ -10,7 +10,7 @@ import { ascii, closeCurly, comma, openCurly, quote, standsAt } from './json-tok
 import { maxFinishedLineBytes } from './limits.js'
 import type { Platform } from './machine.js'
 
-/** No value may contain a brace. */
+/** Its JSON ends at the first closing brace, so it has no nested object. */
 export interface MessageMeta {
   /** The highest quality of service to deliver it with; absent: 2. */
   readonly qos?: number
@@ -18,12 +18,25 @@ export interface MessageMeta {
   readonly props?: string
   /** It expires this many seconds after its timestamp. */
   readonly ttl?: number
+  /** With `ttl`: the Unix second by which it was received, since a merge gives it a later timestamp. */
+  readonly received?: number
+  /** A request: its caller waits for this long after its timestamp. */
+  readonly timeoutMs?: number
+  /** Compare-and-set: the timestamp of the retained message that it replaces (0: none), and its own topic and mark. */
+  readonly ifLast?: readonly [timestamp: number, topic: string, retain: 'keep' | 'clear']
+  /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
+  readonly dead?: readonly (string | number)[]
   /** The session that published it, where the broker needs to know. */
   readonly session?: string
   /** With `session`: the stamp of its connection. */
   readonly stamp?: number
   /** With `stamp`: its packet id and a hash of its content, for exactly-once receipt. Absent: it is the will. */
   readonly receipt?: readonly [id: number, hash: number]
+  /**
+   * With `session`, in place of `stamp`, which older servers would take for a will: the stamp of its connection, and at
+   * QoS 1 its packet id and hash if it may be resent. Feature level 4.
+   */
+  readonly origin?: readonly [stamp: number] | readonly [stamp: number, id: number, hash: number]
   /** Which member of the activity holds the payload; absent: it is the activity. */
   readonly in?: 'text' | 'base64'
   /** The payload as base64, where the activity is not byte for byte the same. */

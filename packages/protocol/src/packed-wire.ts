@@ -185,7 +185,7 @@ function unpackHeartbeat(bytes: Uint8Array): ServerMessage {
 /** @param leastBytes of a message with none of the fields that flags tell of */
 function flagsIn(bytes: Uint8Array, known: number, leastBytes: number): number {
   const flags = bytes[1] ?? 0
-  if ((flags & ~known) !== 0) throw new MalformedBytes('flags that we do not know')
+  if ((flags & ~known) !== 0) throw new MalformedBytes('unknown flags')
   if (bytes.length < leastBytes) throw tooFewBytes()
   return flags
 }

@@ -15,6 +15,7 @@ import type { MachineFacts } from './machine-facts.js'
 import type { Lineage } from './lineage.js'
 import type { SnapshotRows } from './snapshot-rows.js'
 import type { VersionRange } from './versions.js'
+import type { Standing, StrictJoin, StrictStatus } from './cluster-record.js'
 
 /**
  * How much of the log an orphan holds, to decide which one takes over: a higher epoch number, then a higher index,
@@ -26,6 +27,10 @@ export interface Position {
   /** Place in the last succession list this server knew; `notAnHeir` when it was not in it. */
   readonly rank: number
   readonly id: ServerId
+  /** Strict mode: the newest version of the cluster's record that it has seen. */
+  readonly recordVersion?: number | undefined
+  /** Strict mode: it is a member, and will ask the clock for a term. */
+  readonly mayClaim?: boolean | undefined
 }
 
 export const notAnHeir = 1_000_000
@@ -77,7 +82,7 @@ export type ServerMessage =
       readonly lineage: Lineage
       /** The sender has dropped its log up to here: it cannot cut below. */
       readonly base: LogIndex
-      /** Length of the sender's log. */
+      /** Length of the sender's log; of a root, without the uncommitted entries of its term. */
       readonly length: LogIndex
       /** Servers in the sender's subtree, itself included. */
       readonly size: number
@@ -93,6 +98,8 @@ export type ServerMessage =
       readonly origin?: Origin | undefined
       /** Absent when `dry`. */
       readonly settings?: readonly SharedSetting[] | undefined
+      /** Here and below absent: the sender is not in strict mode. */
+      readonly strict?: StrictJoin | undefined
     }
   /** P→C: the secret is wrong, or the first message was none of those that may come first. The link closes. */
   | {
@@ -131,6 +138,7 @@ export type ServerMessage =
       readonly hasRules?: boolean | undefined
       /** Of the root's log. */
       readonly age?: LogAge | undefined
+      readonly strict?: Standing | undefined
       readonly settings?: readonly SharedSetting[] | undefined
     }
   | {
@@ -235,6 +243,7 @@ export type ServerMessage =
       /** As in AUTHENTICATION_SUCCESS. */
       readonly resumedStamp?: number | undefined
       readonly clock: ClockAddresses
+      readonly strict?: Standing | undefined
     }
   /** C→P, on change, rate limited: what the whole subtree has applied, how big it is, a sample of its members. */
   | {
@@ -350,6 +359,7 @@ export type ServerMessage =
       readonly length: LogIndex
       readonly size: number
       readonly sinceMs: number
+      readonly strict?: StrictJoin | undefined
       /** Of the sender's tree. */
       readonly levels?: TreeLevels | undefined
       readonly origin?: Origin | undefined
@@ -431,9 +441,15 @@ export interface ServerStatus {
   }
   /** Messages kept beyond the log. `toCopy`: the share of a running copy that is left. `missing`: ranges that no server has. */
   readonly history?:
-    Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> | undefined
+    | (Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> & {
+        /** In bytes. With less free than `floor`, history stops growing; with less than `reserve`, pending work too. */
+        readonly disk?: Readonly<Record<'free' | 'floor' | 'reserve', number>> | undefined
+      })
+    | undefined
   /** Absent in releases without quotas. */
   readonly quotas?: readonly QuotaStatus[] | undefined
+  /** Absent in releases that do not count them. */
+  readonly losses?: readonly LossStatus[] | undefined
   /** Entries of ours and our subtree's that are not in the log yet. */
   readonly pending: number
   readonly users: number
@@ -459,12 +475,25 @@ export interface ServerStatus {
   readonly peers?: readonly Address[] | undefined
   /** The options that must match on all servers. */
   readonly settings?: readonly SharedSetting[] | undefined
+  /** Absent: it is not in strict mode. */
+  readonly strict?: StrictStatus | undefined
   readonly leaving: boolean
   /** Its clients and children are being sent to others, so that it can be stopped. Absent: a server of before that. */
   readonly draining?: boolean | undefined
   readonly lastTimestamp: Timestamp
   /** Publishers the log knows; for the curious. */
   readonly publishers: number
+}
+
+/** The messages that a server has given up for one cause since it started. */
+export interface LossStatus {
+  /** `pending` in a backlog, session or group; `history` that a policy should keep; or missed `jobs`. */
+  readonly kind: string
+  readonly cause: string
+  /** An upper bound. */
+  readonly count: number
+  /** Since the last one. */
+  readonly agoMs: number
 }
 
 /** One limit that all users share, as a server sees it. */

@@ -6,6 +6,7 @@
 import type { Address } from './address.js'
 import { maxStandbys } from './clock-messages.js'
 import { logAgeShape, memberStatesShape, originShape, settingsShape } from './cluster-facts.js'
+import { standingShape, strictJoinShape, strictStatusShape } from './cluster-record.js'
 import {
   maxAnnouncedLoads,
   maxContacts,
@@ -129,7 +130,14 @@ const address = record({ name, host, port, secret })
 const ancestor = record({ id, address })
 const path = list(ancestor, 1_024)
 const succession = list(ancestor, 4_096)
-const position = record({ epochNumber: count, index: count, rank: count, id })
+const position = record({
+  epochNumber: count,
+  index: count,
+  rank: count,
+  id,
+  recordVersion: maybe(count),
+  mayClaim: maybe(flag),
+})
 const clockAddress = record({ host, port })
 const clock = record({ host, port, standbys: maybe(list(clockAddress, maxStandbys)) })
 const refusals: readonly RefusalReason[] = [
@@ -150,6 +158,8 @@ const levels = maybe(treeLevelsShape)
 const origin = maybe(originShape)
 const settings = maybe(settingsShape)
 const states = maybe(memberStatesShape)
+const strict = maybe(strictJoinShape)
+const standing = maybe(standingShape)
 const asker = {
   ...{ id, name, hostname: host, port, length: count, size: count, sinceMs: finite, root: flag },
   levels,
@@ -174,7 +184,17 @@ const status = record({
   clients: count,
   maxClients: maybe(count),
   log: record({ first: count, last: count, commit: count, applied: count, everywhere: count, bytes: count }),
-  history: maybe(record({ bytes: count, messages: count, capacity: count, toCopy: finite, missing: count })),
+  history: maybe(
+    record({
+      bytes: count,
+      messages: count,
+      capacity: count,
+      toCopy: finite,
+      missing: count,
+      disk: maybe(record({ free: count, floor: count, reserve: count })),
+    }),
+  ),
+  losses: maybe(list(record({ kind: text(64), cause: text(64), count, agoMs: count }), 256)),
   quotas: maybe(
     list(
       record({ name: text(64), unit: oneOf(['bytes', 'count']), used: count, limit: count, refusals: count }),
@@ -192,6 +212,7 @@ const status = record({
   lost: maybe(list(record({ name, agoMs: finite }), 1_024)),
   peers: maybe(list(address, maxContacts)),
   settings,
+  strict: maybe(strictStatusShape),
   leaving: flag,
   draining: maybe(flag),
   lastTimestamp: count,
@@ -213,6 +234,7 @@ const checks: Checks = {
     lineage,
     base: count,
     dry: flag,
+    strict,
     settings,
     speaks: maybe(count),
   }),
@@ -232,6 +254,7 @@ const checks: Checks = {
     you: address,
     hasRules: maybe(flag),
     age: maybe(logAgeShape),
+    strict: standing,
     settings,
   }),
   REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels }),
@@ -259,7 +282,7 @@ const checks: Checks = {
   LOST: record({}),
   ROLL_CALL: record({ number: count }),
   ROLL_ANSWER: record({ number: count, homes: list(id, maxHomes) }),
-  PATH: record({ path, succession, epochNumber: count, resumedStamp: maybe(count), clock }),
+  PATH: record({ path, succession, epochNumber: count, resumedStamp: maybe(count), clock, strict: standing }),
   REPORT: record({
     applied: count,
     size: count,
@@ -287,7 +310,7 @@ const checks: Checks = {
   }),
   LOGIN_DENIED: record({ nonce: count, salts: list(digits, maxOfferedSalts), busy: flag }),
   LEAVE: record({ to: maybe(address), hasFailed: maybe(flag) }),
-  PROBE: record({ secret, id, address, length: count, size: count, sinceMs: finite, levels, origin }),
+  PROBE: record({ secret, id, address, length: count, size: count, sinceMs: finite, levels, origin, strict }),
   PROBE_RESULT: record({
     root: maybe(ancestor),
     own: maybe(record({ length: count, size: count, sinceMs: finite })),

@@ -10,7 +10,7 @@ export type Check<Value> = (value: unknown, where: string) => Value
 
 export function text(maxLength: number): Check<string> {
   return (value, where) => {
-    if (typeof value !== 'string') throw new MalformedMessage(`${where} is not a text`)
+    if (typeof value !== 'string') throw new MalformedMessage(`${where} is not a string`)
     if (value.length > maxLength)
       throw new MalformedMessage(`${where} is longer than ${maxLength} characters`)
     return value
@@ -63,7 +63,7 @@ export const port: Check<number> = (value, where) => {
 export function oneOf<Word extends string>(words: readonly Word[]): Check<Word> {
   return (value, where) => {
     const word = words.find((known) => known === value)
-    if (word === undefined) throw new MalformedMessage(`${where} is none of ${words.join(', ')}`)
+    if (word === undefined) throw new MalformedMessage(`${where} is not one of ${words.join(', ')}`)
     return word
   }
 }

@@ -20,25 +20,25 @@ const unfit = /[\p{Cc}\p{Cs}]/u
 
 /** Why nothing can be published under this name, in words; undefined: it is a topic. */
 export function whyNoTopic(value: unknown): string | undefined {
-  if (typeof value !== 'string') return 'a topic is a string'
+  if (typeof value !== 'string') return 'a topic must be a string'
   if (usualTopic.test(value) && value.length <= maxTopicBytes) return undefined
   return (
     whyNoName('a topic', value) ??
-    (/[+#]/.test(value) ? 'a topic has no + and no #' : undefined) ??
+    (/[+#]/.test(value) ? 'a topic must not contain + or #' : undefined) ??
     whyNoOwner(value)
   )
 }
 
 /** Why this chooses nothing, in words; undefined: it is a filter. */
 export function whyNoFilter(value: unknown): string | undefined {
-  if (typeof value !== 'string') return 'a filter is a string'
+  if (typeof value !== 'string') return 'a filter must be a string'
   if (value === eventsTopic) return undefined
   const whyNot = whyNoName('a filter', value, isDeadLetterTopic(value))
   if (whyNot !== undefined) return whyNot
   const levels = value.split('/')
   if (levels.some((level) => level.length > 1 && /[+#]/.test(level)))
     return 'in a filter, + and # stand for whole levels: a/+/b, a/#'
-  return levels.slice(0, -1).includes('#') ? 'in a filter, # is the last level' : whyNoOwner(value)
+  return levels.slice(0, -1).includes('#') ? 'in a filter, # must be the last level' : whyNoOwner(value)
 }
 
 export function filterMatches(filter: string, topic: string): boolean {
@@ -90,11 +90,11 @@ export function isReservedTopic(topic: string): boolean {
 const usualTopic = new RegExp(`^[-.\\w]+(?:/[-.\\w]+){0,${maxTopicLevels - 1}}$`)
 
 function whyNoName(what: string, value: string, mayBeReserved = false): string | undefined {
-  if (value === '') return `${what} is not empty`
+  if (value === '') return `${what} must not be empty`
   // No character takes less than a byte: of something huge only the length is looked at.
   if (value.length > maxTopicBytes || utf8Length(value) > maxTopicBytes)
     return `${what} has at most ${maxTopicBytes} bytes`
-  if (unfit.test(value)) return `${what} has no control characters and no halves of characters`
+  if (unfit.test(value)) return `${what} must not contain control characters or unpaired surrogates`
   if (value.split('/').length > maxTopicLevels) return `${what} has at most ${maxTopicLevels} levels`
   return !mayBeReserved && value.startsWith(reserved) && inboxKindOf(value) === undefined
     ? 'topics that begin with $ are reserved'

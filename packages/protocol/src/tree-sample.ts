@@ -33,6 +33,8 @@ export interface TreeTotals {
   readonly atMs: number
   /** Where the root gets the time from; undefined: no clock answers it, or there is no root. */
   readonly clock?: string | undefined
+  /** The names of the in-sync set. Absent: the cluster is not in strict mode. */
+  readonly members?: readonly string[] | undefined
   readonly users: number
   readonly online: number
   /** Servers that have crashed or are cut off, and that are not among the servers. */

@@ -69,7 +69,7 @@ const outcome = (row: AccountRow | undefined): unknown =>
     isOperators: secretWordOf(row)?.isOperators,
   }
 
-test('the order of changes does not matter', (t) => {
+test('the order of account changes does not matter', (t) => {
   fc.assert(
     fc.property(steps, fc.infiniteStream(fc.nat()), (all, dice) => {
       const changes = changesOf(all)

@@ -22,7 +22,7 @@ test('no two users or devices are the same recipient', (t) => {
 test('the name of a device is a short text that can be shown', (t) => {
   for (const name of ['phone', '', 'ann’s desktop', 'é'.repeat(32)]) t.is(whyNoDevice(name), undefined)
   t.regex(whyNoDevice('é'.repeat(33))!, new RegExp(`at most ${maxDeviceBytes} bytes`))
-  t.regex(whyNoDevice('a\nb')!, /no control characters/)
-  t.regex(whyNoDevice('\ud800')!, /halves of characters/)
-  t.regex(whyNoDevice(7)!, /is a string/)
+  t.regex(whyNoDevice('a\nb')!, /must not contain control characters/)
+  t.regex(whyNoDevice('\ud800')!, /unpaired surrogates/)
+  t.regex(whyNoDevice(7)!, /must be a string/)
 })

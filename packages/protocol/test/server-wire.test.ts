@@ -103,20 +103,16 @@ for (const [what, raw, message] of [
   ['an index that is not whole', [3, ...number(0.5)], 'ACK: no count'],
   ['an index past what is exact', [3, ...number(2 ** 53)], 'ACK: no count'],
   ['a batch that is no number', [4, ...number(NaN)], 'HELD: no count'],
-  ['a message that ends too early', [4, ...number(1).slice(1)], 'HELD: fewer bytes than they announce'],
-  ['a message that goes on', [3, ...number(1), 0], 'ACK: more bytes than they announce'],
-  ['a time that never is', [5, 0, ...number(Infinity)], 'HEARTBEAT: no finite number'],
-  ['an echo in part', [5, 1, ...number(1), 0, 0], 'HEARTBEAT: fewer bytes than they announce'],
-  [
-    'an echo without its flag',
-    [5, 0, ...number(1), ...number(1)],
-    'HEARTBEAT: more bytes than they announce',
-  ],
+  ['a message that ends too early', [4, ...number(1).slice(1)], 'HELD: fewer bytes than declared'],
+  ['a message that goes on', [3, ...number(1), 0], 'ACK: more bytes than declared'],
+  ['a time that never is', [5, 0, ...number(Infinity)], 'HEARTBEAT: not a finite number'],
+  ['an echo in part', [5, 1, ...number(1), 0, 0], 'HEARTBEAT: fewer bytes than declared'],
+  ['an echo without its flag', [5, 0, ...number(1), ...number(1)], 'HEARTBEAT: more bytes than declared'],
   ['an index that no log has', [5, 2, ...number(1), ...number(-1)], 'HEARTBEAT: no count'],
-  ['flags that no HEARTBEAT has', [5, 4, ...number(1)], 'HEARTBEAT: flags that we do not know'],
-  ['flags that no LOG has', [2, 32, ...number(1), ...number(1)], 'LOG: flags that we do not know'],
-  ['flags that no UP has', [1, 2, ...number(1)], 'UP: flags that we do not know'],
-  ['an UP without a block', [1, 0, ...number(1)], 'UP: fewer bytes than they announce'],
+  ['flags that no HEARTBEAT has', [5, 4, ...number(1)], 'HEARTBEAT: unknown flags'],
+  ['flags that no LOG has', [2, 32, ...number(1), ...number(1)], 'LOG: unknown flags'],
+  ['flags that no UP has', [1, 2, ...number(1)], 'UP: unknown flags'],
+  ['an UP without a block', [1, 0, ...number(1)], 'UP: fewer bytes than declared'],
 ] as const)
   test(`refused: ${what}`, (t) => {
     t.throws(() => fromWire(Uint8Array.from(raw)), { instanceOf: MalformedMessage, message })
@@ -220,7 +216,7 @@ test('a row of a snapshot that is wrong is told by its field', (t) => {
     t.throws(() => fromWire({ ...head, ...fields }), { message: `SNAPSHOT_PART: ${message}` })
   wrong({ part: -1 }, 'part is not a whole number')
   wrong({ marks: [['p', -1]] }, 'marks is not a whole number')
-  wrong({ users: [{ ...user, salt: 1 }] }, 'salt is not a text')
+  wrong({ users: [{ ...user, salt: 1 }] }, 'salt is not a string')
   wrong({ presence: { users: [] } }, 'homes is not a list')
   wrong({ presence: undefined }, 'presence is not a record')
 })

@@ -48,16 +48,16 @@ for (const topic of ['a', '/', 'team/red', 'a//b', 'größe/部屋', 'x'.repeat(
 for (const filter of ['#', '+', 'a/#', '+/+', 'a/+/b', '/#'])
   test(`a filter, and no topic: ${filter}`, (t) => {
     t.is(whyNoFilter(filter), undefined)
-    t.is(whyNoTopic(filter), 'a topic has no + and no #')
+    t.is(whyNoTopic(filter), 'a topic must not contain + or #')
   })
 
 const neither: readonly (readonly [unknown, string])[] = [
-  ['', 'not empty'],
+  ['', 'must not be empty'],
   ['x'.repeat(513), 'at most 512 bytes'],
   ['ß'.repeat(257), 'at most 512 bytes'],
-  ['a\nb', 'no control characters'],
-  ['a\u0000', 'no control characters'],
-  ['\ud800', 'no halves of characters'],
+  ['a\nb', 'must not contain control characters'],
+  ['a\u0000', 'must not contain control characters'],
+  ['\ud800', 'unpaired surrogates'],
   ['/'.repeat(32), 'at most 32 levels'],
   ['$SYS/load', 'reserved'],
   ['$user', 'reserved'],

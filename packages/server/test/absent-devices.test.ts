@@ -8,7 +8,8 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import { AbsentDevices } from '#dist/core/broker/presence/absent-devices.js'
-import { goneBody, Ground, platform } from './support/pieces.js'
+import { Ground, platform } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const me = asPublisherId('me')
 const beganMs = Date.UTC(2026, 0, 1)
@@ -24,17 +25,19 @@ class Bench {
 
   constructor(limits: { readonly backlogMs: number; readonly retentionMs: number }) {
     const { options } = new Ground({ limits, timing: { decideWithinMs: 100 } })
-    this.devices = new AbsentDevices({
-      ...{ time: this.time, role: this.role, log: this.log, options, platform },
-      self: { publisher: me },
-      ownEntries: {
-        publish: (_: EntryKind, body: Uint8Array, applied: () => void) => {
-          this.#said.push(goneBody(body))
-          this.applied = applied
-          return 1
+    this.devices = new AbsentDevices(
+      partial({
+        ...{ time: this.time, role: this.role, log: this.log, options, platform },
+        self: { publisher: me },
+        presence: { row: () => undefined },
+        ownEntries: {
+          publishJson: (_: EntryKind, body: object, applied: () => void) => {
+            this.#said.push(body as GoneBody)
+            this.applied = applied
+          },
         },
-      },
-    })
+      }),
+    )
   }
 
   said(): GoneBody[] {
@@ -44,7 +47,7 @@ class Bench {
   }
 }
 
-test('a device is named when it has been away for longer than anything is kept for it', (t) => {
+test('a device is declared absent once it has been offline for longer than the retention', (t) => {
   for (const limits of [
     { backlogMs: 1_000, retentionMs: 10 },
     { backlogMs: 0, retentionMs: 1_000 },
@@ -64,7 +67,7 @@ test('a device is named when it has been away for longer than anything is kept f
   }
 })
 
-test('who comes back is not named', (t) => {
+test('a device that returns is not declared absent', (t) => {
   const bench = new Bench({ backlogMs: 10, retentionMs: 10 })
   bench.devices.now('ann\nphone', at(0))
   bench.devices.now('ann\nphone', undefined)
@@ -73,7 +76,7 @@ test('who comes back is not named', (t) => {
   t.deepEqual(bench.said(), [])
 })
 
-test('it is named by the root alone, and again only when what it said has come to nothing', (t) => {
+test('only the root declares a device absent, and repeats that only if its entry was lost', (t) => {
   const bench = new Bench({ backlogMs: 10, retentionMs: 10 })
   bench.devices.now('ann\nphone', at(0))
   bench.log.lastTimestamp = at(1_000)
@@ -89,7 +92,7 @@ test('it is named by the root alone, and again only when what it said has come t
   t.is(bench.said().length, 1, 'more can be said at once')
 })
 
-test('one entry names a bounded number', (t) => {
+test('one entry lists a bounded number of devices', (t) => {
   const bench = new Bench({ backlogMs: 10, retentionMs: 10 })
   for (let k = 0; k < 2_500; k++) bench.devices.now(`${k}\nphone`, at(0))
   bench.log.lastTimestamp = at(1_000)

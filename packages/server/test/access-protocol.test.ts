@@ -1,4 +1,4 @@
-/** Operators change rules, and clients that speak by hand feel it; nobody else can, and nobody else is disturbed. */
+/** Only operators change rules. The changes apply to raw protocol clients, and disturb no other client. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { askServer, type OperatorAnswer } from './support/ask-server.js'
@@ -41,7 +41,7 @@ async function heardUpTo(talker: Talker, last: string): Promise<unknown[]> {
   }
 }
 
-test('what is forbidden comes no more, at any server, and all the rest does', async (t) => {
+test('a deny rule stops delivery of its topics at every server, and of no others', async (t) => {
   const root = await serve(t, { operatorToken })
   const below = await serveBelow(t, root, { operatorToken })
   const reader = await logIn(t, below, { subscribe: ['team/#', 'team/red'] })
@@ -73,7 +73,7 @@ test('what is forbidden comes no more, at any server, and all the rest does', as
   t.deepEqual(await heardUpTo(reader, 'third'), ['again'])
 })
 
-test('who may not publish is told so, with and without numbers, and nothing of it is published', async (t) => {
+test('a denied publish is refused and not published, with and without message ids', async (t) => {
   const server = await serve(t, { operatorToken })
   const reader = await logIn(t, server, { subscribe: ['#'] })
   await change(server, 'deny', 'publish', 'news/#')
@@ -93,11 +93,11 @@ test('who may not publish is told so, with and without numbers, and nothing of i
   t.deepEqual(await heardUpTo(reader, 'end'), [])
 })
 
-test('in a closed network clients of the public protocol get what is allowed', async (t) => {
+test('in a closed cluster, plain clients receive the messages that rules allow', async (t) => {
   const server = await serve(t, { operatorToken, access: 'closed' })
   const refused = await new Talker(t, server).loginAnonymously()
   const answer = await refused.ask({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: {} })
-  t.is(answer['info'], 'the activity was not published: anonymous may not publish what has no topic')
+  t.is(answer['info'], 'the activity was not published: anonymous may not publish without a topic')
   const reader = await new Talker(t, server).loginAnonymously()
   const publisher = await new Talker(t, server).loginAnonymously()
   await change(server, 'allow', 'publish', '$broadcast')
@@ -107,7 +107,7 @@ test('in a closed network clients of the public protocol get what is allowed', a
   t.deepEqual(await heardUpTo(reader, 'heard'), [])
 })
 
-test('only the token makes an operator, and nonsense is answered in words', async (t) => {
+test('operator requests need the token, and malformed ones get an error', async (t) => {
   const server = await serve(t, { operatorToken })
   const good = { who: 'everyone', may: 'publish', filter: 'a', verdict: 'deny' }
   t.is((await ask(server, 'POST', good, '')).code, 403)
@@ -119,7 +119,7 @@ test('only the token makes an operator, and nonsense is answered in words', asyn
     [{ ...good, who: 'me' }, /everyone, anonymous or user:NAME/],
     [{ ...good, may: 'eat' }, /may must be one of/],
     [{ ...good, verdict: 'perhaps' }, /verdict must be one of/],
-    [{ ...good, filter: 'a/#/b' }, /# is the last level/],
+    [{ ...good, filter: 'a/#/b' }, /# must be the last level/],
     ['x'.repeat(100_000), /exceeds 16384 bytes/],
   ]
   for (const [body, says] of wrong) {
@@ -130,7 +130,7 @@ test('only the token makes an operator, and nonsense is answered in words', asyn
   t.deepEqual((await ask(server, 'GET')).body, { rules: [] })
 })
 
-test('$sys/events is for those whom a rule names, and servers publish there only then', async (t) => {
+test('$sys/events needs an allow rule, and servers publish to it only if one exists', async (t) => {
   const root = await serve(t, { operatorToken })
   const reader = await logIn(t, root)
   reader.say({ command: 'SUBSCRIBE', filters: ['$sys/events'] })

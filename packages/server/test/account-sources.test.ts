@@ -17,7 +17,7 @@ const withinMs = 20_000
 
 function isRunning(pid: number): boolean {
   try {
-    // One that has ended and that nobody has looked after yet is still there.
+    // A process that has exited but is not reaped yet still exists.
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
   } catch {
     return false
@@ -32,7 +32,7 @@ function programOf(t: ExecutionContext, command: string): AccountProgram {
   return program
 }
 
-test('a program that goes on is asked again, and one that ends is started again', async (t) => {
+test('a program that keeps running is reused, and one that exits is restarted', async (t) => {
   const lasting = programOf(t, 'while read -r question; do echo "$$ $question"; done')
   const answers = [await lasting.ask('a', withinMs), await lasting.ask('b', withinMs)]
   const [pid] = answers[0]!.split(' ')
@@ -46,7 +46,7 @@ test('a program that goes on is asked again, and one that ends is started again'
   t.not(others[0]!.split(' ')[0], others[1]!.split(' ')[0])
 })
 
-test('questions at the same time get their own answers', async (t) => {
+test('concurrent requests get their own answers', async (t) => {
   const program = programOf(t, 'while read -r question; do echo "$question"; done')
   const questions = ['a', 'b', 'c']
   t.deepEqual(await Promise.all(questions.map((each) => program.ask(each, withinMs))), questions)
@@ -99,7 +99,7 @@ test('a web service is asked by POST', async (t) => {
   })
 })
 
-test('an answer is taken for what it says, and nonsense for none', (t) => {
+test('a valid answer is parsed, and a malformed one counts as no answer', (t) => {
   const rule = { may: 'publish', filter: 'a/#', verdict: 'deny' }
   t.deepEqual(readAccount(JSON.stringify({ allowed: true, permissions: [rule], seconds: 5 }), 'ann'), {
     ...{ ok: true, username: 'ann', rules: [rule], validMs: 5_000 },
@@ -112,7 +112,7 @@ test('an answer is taken for what it says, and nonsense for none', (t) => {
     ['{"allowed":"true"}', /allowed is not true or false/],
     ['{"allowed":true}', /has no user name/],
     [`{"allowed":true,"username":"${'ü'.repeat(100)}"}`, /exceeds 128 bytes/],
-    ['{"allowed":true,"username":"a","permissions":[{"may":"fly"}]}', /may is none of publish, subscribe/],
+    ['{"allowed":true,"username":"a","permissions":[{"may":"fly"}]}', /may is not one of publish, subscribe/],
   ] as const)
     t.throws(() => readAccount(answer, undefined), { message })
 })
@@ -137,7 +137,7 @@ function asking(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) 
   return { logIn, warnings }
 }
 
-test('good answers are remembered for a while, and others are not', async (t) => {
+test('positive answers are cached for a while, and others are not', async (t) => {
   const questions: string[] = []
   const answer = (question: string): Promise<string> => {
     questions.push(question)
@@ -157,7 +157,7 @@ test('good answers are remembered for a while, and others are not', async (t) =>
   t.is(questions.length, 5)
 })
 
-test('a source that fails is no judgement on the user, and the log says so once', async (t) => {
+test('a failing source does not deny the user, and is logged once', async (t) => {
   let isDown = true
   const ask = (): Promise<string> =>
     isDown ? Promise.reject(new Error('it is on fire')) : Promise.resolve('{"allowed":true}')
@@ -172,25 +172,25 @@ test('a source that fails is no judgement on the user, and the log says so once'
   t.regex(warnings[1]!, /has recovered/)
 })
 
-test('what was answered for one address does not hold for another', async (t) => {
+test('an answer for one address does not apply to another', async (t) => {
   const { logIn } = asking((asked) => Promise.resolve(`{"allowed":${asked.includes('192.0.2.1')}}`), 60_000)
   t.like(await logIn('horse'), { answer: { ok: true } })
   t.like(await logIn('horse', { address: '203.0.113.7' }), { answer: { ok: false } })
 })
 
-test('a yes to a token counts only if it says whose the token is', async (t) => {
+test('an accepted token counts only if the answer names its user', async (t) => {
   const { logIn } = asking(() => Promise.resolve('{"allowed":true}'), 0)
   t.like(await logIn(undefined, { token: 'x' }), { type: 'job-failed' })
 })
 
-test('a yes that comes after a line of chatter lets nobody else in', async (t) => {
+test('an acceptance that follows a line of stray output admits no other user', async (t) => {
   const program = programOf(t, `read -r q; echo looking; read -r q; echo '{"allowed":true}'`)
   const { logIn } = asking(program.ask.bind(program), 0)
   t.like(await logIn('horse'), { type: 'job-failed' })
   t.like(await logIn('wrong'), { type: 'job-failed' })
 })
 
-test('what a program has left behind is killed when it floods', async (t) => {
+test('the child processes of a program are killed when it floods its output', async (t) => {
   const file = join(tmpdir(), `jwp-floods-${process.pid}`)
   t.teardown(() => rmSync(file, { force: true }))
   const helper = `while kill -0 $$ 2>/dev/null; do sleep 0.05; done; head -c 100000 /dev/zero; sleep 60`
@@ -200,7 +200,7 @@ test('what a program has left behind is killed when it floods', async (t) => {
   await t.notThrowsAsync(until(() => !isRunning(pid)))
 })
 
-test('questions that have waited too long are not asked', async (t) => {
+test('requests that have waited too long are not sent', async (t) => {
   let asked = 0
   const slow = (): Promise<string> => {
     asked++

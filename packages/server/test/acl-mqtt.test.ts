@@ -113,3 +113,25 @@ test('an unacknowledged retained message is not resent once it is denied', async
   await publisher.mqtt.publishAsync('a/end', 'x', { qos: 2 })
   t.deepEqual(await second.upTo('a/end'), ['a/end'])
 })
+
+for (const how of ['a deny', 'a purge'])
+  test(`messages that wait for a client's window are not sent after ${how}`, async (t) => {
+    const server = await serve(t, { operatorToken })
+    let release = (): void => undefined
+    const slow = await device(t, server, {
+      properties: { receiveMaximum: 1 },
+      customHandleAcks: (topic, _message, _packet, done) =>
+        topic === 'a/0' ? (release = () => done(0)) : done(0),
+    })
+    const first = new Promise((resolve) =>
+      slow.mqtt.on('packetreceive', ({ cmd }) => cmd === 'publish' && resolve(cmd)),
+    )
+    await slow.mqtt.subscribeAsync(['a/#', 'last'], { qos: 1 })
+    const { mqtt } = await device(t, server)
+    for (const topic of ['a/0', 'a/1', 'a/2', 'last']) await mqtt.publishAsync(topic, '', { qos: 1 })
+    await first
+    if (how === 'a deny') await rule(server, 'deny subscribe a/1')
+    else t.is((await askServer(server, '/purge', operatorToken, { filter: 'a/1' })).code, 200)
+    release()
+    t.deepEqual(await slow.upTo('last'), ['a/0', 'a/2', 'last'])
+  })

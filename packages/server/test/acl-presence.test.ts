@@ -12,7 +12,7 @@ function heardOf(acl: AclCore, say: Say, username: string): unknown[] {
   return say().map((line) => line['username'])
 }
 
-test('a closed cluster tells nobody who is online until a rule allows it', (t) => {
+test('a closed cluster sends no presence until a rule allows it', (t) => {
   const acl = new AclCore('closed')
   acl.rule('allow', 'subscribe', '#')
   acl.rule('allow', 'subscribe', '$session/#')

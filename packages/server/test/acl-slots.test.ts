@@ -13,6 +13,7 @@ import { AccessChanges } from '#dist/core/broker/acl/access-changes.js'
 import { Permissions } from '#dist/core/broker/acl/permissions.js'
 import { AclCore } from './support/acl-core.js'
 import { platform } from './support/make-core.js'
+import { partial } from './support/partial.js'
 
 const rowOf = (filter: string, verdict: Verdict, n: number, by = 'a'): AccessRow => ({
   ...{ who: 'everyone', may: 'publish', filter },
@@ -94,20 +95,21 @@ test('a forgotten reset still wins against a concurrent allow, and loses to a de
 
 test('a snapshot merge republishes the changes of the partition, but no rule that was reset and forgotten', (t) => {
   const published: string[] = []
-  const changes = new AccessChanges({
-    permissions: afterForgetting().permissions,
-    levelGate: { open: () => undefined, whyNot: () => undefined },
-    outbox: { push: () => undefined },
-    platform,
-    ownEntries: {
-      publish: (kind, body, whenApplied) => {
-        if (kind !== 'barrier')
-          published.push(`${kind} ${(JSON.parse(platform.decodeUtf8(body)) as AccessRow).filter}`)
-        whenApplied?.(1)
-        return 1
+  const changes = new AccessChanges(
+    partial({
+      permissions: afterForgetting().permissions,
+      levelGate: { open: () => undefined, whyNot: () => undefined },
+      outbox: { push: () => undefined },
+      platform,
+      ownEntries: {
+        publish: (_kind, _body, whenApplied) => {
+          whenApplied?.(1)
+          return 1
+        },
+        publishJson: (kind, body) => void published.push(`${kind} ${(body as AccessRow).filter}`),
       },
-    },
-  })
+    }),
+  )
   changes.keep([rowOf('gone', 'allow', 1), { ...rowOf('a/{user}', 'deny', 1, 'c'), hasPlaceholders: true }])
   t.deepEqual(published, ['rule a/{user}'])
 })

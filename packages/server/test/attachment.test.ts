@@ -5,6 +5,7 @@ import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
 import { Attachment } from '#dist/core/replication/tree/attachment.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { address, ancestor, clock, effectsOf, Ground, idOf, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 type Success = ServerMessageOf<'AUTHENTICATION_SUCCESS'>
 
@@ -27,33 +28,35 @@ class Bench extends Ground {
   readonly told: string[] = []
   readonly found: ParentFound[] = []
   readonly clocks = new ClockChoice(clock)
-  readonly attachment = new Attachment({
-    options: {},
-    ...{ self: this.self, time: this.time, role: this.role, terms: this.terms, log: this.log },
-    ...{ links: this.links, deadpool: this.deadpool, clocks: this.clocks, outbox: this.outbox },
-    supportedLevels: this.supportedLevels,
-    topology: { announce: () => this.told.push('announce to the children') },
-    search: {
-      begin: ({ left }: { readonly left: Address | undefined }) =>
-        this.told.push(left === undefined ? 'search' : `search without ${left.name}`),
-      end: (keep: LinkId | undefined) => this.told.push(`end the search, keep ${keep}`),
-      lost: (link: LinkId, how: string, why: string) => this.told.push(`attempt ${link} ${how}: ${why}`),
-      backOff: () => this.told.push('back off'),
-      stayed: (forMs: number) => this.told.push(`stayed ${forMs} ms`),
-    },
-    joinRequests: { orphaned: () => this.told.push('answer who asked us') },
-    host: {
-      stamps: { sawStamp: (stamp = 0) => this.told.push(`stamp ${stamp}`), stampForChildren: () => ({}) },
-    },
-    listeners: {
-      parentFound: (found: ParentFound) => {
-        this.found.push(found)
-        this.told.push('parent found')
+  readonly attachment = new Attachment(
+    partial({
+      options: {},
+      ...{ self: this.self, time: this.time, role: this.role, terms: this.terms, log: this.log },
+      ...{ links: this.links, deadpool: this.deadpool, clocks: this.clocks, outbox: this.outbox },
+      supportedLevels: this.supportedLevels,
+      topology: { announce: () => this.told.push('announce to the children') },
+      search: {
+        begin: ({ left }: { readonly left: Address | undefined }) =>
+          this.told.push(left === undefined ? 'search' : `search without ${left.name}`),
+        end: (keep: LinkId | undefined) => this.told.push(`end the search, keep ${keep}`),
+        lost: (link: LinkId, how: string, why: string) => this.told.push(`attempt ${link} ${how}: ${why}`),
+        backOff: () => this.told.push('back off'),
+        stayed: (forMs: number) => this.told.push(`stayed ${forMs} ms`),
       },
-      parentLost: () => this.told.push('parent lost'),
-    },
-    onMergeLost: (link: LinkId) => this.told.push(`merge over ${link} is over`),
-  })
+      joinRequests: { orphaned: () => this.told.push('answer who asked us') },
+      host: {
+        stamps: { sawStamp: (stamp = 0) => this.told.push(`stamp ${stamp}`), stampForChildren: () => ({}) },
+      },
+      treeListeners: {
+        parentFound: (found: ParentFound) => {
+          this.found.push(found)
+          this.told.push('parent found')
+        },
+        parentLost: () => this.told.push('parent lost'),
+      },
+      onMergeLost: (link: LinkId) => this.told.push(`merge over ${link} is over`),
+    }),
+  )
 
   /** A parent has taken us. */
   attach(over: Partial<Success> = {}): LinkId {

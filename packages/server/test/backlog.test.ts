@@ -1,9 +1,9 @@
-/** What a user who comes back is owed, against a model that looks at each place of the log by itself. */
+/** The backlog of a returning user, against a model that checks each log index separately. */
 import test from 'ava'
 import fc from 'fast-check'
 import { openEnd, type PresenceRow } from '@jwp/protocol'
-import { countBacklog, backlogStart, backlogAfter, type Backlog } from '#dist/core/broker/presence/backlog.js'
-import { offlinePolicies } from '#dist/core/broker/presence/offline-policy.js'
+import { countBacklog, backlogStart, backlogAfter, type Backlog } from '#dist/core/broker/durable/backlog.js'
+import { offlinePolicies } from '#dist/core/flags/policies.js'
 
 const length = 40
 
@@ -24,7 +24,7 @@ const isIn = (all: PresenceRow['windows'], place: number): boolean =>
 const delivers = ({ after, skippedRanges }: Backlog, place: number): boolean =>
   place > after && !skippedRanges.some(([from, to]) => place > from && place <= to)
 
-test('each place is delivered if it was sent while he was connected, and had not got there', (t) => {
+test('an entry is in the backlog if it was published while the user was connected and not yet delivered', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(length), (all, from) => {
       // He logs in now, so his last window is open.
@@ -41,7 +41,7 @@ test('each place is delivered if it was sent while he was connected, and had not
   )
 })
 
-test('all: everything after what he had; none: what comes', (t) => {
+test('the policy "all" delivers everything after the cursor, and "none" only new entries', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(2 * length), (all, from) => {
       const row = { windows: all }
@@ -54,7 +54,7 @@ test('all: everything after what he had; none: what comes', (t) => {
   )
 })
 
-test('what is owed is counted place by place', (t) => {
+test('the backlog count equals the number of indexes that the backlog delivers', (t) => {
   const between = (after: number, upTo: number): number => Math.max(0, upTo - after)
   fc.assert(
     fc.property(windows, fc.nat(length), fc.nat(length), (all, from, upTo) => {
@@ -65,7 +65,7 @@ test('what is owed is counted place by place', (t) => {
   )
 })
 
-test('what is kept for who is away begins where the first owed thing is', (t) => {
+test("an offline user's retention starts no later than the first entry of its backlog", (t) => {
   fc.assert(
     fc.property(windows, fc.nat(length), fc.constantFrom(...offlinePolicies), (all, cursor, policy) => {
       const row: PresenceRow = { cursor, windows: all, connections: [] }

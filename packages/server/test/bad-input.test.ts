@@ -83,7 +83,7 @@ test('logged in, activities that are none are refused', async (t) => {
   await late.ask({ command: 'LOGIN', username: 'x', secret: 'y' })
   t.regex(
     String((await late.ask({ command: 'REGISTER', username: 'z', secret: 'y' }))['info']),
-    /REGISTER after login/,
+    /cannot register after a login/,
   )
   await unharmed()
 })

@@ -41,7 +41,7 @@ class Bench extends Ground {
   }
 }
 
-test('a receipt that nobody waits for goes with the next LOG, once, and not before the disk has the batch', (t) => {
+test('a receipt that no client waits for is sent once, with the next LOG after the batch is on disk', (t) => {
   const bench = new Bench()
   bench.receive(1)
   t.deepEqual(bench.flush(), [])
@@ -53,7 +53,7 @@ test('a receipt that nobody waits for goes with the next LOG, once, and not befo
   t.is(bench.receipts.nextDeadlineMs(), undefined)
 })
 
-test('if no LOG comes, it goes by itself', (t) => {
+test('without a following LOG, a receipt is sent by itself', (t) => {
   const bench = new Bench()
   bench.receive(1)
   bench.flush()
@@ -71,7 +71,7 @@ test('if no LOG comes, it goes by itself', (t) => {
   t.is(bench.receipts.take(bench.child), undefined)
 })
 
-test('if the disk takes longer than that, it goes once the disk has the batch', (t) => {
+test('a receipt that is due waits until the batch is on disk', (t) => {
   const bench = new Bench()
   bench.receive(1)
   bench.flush()
@@ -82,7 +82,7 @@ test('if the disk takes longer than that, it goes once the disk has the batch', 
   t.deepEqual(bench.flush(), [1])
 })
 
-test('where a client waits it goes as soon as the disk has it, with what waited before', (t) => {
+test('a receipt that a client waits for is sent once the batch is on disk, with the earlier ones', (t) => {
   const bench = new Bench()
   bench.receive(1)
   bench.receive(2, { confirm: true })
@@ -95,7 +95,7 @@ test('where a client waits it goes as soon as the disk has it, with what waited 
   t.deepEqual(bench.flush(), [], 'that was once')
 })
 
-test('a child that is lost is told nothing', (t) => {
+test('a disconnected child gets no receipt', (t) => {
   const bench = new Bench()
   const { child } = bench
   bench.receive(1, { confirm: true })

@@ -66,11 +66,11 @@ test('a byte order mark before a line is nothing; one line that would grow too l
   ann.raw(`{"command":"ACTIVITY_MESSAGE","activity":{"a":"${'\u0085'.repeat(450_000)}"}}\n`)
   const refusal = await ann.next()
   t.is(refusal['command'], 'INVALID_MESSAGE')
-  t.regex(String(refusal['info']), /^the activity was not published: .* readers take 2097152$/)
+  t.regex(String(refusal['info']), /^the activity was not published: .* over the limit of 2097152$/)
   await ann.untilClosed()
 })
 
-test('what grew when it was written again stays as long as it was', async (t) => {
+test('a body that would grow when serialised again keeps its original length', async (t) => {
   const server = await serve(t)
   const ann = await new Talker(t, server).loginAnonymously()
   const line = rawLines(ann)
@@ -82,7 +82,7 @@ test('what grew when it was written again stays as long as it was', async (t) =>
   )
 })
 
-test('words that repeat a name show what cannot be seen', async (t) => {
+test('an error that quotes a name escapes its invisible characters', async (t) => {
   const server = await serve(t)
   for (const [command, field] of [
     ['REGISTER', 'REGISTER_FAILED'],

@@ -1,4 +1,4 @@
-/** The tables of accounts are functions of the log: whatever was cut and applied again meanwhile, they say what it says. */
+/** The account tables are functions of the log, whatever was truncated and applied again. */
 import test from 'ava'
 import fc from 'fast-check'
 import { asEpoch, asPublisherId, type EntryKind, type LogEntry } from '@jwp/protocol'
@@ -26,7 +26,7 @@ class Tables {
     for (const table of this.#both) table.settle(index)
   }
 
-  /** As a snapshot at this place would have them, and then the rest of the log. */
+  /** Restored from a snapshot at this index, followed by the rest of the log. */
   startedOver(index: number, rest: readonly LogEntry[]): Tables {
     const fresh = new Tables()
     const base = {
@@ -86,7 +86,7 @@ const entries = fc
   .array(body, { maxLength: 14 })
   .map((all) => all.map(([kind, said], k) => entryOf(kind, said, k + 1)))
 
-test('what was cut leaves no trace, and a snapshot at any place is enough to go on from', (t) => {
+test('a truncation undoes account changes, and a snapshot at any index restores the directory', (t) => {
   fc.assert(
     fc.property(entries, entries, fc.nat(14), fc.nat(14), (log, other, cutAt, settledAt) => {
       const end = Math.min(cutAt, log.length)
@@ -105,7 +105,7 @@ test('what was cut leaves no trace, and a snapshot at any place is enough to go 
   )
 })
 
-test('a name that was deleted is free, its account is never there again, and who comes next is somebody else', (t) => {
+test('a deleted name can be registered again, as a different account', (t) => {
   const registered = (salt: string, after: readonly string[] = []): LogEntry =>
     entryOf('register', { username: 'ann', salt, verifier: `of ${salt}`, after }, 1)
   const deleted = entryOf('account', { username: 'ann', account: 'a1', does: 'delete' }, 2)

@@ -7,7 +7,7 @@ import { serve, serveBelow, Talker, type Line } from './support/server-under-tes
 for (const writeUtf of [false, true]) {
   const dialect = writeUtf ? 'writeUTF' : 'lines'
 
-  test(`${dialect}: log in, speak, hear, log out`, async (t) => {
+  test(`${dialect}: log in, publish, receive, log out`, async (t) => {
     const server = await serve(t)
     const [ann, bob] = [new Talker(t, server, { writeUtf }), new Talker(t, server)]
     t.deepEqual(await ann.ask({ command: 'LOGIN', username: 'anonymous' }), {
@@ -83,7 +83,7 @@ for (const writeUtf of [false, true]) {
   })
 }
 
-test('who is in as anonymous may register, and goes on as anonymous until the next LOGIN', async (t) => {
+test('an anonymous client may register, and stays anonymous until its next LOGIN', async (t) => {
   const server = await serve(t)
   const client = await new Talker(t, server).loginAnonymously()
   t.deepEqual(await client.ask({ command: 'REGISTER', username: 'aaron', secret: 'sesame' }), {
@@ -128,7 +128,7 @@ test('the pair that was just registered logs in with the first activity', async 
   })
 })
 
-test('who is not who he says is told so, and goes', async (t) => {
+test('a client with wrong credentials gets an error and is disconnected', async (t) => {
   const server = await serve(t)
   const registered = new Talker(t, server)
   await registered.ask({ command: 'REGISTER', username: 'ann', secret: 's' })
@@ -170,7 +170,7 @@ test('commands sent in one go are answered in order, also while a secret is hash
   t.deepEqual(commands, ['REGISTER_SUCCESS', 'LOGIN_SUCCESS', 'ACTIVITY_BROADCAST', 'ACTIVITY_BROADCAST'])
 })
 
-test('features that are unknown are not granted, and a plain client hears nothing of features', async (t) => {
+test('unknown features are not granted, and replies to a plain client name no features', async (t) => {
   const server = await serve(t)
   const client = new Talker(t, server)
   const answer = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'telepathy'] })
@@ -246,10 +246,14 @@ test('resume: the session goes on at another server where it stopped', async (t)
 
   const thief = new Talker(t, child)
   const stolen = await thief.ask({ ...login, resume: { ...resume, session: '0'.repeat(32) } })
-  t.deepEqual(stolen, { command: 'LOGIN_FAILED', info: 'that session is not yours', code: 'bad-session' })
+  t.deepEqual(stolen, {
+    command: 'LOGIN_FAILED',
+    info: 'that session belongs to another client',
+    code: 'bad-session',
+  })
 })
 
-test('resume: a client that kept only its session goes on after what it confirmed', async (t) => {
+test('resume: a client that kept only its session continues after its last confirmation', async (t) => {
   const server = await serve(t)
   const before = new Talker(t, server)
   const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'] }
@@ -269,7 +273,7 @@ test('resume: a client that kept only its session goes on after what it confirme
   t.like(await after.next(), { command: 'ACTIVITY_BROADCAST', n: 3 })
 })
 
-test('resume: what was never sent cannot be confirmed', async (t) => {
+test('resume: an index that was never sent cannot be confirmed', async (t) => {
   const server = await serve(t)
   const client = new Talker(t, server)
   const { at } = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['resume'] })
@@ -279,7 +283,7 @@ test('resume: what was never sent cannot be confirmed', async (t) => {
   t.is((await client.ask({ command: 'DELIVERED', index: Number(at) + 1_000 }))['command'], 'INVALID_MESSAGE')
 })
 
-test('a server that leaves tells its clients where to go, in their dialect', async (t) => {
+test('a server that leaves redirects its clients, in their dialect', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const plain = await new Talker(t, child).loginAnonymously()
@@ -290,13 +294,13 @@ test('a server that leaves tells its clients where to go, in their dialect', asy
   await Promise.all([plain.untilClosed(), java.untilClosed()])
 })
 
-test('a line that belongs to server links is refused in words, in whatever shape it comes', async (t) => {
+test('a server-link command from a client gets an error, in any shape', async (t) => {
   const server = await serve(t)
   for (const fields of [{}, { secret: 'right' }, { secret: 7, hostname: null }, { type: 'AUTHENTICATE' }]) {
     const client = new Talker(t, server)
     t.deepEqual(await client.ask({ command: 'AUTHENTICATE', ...fields }), {
       command: 'AUTHENTICATION_FAIL',
-      info: 'AUTHENTICATE is for servers, which speak net-ipc: log in with LOGIN',
+      info: 'only servers authenticate, over net-ipc: a client logs in',
       code: 'forbidden',
     })
     await client.untilClosed()
@@ -322,7 +326,7 @@ test('a line that belongs to server links is refused in words, in whatever shape
   }
 })
 
-test('commands that need fields, bare or with fields of other types: words, and nobody is hurt', async (t) => {
+test('a command with missing or mistyped fields gets an error and affects no other client', async (t) => {
   const server = await serve(t)
   const odd = [undefined, null, 7, true, [], {}, '']
   for (const command of ['LOGIN', 'REGISTER', 'ACTIVITY_MESSAGE', 'DELIVERED', 'PING'])
@@ -337,7 +341,7 @@ test('commands that need fields, bare or with fields of other types: words, and 
   await new Talker(t, server).loginAnonymously()
 })
 
-test('who is anonymous has no secret, whatever stands there', async (t) => {
+test('the secret field of an anonymous client is ignored', async (t) => {
   const server = await serve(t)
   for (const secret of [7, true, {}, ['x'], 'x']) {
     const client = new Talker(t, server)
@@ -350,7 +354,7 @@ test('who is anonymous has no secret, whatever stands there', async (t) => {
   }
 })
 
-test('versions: told to who asks for features, refused in words when there is none in common', async (t) => {
+test('versions: sent to a client that asks for features; a client with none in common is refused', async (t) => {
   const server = await serve(t)
   const login = { command: 'LOGIN', username: 'anonymous' }
   const ask = (more: object): Promise<Line> => new Talker(t, server).ask({ ...login, ...more })
@@ -372,7 +376,7 @@ test('versions: told to who asks for features, refused in words when there is no
 async function twoThatBalance(t: ExecutionContext): Promise<[RunningServer, RunningServer]> {
   const root = await serve(t, { balance: true })
   const child = await serveBelow(t, root, { balance: true })
-  // That they know of each other shows in that somebody is sent on, at its login or later.
+  // A redirect, at login or later, shows that the servers know of each other.
   const probes = [1, 2, 3, 4].map(() => new Talker(t, root))
   for (const probe of probes) await probe.loginAnonymously()
   const moved = await eventually('they know of each other', () =>
@@ -385,7 +389,7 @@ async function twoThatBalance(t: ExecutionContext): Promise<[RunningServer, Runn
 }
 
 for (const first of ['REGISTER', 'LOGIN'] as const) {
-  test(`whoever ends its connection after ${first} and comes again at once is not sent on`, async (t) => {
+  test(`a client that disconnects after ${first} and reconnects at once is not redirected`, async (t) => {
     const [root] = await twoThatBalance(t)
     for (let k = 0; k < 8; k++) {
       const secret = 'sesame'
@@ -404,7 +408,7 @@ for (const first of ['REGISTER', 'LOGIN'] as const) {
   })
 }
 
-test('who only registers keeps nobody away', async (t) => {
+test('a connection that only registers causes no redirect of other clients', async (t) => {
   const [root] = await twoThatBalance(t)
   for (let k = 0; k < 3; k++) {
     const registering = new Talker(t, root)

@@ -103,6 +103,6 @@ test('a server that cannot read a cold entry reports a disk failure and exits wi
   t.true(effects.some((effect) => effect.type === 'report' && effect.event.event === 'disk-failed'))
   t.like(
     effects.find(({ type }) => type === 'stop'),
-    { exitCode: 1, info: 'left the network: a block does not match its checksum' },
+    { exitCode: 1, info: 'stopped: a block does not match its checksum' },
   )
 })

@@ -6,6 +6,7 @@ import { defaultLimits } from '@jwp/server/core'
 import { Commit } from '#dist/core/replication/log/commit.js'
 import { entryOverheadBytes } from '#dist/core/replication/log/log.js'
 import { Ground } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   /** What the children in sync have acknowledged; undefined: none is in sync. */
@@ -19,22 +20,24 @@ class Bench extends Ground {
   inSync = true
   readonly heard: (readonly [LinkId, number, number])[] = []
   readonly count = { count: 0 }
-  readonly commit = new Commit({
-    ...{ log: this.log, role: this.role, children: this.count },
-    // A child counts as near when it lacks up to three entries.
-    options: { limits: { ...defaultLimits, retentionBytes: 256 * 4 * entryOverheadBytes } },
-    news: { note: () => this.news.push('news'), noteTraffic: () => this.news.push('traffic') },
-    inSync: {
-      acknowledged: (link, index, commit) => this.heard.push([link, index, commit]),
-      acknowledgedByAll: () => this.slowest,
-      acknowledgedByAny: () => this.fastest,
-      isInSync: () => this.inSync,
-      dropLaggards: () => this.dropped++,
-      nextDeadlineMs: () => 77,
-    },
-    alone: { mayCommitAlone: () => this.isAlone, certainAtMs: () => 2_000 },
-    storedIndex: () => this.stored,
-  })
+  readonly commit = new Commit(
+    partial({
+      ...{ log: this.log, role: this.role, children: this.count },
+      // A child counts as near when it lacks up to three entries.
+      options: { limits: { ...defaultLimits, retentionBytes: 256 * 4 * entryOverheadBytes } },
+      turnChanges: { note: () => this.news.push('news'), noteTraffic: () => this.news.push('traffic') },
+      inSync: {
+        acknowledged: (link, index, commit) => this.heard.push([link, index, commit]),
+        acknowledgedByAll: () => this.slowest,
+        acknowledgedByAny: () => this.fastest,
+        isInSync: () => this.inSync,
+        dropLaggards: () => this.dropped++,
+        nextDeadlineMs: () => 77,
+      },
+      alone: { mayCommitAlone: () => this.isAlone, certainAtMs: () => 2_000 },
+      storedIndex: () => this.stored,
+    }),
+  )
 
   advanceTo(): number {
     this.commit.advance()

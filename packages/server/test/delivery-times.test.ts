@@ -2,7 +2,7 @@
 import test from 'ava'
 import { DeliveryTimes } from '#dist/core/broker/delivery/delivery-times.js'
 
-test('what was written a second ago is settled, and nothing later', (t) => {
+test('a write is settled after a second, and not before', (t) => {
   const times = new DeliveryTimes(5)
   times.wrote(6, 1_000)
   times.wrote(9, 1_500)
@@ -12,7 +12,7 @@ test('what was written a second ago is settled, and nothing later', (t) => {
   t.is(times.settledAt(2_500), 9)
 })
 
-test('under steady traffic it is never much later', (t) => {
+test('under steady traffic a write settles only slightly later', (t) => {
   const times = new DeliveryTimes(0)
   for (let ms = 1; ms <= 10_000; ms++) {
     times.wrote(ms, ms)
@@ -22,7 +22,7 @@ test('under steady traffic it is never much later', (t) => {
   }
 })
 
-test('who comes to a stream that is up to date keeps its own times until then', (t) => {
+test('a client that joins an up-to-date stream keeps its own earlier write times', (t) => {
   const slow = new DeliveryTimes(0)
   const shared = new DeliveryTimes(0)
   shared.wrote(50, 1_000)
@@ -34,7 +34,7 @@ test('who comes to a stream that is up to date keeps its own times until then', 
   t.is(slow.followedBy(shared, 3_000).settledAt(4_500), 60)
 })
 
-test('what was cut is not settled', (t) => {
+test('truncated entries are not settled', (t) => {
   const times = new DeliveryTimes(0)
   times.wrote(10, 1_000)
   times.truncateTo(4)

@@ -1,4 +1,4 @@
-/** Phone and desktop each miss nothing; and what asks for something else gets an answer that costs nobody anything. */
+/** Each device of a user misses nothing. Invalid requests get an error and affect no other client. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -46,7 +46,7 @@ async function logOut(talker: Talker, server: RunningServer): Promise<void> {
   await eventually('she is gone', () => server.status().online === 0 || undefined)
 }
 
-test('phone and desktop each get what they have missed, at any server, and nothing from before their first login', async (t) => {
+test('each device gets its own backlog at any server, starting from its first login', async (t) => {
   const root = await serve(t, { offline: 'all' })
   const child = await serveBelow(t, root, { offline: 'all' })
   await annAt(t, root)
@@ -88,7 +88,7 @@ test('a user is online while one of its devices is, and is listed and counted on
   t.is(server.status().online, 0)
 })
 
-test('two programs with the name of one device are both served, and are told so', async (t) => {
+test('two connections with the same device name are both served and notified', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const say = await publisherAt(t, server)
@@ -99,7 +99,7 @@ test('two programs with the name of one device are both served, and are told so'
   for (const each of [one, two]) t.deepEqual(await readUpTo(each, 'hello'), ['hello'])
 })
 
-test('the seventeenth device is refused in words; the sixteen, and the user without a device, come in', async (t) => {
+test('a seventeenth device is refused; the first sixteen, and the user without a device, can log in', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   for (let k = 1; k <= 16; k++) t.is((await logIn(t, server, `device ${k}`))[1]['command'], 'LOGIN_SUCCESS')
@@ -112,9 +112,9 @@ test('the seventeenth device is refused in words; the sixteen, and the user with
 })
 
 for (const [story, device, words] of [
-  ['a number', 7, /the name of a device is a string/],
+  ['a number', 7, /a device name must be a string/],
   ['one that is too long', 'x'.repeat(65), /at most 64 bytes/],
-  ['one with a line break', 'a\nb', /no control characters/],
+  ['one with a line break', 'a\nb', /must not contain control characters/],
 ] as const)
   test(`a device is refused whose name is ${story}`, async (t) => {
     const server = await serve(t)
@@ -123,7 +123,7 @@ for (const [story, device, words] of [
     t.regex(String(answer['info']), words)
   })
 
-test('to a client without the feature topics, and to anonymous, a device is a field that nobody knows', async (t) => {
+test('the device field is ignored for anonymous clients and without the feature topics', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const plain = await new Talker(t, server).ask({ command: 'LOGIN', ...ann, device: 7 })
@@ -132,10 +132,10 @@ test('to a client without the feature topics, and to anonymous, a device is a fi
   t.is((await new Talker(t, server).ask(nobody))['info'], 'logged in as user anonymous')
 })
 
-test('a numbered session stays with its device', async (t) => {
+test('a session with message ids stays with its device', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const [phone] = await logIn(t, server, 'phone')
   const answer = await phone.ask({ command: 'LOGIN', ...ann, features, device: 'desktop' })
-  t.is(answer['info'], 'a numbered session belongs to one device: log out first')
+  t.is(answer['info'], 'a session with message ids belongs to one device: log out first')
 })

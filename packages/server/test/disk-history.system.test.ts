@@ -26,6 +26,7 @@ import {
   adding,
   chunkAt,
   conditionOf,
+  contentOf,
   epoch,
   newFolder,
   noChange,
@@ -73,6 +74,7 @@ test('a torn tail and an uncommitted segment are cut at opening', async (t) => {
   t.is(segmentBytes(path), 30_000)
   t.deepEqual(notIntact(), [])
   t.is(store.state(), 20)
+  t.true(store.diskBytes! >= store.spareBytes)
   await close()
 })
 
@@ -113,6 +115,20 @@ test('removed chunks give their space back, in the active segment too, and damag
   await close()
 })
 
+for (const isRestarted of [false, true])
+  test(`removed chunks are overwritten in a segment that stays${isRestarted ? ', after a restart too' : ''}`, async (t) => {
+    const path = await filledFolder(t)
+    let history = await open(path)
+    const removed = [chunks[10]!, chunks[14]!, chunks[19]!]
+    await history.store.write({ ...noChange, remove: removed })
+    if (isRestarted) history = await history.close().then(() => open(path))
+    const file = segmentFiles(path)[1]!
+    await until(() => removed.every((chunk) => !readFileSync(file).includes(contentOf(chunk).subarray(0, 9))))
+    t.deepEqual(history.notIntact(), removed)
+    t.is(segmentBytes(path), 30_000)
+    await history.close()
+  })
+
 test('abandoned iterators use up no readers, and reads keep few files open', async (t) => {
   const { store, close, notIntact } = await open(newFolder(t))
   const many = Array.from({ length: 300 }, (_, k) => chunkAt(k + 1, 10_000))
@@ -145,7 +161,7 @@ for (const [fault, harm] of [
     await close()
   })
 
-test('damage deep in a large index is found in the background, and the next start sets it aside', async (t) => {
+test('damage deep in a large index is found in the background, and the next start repairs it', async (t) => {
   const path = newFolder(t)
   const first = await open(path)
   await first.store.write(adding([...chunks, chunkAt(31, 10, 'needle')]))
@@ -155,7 +171,8 @@ test('damage deep in a large index is found in the background, and the next star
   t.regex(await second.failed, /checksum/)
   await second.close()
   const third = await open(path)
-  t.regex(third.warning!, /checksum/)
+  t.regex(third.warning!, /checksum.*has been repaired/)
+  t.deepEqual(third.notIntact([...chunks, chunkAt(31, 10, 'needle')]), [])
   await third.close()
 })
 

@@ -510,7 +510,8 @@ test('a byte that is wrong is an error in words or does no harm, and ends nobody
     }
   }
   t.log(whys)
-  t.true(whys.some((why) => why.startsWith('reading it crashes with SIG')))
+  // These would crash LMDB.
+  t.true(whys.some((why) => /^data\.mdb: page \d+ is corrupt$/.test(why)))
 })
 
 test('--set-aside moves aside what is damaged, and nothing else', async (t) => {

@@ -4,6 +4,7 @@ import type { LinkId, LogIndex, SnapshotRows } from '@jwp/protocol'
 import { countOf, LogRun, maxBatchBytes } from '@jwp/protocol'
 import { Downlink } from '#dist/core/replication/log/downlink.js'
 import { effectsOf, Ground, pending, term, type GroundOptions } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   readonly commit = { index: 0 }
@@ -20,26 +21,28 @@ class Bench extends Ground {
 
   constructor(options: GroundOptions = {}) {
     super(options)
-    this.downlink = new Downlink({
-      ...{ log: this.log, commit: this.commit, role: this.role, links: this.links, options: this.options },
-      ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
-      ...{ time: this.time, liveTraffic: this.liveTraffic },
-      inSync: { awaitAck: (link) => this.owing.push(link) },
-      host: {
-        tables: {
-          at: () => ({
-            users: [...this.users],
-            presence: { users: [], homes: [] },
-            access: [],
-            retained: [],
-            accounts: [],
-            audit: [],
-          }),
+    this.downlink = new Downlink(
+      partial({
+        ...{ log: this.log, commit: this.commit, role: this.role, links: this.links, options: this.options },
+        ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
+        ...{ time: this.time, liveTraffic: this.liveTraffic },
+        inSync: { awaitAck: (link) => this.owing.push(link) },
+        host: {
+          tables: {
+            at: () => ({
+              users: [...this.users],
+              presence: { users: [], homes: [] },
+              access: [],
+              retained: [],
+              accounts: [],
+              audit: [],
+            }),
+          },
         },
-      },
-      networkLevel: this.networkLevel,
-      levelGuard: { lets: () => true },
-    })
+        clusterLevel: this.clusterLevel,
+        levelGuard: { lets: () => true },
+      }),
+    )
     this.onChildLost = (child) => this.downlink.childLost(child)
   }
 

@@ -1,4 +1,4 @@
-/** Devices that subscribe for good, as clients that speak by hand; and those that may not get an answer in words. */
+/** Durable subscriptions as raw protocol clients see them, including the refusals. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -30,7 +30,7 @@ async function answerOf(talker: Talker, asked: object, command: string): Promise
 const subscribe = (talker: Talker, ...filters: string[]): Promise<Line> =>
   answerOf(talker, { command: 'SUBSCRIBE', filters, durable: true }, 'SUBSCRIBED')
 
-test('a device has what it has subscribed to for good at its next login, at any server, until it says that it is over', async (t) => {
+test('a durable subscription is restored at the next login, at any server, until the device unsubscribes', async (t) => {
   const root = await serve(t)
   const below = await serveBelow(t, root)
   await annAt(t, root)
@@ -56,7 +56,7 @@ test('a device has what it has subscribed to for good at its next login, at any 
   t.deepEqual((await logIn(t, below, phone))[1]['durable'], ['chat/music'])
 })
 
-test('an end that follows its beginning at once is the last word', async (t) => {
+test('an unsubscribe that immediately follows its subscribe wins', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const [phone] = await logIn(t, server, { ...ann, device: 'phone' })
@@ -67,18 +67,18 @@ test('an end that follows its beginning at once is the last word', async (t) => 
   t.false('durable' in (await logIn(t, server, { ...ann, device: 'phone' }))[1])
 })
 
-test('who is nobody, or no device, is told so, and stays connected', async (t) => {
+test('a durable subscription without a user or device is refused, and the client stays connected', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const [anonymous] = await logIn(t, server, { username: 'anonymous', device: 'phone' })
   t.like(await subscribe(anonymous, 'a'), {
     ...{ filters: [], denied: ['a'] },
-    why: 'a durable subscription belongs to a user: log in under a name',
+    why: 'a durable subscription requires a user: log in with a user name',
   })
   const [unnamed] = await logIn(t, server, ann)
   t.like(await subscribe(unnamed, 'a'), {
     ...{ filters: [], denied: ['a'] },
-    why: 'a durable subscription belongs to a device: log in with its name in "device"',
+    why: 'a durable subscription requires a device: log in with its name in "device"',
   })
   t.like(await answerOf(unnamed, { command: 'SUBSCRIBE', filters: ['a'] }, 'SUBSCRIBED'), { filters: ['a'] })
   t.like(await unnamed.ask({ command: 'SUBSCRIBE', filters: ['a'], durable: 'yes' }), {
@@ -86,7 +86,7 @@ test('who is nobody, or no device, is told so, and stays connected', async (t) =
   })
 })
 
-test('a device has 256 durable filters, and is told which ones it does not get', async (t) => {
+test('a device has at most 256 durable filters, and the reply lists the refused ones', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const [phone] = await logIn(t, server, { ...ann, device: 'phone' })
@@ -131,7 +131,7 @@ async function leave(talker: Talker, server: RunningServer): Promise<void> {
 }
 
 for (const offline of ['missed', 'none', 'all'] as const)
-  test(`with --offline ${offline}, what matches while a device is away comes at its next login, once, and nothing from before`, async (t) => {
+  test(`with --offline ${offline}, matching messages published while a device is offline arrive once at its next login`, async (t) => {
     const root = await serve(t, { offline })
     const below = await serveBelow(t, root, { offline })
     await annAt(t, root)
@@ -157,7 +157,7 @@ for (const offline of ['missed', 'none', 'all'] as const)
     t.deepEqual(await readUpTo(third, 'five'), ['five'], 'what was confirmed does not come again')
   })
 
-test('what a device had not confirmed when it was killed comes again, and what has ended does not', async (t) => {
+test('unconfirmed messages are redelivered after a device is killed, except those of ended subscriptions', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const say = await publisherAt(t, server)

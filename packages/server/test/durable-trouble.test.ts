@@ -1,4 +1,4 @@
-/** Devices that ask for too much, are there twice, lose a permission, or never come back: nobody else notices. */
+/** Devices that exceed limits, connect twice, lose a permission or never return do not affect other clients. */
 import { request } from 'node:http'
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
@@ -73,6 +73,24 @@ function changeRule(server: RunningServer, verdict: string, filter: string): Pro
   })
 }
 
+test('a connection does not confirm the messages of a filter that another one created before it subscribed', async (t) => {
+  const server = await serve(t)
+  await annAt(t, server)
+  const publish = await publisherAt(t, server)
+  const [first] = await logIn(t, server, 'phone')
+  const [second] = await logIn(t, server, 'phone')
+  await subscribe(second, 'news')
+  second.say({ command: 'LOGOUT' })
+  await publish('earlier', 'news')
+  await subscribe(first, 'news')
+  await publish('later', 'news')
+  t.deepEqual(await readUpTo(first, 'later'), ['later'])
+  await leave(first, server)
+  const [next] = await logIn(t, server, 'phone')
+  await publish('last', 'news')
+  t.deepEqual(await readUpTo(next, 'last'), ['earlier', 'later', 'last'])
+})
+
 test('of 10,000 durable filters a device has 256, each line is answered, and others are served meanwhile', async (t) => {
   const root = await serve(t)
   const below = await serveBelow(t, root)
@@ -99,7 +117,7 @@ test('of 10,000 durable filters a device has 256, each line is answered, and oth
   t.deepEqual(welcome['durable'], rooms.slice(0, 256))
 })
 
-test('who asks for too many durable filters without waiting for answers gets an answer to each line', async (t) => {
+test('a client that pipelines too many durable subscriptions gets a reply to each', async (t) => {
   const root = await serve(t)
   const server = await serveBelow(t, root)
   await annAt(t, server)
@@ -121,7 +139,7 @@ test('who asks for too many durable filters without waiting for answers gets an 
   t.is(held, 256)
 })
 
-test('two programs of one device: each is served, and one of them ends a subscription for the next program', async (t) => {
+test('two connections of one device are both served, and an unsubscribe by one applies to the next login', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const say = await publisherAt(t, server)
@@ -174,7 +192,7 @@ test('a backlog is read under the current ACLs, and the device keeps its denied 
   t.deepEqual(await readUpTo(third, 'five'), ['five'], 'the device has kept its filter')
 })
 
-test('a device that never returns is forgotten, and the log is kept for it no longer', async (t) => {
+test('a device that never returns is forgotten, and stops holding back log compaction', async (t) => {
   const limits = { retentionMs: 100, backlogMs: 3_000 }
   const server = await serve(t, limits)
   await annAt(t, server)
@@ -196,12 +214,16 @@ test('a device that never returns is forgotten, and the log is kept for it no lo
   })
   const [late, anew] = await logIn(t, server, 'phone')
   t.false('durable' in anew)
+  t.true(Number(anew['missed']) >= 1, 'it is told')
+  t.like(server.status().losses, [{ kind: 'pending', cause: 'backlog-age' }])
   await subscribe(late, 'a')
   await say('three', 'a')
   t.deepEqual(await readUpTo(late, 'three'), ['three'], 'it begins anew')
+  await leave(late, server)
+  t.false('missed' in (await logIn(t, server, 'phone'))[1], 'once')
 })
 
-test('what is kept no longer is told to a device until it has heard of it', async (t) => {
+test('a gap in a backlog is reported until the device has received the report', async (t) => {
   const server = await serve(t, { retentionBytes: 20_000, backlogBytes: 1_000 })
   await annAt(t, server)
   const say = await publisherAt(t, server)

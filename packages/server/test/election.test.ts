@@ -18,7 +18,15 @@ const worse = position(3, 99, 0, 'a#1')
 
 function candidate(name: string, answer: PollAnswer): Candidate {
   const address: Address = { name: asServerName(name), host: name, port: 1, secret: '' }
-  return { key: name, address, link: asLinkId(1), dialledMs: 0, askedMs: undefined, answer }
+  return {
+    key: name,
+    address,
+    link: asLinkId(1),
+    dialledMs: 0,
+    isConnected: false,
+    askedMs: undefined,
+    answer,
+  }
 }
 
 /** A core child of the dead root r, whose other heirs are h and i; c is a contact. */

@@ -7,7 +7,7 @@ import { eventsRoute } from '#dist/shell/operator/events-route.js'
 
 const eventOf = (line: string): unknown => (JSON.parse(line) as { event: unknown }).event
 
-test('many logins do not push out what has happened to the tree', (t) => {
+test("many logins do not evict the tree's events", (t) => {
   const feed = new EventFeed(() => 'me')
   feed.record({ event: 'became-root', epochNumber: 1 })
   for (let k = 0; k < 3_000; k++) feed.record({ event: 'login', username: `user${k}` })
@@ -21,7 +21,7 @@ test('many logins do not push out what has happened to the tree', (t) => {
   t.is(feed.last(2).length, 2)
 })
 
-test('a reader that does not read is told later how much it has missed, and costs no memory', (t) => {
+test('a stalled reader uses bounded memory, and later gets the count of missed events', (t) => {
   const feed = new EventFeed(() => 'me')
   const written: string[] = []
   const response = Object.assign(new EventEmitter(), {

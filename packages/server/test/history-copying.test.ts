@@ -3,6 +3,7 @@ import { asEpoch, asLinkId, asPublisherId, fromWire, LogRun, toWire, type Server
 import { defaultLimits, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
 import { chunkOf, inChunks } from '#dist/core/broker/history/chunks.js'
+import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
 import { createHistory } from '#dist/core/broker/history/create-history.js'
 import { MemoryHistoryStore } from '#dist/core/broker/history/memory-store.js'
 import type { Range } from '#dist/core/broker/history/ranges.js'
@@ -31,17 +32,21 @@ function createNetwork() {
     const policies = { isSettled: true, purged: 0, all: () => [], purgedUpTo: (): number => policies.purged }
     const past = createHistory({
       quarantine: { isOn: false },
+      lossLedger: new LossLedger({ time, outbox: { report: () => undefined } }),
+      historyStore: medium === 'disk' ? store : undefined,
       time,
       policies,
       persistent: { voids: new Set(), pending: () => [] },
       options: {
         limits: defaultLimits,
         contacts: [],
+        timing: {},
         disk: medium === 'disk' ? { history: store } : undefined,
       },
       log: { base, lineage: [[ours, base]], lastTimestamp: base, at: () => undefined, epochAt: () => ours },
       commit: { applied: base },
       liveTraffic,
+      deadpool: { absent: () => [] },
       snapshotInstall: { isWaiting: false },
       links: {
         get: () => undefined,
@@ -126,7 +131,7 @@ test('removal marks travel with the range, and purged messages do not', (t) => {
   t.is(fresh.losses.skippedIn([0, base]), 4)
 })
 
-test('what the source finds damaged is a gap until a server with it joins', (t) => {
+test('a chunk that is damaged at the source is a gap until a server with an intact copy joins', (t) => {
   const { add, join, run } = createNetwork()
   const [source, fresh, other] = [add('disk'), add('disk'), add('disk')]
   source.fill(0, base)
@@ -139,6 +144,19 @@ test('what the source finds damaged is a gap until a server with it joins', (t) 
   join(1, 2)
   run()
   for (const { copier } of [source, fresh]) t.like(copier.status, { messages: base, missing: 0 })
+})
+
+test('a server serves no copy until the write that screens its history has ended', (t) => {
+  const { add, join, run } = createNetwork()
+  const [source, fresh] = [add('disk'), add('disk')]
+  source.fill(0, base)
+  source.archive.isScreening = true
+  join(0, 1)
+  run()
+  t.like(fresh.copier.status, { messages: 0, toCopy: 1 })
+  source.archive.written()
+  run()
+  t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
 })
 
 test("the other side's ranges spread once its policies have settled", (t) => {
@@ -156,7 +174,7 @@ test("the other side's ranges spread once its policies have settled", (t) => {
   t.is(senior.archive.topics.count, base + 30)
 })
 
-test('an invalid part is not stored, and nobody waits for it', (t) => {
+test('an invalid part is not stored, and blocks no reader', (t) => {
   const { add, join, run } = createNetwork()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)

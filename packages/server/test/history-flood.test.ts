@@ -4,6 +4,7 @@ import { MemoryHistoryStore } from '@jwp/server/core'
 import { Archive } from '#dist/core/broker/history/archive.js'
 import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
 import { LoneCore } from './support/lone-core.js'
+import { partial } from './support/partial.js'
 
 const numbers = (count: number) => [...Array(count).keys()]
 
@@ -95,8 +96,8 @@ test('the losses of each backlog survive a restart and a copy, and an older serv
   const part = exportPart(restarted, range, new Set())!
   const log = { epochAt: () => range.epoch, lastTimestamp: range.toTimestamp }
   const archive = new Archive(new MemoryHistoryStore(), policies)
-  importPart({ archive, log, policies }, part, [])
+  importPart(partial({ archive, log, policies }), part, [])
   t.deepEqual(lossesIn(archive), [false, false, true, true])
-  importPart({ archive, log, policies }, { ...part, tracked: undefined }, [])
+  importPart(partial({ archive, log, policies }), { ...part, tracked: undefined, byName: undefined }, [])
   t.deepEqual(lossesIn(archive), [true, true, true, true])
 })

@@ -43,6 +43,7 @@ function server(limits: CoreOptions['limits'] = {}, store?: MemoryHistoryStore) 
   }
   return {
     core,
+    say,
     topics,
     page,
     publish(names: string[], bytes = 10) {
@@ -205,6 +206,15 @@ test('a purge deletes matching messages from the log and the store, and no later
   t.deepEqual([...store.ofTopic('a', 0)], [])
 })
 
+test('a purge applies to the rest of a backlog that is being read from the log', (t) => {
+  const s = server()
+  const slow = s.core.connect({ features: ['topics'], subscribe: ['#'], window: 2 })
+  s.publish(['a', 'a', 'a', 'b', 'a'])
+  t.deepEqual(numbersOf(slow()), [0, 1])
+  s.change('a', { does: 'purge' })
+  t.deepEqual(numbersOf(slow({ command: 'RECEIVED', count: 2 })), [3])
+})
+
 test('a damaged chunk that no peer has is a gap, and the rest is still read', (t) => {
   const store = new (class extends MemoryHistoryStore {
     override read(chunk: Chunk) {
@@ -219,6 +229,53 @@ test('a damaged chunk that no peer has is a gap, and the rest is still read', (t
   }
   has(t, s.page('room'), { numbers: [0, 203, 204, 205], gap: 'removed' })
   t.deepEqual(s.replay('room', { last: 9 }), { numbers: [0, 203, 204, 205], isShort: true })
+})
+
+test('policies apply to the last N up to a position, and not to the backlog after it', (t) => {
+  const s = server()
+  s.change('a', { does: 'set', limits: { messages: 2 } })
+  s.publish(['b', 'b', 'a'])
+  const { epoch, index } = s.say({ command: 'HISTORY', id: 99, filters: ['a'] })[0]!
+  s.publish(times(3, 'a'))
+  t.deepEqual(s.replay('#', { last: 2, epoch, index }), { numbers: [0, 1, 3, 4, 5], isShort: false })
+})
+
+/** A durable group without members. @returns a function that adds a member */
+function idleGroup({ core }: ReturnType<typeof server>, filter: string) {
+  const say = core.connect({ features: ['topics', 'groups'] })
+  const consume = { command: 'CONSUME', group: 'g', filter, concurrency: 1_000 }
+  say({ ...consume, id: 1 })
+  say({ command: 'UNCONSUME', id: 1 })
+  return () => say({ ...consume, id: 2 })
+}
+
+test('a message that a replay or a group delivers does not count as missed', (t) => {
+  const s = server({ backlogBytes: 2_000 })
+  const join = idleGroup(s, '#')
+  s.publish(['quiet', 'quiet'])
+  for (let round = 0; round < 3; round++) s.publish(times(100, 'busy'), 1_000)
+  const replayed = s.say({ command: 'SUBSCRIBE', filters: ['#'], from: { last: 1_000 } })
+  const jobs = numbersOf(join())
+  for (const [numbers, missed] of [
+    [numbersOf(replayed), replayed.at(-1)!['missed']],
+    [jobs, s.core.core.groups()[0]!.missed],
+  ] as const) {
+    t.deepEqual(numbers.slice(0, 2), [0, 1])
+    t.true(numbers.length < 302)
+    t.is(missed, 302 - numbers.length)
+  }
+})
+
+test("a group's lag leaves out purged jobs that share a chunk with later ones", (t) => {
+  const s = server()
+  const join = idleGroup(s, 'jobs')
+  s.publish(times(3, 'jobs'))
+  s.change('jobs', { does: 'purge' })
+  s.core.pass(1_000)
+  s.publish(times(2, 'jobs'))
+  s.publish(times(100, 'busy'), 1_000)
+  t.is(s.core.core.groups()[0]!.lag, 2)
+  t.deepEqual(numbersOf(join()), [3, 4])
 })
 
 test('a forged cursor fails only its request', (t) => {

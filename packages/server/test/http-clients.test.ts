@@ -12,7 +12,7 @@ async function register(t: ExecutionContext, server: RunningServer, username: st
   client.socket.destroy()
 }
 
-test('who publishes over HTTP is the user that it says, and does not count as present', async (t) => {
+test('an HTTP publisher acts as its authenticated user, and does not count as online', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const watcher = new Talker(t, server)
@@ -27,7 +27,7 @@ test('who publishes over HTTP is the user that it says, and does not count as pr
   t.deepEqual(watcher.lines, [])
 })
 
-test('who may not publish may not do so over HTTP either', async (t) => {
+test('a user that may not publish is also refused over HTTP', async (t) => {
   const server = await serve(t, { access: 'closed' })
   const { code, text } = await publish(server, '{"n":1}')
   t.is(code, 403)
@@ -40,7 +40,7 @@ const toTopic = (server: RunningServer, topic: string, n: number): Promise<Answe
 const heardBy = ({ events }: { events: readonly Event[] }) =>
   events.map(({ line }) => [line['topic'], (line['activity'] as Line)['n']])
 
-test('topics over HTTP: a reader gets those that it names, and goes on in them at any server', async (t) => {
+test('an HTTP reader gets the topics that it names, and resumes them at any server', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const witness = new Talker(t, root)
@@ -72,7 +72,7 @@ test('topics over HTTP: a reader gets those that it names, and goes on in them a
   ])
 })
 
-test('a reader over HTTP is told how things are, and what was said if it asks; then it goes on after what was new', async (t) => {
+test('an HTTP reader gets retained messages, a replay on request, and resumes among live messages', async (t) => {
   const server = await serve(t)
   const say = async (topic: string, n: number): Promise<void> => {
     t.is((await toTopic(server, topic, n)).code, 200)
@@ -109,7 +109,7 @@ test('a reader over HTTP is told how things are, and what was said if it asks; t
   t.deepEqual([heardBy(again), pastOf(again)], [[['room', 6]], []])
 })
 
-test('the place of a reader moves on while others talk elsewhere', async (t) => {
+test("a reader's position advances while messages are published to other topics", async (t) => {
   const server = await serve(t)
   const reader = listen(t, server, {}, '?subscribe=quiet')
   await eventually('it listens', () => (reader.code === 200 ? true : undefined))
@@ -119,7 +119,7 @@ test('the place of a reader moves on while others talk elsewhere', async (t) => 
   t.deepEqual(reader.events, [])
 })
 
-test('what a rule forbids is 403 over HTTP, and what it allows goes on', async (t) => {
+test('a request that a rule denies gets 403, and an allowed one succeeds', async (t) => {
   const operatorToken = 'only operators know this'
   const server = await serve(t, { operatorToken })
   const rule = async (may: string, filter: string): Promise<void> => {
@@ -158,21 +158,22 @@ test('what a rule forbids is 403 over HTTP, and what it allows goes on', async (
 })
 
 const wrongAddresses: readonly (readonly [string, RegExp])[] = [
-  ['/publish?topic=', /a topic is not empty/],
-  ['/publish?topic=team/%23', /a topic has no \+ and no #/],
+  ['/publish?topic=', /a topic must not be empty/],
+  ['/publish?topic=team/%23', /a topic must not contain \+ or #/],
   ['/publish?topic=a&topic=b', /only one topic/],
   ['/publish?topic=%FF', /not valid UTF-8/],
-  ['/events?subscribe=', /a filter is not empty/],
-  ['/events?subscribe=a/%23/b', /# is the last level/],
+  ['/events?subscribe=', /a filter must not be empty/],
+  ['/events?subscribe=a/%23/b', /# must be the last level/],
   ['/events?subscribe=%FF', /not valid UTF-8/],
   ['/publish?topic=a&retain=yes', /retain must be true or false/],
+  ['/publish?topic=a&retain&ifLast=c1', /ifLast is not available over HTTP/],
   ['/publish?retain', /retain requires a topic/],
   ['/events?subscribe=a&last=none', /last must be a number of messages/],
   ['/events?subscribe=a&from=yesterday', /from must be a date/],
   ['/events?subscribe=a&from=2020-01-01&last=3', /cannot be used together/],
   ['/events?last=3', /add subscribe=/],
 ]
-test('addresses that name no topic are refused in words', async (t) => {
+test('a URL without a valid topic gets an error', async (t) => {
   const server = await serve(t)
   for (const [address, words] of wrongAddresses) {
     const sent = address.startsWith('/publish') ? { method: 'POST', body: '{}', headers: json } : {}
@@ -182,7 +183,7 @@ test('addresses that name no topic are refused in words', async (t) => {
   }
 })
 
-test('a key makes it safe to ask again, at any server', async (t) => {
+test('an idempotency key makes a retry safe, at any server', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const witness = await new Talker(t, root).loginAnonymously()
@@ -209,7 +210,7 @@ test('one activity is refused, and the connection publishes the next', async (t)
   }
 })
 
-test('an empty key is refused: all that comes with it would be one activity', async (t) => {
+test('an empty idempotency key is refused', async (t) => {
   const server = await serve(t)
   t.deepEqual(await publish(server, '{"n":1}', { ...json, 'idempotency-key': '' }), {
     code: 400,
@@ -252,7 +253,7 @@ test('many requests over one connection keep their order', async (t) => {
   for (let n = 0; n < 50; n++) t.is(((await witness.next())['activity'] as Line)['n'], n)
 })
 
-test('a reader goes on where it was, at any server', async (t) => {
+test('a reader resumes from its position, at any server', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const first = listen(t, child)
@@ -330,7 +331,7 @@ for (const [story, body, headers, code, words] of refused) {
   })
 }
 
-test('wrong methods, wrong secrets and full servers are told in words', async (t) => {
+test('a wrong method, a wrong secret and a full server each get a descriptive error', async (t) => {
   const server = await serve(t, { maxConnections: 1 })
   const url = `http://localhost:${server.port}`
   t.regex(await (await fetch(`${url}/publish`)).text(), /is for POST/)

@@ -1,4 +1,4 @@
-/** A user whose line is cut, or ended by us: what was written last is owed again if it cannot have been read. */
+/** When a connection breaks or the server closes it, the last writes are redelivered if they may be unread. */
 import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
 import { encodeJsonLines, type ServerEffect, type ServerInput } from '@jwp/server/core'
 import { platform } from './support/pieces.js'
@@ -75,7 +75,7 @@ class Root {
   }
 }
 
-test('who is given up for its silence is owed what was written in the last second, and that only', (t) => {
+test("a client that is closed as idle gets only the last second's messages again", (t) => {
   const root = new Root()
   const bob = root.connect()
   root.say(bob, { command: 'LOGIN', username: 'anonymous' })
@@ -114,7 +114,7 @@ function annHasNews(): { readonly root: Root; readonly ann: ClientId } {
 }
 
 for (const isReset of [true, false])
-  test(`whose connection we end is owed what was written last ${isReset ? 'if it was reset then' : 'unless it was read'}`, (t) => {
+  test(`a client that the server closes gets the last messages again ${isReset ? 'after a reset' : 'unless it read them'}`, (t) => {
     const { root, ann } = annHasNews()
     t.true(root.heard(ann).includes('news'))
     root.turn({ type: 'client-garbled', client: ann, info: 'JSON parse error' })
@@ -126,7 +126,7 @@ for (const isReset of [true, false])
     t.is(root.heard(again).includes('news'), isReset)
   })
 
-test('who logs out wants nothing again, however its connection ends', (t) => {
+test('a client that logs out gets nothing again, however its connection ends', (t) => {
   const { root, ann } = annHasNews()
   root.say(ann, { command: 'LOGOUT' })
   root.turn({ type: 'client-closed', client: ann, isReset: true })
@@ -135,7 +135,7 @@ test('who logs out wants nothing again, however its connection ends', (t) => {
   t.false(root.heard(again).includes('news'))
 })
 
-test('a server that leaves does not go before the log knows what its users have read', (t) => {
+test('a server that leaves waits until the delivery positions of its users are logged', (t) => {
   const { root, ann } = annHasNews()
   root.turn({ type: 'leave' })
   t.true(root.closed.has(ann))

@@ -23,7 +23,7 @@ async function take(talker: Talker, command: string): Promise<Line> {
   }
 }
 
-test('who asks for the inbox of another one is told so, by each door, and gets nothing of it', async (t) => {
+test("a request for another user's inbox is refused at every endpoint, and delivers nothing", async (t) => {
   const root = await serve(t)
   const [owner, welcome] = await logIn(t, root)
   const inbox = inboxFrom(welcome)
@@ -47,7 +47,7 @@ test('who asks for the inbox of another one is told so, by each door, and gets n
   }
 })
 
-test('an inbox without an owner is refused in words, and costs nobody else anything', async (t) => {
+test('an inbox without an owner is refused, without affecting other clients', async (t) => {
   const server = await serve(t)
   const [other] = await logIn(t, server, { subscribe: ['fine'] })
   const names = ['$session/', '$user', '$user//a', '$session', '$sessions/a']

@@ -12,6 +12,7 @@ import { ForeignServers } from '#dist/core/replication/tree/foreign-servers.js'
 import type { Child } from '#dist/core/replication/tree/child.js'
 import { JoinRequests } from '#dist/core/replication/tree/join-requests.js'
 import { address, ancestor, clock, effectsOf, Ground, idOf, sentOf, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 type Authenticate = ServerMessageOf<'AUTHENTICATE'>
 
@@ -46,21 +47,22 @@ class Bench extends Ground {
   }
   isSnapshotDue = false
   logEnd = Infinity
-  readonly requests = new JoinRequests({
-    host: { screening: { hasRules: () => false } },
-    origins: { senior: () => undefined, ageOf: () => undefined },
-    ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
-    ...{ position: this.position, log: this.log, links: this.links, children: this.children },
-    ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },
-    otherNetworks: new ForeignServers(),
-    ...{ supportedLevels: this.supportedLevels, networkLevel: this.networkLevel },
-    topology: { pathBelow: () => [{ id: this.self.id, address: this.self.address }], heirs: () => [] },
-    listeners: { childJoined: (joined) => this.joined.push(joined) },
-    resumedStamp: () => ({}),
-    logEnd: () => this.logEnd,
-    stableIndex: () => 0,
-    isSnapshotDue: () => this.isSnapshotDue,
-  })
+  readonly requests = new JoinRequests(
+    partial({
+      host: { screening: { hasRules: () => false }, stamps: { stampForChildren: () => ({}) } },
+      origins: { senior: () => undefined, ageOf: () => undefined },
+      ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
+      ...{ position: this.position, log: this.log, links: this.links, children: this.children },
+      ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },
+      otherClusters: new ForeignServers(),
+      ...{ supportedLevels: this.supportedLevels, clusterLevel: this.clusterLevel },
+      topology: { pathBelow: () => [{ id: this.self.id, address: this.self.address }], heirs: () => [] },
+      treeListeners: { childJoined: (joined) => this.joined.push(joined) },
+      logEnd: () => this.logEnd,
+      stable: { index: 0 },
+      isSnapshotDue: () => this.isSnapshotDue,
+    }),
+  )
 
   /** A server asks on a link of its own, which is answered at once or later. */
   asked(message: Authenticate): LinkId {

@@ -162,8 +162,8 @@ test('old servers are refused in words by a raised network; who asks as a root f
 
 test('a child that cannot read what comes is sent away before it gets it', (t) => {
   const ground = new Ground()
-  const { children, links, networkLevel, outbox } = ground
-  const guard = new LevelGuard({ children, links, networkLevel, platform, leaveParent: () => t.fail() })
+  const { children, links, clusterLevel, outbox } = ground
+  const guard = new LevelGuard({ children, links, clusterLevel, platform, leaveParent: () => t.fail() })
   const old = ground.openLink('old', 'child')
   const other = ground.addChild('new')
   children.add({ link: old, ...ancestor('old'), speaks: 1 }, 1)
@@ -177,7 +177,7 @@ test('a child that cannot read what comes is sent away before it gets it', (t) =
   outbox.take()
   t.false(guard.lets(old, [run('activity'), run('level')]))
   t.is(children.get(old), undefined)
-  t.is(networkLevel.now, 2, 'it is not taken again')
+  t.is(clusterLevel.now, 2, 'it is not taken again')
   const [said, closed] = outbox.take()
   t.like(said, { type: 'send', link: old, message: { type: 'AUTHENTICATION_FAIL', versions: [3, 3] } })
   t.like(closed, { type: 'close', link: old })

@@ -2,6 +2,7 @@
 import test from 'ava'
 import { Liveness } from '#dist/core/replication/tree/liveness.js'
 import { Ground } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 type Peer = Parameters<Liveness['beat']>[0]
 
@@ -17,11 +18,13 @@ function livenessWithOnePeer(): Bench {
   const peer = links.get(ground.openLink('x', 'unknown'))!
   time.nowMs = 100_000
   return {
-    liveness: new Liveness({
-      ...{ time, links, options: ground.options, outbox: ground.outbox },
-      news: { note: () => undefined },
-      appliedFor: () => 7,
-    }),
+    liveness: new Liveness(
+      partial({
+        ...{ time, links, options: ground.options, outbox: ground.outbox },
+        turnChanges: { note: () => undefined },
+        appliedFor: () => 7,
+      }),
+    ),
     peer,
     time,
   }
@@ -86,11 +89,13 @@ function neighbours(...purposes: readonly ('parent' | 'child')[]) {
   time.nowMs = 100_000
   const peers = purposes.map((purpose, k) => links.get(ground.openLink(`s${k}`, purpose))!)
   outbox.take()
-  const liveness = new Liveness({
-    ...{ time, links, options, outbox },
-    news: { note: () => undefined },
-    appliedFor: () => 7,
-  })
+  const liveness = new Liveness(
+    partial({
+      ...{ time, links, options, outbox },
+      turnChanges: { note: () => undefined },
+      appliedFor: () => 7,
+    }),
+  )
   /** To which of them heartbeats leave now. */
   const sent = (): number[] =>
     outbox

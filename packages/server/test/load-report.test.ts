@@ -1,11 +1,12 @@
 /** What an operator sees of the work of a server: topics, slow readers, and why the log is kept. */
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
-import { oldestBacklog } from '#dist/core/broker/presence/oldest-backlog.js'
+import { oldestBacklog } from '#dist/core/broker/durable/backlog.js'
 import { Retention } from '#dist/core/replication/log/retention.js'
 import { ann, CoreAtHand } from './support/core-at-hand.js'
 import { Ground } from './support/pieces.js'
 import { serve, Talker, type Line } from './support/server-under-test.js'
+import { partial } from './support/partial.js'
 
 const operatorToken = 'of the operator'
 
@@ -78,19 +79,21 @@ test('the oldest entry is kept for whom it is owed, for a server that lags, or a
   const ground = new Ground({ limits: { retentionMs: 1_000, backlogMs: 100_000, offline: 'all' } })
   const stable = { index: 0 }
   const rows = new Map<string, PresenceRow>()
-  const retention = new Retention({
-    ...{ time: ground.time, options: ground.options, log: ground.log, stable },
-    commit: { applied: 3 },
-    downlink: { sentToAll: () => Infinity },
-    host: {
-      publishers: { backpressured: () => 0 },
-      logMemory: { excessUpTo: 0 },
-      archiver: { isBusy: false, archive: (upTo) => upTo },
-      tables: { oldestNeeded: () => oldestBacklog(rows, ground.options.limits.offline) },
-    },
-    projections: { settle: () => undefined },
-    persistence: { dropped: () => undefined },
-  })
+  const retention = new Retention(
+    partial({
+      ...{ time: ground.time, options: ground.options, log: ground.log, stable },
+      commit: { applied: 3 },
+      downlink: { sentToAll: () => Infinity },
+      host: {
+        publishers: { backpressured: () => 0 },
+        logMemory: { excessUpTo: 0 },
+        archiver: { isBusy: false, archive: (upTo) => upTo },
+        tables: { oldestNeeded: () => oldestBacklog(rows, ground.options.limits.offline) },
+      },
+      projections: { settle: () => undefined },
+      persistence: { dropped: () => undefined },
+    }),
+  )
   t.is(retention.hold, undefined)
   ground.write(['a', 'a', 'a'])
   t.deepEqual(retention.hold, { by: 'server' })

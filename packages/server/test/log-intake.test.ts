@@ -10,6 +10,7 @@ import {
 } from '@jwp/protocol'
 import { LogIntake } from '#dist/core/replication/log/log-intake.js'
 import { bytes, effectsOf, Ground, namesIn, pending, pendingRun, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   readonly learned: number[] = []
@@ -24,32 +25,34 @@ class Bench extends Ground {
   isSnapshotDue = false
   /** What waits for the disk. */
   readonly unstored: (() => void)[] = []
-  readonly intake = new LogIntake({
-    quarantine: { isOn: false },
-    host: { screening: { overtaken: () => undefined } },
-    ...{ log: this.log, queue: this.queue, terms: this.terms, role: this.role, links: this.links },
-    outbox: this.outbox,
-    commit: { learned: (index) => this.learned.push(index) },
-    truncation: {
-      truncateTo: (end): EntryRun[] => {
-        this.cuts.push(end)
-        return this.log.truncateTo(end)
+  readonly intake = new LogIntake(
+    partial({
+      quarantine: { isOn: false },
+      host: { screening: { overtaken: () => undefined } },
+      ...{ log: this.log, queue: this.queue, terms: this.terms, role: this.role, links: this.links },
+      outbox: this.outbox,
+      commit: { learned: (index) => this.learned.push(index) },
+      truncation: {
+        truncateTo: (end): EntryRun[] => {
+          this.cuts.push(end)
+          return this.log.truncateTo(end)
+        },
+        replaced: (_waiting, by) => (this.isReplaced ? by.count : 0),
       },
-      replaced: (_waiting, by) => (this.isReplaced ? by.count : 0),
-    },
-    stable: { moveTo: (index) => this.stable.push(index) },
-    demand: { learned: (index) => this.demanded.push(index) },
-    uplink: {
-      again: (runs) => void this.again.push(...namesIn(runs)),
-      held: (batch) => void this.held.push(batch),
-    },
-    expiry: { appended: () => undefined },
-    calendar: { received: () => undefined },
-    persistence: { onceStored: (then) => this.unstored.push(then) },
-    onLogBegins: () => {
-      if (this.isSnapshotDue) throw new RangeError('a snapshot has to come first')
-    },
-  })
+      stable: { moveTo: (index) => this.stable.push(index) },
+      demand: { learned: (index) => this.demanded.push(index) },
+      uplink: {
+        again: (runs) => void this.again.push(...namesIn(runs)),
+        held: (batch) => void this.held.push(batch),
+      },
+      expiry: { appended: () => undefined },
+      wallClock: { received: () => undefined },
+      persistence: { onceStored: (then) => this.unstored.push(then) },
+      onLogBegins: () => {
+        if (this.isSnapshotDue) throw new RangeError('a snapshot has to come first')
+      },
+    }),
+  )
 
   constructor() {
     super()

@@ -26,7 +26,7 @@ function nonceAt(server: Hop, link: LinkId): number {
 const infos = (server: Hop): string[] =>
   server.answers.map((answer) => String((answer as { info?: string }).info ?? answer.command))
 
-test('a question goes everywhere but where it came from, and is denied when all branches have denied', (t) => {
+test('a request is forwarded to all branches but its origin, and is denied when all have denied', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.hears(left, { type: 'LOGIN_REQUEST', nonce: 77, username: 'ann' })
   t.deepEqual(server.floodTo(left), [])
@@ -37,7 +37,7 @@ test('a question goes everywhere but where it came from, and is denied when all 
   t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 77 }])
 })
 
-test('who knows the name tells its salt; who knows the pair allows it; another secret is denied', (t) => {
+test('a server that knows the name sends its salt, allows the right secret and denies any other', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.learns(ann)
   server.forgetSent()
@@ -54,7 +54,7 @@ test('who knows the name tells its salt; who knows the pair allows it; another s
   t.deepEqual([...server.floodTo(parent), ...server.floodTo(right)], [], 'nobody else is bothered')
 })
 
-test('an account that no server has made is told to nobody: the answer would be no message', (t) => {
+test('an account that no server could have created is not offered, since the reply would be invalid', (t) => {
   const { hop: server, left, parent } = hop()
   server.learns({ username: 'ann', salt: 'not hex', verifier: 'neither' })
   server.forgetSent()
@@ -79,7 +79,7 @@ test('LOGIN_ALLOWED goes back at once, and is stored on the way', (t) => {
   t.deepEqual(server.floodTo(parent), [], 'this server knows it by now')
 })
 
-test('what is only heard keeps nobody out, and the log has the last word', (t) => {
+test('a provisional account denies no login, and the log overrides it', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.hears(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
   server.hears(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
@@ -101,7 +101,7 @@ test('what is only heard keeps nobody out, and the log has the last word', (t) =
   t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 7, salts: ['beef'] }])
 })
 
-test('a branch that dies is counted out, and one that comes is not asked', (t) => {
+test('a branch that dies is not waited for, and one that joins is not asked', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.hears(left, { type: 'LOGIN_REQUEST', nonce: 8, username: 'ann' })
   const nonce = nonceAt(server, parent)
@@ -113,7 +113,7 @@ test('a branch that dies is counted out, and one that comes is not asked', (t) =
   t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 8 }])
 })
 
-test('who asked and is gone is not answered, and its question is forgotten', (t) => {
+test('the request of a disconnected neighbour is forgotten and not answered', (t) => {
   const { hop: server, parent, left } = hop()
   server.hears(left, { type: 'LOGIN_REQUEST', nonce: 9, username: 'ann' })
   const nonce = nonceAt(server, parent)
@@ -158,7 +158,7 @@ const forged: readonly (readonly [string, (server: ReturnType<typeof hop>, nonce
 ]
 
 for (const [story, forge] of forged)
-  test(`no LOGIN_ALLOWED is believed that comes with ${story}`, (t) => {
+  test(`a LOGIN_ALLOWED is ignored if it comes with ${story}`, (t) => {
     const tree = hop()
     const { hop: server, parent, left, right } = tree
     server.hears(left, { type: 'LOGIN_REQUEST', nonce: 10, ...ann })
@@ -170,14 +170,14 @@ for (const [story, forge] of forged)
     t.is(server.floodTo(left)[0]?.type, 'LOGIN_ALLOWED', 'the true one still counts')
   })
 
-test('a LOGIN_ALLOWED of the first round lets no client in: no secret was asked about', (t) => {
+test('a LOGIN_ALLOWED in the first round, which checks no secret, admits no client', (t) => {
   const { hop: server, parent } = hop()
   server.logIn('ann', 'right')
   server.hears(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
   t.deepEqual(server.answers, [])
 })
 
-test('an old LOGIN_ALLOWED, played again, lets no client in', (t) => {
+test('a replayed LOGIN_ALLOWED admits no client', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.logIn('ann', 'wrong')
   const first = nonceAt(server, parent)
@@ -192,7 +192,7 @@ test('an old LOGIN_ALLOWED, played again, lets no client in', (t) => {
   t.deepEqual(infos(server), ['wrong secret for ann'])
 })
 
-test('who is no neighbour in the tree may not ask', (t) => {
+test('a request from a server that is not a neighbour in the tree is refused', (t) => {
   const server = new Hop()
   const unauthenticated = asLinkId(100)
   server.turn({ type: 'link-accepted', link: unauthenticated, remoteHost: 'x' })
@@ -208,7 +208,7 @@ test('who is no neighbour in the tree may not ask', (t) => {
   t.deepEqual(server.floodTo(lost), [])
 })
 
-test('questions without end from one branch are turned away, and those of others are not', (t) => {
+test('a flood of requests from one branch is refused, and those of other branches are not', (t) => {
   const { hop: server, left, right, parent } = hop()
   for (let nonce = 0; nonce < 2_000; nonce++)
     server.hears(left, { type: 'LOGIN_REQUEST', nonce, username: `u${nonce}` })
@@ -234,7 +234,7 @@ function answer(
     if (request.type === 'LOGIN_REQUEST') server.hears(link, how(request))
 }
 
-test('a client is let in by the first branch that knows the pair, whatever the log is doing', (t) => {
+test('the first branch that knows the credentials admits a client, whatever the state of the log', (t) => {
   const { hop: server, right } = hop()
   server.logIn('ann', 'right')
   answer(server, right, ({ nonce }) => ({ ...nobody, nonce, salts: [salt] }))
@@ -246,7 +246,7 @@ test('a client is let in by the first branch that knows the pair, whatever the l
   t.like(server.answers.at(-1), { command: 'LOGIN_SUCCESS', info: 'logged in as user ann' })
 })
 
-test('an orphan lets in whom its child knows, and denies nobody before the log has spoken', (t) => {
+test('an orphan admits a user that its child knows, and denies no user before the log has decided', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.loses(parent)
   server.forgetSent()
@@ -264,7 +264,7 @@ test('an orphan lets in whom its child knows, and denies nobody before the log h
   t.regex(infos(server).at(-1)!, /^not decided/)
 })
 
-test('"not registered" takes the word of the log and of every branch', (t) => {
+test('"not registered" needs the agreement of the log and of every branch', (t) => {
   for (const order of ['log first', 'branches first'] as const) {
     const { hop: server, parent, left, right } = hop()
     server.logIn('ann', 'right')
@@ -284,7 +284,7 @@ test('"not registered" takes the word of the log and of every branch', (t) => {
   }
 })
 
-test('a branch that was too busy has not denied', (t) => {
+test('a busy branch does not count as a denial', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.logIn('ann', 'right')
   for (const link of [parent, left]) answer(server, link, ({ nonce }) => ({ ...nobody, nonce }))
@@ -308,7 +308,7 @@ test('a name that two trees have registered: the secret is tried with every salt
   t.deepEqual(infos(server), ['logged in as user ann'])
 })
 
-test('whose registration was cut between the rounds is not told that the secret is wrong', (t) => {
+test('a registration that is truncated between the rounds is not reported as a wrong secret', (t) => {
   const { hop: server, parent, left, right } = hop()
   server.logIn('ann', 'right')
   server.floodTo(parent)
@@ -317,10 +317,10 @@ test('whose registration was cut between the rounds is not told that the secret 
   for (const link of [left, parent, right]) answer(server, link, ({ nonce }) => ({ ...nobody, nonce }))
   t.deepEqual(server.answers, [])
   server.logsWhatWentUp()
-  t.deepEqual(infos(server), ['not decided: the network is just healing, try again'])
+  t.deepEqual(infos(server), ['not decided: the cluster is recovering from a failure, try again'])
 })
 
-test('a hash that comes when the client has gone, or the log has spoken, changes nothing', (t) => {
+test('a hash that completes after the client has left, or the log has decided, is ignored', (t) => {
   const { hop: server, parent, left } = hop()
   server.hashes = 'wait'
   server.logIn('ann', 'right')

@@ -3,21 +3,31 @@ import { createHash } from 'node:crypto'
 import test from 'ava'
 import type { Lineage, PublisherId, RegisterBody, ServerCommand } from '@jwp/protocol'
 import { asPublisherId, asSessionToken, publisherOf, sessionIdOf } from '@jwp/protocol'
-import type { Credentials } from '#dist/core/broker/accounts/authentication.js'
-import { Login } from '#dist/core/broker/accounts/login.js'
+import type { Credentials } from '#dist/core/broker/logins/authentication.js'
+import { Login } from '#dist/core/broker/logins/login.js'
 import { MemberRights } from '#dist/core/broker/accounts/member-rights.js'
-import { NumberedSessions } from '#dist/core/broker/accounts/numbered-sessions.js'
-import { Welcome } from '#dist/core/broker/accounts/welcome.js'
-import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
-import { InvalidCommand } from '#dist/core/broker/invalid-command.js'
+import { NumberedSessions } from '#dist/core/broker/logins/numbered-sessions.js'
+import { Welcome } from '#dist/core/broker/logins/welcome.js'
+import type { ClientState } from '#dist/core/broker/common/client-state.js'
+import { InvalidCommand } from '#dist/core/broker/common/invalid-command.js'
 import { loginRequestOf } from '#dist/core/protocols/json-lines/login-shape.js'
 import { Decisions } from '#dist/core/broker/sessions/decisions.js'
+import { Sessions } from '#dist/core/broker/sessions/sessions.js'
 import { queueLimitEntries } from '#dist/core/broker/publishing/backpressure.js'
 import type { PlaceRequest } from '#dist/core/broker/placement/capacity.js'
 import type { User } from '#dist/core/broker/accounts/directory.js'
-import type { Backlog } from '#dist/core/broker/presence/backlog.js'
+import type { Backlog } from '#dist/core/broker/durable/backlog.js'
 import { emptyHistory } from './support/empty-history.js'
-import { address, clientState, effectsOf, Ground, term, type GroundOptions } from './support/pieces.js'
+import {
+  address,
+  clientState,
+  effectsOf,
+  Ground,
+  platform,
+  term,
+  type GroundOptions,
+} from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 /** A session's id must not tell whose it is, and differs from user to user: so these tests hash for real. */
 const hashing = { sha256Hex: (text: string): string => createHash('sha256').update(text).digest('hex') }
@@ -51,92 +61,108 @@ class Bench extends Ground {
     time: this.time,
     readFlow: { pause: () => undefined, resume: () => undefined },
   })
-  readonly numbered = new NumberedSessions({
-    platform: hashing,
-    sessions: {
-      appliedNumber: (publisher) => this.numbers.get(publisher) ?? 4,
-      bind: () => this.told.push('bind the session'),
-      holderOf: () => this.holder,
-    },
-    takeovers: { end: ({ id }) => this.told.push(`end ${id}`), resumed: () => 9 },
-    acknowledgements: { begin: (_, expect) => this.told.push(`expect ${expect}`) },
-  })
+  readonly numbered = new NumberedSessions(
+    partial({
+      platform: hashing,
+      sessions: {
+        appliedNumber: (publisher) => this.numbers.get(publisher) ?? 4,
+        bind: () => this.told.push('bind the session'),
+        holderOf: () => this.holder,
+      },
+      takeovers: { end: ({ id }) => this.told.push(`end ${id}`), resumed: () => 9 },
+      acknowledgements: { begin: (_, expect) => this.told.push(`expect ${expect}`) },
+    }),
+  )
   readonly directory = {
     heldSince: () => 0,
     find: (): User | undefined =>
       this.owner && { ...this.owner, account: this.owner.salt, ban: undefined, index: 1 },
   }
-  readonly welcome = new Welcome({
-    ...emptyHistory(this.log),
-    directory: this.directory,
-    ...{ self: this.self, log: this.log, commit: this.commit, numbered: this.numbered, outbox: this.outbox },
-    decisions: this.decisions,
-    cursors: { of: (publisher) => this.cursors.get(publisher) },
-    presence: { at: 0, online: function* () {}, row: () => undefined },
-    acknowledgements: { positionsOf: () => [] },
-    tracker: { begins: (_, at) => this.told.push(`begins at ${at}`) },
-    subscribing: { begin: (_, filters) => this.told.push(`subscribe to ${filters.join(' ')}`) },
-    durableSubscriptions: { of: () => [] },
-    clientWindows: { begin: () => undefined },
-    ownRules: { begin: () => undefined },
-    presenceRights: { begin: () => true },
-    loginEnds: { begin: () => undefined, expiryOf: () => ({}) },
-    streams: {
-      position: () => undefined,
-      join: (_, { after, format }) => this.told.push(`deliver ${format} after ${after}`),
-    },
-    serverList: { current: () => [] },
-    balance: { arrived: (_, { goesOn }) => this.told.push(goesOn ? 'goes on' : 'is new') },
-  })
-  readonly login = new Login({
-    ...{ time: this.time, options: this.options, decisions: this.decisions, queue: this.fullQueue },
-    ...{ numbered: this.numbered, welcome: this.welcome, log: this.log, outbox: this.outbox },
-    streams: { isBlocked: () => this.isBlocked },
-    loginGuard: {
-      whyNot: () => this.guardSays,
-      succeeded: () => undefined,
-      failed: (_, username, isThere) =>
-        this.told.push(`failed at ${isThere ? 'a known' : 'an unknown'} name, ${username}`),
-    },
-    authentication: {
-      whyNot: () => undefined,
-      isProven: () => false,
-      check: (credentials) => (this.credentials = credentials),
-    },
-    outsideAccounts: { decide: () => false, check: () => undefined, admit: () => undefined },
-    tickets: { announce: () => undefined, rowOf: (ticket, { username }) => [username, ticket] },
-    loads: { hasCaughtUp: () => true },
-    presence: { row: () => undefined, hasRoomFor: () => this.hasRoomForDevice },
-    quotas: { connections: unlimited, connectionMemory: unlimited, devices: unlimited },
-    connectionUsage: { replacedBy: () => undefined, loggedIn: () => undefined },
-    capacity: {
-      ask: (request) => {
-        this.place = request
-        if (this.hasPlace) request.admit()
-      },
-    },
-    sessions: { close: ({ id }) => this.told.push(`close ${id}`) },
-    tracker: {
-      arrive: (_, username, { again, whenLogged } = {}) => {
-        this.told.push(`${username} comes${again === true ? ' again' : ''}`)
-        this.whenLogged = whenLogged
-      },
-      leave: () => undefined,
-    },
-    catchingUp: {
-      wait: (_client, lineage, _decide, go) => {
-        this.waitsFor = lineage
-        this.caughtUp = go
-      },
-    },
-    registration: { enterAgain: ({ username }) => this.told.push(`enter ${username} again`) },
-    directory: this.directory,
-    memberRights: new MemberRights({
+  readonly welcome = new Welcome(
+    partial({
+      ...emptyHistory(this.log),
       directory: this.directory,
-      amendments: { rowOf: () => undefined },
+      ...{
+        self: this.self,
+        log: this.log,
+        commit: this.commit,
+        numbered: this.numbered,
+        outbox: this.outbox,
+      },
+      options: this.options,
+      decisions: this.decisions,
+      cursors: { of: (publisher) => this.cursors.get(publisher) },
+      presence: { at: 0, online: function* () {}, row: () => undefined },
+      acknowledgements: { positionsOf: () => [] },
+      tracker: { begins: (_, at) => this.told.push(`begins at ${at}`) },
+      subscribing: { begin: (_, filters) => this.told.push(`subscribe to ${filters.join(' ')}`) },
+      durableSubscriptions: { of: () => [] },
+      forgottenDevices: { missedBy: () => 0 },
+      clientWindows: { begin: () => undefined },
+      ownRules: { begin: () => undefined },
+      presenceRights: { begin: () => true },
+      loginEnds: { begin: () => undefined, expiryOf: () => ({}) },
+      streams: {
+        position: () => undefined,
+        join: (_, { after, format }) => this.told.push(`deliver ${format} after ${after}`),
+      },
+      serverList: { current: () => [] },
+      balance: { arrived: (_, { goesOn }) => this.told.push(goesOn ? 'goes on' : 'is new') },
     }),
-    provisional: { find: () => this.heard },
-  })
+  )
+  readonly login = new Login(
+    partial({
+      ...{ time: this.time, options: this.options, decisions: this.decisions, queue: this.fullQueue },
+      ...{ numbered: this.numbered, welcome: this.welcome, log: this.log, outbox: this.outbox },
+      streams: { isBlocked: () => this.isBlocked },
+      loginGuard: {
+        whyNot: () => this.guardSays,
+        succeeded: () => undefined,
+        failed: (_, username, isThere) =>
+          this.told.push(`failed at ${isThere ? 'a known' : 'an unknown'} name, ${username}`),
+      },
+      authentication: {
+        whyNot: () => undefined,
+        isProven: () => false,
+        check: (credentials) => (this.credentials = credentials),
+      },
+      outsideAccounts: { decide: () => false, check: () => undefined, admit: () => undefined },
+      tickets: { announce: () => undefined, rowOf: (ticket, { username }) => [username, ticket] },
+      loads: { hasCaughtUp: () => true },
+      presence: { row: () => undefined, hasRoomFor: () => this.hasRoomForDevice },
+      quotas: { connections: unlimited, connectionMemory: unlimited, devices: unlimited },
+      connectionUsage: { replacedBy: () => undefined, loggedIn: () => undefined },
+      capacity: {
+        ask: (request) => {
+          this.place = request
+          if (this.hasPlace) request.admit()
+        },
+      },
+      sessions: Object.assign(new Sessions({ outbox: this.outbox, platform, listeners: [] }), {
+        close: ({ id }: ClientState) => this.told.push(`close ${id}`),
+      }),
+      tracker: {
+        arrive: (_, username, { again, whenLogged } = {}) => {
+          this.told.push(`${username} comes${again === true ? ' again' : ''}`)
+          this.whenLogged = whenLogged
+        },
+        leave: () => undefined,
+      },
+      catchingUp: {
+        wait: (_client, lineage, _decide, go) => {
+          this.waitsFor = lineage
+          this.caughtUp = go
+        },
+      },
+      registration: { enterAgain: ({ username }) => this.told.push(`enter ${username} again`) },
+      directory: this.directory,
+      memberRights: new MemberRights({
+        directory: this.directory,
+        amendments: { rowOf: () => undefined },
+      }),
+      provisional: { find: () => this.heard },
+    }),
+  )
 
   /** A client asks to log in. */
   begin(fields: Readonly<Record<string, unknown>>, client: ClientState = clientState(1)): ClientState {
@@ -154,7 +180,7 @@ const ann = { username: 'ann', secret: 'pw' }
 /** That the pair is right. */
 const proof = { verifier: 'v', account: '00' }
 
-test('anonymous is in at once, and no secret is looked at', (t) => {
+test('an anonymous login succeeds at once, without a secret check', (t) => {
   const bench = new Bench()
   bench.commit.applied = 7
   const client = bench.begin({ username: 'anonymous', secret: 'whatever' })
@@ -165,7 +191,7 @@ test('anonymous is in at once, and no secret is looked at', (t) => {
   t.deepEqual(bench.told, ['deliver plain after 7', 'begins at 7', 'is new'])
 })
 
-test('a named user is in when its secret is right, a place is there and its login is in the log, not before', (t) => {
+test('a named login succeeds only once its secret is verified, it is admitted and its entry is in the log', (t) => {
   const bench = new Bench()
   bench.hasPlace = false
   const client = bench.begin(ann)
@@ -183,7 +209,7 @@ test('a named user is in when its secret is right, a place is there and its logi
   t.is(bench.decisions.of(client), undefined, 'its further lines wait no longer')
 })
 
-test('a wrong secret is told, counted against who tried, and the connection closes', (t) => {
+test('a wrong secret gets an error, counts as a failed attempt and closes the connection', (t) => {
   const bench = new Bench()
   const client = bench.begin(ann)
   bench.credentials!.failed(true)
@@ -193,21 +219,21 @@ test('a wrong secret is told, counted against who tried, and the connection clos
   t.is(client.member, undefined)
 })
 
-test('what nobody can decide is said so, and counted against nobody', (t) => {
+test('an undecidable login gets an error and does not count as a failed attempt', (t) => {
   const bench = new Bench()
   bench.begin(ann)
-  bench.credentials!.undecided('the network is just healing')
+  bench.credentials!.undecided('the cluster is recovering from a failure')
   t.deepEqual(bench.answers(), [
     {
       command: 'LOGIN_FAILED',
-      info: 'not decided: the network is just healing, try again',
+      info: 'not decided: the cluster is recovering from a failure, try again',
       code: 'unavailable',
     },
   ])
   t.deepEqual(bench.told, ['close 1'])
 })
 
-test('a login that the network does not decide in time fails with words, and a late answer counts for nothing', (t) => {
+test('a login that the cluster does not decide in time fails, and a late answer is ignored', (t) => {
   const bench = new Bench({ timing: { decideWithinMs: 10_000 } })
   const client = bench.begin(ann)
   t.true(bench.credentials!.isAlive())
@@ -216,7 +242,7 @@ test('a login that the network does not decide in time fails with words, and a l
   const [answer] = bench.answers()
   t.deepEqual(answer, {
     command: 'LOGIN_FAILED',
-    info: 'not decided: the network did not answer within 10000 ms, try again',
+    info: 'not decided: the cluster did not answer within 10000 ms, try again',
     code: 'unavailable',
   })
   // The connection that closes takes its decision with it.
@@ -224,7 +250,7 @@ test('a login that the network does not decide in time fails with words, and a l
   t.false(bench.credentials!.isAlive())
 })
 
-test('a name without a secret, and one that is guarded, cost no check of a secret', (t) => {
+test('a login without a secret, or for a throttled name, causes no secret check', (t) => {
   const bench = new Bench()
   bench.begin({ username: 'ann' })
   bench.guardSays = 'too many failed logins'
@@ -236,16 +262,16 @@ test('a name without a secret, and one that is guarded, cost no check of a secre
   ])
 })
 
-test('a line that is wrong costs no check of a secret', (t) => {
+test('a malformed login causes no secret check', (t) => {
   const bench = new Bench()
   for (const wrong of [{ resume: 7 }, { ackLevel: 'soon' }, { features: 'resume' }])
     t.throws(() => bench.begin({ ...ann, ...wrong }), { instanceOf: InvalidCommand })
   bench.isBlocked = true
-  t.throws(() => bench.begin(ann), { message: 'read the answers before asking again' })
+  t.throws(() => bench.begin(ann), { message: 'too many pending requests: read the responses first' })
   t.is(bench.credentials, undefined)
 })
 
-test('without a place anywhere nobody is logged in', (t) => {
+test('a login fails if no server has capacity', (t) => {
   const bench = new Bench()
   bench.hasPlace = false
   const client = bench.begin(ann)
@@ -257,7 +283,7 @@ test('without a place anywhere nobody is logged in', (t) => {
   t.is(client.member, undefined)
 })
 
-test('who is sent on is told that it is in, as the public protocol has it; who asked for features is not', (t) => {
+test('a redirected plain client first gets a login success; a client that asked for features does not', (t) => {
   for (const [fields, told] of [
     [{}, ['LOGIN_SUCCESS']],
     [{ features: ['resume'] }, []],
@@ -273,7 +299,7 @@ test('who is sent on is told that it is in, as the public protocol has it; who a
   }
 })
 
-test('a network that is too slow takes nobody in', (t) => {
+test('a cluster that is too slow admits no client', (t) => {
   const bench = new Bench()
   bench.fullQueue.size = queueLimitEntries
   bench.begin(ann)
@@ -281,13 +307,13 @@ test('a network that is too slow takes nobody in', (t) => {
   t.deepEqual(bench.answers(), [
     {
       command: 'LOGIN_FAILED',
-      info: 'not decided: the network is too slow now, try again',
+      info: 'not decided: the cluster is overloaded, try again',
       code: 'unavailable',
     },
   ])
 })
 
-test('a name that the log gave to somebody else meanwhile is refused when the login has its place', (t) => {
+test('a login is refused if the log gives its name to another account before ordering it', (t) => {
   const bench = new Bench()
   bench.begin(ann)
   bench.credentials!.right(proof)
@@ -302,7 +328,7 @@ test('a name that the log gave to somebody else meanwhile is refused when the lo
   ])
 })
 
-test('an account that others vouched for and that the log does not know is entered again', (t) => {
+test('an account that other servers verified but the log lacks is appended again', (t) => {
   const bench = new Bench()
   bench.heard = account('v')
   bench.begin(ann)
@@ -312,7 +338,7 @@ test('an account that others vouched for and that the log does not know is enter
   t.is(bench.told[0], 'enter ann again')
 })
 
-test('a client that asks for a session gets one, with the number that is expected of it', (t) => {
+test('a client that asks for a session gets one, with the next expected message id', (t) => {
   const bench = new Bench()
   const client = bench.begin({ ...ann, features: ['ack', 'resume'], ackLevel: 'logged' })
   bench.owner = account('v')
@@ -325,7 +351,7 @@ test('a client that asks for a session gets one, with the number that is expecte
   t.true(bench.told.includes('bind the session') && bench.told.includes('expect 5'))
 })
 
-test('what the retention has dropped of what a user is owed is counted, and said at the login', (t) => {
+test('backlog messages that the retention dropped are counted and reported at login', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a', 'a', 'a'])
   bench.log.dropTo(4)
@@ -334,7 +360,7 @@ test('what the retention has dropped of what a user is owed is counted, and said
   bench.credentials!.right(proof)
   bench.whenLogged!({ after: 1, skippedRanges: [] })
   t.like(bench.answers()[0], {
-    info: 'logged in as user ann, missed 3 activities that are kept no longer',
+    info: 'logged in as user ann, missed 3 activities that are past retention',
     missed: 3,
   })
   t.true(bench.told.includes('deliver plain after 4'))
@@ -348,7 +374,7 @@ const resume = (username: string, lineage?: Lineage) => ({
   ...(lineage === undefined ? {} : { lineage }),
 })
 
-/** A network whose log is `a a a`, applied up to the second. */
+/** A cluster whose log is `a a a`, applied up to the second entry. */
 function withLog(options: GroundOptions = {}): Bench {
   const bench = new Bench(options)
   bench.write(['a', 'a', 'a'])
@@ -357,7 +383,7 @@ function withLog(options: GroundOptions = {}): Bench {
   return bench
 }
 
-test('a client that shows what it has seen goes on after it, once this server knows as much', (t) => {
+test('a client that presents a position resumes after it, once this server has reached it', (t) => {
   const bench = withLog()
   const seen = resume('ann', [[term(1), 1]])
   bench.numbers.set(seen.publisher, 6)
@@ -371,7 +397,7 @@ test('a client that shows what it has seen goes on after it, once this server kn
     lineage: [[term(1), 1]],
   })
   t.is(client.session?.stamp, 9, 'when it was resumed decides between two that hold it')
-  // It says itself what it has handled: nothing begins anew for what it is owed.
+  // The client states its own position, so no backlog is started for it.
   t.deepEqual(bench.told, [
     'ann comes again',
     'bind the session',
@@ -381,7 +407,7 @@ test('a client that shows what it has seen goes on after it, once this server kn
   ])
 })
 
-test('a client whose history parts from ours goes on where the two parted', (t) => {
+test('a client whose history diverges from the log resumes at the point of divergence', (t) => {
   const bench = withLog()
   bench.write(['a'], 2)
   bench.commit.applied = 4
@@ -395,7 +421,7 @@ test('a client whose history parts from ours goes on where the two parted', (t) 
   t.true(bench.told.includes('deliver positioned after 2'))
 })
 
-test('a client that kept its session but not what it has seen goes on after what it confirmed here', (t) => {
+test('a client with a session but no position resumes after its last confirmation here', (t) => {
   const bench = withLog()
   const seen = resume('ann')
   bench.cursors.set(seen.publisher, 2)
@@ -414,7 +440,7 @@ test('a client that kept its session but not what it has seen goes on after what
   ])
 })
 
-test('what a client has confirmed counts no further than this server has applied the log', (t) => {
+test('a confirmation is capped at the index that this server has applied', (t) => {
   const bench = withLog()
   const seen = resume('anonymous')
   bench.cursors.set(seen.publisher, 3)
@@ -429,14 +455,14 @@ test('a session that was given to another user is refused', (t) => {
     const client = bench.begin({ ...ann, features: ['resume'], resume: { ...resume('ann'), publisher } })
     bench.credentials!.right(proof)
     t.deepEqual(bench.answers(), [
-      { command: 'LOGIN_FAILED', info: 'that session is not yours', code: 'bad-session' },
+      { command: 'LOGIN_FAILED', info: 'that session belongs to another client', code: 'bad-session' },
     ])
     t.deepEqual(bench.told, ['close 1'], 'nobody is told that ann comes')
     t.deepEqual([client.member, client.session], [undefined, undefined])
   }
 })
 
-test('a session that another connection has here is taken from it, before its client is announced', (t) => {
+test('a session is taken from another local connection before the new client is announced', (t) => {
   const bench = withLog()
   bench.holder = clientState(7)
   bench.hasPlace = false
@@ -448,7 +474,7 @@ test('a session that another connection has here is taken from it, before its cl
   t.deepEqual(bench.told, ['end 7', 'ann comes'])
 })
 
-test('another connection that takes the session while its log is waited for is ended, too', (t) => {
+test('a connection that takes the session while the login waits for the log is closed too', (t) => {
   const bench = withLog()
   bench.begin({ username: 'anonymous', features: ['resume'], resume: resume('anonymous', [[term(1), 1]]) })
   t.deepEqual(bench.told, [])
@@ -457,7 +483,7 @@ test('another connection that takes the session while its log is waited for is e
   t.deepEqual(bench.told.slice(0, 2), ['end 7', 'bind the session'])
 })
 
-test('a session that is held at another server is taken up with its numbers, beside what the other holder sends', (t) => {
+test('a session held at another server is resumed with its message ids while that holder still publishes', (t) => {
   const bench = withLog()
   const seen = resume('ann', [[term(1), 2]])
   const client = bench.begin({ ...ann, features: ['ack', 'resume'], resume: seen, holder: 'laptop' })
@@ -479,12 +505,12 @@ test('a client with a session cannot become another user', (t) => {
   bench.caughtUp!()
   t.throws(() => bench.begin(ann, client), {
     instanceOf: InvalidCommand,
-    message: 'a numbered session belongs to one user: log out first',
+    message: 'a session with message ids belongs to one user: log out first',
   })
   t.is(client.member?.username, 'anonymous')
 })
 
-test('a client that logs in again as the same user goes on where it is, unannounced', (t) => {
+test('a repeated login as the same user keeps its position and is not announced', (t) => {
   const bench = withLog()
   const client = bench.begin({ username: 'anonymous', features: ['ack'] })
   bench.caughtUp!()

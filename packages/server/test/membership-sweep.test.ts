@@ -4,13 +4,15 @@ import {
   asLinkId,
   asPublisherId,
   type EntryKind,
+  type GoneBody,
   type LinkId,
   type PublisherId,
   type ServerMessage,
 } from '@jwp/protocol'
 import type { Child } from '#dist/core/replication/tree/child.js'
 import { MembershipSweep } from '#dist/core/broker/presence/membership-sweep.js'
-import { childAt, goneBody, Ground, platform } from './support/pieces.js'
+import { childAt, Ground, platform } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const left = asLinkId(1)
 const right = asLinkId(2)
@@ -36,40 +38,43 @@ class Bench {
     // An arrow function sees this bench, whose fields tests change.
     const bench = (): Bench => this
     const { options } = new Ground({ timing: { rollCallAfterMs: 500, decideWithinMs: 10_000 } })
-    this.sweep = new MembershipSweep({
-      self: { publisher: self },
-      log: { last: 1, lastEpoch: undefined },
-      role: {
-        get isRoot() {
-          return bench().isRoot
+    this.sweep = new MembershipSweep(
+      partial({
+        self: { publisher: self },
+        log: { last: 1, lastEpoch: undefined },
+        role: {
+          get isRoot() {
+            return bench().isRoot
+          },
+          get isOrphan() {
+            return !bench().isRoot && bench().parentLink === undefined
+          },
+          get parentLink() {
+            return bench().parentLink
+          },
         },
-        get isOrphan() {
-          return !bench().isRoot && bench().parentLink === undefined
+        time: {
+          get nowMs() {
+            return bench().nowMs
+          },
         },
-        get parentLink() {
-          return bench().parentLink
+        links: { send: (link: LinkId, message: ServerMessage) => this.sent.push([link, message]) },
+        children: { all: () => this.children.map(childOn) },
+        presence: {
+          ownerServers: () => this.homes,
+          isOwnerServer: (home: PublisherId) => this.homes.has(home),
         },
-      },
-      time: {
-        get nowMs() {
-          return bench().nowMs
+        tracker: { count: 0 },
+        ownEntries: {
+          publishJson: (_: EntryKind, { server }: GoneBody) => {
+            this.gone.push(server)
+            this.homes.delete(server)
+          },
         },
-      },
-      links: { send: (link: LinkId, message: ServerMessage) => this.sent.push([link, message]) },
-      children: { all: () => this.children.map(childOn) },
-      presence: { homes: () => this.homes, isHome: (home: PublisherId) => this.homes.has(home) },
-      tracker: { count: 0 },
-      ownEntries: {
-        publish: (_: EntryKind, body: Uint8Array) => {
-          const { server } = goneBody(body)
-          this.gone.push(server)
-          this.homes.delete(server)
-          return this.gone.length
-        },
-      },
-      ...{ platform, options },
-      outbox: { report: () => undefined },
-    })
+        ...{ platform, options },
+        outbox: { report: () => undefined },
+      }),
+    )
   }
 
   /** A child dies: the root asks half a second later. */

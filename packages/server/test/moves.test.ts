@@ -2,7 +2,8 @@
 import test from 'ava'
 import { asPublisherId, type EntryKind, type GoneBody, type PublisherId } from '@jwp/protocol'
 import { Moves } from '#dist/core/broker/presence/moves.js'
-import { goneBody, Ground, platform } from './support/pieces.js'
+import { Ground } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const x: PublisherId = asPublisherId('x')
 const y: PublisherId = asPublisherId('y')
@@ -15,8 +16,8 @@ class Bench {
 
   constructor() {
     const { options } = new Ground({ timing: { movedWithinMs: 1_000 } })
-    const ownEntries = { publish: (_: EntryKind, body: Uint8Array) => this.said.push(goneBody(body)) }
-    this.moves = new Moves({ time: this.time, role: this.place, options, platform, ownEntries })
+    const ownEntries = { publishJson: (_: EntryKind, body: GoneBody) => this.said.push(body) }
+    this.moves = new Moves(partial({ time: this.time, role: this.place, options, ownEntries }))
   }
 
   at(nowMs: number): GoneBody[] {
@@ -27,7 +28,7 @@ class Bench {
   }
 }
 
-test('who comes in time is not spoken of', (t) => {
+test('a redirected client that arrives in time is not reported', (t) => {
   const bench = new Bench()
   bench.moves.now('ann', [x, 1])
   t.is(bench.moves.nextDeadlineMs(), 1_000)
@@ -37,7 +38,7 @@ test('who comes in time is not spoken of', (t) => {
   t.deepEqual(bench.at(5_000), [])
 })
 
-test('all who are late are named, by the server that sent them', (t) => {
+test('overdue clients are reported, grouped by the server that redirected them', (t) => {
   const bench = new Bench()
   bench.moves.now('ann', [x, 1])
   bench.moves.now('bob', [y, 7])
@@ -57,7 +58,7 @@ test('all who are late are named, by the server that sent them', (t) => {
   t.is(bench.moves.nextDeadlineMs(), 1_500)
 })
 
-test('one entry names a bounded number', (t) => {
+test('one entry lists a bounded number of connections', (t) => {
   const bench = new Bench()
   for (let number = 0; number < 2_500; number++) bench.moves.now(`user${number}`, [x, number])
   t.deepEqual(
@@ -66,7 +67,7 @@ test('one entry names a bounded number', (t) => {
   )
 })
 
-test('what was said of somebody and is lost is said again', (t) => {
+test('a report that is lost is repeated', (t) => {
   const bench = new Bench()
   bench.moves.now('ann', [x, 1])
   t.is(bench.at(1_000).length, 1)
@@ -74,7 +75,7 @@ test('what was said of somebody and is lost is said again', (t) => {
   t.is(bench.at(2_000).length, 1)
 })
 
-test('who is sent on again has the whole time again; being told the same twice gives none', (t) => {
+test('a second redirect restarts the deadline, and a duplicate of the first does not', (t) => {
   const bench = new Bench()
   bench.moves.now('ann', [x, 1])
   bench.at(800)
@@ -84,7 +85,7 @@ test('who is sent on again has the whole time again; being told the same twice g
   t.is(bench.moves.nextDeadlineMs(), 1_800)
 })
 
-test('only a root speaks; one that takes over knows since when', (t) => {
+test('only the root reports overdue clients, and a new root keeps their deadlines', (t) => {
   const bench = new Bench()
   bench.place.isRoot = false
   bench.moves.now('ann', [x, 1])

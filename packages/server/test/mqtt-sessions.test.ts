@@ -7,17 +7,20 @@ import type { ProgressRow } from '#dist/core/broker/persistent/rows.js'
 import type { Stored } from '#dist/core/protocols/mqtt/messages.js'
 import { Sending } from '#dist/core/protocols/mqtt/sending.js'
 import { platform } from './support/make-core.js'
+import { partial } from './support/partial.js'
 
 const epoch = asEpoch('1.a')
 
 /** One session, whose connection with stamp N is at the server `sN`. */
 function projection() {
-  const table = new PersistentSessions({
-    platform,
-    log: { lastOf: (_epoch, within) => within },
-    time: { nowMs: 0 },
-    onConnected: () => undefined,
-  })
+  const table = new PersistentSessions(
+    partial({
+      platform,
+      log: { lastOf: (_epoch, within) => within },
+      time: { nowMs: 0 },
+      onConnected: () => undefined,
+    }),
+  )
   let index = 0
   const entry = (server: number, body: Uint8Array) => ({
     publisher: asPublisherId(`s${server}`),
@@ -99,6 +102,7 @@ function sender(
       maximumPacketSize: Infinity,
       send: (packet, { n }) => sent.push({ ...packet, waits: n > 0 } as (typeof sent)[number]),
       logProgress: () => ({ n: 1 }),
+      isWithdrawn: () => false,
       isCommitted: () => false,
     },
     progress,

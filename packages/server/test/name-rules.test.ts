@@ -18,7 +18,7 @@ for (const name of [
   '🌲 tree',
   'anonymous2',
 ]) {
-  test(`a name: ${name}`, (t) => {
+  test(`a valid name: ${name}`, (t) => {
     t.is(whyNoName(name), undefined)
   })
 }
@@ -32,27 +32,27 @@ for (const [name, why] of [
   [' ', /spaces/],
   ['ann\u00a0smith', /spaces/],
   ['ann\u3000smith', /spaces/],
-  ['ann\tsmith', /cannot be seen/],
-  ['ann\n', /cannot be seen/],
-  ['ann\u0000', /cannot be seen/],
-  ['\u001b[31mann', /cannot be seen/],
-  ['ann\u007f', /cannot be seen/],
-  ['an\u200bn', /cannot be seen/],
-  ['an\u200dn', /cannot be seen/],
-  ['\ufeffann', /cannot be seen/],
-  ['\u202enna', /cannot be seen/],
-  ['ann\u2066', /cannot be seen/],
-  ['an\u00adn', /cannot be seen/],
-  ['an\u034fn', /cannot be seen/],
-  ['\u3164', /cannot be seen/],
-  ['ann\ufe0f', /cannot be seen/],
-  ['ann\ud800', /cannot be seen/],
-  ['ann\ue000', /cannot be seen/],
-  ['ann\u0378', /cannot be seen/],
-  ['ann\uffff', /cannot be seen/],
-  ['ann\u2028', /cannot be seen/],
-  ['\u2800', /cannot be seen/],
-  ['\u0301ann', /accent/],
+  ['ann\tsmith', /invisible characters/],
+  ['ann\n', /invisible characters/],
+  ['ann\u0000', /invisible characters/],
+  ['\u001b[31mann', /invisible characters/],
+  ['ann\u007f', /invisible characters/],
+  ['an\u200bn', /invisible characters/],
+  ['an\u200dn', /invisible characters/],
+  ['\ufeffann', /invisible characters/],
+  ['\u202enna', /invisible characters/],
+  ['ann\u2066', /invisible characters/],
+  ['an\u00adn', /invisible characters/],
+  ['an\u034fn', /invisible characters/],
+  ['\u3164', /invisible characters/],
+  ['ann\ufe0f', /invisible characters/],
+  ['ann\ud800', /invisible characters/],
+  ['ann\ue000', /invisible characters/],
+  ['ann\u0378', /invisible characters/],
+  ['ann\uffff', /invisible characters/],
+  ['ann\u2028', /invisible characters/],
+  ['\u2800', /invisible characters/],
+  ['\u0301ann', /combining mark/],
   ['gru\u0308n', /"grün"/],
   ['\uff41nn', /"ann"/],
   ['\ufb01nn', /"finn"/],
@@ -62,12 +62,12 @@ for (const [name, why] of [
   ['Anonymous', /cannot be registered/],
   ['ANONYMOUS', /cannot be registered/],
 ] as const) {
-  test(`no name: ${escaped(name)}`, (t) => {
+  test(`an invalid name: ${escaped(name)}`, (t) => {
     t.regex(whyNoName(name) ?? '', why)
   })
 }
 
-test('whatever is registered is its own only form', (t) => {
+test('every accepted name is in canonical form', (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary', minLength: 1 }), (name) => {
       if (whyNoName(name) !== undefined) return
@@ -78,7 +78,7 @@ test('whatever is registered is its own only form', (t) => {
   )
 })
 
-test('a length is counted as UTF-8 has it', (t) => {
+test("a name's length is counted in UTF-8 bytes", (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => utf8Length(text) === Buffer.byteLength(text)),
     { numRuns: 1_000 },

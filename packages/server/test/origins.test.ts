@@ -3,16 +3,19 @@ import { asEpoch, asServerId, type ServerMessageOf } from '@jwp/protocol'
 import test from 'ava'
 import { originOf, Origins } from '#dist/core/replication/tree/origins.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
+import { partial } from './support/partial.js'
 
 /** By the wall clocks, `emptied` started first. */
 function server(name: string, founder: string, time: { nowMs: number }) {
   const [id, term] = [asServerId(`${name}#1`), asEpoch(`1.${founder}#1`)]
-  const origins = new Origins({
-    ...{ time, self: { id }, children: { count: 0 }, deadpool: { path: [] } },
-    host: { screening: { hasRules: () => true } },
-    options: { startedAtMs: (each) => (each.startsWith('emptied') ? 0 : 1) },
-    log: { epochAt: () => term, lastEpoch: term },
-  })
+  const origins = new Origins(
+    partial({
+      ...{ time, self: { id }, children: { count: 0 }, deadpool: { path: [] } },
+      host: { screening: { hasRules: () => true } },
+      options: { startedAtMs: (each) => (each.startsWith('emptied') ? 0 : 1) },
+      log: { epochAt: () => term, lastEpoch: term },
+    }),
+  )
   return { id, term, origins }
 }
 type Server = ReturnType<typeof server>

@@ -1,4 +1,4 @@
-/** Names that somebody else knows: who is asked, what comes with the answer, and when it ends. */
+/** External accounts: which logins are checked outside, what the answer carries, and when it expires. */
 import type { ClientId, SessionRule } from '@jwp/protocol'
 import { encodeJsonLines, type ServerInputOf } from '@jwp/server/core'
 import { platform } from './support/pieces.js'
@@ -9,7 +9,7 @@ type Answer = ServerInputOf<'accounts-answered'>['answer']
 
 const outside = (): Hop => new Hop({ outsideAccounts: true })
 
-/** The last question, which is answered now; undefined: nobody was asked. */
+/** Answers the last request and returns it; undefined if there was none. */
 function answer(hop: Hop, said: Partial<Extract<Answer, { ok: true }>> | Answer | 'nothing') {
   const asked = hop.effects.findLast((effect) => effect.type === 'ask-accounts')
   if (asked?.type !== 'ask-accounts') return undefined
@@ -31,7 +31,7 @@ function logIn(hop: Hop, said: Parameters<typeof answer>[1]): ClientId {
   return client
 }
 
-test('who is not registered here is asked for outside, and nobody registers any more', (t) => {
+test('an unregistered name is checked with the external source, and registration is disabled', (t) => {
   const hop = outside()
   hop.logIn('ann', 'horse')
   t.deepEqual(answer(hop, {}), {
@@ -48,10 +48,10 @@ test('who is not registered here is asked for outside, and nobody registers any 
   t.is(lastInfo(hop), 'not decided: they are away, try again')
   const client = hop.logIn('anonymous', '')
   hop.turn({ type: 'client-line', client, value: { command: 'REGISTER', username: 'bob', secret: 'x' } })
-  t.is(lastInfo(hop), 'bob was not registered: the accounts of this network are kept elsewhere')
+  t.is(lastInfo(hop), 'bob was not registered: the accounts of this cluster are kept elsewhere')
 })
 
-test('a name that is registered here stays with its secret', (t) => {
+test('a name that is registered in the cluster keeps its own secret', (t) => {
   const hop = outside()
   hop.learns({ username: 'ann', salt: 'aa', verifier: verifierOf('cat', 'aa') })
   hop.logIn('ann', 'cat')
@@ -61,15 +61,15 @@ test('a name that is registered here stays with its secret', (t) => {
   t.is(answer(hop, {}), undefined, 'nobody was asked')
   hop.logIn('', '', { username: undefined, secret: undefined, token: 'abc' })
   t.deepEqual(answer(hop, { username: 'ann' })?.token, 'abc')
-  t.is(lastInfo(hop), 'ann is registered in this network: log in with the secret that it has here')
+  t.is(lastInfo(hop), 'ann is registered in this cluster: log in with its password')
 })
 
-test('a token tells the name, which must be one', (t) => {
+test('a token supplies the username, which must be valid', (t) => {
   const hop = outside()
   const token = { username: undefined, secret: undefined, token: 'abc', features: [], resume: undefined }
   hop.logIn('', '', token)
   answer(hop, { username: 'b\u200bob' })
-  t.regex(String(lastInfo(hop)), /cannot be seen/)
+  t.regex(String(lastInfo(hop)), /invisible characters/)
   hop.logIn('', '', token)
   answer(hop, { username: 'bob' })
   hop.logsWhatWentUp()
@@ -77,7 +77,7 @@ test('a token tells the name, which must be one', (t) => {
 
   const own = new Hop()
   own.logIn('', '', token)
-  t.regex(String(lastInfo(own)), /knows no tokens/)
+  t.regex(String(lastInfo(own)), /accepts no tokens/)
   own.logIn('', '', { ...token, token: 'x'.repeat(65_537) })
   t.deepEqual(own.answers.at(-1), {
     command: 'INVALID_MESSAGE',
@@ -86,7 +86,7 @@ test('a token tells the name, which must be one', (t) => {
   })
 })
 
-test('rules that come with the login are about this session alone', (t) => {
+test('rules that come with a login apply only to that session', (t) => {
   const hop = outside()
   const rules: SessionRule[] = [
     { may: 'publish', filter: 'news/#', verdict: 'deny' },
@@ -121,7 +121,7 @@ test('rules that come with the login are about this session alone', (t) => {
   t.regex(String(lastInfo(hop)), /ann may not publish to "news\/a"/)
 })
 
-test('a login ends when it was to, unless it is repeated', (t) => {
+test('a login ends at its expiry time unless it is renewed', (t) => {
   const hop = outside()
   const client = logIn(hop, { validMs: 1_000 })
   hop.pass(900)
@@ -136,7 +136,7 @@ test('a login ends when it was to, unless it is repeated', (t) => {
   t.true(hop.effects.some((effect) => effect.type === 'close-client' && effect.client === client))
 })
 
-test('a guess at a secret does not ride along with a token', (t) => {
+test('a secret that is sent with a token is not checked', (t) => {
   const hop = outside()
   hop.logIn('ann', 'guess', { token: 'x' })
   t.like(answer(hop, {}), { secret: undefined, token: 'x' })

@@ -41,7 +41,7 @@ class Bench {
   }
 }
 
-test('each is told once, when its own entry is applied', (t) => {
+test('each callback runs once, when its own entry is applied', (t) => {
   const bench = new Bench()
   bench.used.add(2)
   t.deepEqual([bench.say('a'), bench.say('b')], [1, 3])
@@ -51,7 +51,7 @@ test('each is told once, when its own entry is applied', (t) => {
   t.deepEqual(bench.applied, ['b at 8'])
 })
 
-test('what a skip stands for has passed, and users are told of again', (t) => {
+test('a skip entry counts as applying the own entries that it covers, and makes the server announce its users again', (t) => {
   const bench = new Bench()
   for (const name of ['a', 'b', 'c']) bench.say(name)
   bench.applySkip([['somebody', 9]], 4)

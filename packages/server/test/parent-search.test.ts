@@ -7,6 +7,7 @@ import { ParentSearch } from '#dist/core/replication/tree/parent-search.js'
 import { PollWindows } from '#dist/core/replication/tree/poll-windows.js'
 import type { BecameRoot } from '#dist/core/replication/tree/tree-listener.js'
 import { address, ancestor, clock, Ground, idOf, type GroundOptions } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 /** What becomes of a question to a server. */
 type Reply =
@@ -50,32 +51,47 @@ class Bench extends Ground {
     ...{ time: this.time, options: this.options, timers: this.timers, deadpool: this.deadpool },
     outbox: this.outbox,
   })
-  readonly search = new ParentSearch({
-    quarantine: { isOn: false },
-    peers: { judge: () => undefined },
-    ...{ self: this.self, time: this.time, random: this.random, options: this.options, timers: this.timers },
-    ...{ retry: this.retry, role: this.role, position: this.position, log: this.log, links: this.links },
-    ...{ deadpool: this.deadpool, named: this.named, outbox: this.outbox },
-    windows: new PollWindows({ time: this.time, timers: this.timers, retry: this.retry, links: this.links }),
-    question: new JoinQuestion({
-      options: {},
-      origins: { own: () => undefined },
-      ...{ self: this.self, log: this.log, children: this.children, role: this.role },
-      supportedLevels: this.supportedLevels,
-    }),
-    supportedLevels: this.supportedLevels,
-    founding: {
-      found: (how) => {
-        this.founded.push(how)
-        this.becomeRoot()
+  readonly search = new ParentSearch(
+    partial({
+      quarantine: { isOn: false },
+      peers: { judge: () => undefined },
+      ...{
+        self: this.self,
+        time: this.time,
+        random: this.random,
+        options: this.options,
+        timers: this.timers,
       },
-    },
-    onAccepted: (link) => {
-      this.takenBy.push(this.links.get(link)!.dialled!.name)
-      this.search.end(link)
-      this.role.attach(link, idOf('parent'))
-    },
-  })
+      ...{ retry: this.retry, role: this.role, position: this.position, log: this.log, links: this.links },
+      ...{ deadpool: this.deadpool, named: this.named, outbox: this.outbox },
+      windows: new PollWindows({
+        time: this.time,
+        timers: this.timers,
+        retry: this.retry,
+        links: this.links,
+      }),
+      question: new JoinQuestion(
+        partial({
+          options: {},
+          origins: { own: () => undefined },
+          ...{ self: this.self, log: this.log, children: this.children, role: this.role },
+          supportedLevels: this.supportedLevels,
+        }),
+      ),
+      supportedLevels: this.supportedLevels,
+      founding: {
+        found: (how) => {
+          this.founded.push(how)
+          this.becomeRoot()
+        },
+      },
+      onAccepted: (link) => {
+        this.takenBy.push(this.links.get(link)!.dialled!.name)
+        this.search.end(link)
+        this.role.attach(link, idOf('parent'))
+      },
+    }),
+  )
 
   constructor(options: GroundOptions = {}) {
     super(options)
@@ -186,12 +202,27 @@ test('an heir takes the first that would have it; who hung below others waits a 
   t.deepEqual(heir.takenBy, ['h'])
 
   const below = new Bench({ timing: { nearerAncestorMs: 100 } })
-  below.begin(['parent', 'grandparent', 'root'], [], { parent: gone, grandparent: silent, root: takesUs })
-  t.deepEqual(below.takenBy, [], 'the grandparent is connected and may still answer')
+  below.begin(['parent', 'grandparent', 'root'], [], { parent: gone, grandparent: dialling, root: takesUs })
+  t.deepEqual(below.takenBy, [], 'the grandparent may still answer')
   below.pass(99)
   t.deepEqual(below.takenBy, [])
   below.pass(1)
   t.deepEqual(below.takenBy, ['root'])
+})
+
+test('an ancestor that accepts the connection has the whole poll to answer, but the lost parent does not', (t) => {
+  const timing = { nearerAncestorMs: 100, attachTimeoutMs: 400 }
+  const busy = new Bench({ timing })
+  busy.begin(['parent', 'root'], ['h'], { parent: gone, root: silent, h: takesUs })
+  busy.pass(399)
+  t.deepEqual(busy.takenBy, [])
+  busy.pass(1)
+  t.deepEqual(busy.takenBy, ['h'])
+
+  const stalled = new Bench({ timing })
+  stalled.begin(['parent', 'root'], [], { parent: silent, root: takesUs })
+  stalled.pass(100)
+  t.deepEqual(stalled.takenBy, ['root'])
 })
 
 test('a nearer ancestor that answers in time is taken', (t) => {

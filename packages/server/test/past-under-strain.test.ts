@@ -1,4 +1,4 @@
-/** Whoever asks for too much of the past, or does not read it, or dies amid it, costs nobody else anything. */
+/** A client that requests a large replay, stalls or dies during it does not affect other clients. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -39,43 +39,37 @@ const untilReplayed = (talker: Talker): Promise<true> =>
     minuteMs,
   )
 
-test.serial(
-  'a replay of all that there is, to a client that does not read or that dies, takes no memory',
-  async (t) => {
-    const server = await serve(t)
-    const count = 8_000
-    const numbers = Array.from({ length: count }, (_, k) => `${k + 1}`)
-    await say(await logIn(t, server), count, (n) => ({ topic: 'room', text: `${n}`.padEnd(4_000) }))
-    const before = process.memoryUsage()
-    const everything = { command: 'SUBSCRIBE', filters: ['room'], from: { last: 1e9 } }
-    const lazy = await Promise.all(Array.from({ length: 10 }, () => logIn(t, server)))
-    for (const { socket } of lazy) socket.pause()
-    for (const talker of lazy) talker.say(everything)
-    // Others get what is past, and what is new, while those stand still.
-    const reader = await logIn(t, server)
-    reader.say(everything)
-    await untilReplayed(reader)
-    t.deepEqual(textsOf(reader.lines), numbers)
-    reader.lines.length = 0
-    await say(await logIn(t, server), 1, () => ({ topic: 'room', text: 'new' }))
-    await eventually('what is new comes', () => textsOf(reader.lines).includes('new') || undefined)
-    const { arrayBuffers } = process.memoryUsage()
-    // Ten times 32 MB, if it were written for them.
-    t.true(
-      arrayBuffers - before.arrayBuffers < 64_000_000,
-      `${arrayBuffers - before.arrayBuffers} bytes more`,
-    )
-    const [patient, ...others] = lazy
-    for (const { socket } of others) socket.destroy()
-    await eventually('they are gone', () => server.status().clients === 4 || undefined)
-    patient!.socket.resume()
-    await eventually('the rest comes', () => textsOf(patient!.lines).includes('new') || undefined, minuteMs)
-    t.deepEqual(textsOf(patient!.lines), [...numbers, 'new'])
-  },
-)
+test.serial('a full replay to a client that stalls or dies uses bounded memory', async (t) => {
+  const server = await serve(t)
+  const count = 8_000
+  const numbers = Array.from({ length: count }, (_, k) => `${k + 1}`)
+  await say(await logIn(t, server), count, (n) => ({ topic: 'room', text: `${n}`.padEnd(4_000) }))
+  const before = process.memoryUsage()
+  const everything = { command: 'SUBSCRIBE', filters: ['room'], from: { last: 1e9 } }
+  const lazy = await Promise.all(Array.from({ length: 10 }, () => logIn(t, server)))
+  for (const { socket } of lazy) socket.pause()
+  for (const talker of lazy) talker.say(everything)
+  // Others get what is past, and what is new, while those stand still.
+  const reader = await logIn(t, server)
+  reader.say(everything)
+  await untilReplayed(reader)
+  t.deepEqual(textsOf(reader.lines), numbers)
+  reader.lines.length = 0
+  await say(await logIn(t, server), 1, () => ({ topic: 'room', text: 'new' }))
+  await eventually('what is new comes', () => textsOf(reader.lines).includes('new') || undefined)
+  const { arrayBuffers } = process.memoryUsage()
+  // Ten times 32 MB, if it were written for them.
+  t.true(arrayBuffers - before.arrayBuffers < 64_000_000, `${arrayBuffers - before.arrayBuffers} bytes more`)
+  const [patient, ...others] = lazy
+  for (const { socket } of others) socket.destroy()
+  await eventually('they are gone', () => server.status().clients === 4 || undefined)
+  patient!.socket.resume()
+  await eventually('the rest comes', () => textsOf(patient!.lines).includes('new') || undefined, minuteMs)
+  t.deepEqual(textsOf(patient!.lines), [...numbers, 'new'])
+})
 
 test.serial(
-  'what is kept no longer is counted, and what is retained outlives it, also at servers that join later',
+  'expired messages are counted, and retained values outlive them, also at servers that join later',
   async (t) => {
     const server = await serve(t, { retentionMs: 1 })
     const topics = 3_000
@@ -83,12 +77,16 @@ test.serial(
     const reader = await logIn(t, server)
     const ask = async (): Promise<Line> => {
       reader.lines.length = 0
-      reader.say({ command: 'SUBSCRIBE', filters: ['lamp/7'], from: { epoch: '1.none', index: 0 } })
+      reader.say({ command: 'SUBSCRIBE', filters: [`lamp/${topics}`], from: { epoch: '1.none', index: 0 } })
       await untilReplayed(reader)
       return reader.lines.find(({ command }) => command === 'SUBSCRIBED')!
     }
-    while ((await ask())['missed'] !== topics);
-    t.deepEqual(textsOf(reader.lines), ['7'])
+    await eventually(
+      'all have expired',
+      async () => (await ask())['missed'] === topics || undefined,
+      minuteMs,
+    )
+    t.deepEqual(textsOf(reader.lines), [`${topics}`])
     const below = await serveBelow(t, server)
     const late = await logIn(t, below)
     late.say({ command: 'SUBSCRIBE', filters: ['lamp/#'] })
@@ -101,7 +99,7 @@ test.serial(
 )
 
 test.serial(
-  'what is retained has a limit: the publisher is told, others go on, and clearing makes room',
+  'at the limit of retained values the publisher is refused, others continue, and clearing frees room',
   async (t) => {
     const server = await serve(t, { retainedBytes: 100_000 })
     const retain = (topic: string, text: string): object => ({

@@ -1,4 +1,4 @@
-/** A rule that comes between a device's wish for a durable filter and the answer. */
+/** A rule that arrives between a device's request for a durable filter and the reply. */
 import { asPublisherId } from '@jwp/protocol'
 import test from 'ava'
 import type { ServerEffect } from '@jwp/server/core'
@@ -6,7 +6,7 @@ import { Hop, verifierOf } from './support/hop-in-a-tree.js'
 
 const rule = { who: 'everyone', may: 'subscribe', filter: 'room', knows: [] } as const
 
-test('a filter that was asked for before its permission was withdrawn brings what comes when that is back', (t) => {
+test('a filter whose permission is withdrawn delivers again once it is restored', (t) => {
   const hop = new Hop()
   hop.learns({ username: 'ann', salt: 'aa', verifier: verifierOf('horse', 'aa') })
   const client = hop.logIn('ann', 'horse', { features: ['resume', 'topics'], device: 'phone' })
@@ -25,7 +25,7 @@ test('a filter that was asked for before its permission was withdrawn brings wha
   t.regex(hop.delivered.join(''), /"text":"hello"/)
 })
 
-test('an operator hears that a change does not hold, since a stricter one was made at the same time', (t) => {
+test('an operator is notified when a stricter concurrent change overrides its own', (t) => {
   const hop = new Hop()
   const change = { ...rule, verdict: 'default' } as const
   const answers = (): ServerEffect[] => hop.effects.filter(({ type }) => type === 'answer-operator')

@@ -1,4 +1,4 @@
-/** The table of rules: cut with the log, the same from a snapshot, and as it was where a slow reader stands. */
+/** The table of rules: truncated with the log, restored from a snapshot, and read at a slow reader's position. */
 import test from 'ava'
 import {
   accessKeyOf,
@@ -36,7 +36,7 @@ function changedTwice(): Permissions {
   return permissions
 }
 
-test('each place has the rules that held there', (t) => {
+test('each log index has the rules that applied at that index', (t) => {
   const permissions = changedTwice()
   const places = [9, 10, 19, 20, 100]
   t.deepEqual(
@@ -61,7 +61,7 @@ test('the last 1,024 changes that have left the log still apply to its messages'
   t.deepEqual([9, 10, 19, 20].map(mayGet), [false, false, false, true])
 })
 
-test('a server that begins with a snapshot goes on with the same rules', (t) => {
+test('a server that starts from a snapshot has the same rules', (t) => {
   const permissions = changedTwice()
   const other = new Permissions({ platform, isOpen: true })
   const base = { ...nothingStored.base, index: 15, access: permissions.rowsAt(15) }
@@ -71,7 +71,7 @@ test('a server that begins with a snapshot goes on with the same rules', (t) => 
   t.deepEqual(other.rowsAt(20), permissions.rowsAt(20))
 })
 
-test('denying wins, and a closed network allows what is allowed', (t) => {
+test('a deny rule wins, and a closed cluster permits only allowed topics', (t) => {
   const closed = new Permissions({ platform, isOpen: false })
   closed.apply(entryOf(1, change('allow', { filter: 'team/#' })), 1)
   closed.apply(entryOf(2, change('deny', { filter: 'team/red', who: 'user:aaron' })), 2)
@@ -96,7 +96,7 @@ test('broadcasts have rules of their own', (t) => {
   t.false(permissions.now.allows('anonymous', 'subscribe', undefined))
 })
 
-test('a body that is no change changes nothing', (t) => {
+test('a malformed change is ignored', (t) => {
   const permissions = new Permissions({ platform, isOpen: true })
   const wrong = [null, 5, {}, change('deny', { who: 'nobody' }), change('deny', { filter: 'a#' })]
   for (const [k, body] of wrong.entries()) permissions.apply(entryOf(k + 1, body), k + 1)

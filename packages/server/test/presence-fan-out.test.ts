@@ -1,25 +1,20 @@
 /** Who comes and goes, as the fan-out tells it: a list, and what changes after it, each once. */
 import test from 'ava'
-import {
-  asClientId,
-  asPublisherId,
-  LogRun,
-  type ClientId,
-  type Lineage,
-  type LogEntry,
-  type ServerCommand,
-} from '@jwp/protocol'
+import { asClientId, asPublisherId, LogRun, type ClientId, type Lineage, type LogEntry } from '@jwp/protocol'
 import { FanOut } from '#dist/core/broker/delivery/fan-out.js'
+import type { ClientEvent, StreamNotice } from '#dist/core/broker/common/client-events.js'
+import { JsonOutput } from '#dist/core/protocols/json-lines/json-output.js'
 import { Gaps } from '#dist/core/broker/delivery/gaps.js'
 import { ControlEvents } from '#dist/core/broker/delivery/control-events.js'
-import { StreamCuts } from '#dist/core/broker/delivery/stream-cuts.js'
+import { StreamTruncation } from '#dist/core/broker/delivery/stream-truncation.js'
 import { StreamReader } from '#dist/core/broker/delivery/stream-reader.js'
 import { StreamWriter } from '#dist/core/broker/delivery/stream-writer.js'
 import { Streams } from '#dist/core/broker/delivery/streams.js'
-import { ClientWindows } from '#dist/core/broker/subscriptions/client-windows.js'
+import { ClientWindows } from '#dist/core/broker/delivery/client-windows.js'
 import { encodeJsonLines, type ServerEffectOf } from '@jwp/server/core'
 import { emptyHistory } from './support/empty-history.js'
 import { bytes, Ground, parsed, platform, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const client = asClientId(1)
 const epoch = term(1)
@@ -27,7 +22,7 @@ const login: LogEntry = {
   ...{ publisher: asPublisherId('home'), n: 1, kind: 'login', body: bytes('{}'), epoch, timestamp: 7 },
 }
 
-/** What is told of a command, in a few words. */
+/** A short description of a command. */
 interface Told {
   readonly command: string
   readonly username?: string
@@ -36,14 +31,14 @@ interface Told {
   readonly to?: number
 }
 
-/** Streams over a log in which somebody comes with every entry: user5 with the fifth. */
+/** Streams over a log in which every entry is a login: user5 in the fifth. */
 class Bench {
   applied = 0
   base = 0
   online: string[] = []
   readonly told: string[] = []
   readonly streams: Streams
-  readonly cuts: StreamCuts
+  readonly cuts: StreamTruncation
   readonly #fanOut: FanOut
 
   constructor() {
@@ -80,9 +75,12 @@ class Bench {
         return bench().applied
       },
     }
+    const json = new JsonOutput()
     const outbox = {
-      sendToClient: (_: ClientId, command: ServerCommand) => {
-        tell(command)
+      encode: (notice: StreamNotice) => json.encode(notice),
+      sendToClient: (client: ClientId, event: ClientEvent) => {
+        const effect = json.send(client, event)
+        if (effect.type === 'send-to-client') tell(effect.command)
       },
       deliver: (_: readonly ClientId[], events: ServerEffectOf<'deliver'>['events']) => {
         for (const line of encodeJsonLines(events, platform)) tell(parsed(line))
@@ -90,20 +88,22 @@ class Bench {
     }
     const sessions = { appliedNumber: () => 0, get: () => undefined, close: () => undefined }
     const writer = new StreamWriter({ outbox, clientWindows })
-    const control = new ControlEvents({ time, log, presence, writer })
-    const gaps = new Gaps({ log, sessions, outbox })
+    const control = new ControlEvents(partial({ time, log, outbox, presence, writer }))
+    const gaps = new Gaps(partial({ log, sessions, outbox }))
     this.streams = new Streams({ time, clientWindows })
     const { streams } = this
-    this.cuts = new StreamCuts({ streams, log, outbox })
-    const reader = new StreamReader({
-      ...{ log, streams, writer, control, gaps, sessions },
-      ...emptyHistory(log),
-      topicReaders: { of: () => [], filtersOf: () => new Set() },
-      readingRights: { begin: () => undefined, among: (takers) => takers },
-      onAccessChanged: () => undefined,
-    })
+    this.cuts = new StreamTruncation(partial({ streams, log, outbox }))
+    const reader = new StreamReader(
+      partial({
+        ...{ log, streams, writer, control, gaps, sessions, outbox },
+        ...emptyHistory(log),
+        topicReaders: { of: () => [], filtersOf: () => new Set() },
+        readingRights: { begin: () => undefined, among: (takers) => takers },
+        onAccessChanged: () => undefined,
+      }),
+    )
     const replays = { count: 0, nextStepMs: undefined, flush: () => undefined }
-    this.#fanOut = new FanOut({ log, time, options, commit, streams, replays, reader, control })
+    this.#fanOut = new FanOut(partial({ log, time, options, commit, streams, replays, reader, control }))
   }
 
   take(): string[] {
@@ -119,14 +119,14 @@ function joined({ after, applied }: { after: number; applied: number }): Bench {
   return bench
 }
 
-test('what changed before the list was made is not told again, however far back delivery begins', (t) => {
+test('changes from before the presence list are not sent again, wherever delivery starts', (t) => {
   const bench = joined({ after: 2, applied: 5 })
   t.deepEqual(bench.take(), [])
   bench.applied = 7
   t.deepEqual(bench.take(), ['PRESENCE user6 6', 'PRESENCE user7 7'])
 })
 
-test('who reads late and who reads at once are told the same', (t) => {
+test('slow and fast readers get the same presence events', (t) => {
   const bench = joined({ after: 0, applied: 3 })
   bench.streams.blocked(client)
   bench.applied = 5
@@ -135,7 +135,7 @@ test('who reads late and who reads at once are told the same', (t) => {
   t.deepEqual(bench.take(), ['PRESENCE user4 4', 'PRESENCE user5 5'])
 })
 
-test('after a gap the list comes anew', (t) => {
+test('the presence list is sent again after a gap', (t) => {
   const bench = joined({ after: 3, applied: 3 })
   bench.streams.blocked(client)
   bench.applied = 9
@@ -147,13 +147,13 @@ test('after a gap the list comes anew', (t) => {
   t.deepEqual(bench.take(), ['PRESENCE user10 10'])
 })
 
-test('when a cut took back who came, the list comes anew, also to who reads late; else it does not', (t) => {
+test('a truncation resends the presence list, also to slow readers, only if it undid a presence change', (t) => {
   for (const wasTold of [true, false]) {
     const bench = joined({ after: 5, applied: 5 })
     bench.streams.blocked(client)
     bench.applied = 3
     bench.online = ['ann']
-    if (wasTold) bench.cuts.presenceWasCut()
+    if (wasTold) bench.cuts.presenceTruncated()
     bench.cuts.truncateTo(3, [])
     t.deepEqual(bench.take(), ['EPOCH 3'])
     bench.applied = 4
@@ -162,10 +162,10 @@ test('when a cut took back who came, the list comes anew, also to who reads late
   }
 })
 
-test('who wants no presence gets no list', (t) => {
+test('a client without presence gets no list', (t) => {
   const bench = new Bench()
   bench.streams.join(client, { format: 'positioned', after: 0 })
-  bench.cuts.presenceWasCut()
+  bench.cuts.presenceTruncated()
   bench.applied = 3
   t.deepEqual(bench.take(), [])
 })

@@ -1,4 +1,4 @@
-/** Presence and what is owed, as clients that speak by hand see it: also those who ask for what they must not have. */
+/** Presence and backlogs as raw protocol clients see them, including invalid requests. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -34,14 +34,14 @@ async function say(talker: Talker, id: number, text: string): Promise<void> {
   await take(talker, 'ACTIVITY_ACK')
 }
 
-test('a confirmation of what was never sent is refused, and costs nobody else anything', async (t) => {
+test('a confirmation of an index that was never sent is refused, without affecting other clients', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [other] = await logIn(t, server, { username: 'anonymous', features })
   for (const index of [1_000_000, -1, 1.5, '7', null, undefined]) {
     const [liar] = await logIn(t, server, { ...ann, features })
     liar.say({ command: 'DELIVERED', index })
-    t.is((await take(liar, 'INVALID_MESSAGE'))['info'], 'DELIVERED names an index that was never sent')
+    t.is((await take(liar, 'INVALID_MESSAGE'))['info'], 'the confirmation names an index that was never sent')
     await eventually('the server closes', () => liar.closed || undefined)
   }
   await say(other, 1, 'hello')
@@ -51,7 +51,7 @@ test('a confirmation of what was never sent is refused, and costs nobody else an
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'again', 'nothing was sent while she was connected')
 })
 
-test('a confirmation of a term that the log does not have there is passed over', async (t) => {
+test('a confirmation whose term does not match the log is ignored', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
@@ -65,7 +65,7 @@ test('a confirmation of a term that the log does not have there is passed over',
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'unhandled')
 })
 
-test('a position from the future, or from another network, decides only where delivery starts', async (t) => {
+test('a position from the future, or from another cluster, decides only where delivery starts', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher, { lineage }] = await logIn(t, server, { username: 'anonymous', features })
@@ -88,7 +88,11 @@ test('a position from the future, or from another network, decides only where de
 
   const stolen = { session: 'f'.repeat(32), publisher: id, lineage: [] }
   const [, refused] = await logIn(t, server, { ...ann, features, resume: stolen })
-  t.like(refused, { command: 'LOGIN_FAILED', info: 'that session is not yours', code: 'bad-session' })
+  t.like(refused, {
+    command: 'LOGIN_FAILED',
+    info: 'that session belongs to another client',
+    code: 'bad-session',
+  })
 })
 
 test('two clients of one name are both served, and the user is online until the last has gone', async (t) => {
@@ -113,7 +117,7 @@ test('two clients of one name are both served, and the user is online until the 
   t.is(root.status().online, 0)
 })
 
-test('who did not ask for it hears nothing of presence, and nobody can say it', async (t) => {
+test('presence is sent only on request, and clients cannot forge it', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [plain, welcome] = await logIn(t, server, { username: 'anonymous' })
@@ -130,12 +134,12 @@ test('who did not ask for it hears nothing of presence, and nobody can say it', 
   })
 })
 
-test('a plain client that is reset is owed again what was written last', async (t) => {
+test('after a connection reset, a plain client gets the most recently written messages again', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
   let id = 0
-  // Only what was written within the last second is owed: on a busy machine it takes some tries to be that fast.
+  // Only writes of the last second are redelivered: on a busy machine it takes some tries to be that fast.
   for (let attempt = 1; attempt <= 50; attempt++) {
     const [plain] = await logIn(t, server, ann)
     plain.socket.pause()
@@ -162,7 +166,7 @@ for (const [how, end] of [
   ['LOGOUT', (plain: Talker) => plain.say({ command: 'LOGOUT' })],
   ['FIN', (plain: Talker) => plain.socket.end()],
 ] as const) {
-  test(`what a plain client has got before its ${how} does not come again`, async (t) => {
+  test(`messages that a plain client received before its ${how} are not redelivered`, async (t) => {
     const server = await serve(t)
     await register(t, server, 'ann')
     const [publisher] = await logIn(t, server, { username: 'anonymous', features })
@@ -177,7 +181,7 @@ for (const [how, end] of [
   })
 }
 
-test('what was written longer ago counts as delivered, also where the client had been behind', async (t) => {
+test('messages written long enough ago count as delivered, also if the client was lagging', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })

@@ -4,6 +4,7 @@ import {
   asClientId,
   asPublisherId,
   maxBehind,
+  maxConnectionsPerUser,
   openEnd,
   type ClientId,
   type EntryKind,
@@ -12,10 +13,11 @@ import {
   type PresenceRow,
   type PublisherId,
 } from '@jwp/protocol'
-import type { Backlog } from '#dist/core/broker/presence/backlog.js'
+import type { Backlog } from '#dist/core/broker/durable/backlog.js'
 import type { WhenApplied } from '#dist/core/replication/log/own-entries.js'
 import { PresenceTracker } from '#dist/core/broker/presence/presence-tracker.js'
-import { clientState, Ground, parsed, platform, term } from './support/pieces.js'
+import { clientState, Ground, bytes, parsed, platform, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const self: PublisherId = asPublisherId('self')
 
@@ -48,36 +50,37 @@ class Bench {
       timing: { confirmEveryMs: 1_000 },
       limits: { offline: 'missed' },
     })
-    this.tracker = new PresenceTracker({
-      durableCursors: { confirmed: (_client, index) => index, isPending: () => false },
-      time: {
-        get nowMs() {
-          return bench().nowMs
+    this.tracker = new PresenceTracker(
+      partial({
+        durableCursors: { confirmed: (_client, index) => index, isPending: () => false },
+        time: {
+          get nowMs() {
+            return bench().nowMs
+          },
         },
-      },
-      ...{ options, deadpool, platform },
-      log: {
-        lineageUpTo: (index: number): Lineage => [[term(1), index]],
-        activitiesBetween: (after: number, upTo: number) => Math.max(0, upTo - after),
-      },
-      self: { publisher: self },
-      streams: {
-        writtenUpTo: (client: ClientId) => this.written.get(client) ?? 0,
-        settledUpTo: (client: ClientId) => Math.min(this.settled, this.written.get(client) ?? 0),
-      },
-      presence: {
-        isConnected: (_: PublisherId, number: number) => this.connected.has(number),
-        connectionsAt: () => [...this.connected],
-        row: (username: string) => this.rows.get(username),
-      },
-      ownEntries: {
-        publish: (kind: EntryKind, body: Uint8Array, whenApplied?: WhenApplied) => {
-          this.said.push([kind, parsed(body)])
-          if (whenApplied !== undefined) this.#whenApplied.push(whenApplied)
-          return this.said.length
+        ...{ options, deadpool, platform },
+        log: {
+          lineageUpTo: (index: number): Lineage => [[term(1), index]],
+          activitiesBetween: (after: number, upTo: number) => Math.max(0, upTo - after),
         },
-      },
-    })
+        self: { publisher: self },
+        streams: {
+          writtenUpTo: (client: ClientId) => this.written.get(client) ?? 0,
+          settledUpTo: (client: ClientId) => Math.min(this.settled, this.written.get(client) ?? 0),
+        },
+        presence: {
+          isConnected: (_: PublisherId, number: number) => this.connected.has(number),
+          connectionsAt: () => [...this.connected],
+          row: (username: string) => this.rows.get(username),
+        },
+        ownEntries: {
+          publishJson: (kind: EntryKind, body: object, whenApplied?: WhenApplied) => {
+            this.said.push([kind, parsed(bytes(JSON.stringify(body)))])
+            if (whenApplied !== undefined) this.#whenApplied.push(whenApplied)
+          },
+        },
+      }),
+    )
   }
 
   /** A user comes, with the log written to it up to here. */
@@ -106,7 +109,7 @@ class Bench {
 
 const at = (index: number): unknown => [[term(1), index]]
 
-test('one mark stands for all whose login is in the log, and says nothing twice', (t) => {
+test('one delivery mark covers all connections whose login is in the log, and is not repeated', (t) => {
   const bench = new Bench()
   bench.come(1, 40)
   bench.come(2, 30)
@@ -118,7 +121,7 @@ test('one mark stands for all whose login is in the log, and says nothing twice'
   t.deepEqual(bench.confirm(), { upTo: 2, at: at(40), behind: [] })
 })
 
-test('who is far behind is named, and holds back nobody', (t) => {
+test('a lagging connection is listed separately, and does not hold back the mark', (t) => {
   const bench = new Bench()
   bench.come(1, 5_000)
   bench.come(2, 4_500)
@@ -127,7 +130,7 @@ test('who is far behind is named, and holds back nobody', (t) => {
   t.deepEqual(bench.confirm(), { upTo: 3, at: at(4_500), behind: [[3, at(7)]] })
 })
 
-test('an entry names a bounded number of those who are far behind', (t) => {
+test('an entry lists a bounded number of lagging connections', (t) => {
   const bench = new Bench()
   bench.come(1, 500_000)
   for (let id = 2; id <= maxBehind + 20; id++) bench.come(id, id * 10)
@@ -137,7 +140,7 @@ test('an entry names a bounded number of those who are far behind', (t) => {
   t.deepEqual(mark, at((maxBehind + 2) * 10), 'the first that is not named holds the mark')
 })
 
-test('who can confirm counts as far as it has confirmed, and as it was written to', (t) => {
+test("a confirming client's position is its last confirmation, capped at the last index written to it", (t) => {
   const bench = new Bench()
   const client = bench.come(1, 40, 'resume')
   bench.applyAll()
@@ -150,7 +153,7 @@ test('who can confirm counts as far as it has confirmed, and as it was written t
   t.deepEqual(bench.said, [['logout', { connection: 1, at: at(40), recipient: 'user1' }]])
 })
 
-test('what was cut is confirmed no longer', (t) => {
+test('a truncation lowers the confirmed position', (t) => {
   const bench = new Bench()
   const client = bench.come(1, 40, 'resume')
   bench.applyAll()
@@ -161,7 +164,7 @@ test('what was cut is confirmed no longer', (t) => {
   t.deepEqual(bench.confirm(), { upTo: 1, at: at(30), behind: [] })
 })
 
-test('whoever reads that it is gone says who is there: those in the log, and not those who still come', (t) => {
+test('a server that is declared gone announces its logged connections again, but not pending ones', (t) => {
   const bench = new Bench()
   bench.come(1, 1)
   bench.come(2, 1)
@@ -179,7 +182,7 @@ test('whoever reads that it is gone says who is there: those in the log, and not
   t.deepEqual(bench.said, [])
 })
 
-test('whoever left in entries that are lost leaves again, and nobody knows how far he had got', (t) => {
+test('a logout whose entry was lost is appended again, without a delivery position', (t) => {
   const bench = new Bench()
   bench.come(1, 1)
   const second = bench.come(2, 1)
@@ -191,13 +194,13 @@ test('whoever left in entries that are lost leaves again, and nobody knows how f
   t.deepEqual(bench.said, [['logout', { connection: 2, at: at(0) }]])
 })
 
-test('who goes on with a session was never away', (t) => {
+test('a resumed session is logged as a continuation', (t) => {
   const bench = new Bench()
   bench.tracker.arrive(clientState(1, 'resume'), 'ann', { again: true })
   t.deepEqual(bench.said, [['login', { connections: [[1, 'ann']], again: true }]])
 })
 
-test('of who does not confirm the log counts only what was written a while ago, until its connection ends in order', (t) => {
+test('for a plain client only settled writes count as delivered, until it closes cleanly', (t) => {
   const bench = new Bench()
   const [plain, other] = [bench.come(1, 10), bench.come(2, 10)]
   bench.come(3, 10, 'resume')
@@ -221,7 +224,7 @@ test('of who does not confirm the log counts only what was written a while ago, 
   )
 })
 
-test('who comes back while an older connection seems alive is owed what was written to that one only now', (t) => {
+test("a login beside an older connection that seems alive gets that connection's unsettled messages", (t) => {
   const owedTo = (
     written: number,
     settled: number,
@@ -255,7 +258,7 @@ test('who comes back while an older connection seems alive is owed what was writ
 })
 
 for (const hasLeft of [false, true])
-  test(`what a connection that ${hasLeft ? 'is over' : 'lives'} has confirmed counts, though its server was declared gone`, (t) => {
+  test(`the confirmations of ${hasLeft ? 'a closed' : 'an open'} connection count, although its server was declared gone`, (t) => {
     const bench = new Bench()
     const first = bench.come(1, 10, 'resume')
     bench.applyAll()
@@ -267,9 +270,24 @@ for (const hasLeft of [false, true])
     bench.applyAll(12)
   })
 
-test('a connection too many got no backlog, so it takes none from the next one', (t) => {
+/** It lists as many connections as it may, but not number 1. */
+const fullRow: PresenceRow = {
+  cursor: 2,
+  windows: [[2, openEnd]],
+  connections: Array.from({ length: maxConnectionsPerUser }, (_, k) => [self, k + 2, 2]),
+}
+
+test('a connection gets its backlog although a snapshot has both its login and the removal of its server', (t) => {
   const bench = new Bench()
-  bench.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
+  bench.rows.set('user1', { cursor: 2, windows: [[2, 6]], connections: [] })
+  t.plan(1)
+  bench.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
+  bench.applyAll(8)
+})
+
+test('a connection over the limit gets no backlog, and leaves it to the next one', (t) => {
+  const bench = new Bench()
+  bench.rows.set('user1', fullRow)
   t.plan(2)
   bench.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 8) })
   bench.applyAll(8)
@@ -290,14 +308,14 @@ function twoThatEnd(): Bench {
   return bench
 }
 
-test('of a connection that we end the log is told when it is over, and how', (t) => {
+test('a connection that the server closes is logged out once it has ended, at a position that depends on how', (t) => {
   for (const [isReset, position] of [
     [true, 7],
     [false, 10],
   ] as const) {
     const bench = twoThatEnd()
     bench.tracker.leave(asClientId(1), { isEnding: true, isMoving: true })
-    // Whoever writes to it no more knows no more of it either.
+    // The fan-out forgets a client that it has stopped writing to.
     bench.written.delete(asClientId(1))
     t.deepEqual(bench.said, [])
     t.true(bench.tracker.isAnyEnding)
@@ -311,7 +329,7 @@ test('of a connection that we end the log is told when it is over, and how', (t)
   }
 })
 
-test('a connection that we end and that does not end in a second has had all that was written to it', (t) => {
+test('a closing connection that does not end within a second counts as fully delivered', (t) => {
   const bench = twoThatEnd()
   bench.tracker.leave(asClientId(1), { isEnding: true })
   const dueMs = bench.tracker.nextDeadlineMs()!
@@ -325,7 +343,7 @@ test('a connection that we end and that does not end in a second has had all tha
   t.is(bench.tracker.nextDeadlineMs(), undefined)
 })
 
-test('of a client that confirms, or has nothing uncertain, the log is told at once that we end its connection', (t) => {
+test('a closing connection is logged out at once if its client confirms or has no unsettled writes', (t) => {
   const bench = twoThatEnd()
   bench.tracker.leave(asClientId(2), { isEnding: true })
   t.deepEqual(bench.said, [['logout', { connection: 2, at: at(9), recipient: 'user2' }]])
@@ -335,7 +353,7 @@ test('of a client that confirms, or has nothing uncertain, the log is told at on
   t.deepEqual(bench.said, [['logout', { connection: 1, at: at(10), recipient: 'user1' }]])
 })
 
-test('while a connection ends no mark says more of it than is certain, and a cut takes that back', (t) => {
+test('the mark of a closing connection covers only settled writes, and a truncation lowers it', (t) => {
   const bench = twoThatEnd()
   bench.tracker.leave(asClientId(1), { isEnding: true })
   bench.written.delete(asClientId(1))
@@ -349,7 +367,7 @@ test('while a connection ends no mark says more of it than is certain, and a cut
   t.deepEqual(bench.said, [['logout', { connection: 1, at: at(5), recipient: 'user1' }]])
 })
 
-test('what was confirmed of a log that starts over is not confirmed of the next one', (t) => {
+test('confirmations do not carry over to a restarted log', (t) => {
   const bench = new Bench()
   const client = bench.come(1, 40, 'resume')
   bench.applyAll()
@@ -362,9 +380,9 @@ test('what was confirmed of a log that starts over is not confirmed of the next 
   t.like(bench.confirm(), { at: at(30) })
 })
 
-test('a connection too many takes no backlog from the next one, also if it only resumes', (t) => {
+test('a resumed connection over the limit also leaves the backlog to the next one', (t) => {
   const bench = new Bench()
-  bench.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
+  bench.rows.set('user1', fullRow)
   t.plan(1)
   bench.tracker.arrive(clientState(1), 'user1', { again: true })
   bench.applyAll(8)

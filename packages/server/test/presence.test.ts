@@ -1,5 +1,5 @@
 /**
- * The table of who is connected is a pure function of the applied log: whatever was applied, cut and applied again
+ * The table of connected users is a pure function of the applied log: whatever was applied, truncated and applied again
  * meanwhile, it is what the final log makes it.
  */
 import test from 'ava'
@@ -8,23 +8,26 @@ import { asEpoch, asPublisherId, type EntryKind, type LogEntry, type PresenceTab
 import type { Restart } from '#dist/core/replication/log/log-projection.js'
 import { Presence } from '#dist/core/broker/presence/presence.js'
 import { platform } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const epoch = asEpoch('1.root#1')
 const homes = ['x', 'y', 'z'].map(asPublisherId)
 
-/** All that the table asks of the rest of a server: one term, in which every place is known. */
-function fresh(onAnnouncedWasCut = (): void => undefined): Presence {
-  return new Presence({
-    platform,
-    log: { lastOf: (its: string, within: number) => (its === epoch ? within : undefined) },
-    onLogin: () => undefined,
-    onGone: () => undefined,
-    onAnnouncedWasCut,
-    onMoving: () => undefined,
-    onAway: () => undefined,
-    directory: { freedAt: () => undefined, isFree: () => false },
-    onFreed: () => undefined,
-  })
+/** All that the table needs from the rest of a server: one term, in which every index is known. */
+function fresh(onAnnouncedTruncated = (): void => undefined): Presence {
+  return new Presence(
+    partial({
+      platform,
+      log: { lastOf: (its: string, within: number) => (its === epoch ? within : undefined) },
+      onLogin: () => undefined,
+      onGone: () => undefined,
+      onAnnouncedTruncated,
+      onMoving: () => undefined,
+      onAway: () => undefined,
+      directory: { freedAt: () => undefined, isFree: () => false },
+      onFreed: () => undefined,
+    }),
+  )
 }
 
 function restartFrom(presence: PresenceTable, index: number): Restart {
@@ -109,10 +112,10 @@ function derived(presence: Presence): unknown {
   const at = homes.flatMap((each) =>
     [1, 2, 3, 4].filter((n) => presence.isConnected(each, n)).map((n) => `${each}${n}`),
   )
-  return { online, count: presence.onlineCount, at, homes: [...presence.homes()].sort() }
+  return { online, count: presence.onlineCount, at, homes: [...presence.ownerServers()].sort() }
 }
 
-test('cutting and applying other entries equals applying the final log', (t) => {
+test('truncating and applying other entries equals applying the final log', (t) => {
   fc.assert(
     fc.property(entries, entries, fc.nat(30), fc.nat(30), (first, second, keep, settled) => {
       const end = Math.min(keep, first.length)
@@ -127,7 +130,7 @@ test('cutting and applying other entries equals applying the final log', (t) => 
   )
 })
 
-test('the table is known as it was at every place that is still kept', (t) => {
+test('the table can be read as of every retained index', (t) => {
   fc.assert(
     fc.property(entries, fc.nat(30), (log, at) => {
       const settled = Math.min(at, log.length)
@@ -139,7 +142,7 @@ test('the table is known as it was at every place that is still kept', (t) => {
   )
 })
 
-test('what a snapshot holds goes on like the log that it stands for', (t) => {
+test('a table restored from a snapshot behaves like one built from the log', (t) => {
   fc.assert(
     fc.property(entries, entries, (before, after) => {
       const presence = applyAll(fresh(), after)
@@ -153,7 +156,7 @@ test('what a snapshot holds goes on like the log that it stands for', (t) => {
   )
 })
 
-test('rows that are stored bit by bit are the table', (t) => {
+test('incrementally stored rows equal the table', (t) => {
   fc.assert(
     fc.property(entries, fc.array(fc.nat(30)), (log, steps) => {
       const presence = applyAll(fresh(), log)
@@ -178,7 +181,7 @@ test('rows that are stored bit by bit are the table', (t) => {
   )
 })
 
-test('who comes and goes is told where he did, and by that alone it is known who is online', (t) => {
+test('join and leave events carry their index, and suffice to tell which users are online', (t) => {
   fc.assert(
     fc.property(entries, (log) => {
       const presence = applyAll(fresh(), log)
@@ -195,7 +198,7 @@ test('who comes and goes is told where he did, and by that alone it is known who
   )
 })
 
-test('a cut says whether anybody must be told how it is now', (t) => {
+test('a truncation reports whether the presence list must be sent again', (t) => {
   let cuts = 0
   const presence = applyAll(
     fresh(() => cuts++),
@@ -223,7 +226,7 @@ const told = (...log: LogEntry[]): boolean[] => {
   return log.flatMap((_, k) => presence.changesAt(k + 1).map(({ online }) => online))
 }
 
-test('of who is sent to another server nothing is told', (t) => {
+test('a redirect causes no presence event', (t) => {
   t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1)), [true])
   t.deepEqual(told(login(0, 1), login(1, 1), moved(0, 1)), [true], 'in whatever order the log has it')
   t.deepEqual(
@@ -233,38 +236,38 @@ test('of who is sent to another server nothing is told', (t) => {
   )
 })
 
-test('who is sent to another server and does not come has gone, then and not before', (t) => {
+test('a redirected user that does not arrive goes offline at its deadline, not before', (t) => {
   const log = [login(0, 1), moved(0, 1), entryOf(1, 'activity', {}), strayed(0, 1)]
   t.deepEqual(told(...log.slice(0, 3)), [true])
   t.deepEqual(told(...log), [true, false])
   t.deepEqual(told(...log, login(1, 1)), [true, false, true])
 })
 
-test('that it has not come in time says nothing of who has, or moves again, or never moved', (t) => {
+test('an overdue report does not affect a user that has arrived, is moving again or never moved', (t) => {
   t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), strayed(0, 1)), [true])
   t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), strayed(0, 1)), [true])
   t.deepEqual(told(login(0, 1), strayed(0, 1)), [true])
 })
 
-test('the servers that it moved from and to may die: it is online until it was too long on its way, or its server dies', (t) => {
+test('a redirected user stays online through server failures, until it is overdue or its own server dies', (t) => {
   const dead = (server: number): LogEntry => entryOf(2, 'gone', { server: homes[server]! })
   t.deepEqual(told(login(0, 1), moved(0, 1), dead(0), dead(1), login(2, 1)), [true])
   t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), dead(0)), [true])
   t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), dead(1)), [true, false])
 })
 
-test('who leaves in order is told to have gone at once, wherever it came from', (t) => {
+test('a clean logout takes a user offline at once, also after a redirect', (t) => {
   const left = entryOf(1, 'logout', { connection: 1, at: [] })
   t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), left), [true, false])
 })
 
-test('what is sent while it is on its way is owed to it', (t) => {
+test("messages published during a redirect are in the user's backlog", (t) => {
   const sent = entryOf(2, 'activity', {})
   const presence = applyAll(fresh(), [login(0, 1), moved(0, 1), sent, login(1, 1), sent])
   t.deepEqual(presence.row('ann')?.windows, [[1, 0]])
 })
 
-test('what a user had received counts, though its server was declared gone before that was logged', (t) => {
+test('a delivery position counts, although its server was declared gone before it was logged', (t) => {
   const sent = entryOf(2, 'activity', {})
   const gone = entryOf(2, 'gone', { server: homes[0]! })
   const log = [login(0, 1), sent, sent, gone]
@@ -274,7 +277,7 @@ test('what a user had received counts, though its server was declared gone befor
   t.like(applyAll(fresh(), [...log, left()]).row('ann'), { cursor: 1 }, 'whose it was is not known')
 })
 
-test('a device that stays away is forgotten, unless it has come back since', (t) => {
+test('a device that stays offline is forgotten, unless it has returned since', (t) => {
   const came = entryOf(0, 'login', { connections: [[1, 'ann\nphone']] })
   const left = entryOf(0, 'logout', { connection: 1, at: [] })
   const forget = (since: number): LogEntry =>
@@ -286,7 +289,7 @@ test('a device that stays away is forgotten, unless it has come back since', (t)
   t.true(isKnown(came, left, entryOf(0, 'login', { connections: [[2, 'ann\nphone']] }), forget(1)))
 })
 
-test('a user has so many devices with names, and one more that comes is not there', (t) => {
+test('a user has a limited number of named devices, and a further one is not recorded', (t) => {
   const devices = Array.from({ length: 17 }, (_, k): [number, string] => [k + 1, `ann\n${k}`])
   const presence = applyAll(fresh(), [entryOf(0, 'login', { connections: devices })])
   t.is(presence.row('ann\n16'), undefined)

@@ -5,6 +5,7 @@ import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
 import { Quarantine } from '#dist/core/replication/log/quarantine.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { nodePlatform } from '#dist/shell/platform.js'
+import { partial } from './support/partial.js'
 
 const [cluster, own] = [asEpoch('1.a#1'), asEpoch('1.a#2')]
 
@@ -18,24 +19,26 @@ for (const [firstTerm, rules, kind] of [
     const known: string[] = []
     const nothing = (): void => undefined
     const quarantineWith = (term: typeof own): Quarantine =>
-      new Quarantine({
-        ...{ queue, platform: nodePlatform, self: { id: asServerId('a#2') }, time: { nowMs: 0 } },
-        ...{
-          origins: { isOlder: () => true, ageOf: () => undefined },
-          log: { epochAt: () => term, last: 1 },
-          commit: { applied: 1 },
-        },
-        ...{ children: { all: () => [], drop: nothing }, isSnapshotDue: () => false, resend: nothing },
-        host: {
-          screening: {
-            ...{ hasRules: () => true, begin: nothing, isBusy: false, overtaken: nothing },
-            screen: (_runs, given) => {
-              known.push(given)
-              return { admit: ({ body }) => (given === 'later' ? body : undefined), end: nothing }
+      new Quarantine(
+        partial({
+          ...{ queue, platform: nodePlatform, self: { id: asServerId('a#2') }, time: { nowMs: 0 } },
+          ...{
+            origins: { isOlder: () => true, ageOf: () => undefined },
+            log: { epochAt: () => term, last: 1 },
+            commit: { applied: 1 },
+          },
+          ...{ children: { all: () => [], drop: nothing }, isSnapshotDue: () => false, resend: nothing },
+          host: {
+            screening: {
+              ...{ hasRules: () => true, begin: nothing, isBusy: false, overtaken: nothing },
+              screen: (_runs, given) => {
+                known.push(given)
+                return { admit: ({ body }) => (given === 'later' ? body : undefined), end: nothing }
+              },
             },
           },
-        },
-      })
+        }),
+      )
     quarantineWith(own).parentFound({
       answer: { rootLineage: [[cluster, 9]], path: [] },
     } as unknown as ParentFound)

@@ -20,6 +20,10 @@ import { inOrder, keyOf, runOf, span } from './support/random-runs.js'
 class Disk {
   readonly queue = new PlainTable()
   readonly unqueued = new PlainTable()
+  readonly digests = {
+    put: (table: PlainTable, number: number, row: Buffer) => table.rows.set(number, Buffer.from(row)),
+    remove: (table: PlainTable, number: number) => table.rows.delete(number),
+  }
   readonly tables = this as unknown as Tables
 
   /** What each block holds, and what has left it. */
@@ -48,15 +52,6 @@ class Disk {
 
 class PlainTable {
   readonly rows = new Map<number, Buffer>()
-
-  put(number: number, row: Buffer): Promise<boolean> {
-    this.rows.set(number, Buffer.from(row))
-    return Promise.resolve(true)
-  }
-
-  remove(number: number): Promise<boolean> {
-    return Promise.resolve(this.rows.delete(number))
-  }
 }
 
 const a = asPublisherId('a')

@@ -2,7 +2,7 @@
 import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'
-import { TurnChanges } from '#dist/core/turn-changes.js'
+import { TurnChanges } from '#dist/core/base/turn-changes.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 
 /** A turn whose pieces only count how often they are called, beside links that want to be called when the test says. */
@@ -10,7 +10,7 @@ function turnWithCounts() {
   const counts = { ticks: 0, ends: 0, linkTicks: 0 }
   const due = { atMs: undefined as number | undefined, linksAtMs: 50, isRetentionDue: false }
   const time = { nowMs: 0 }
-  const news = new TurnChanges()
+  const turnChanges = new TurnChanges()
   const idle = new Proxy<Record<string, unknown>>(
     { size: 0, index: 0, applied: 0 },
     {
@@ -38,7 +38,7 @@ function turnWithCounts() {
     nextDeadlineMs: () => fanOut.atMs,
   }
   Object.assign(rest, {
-    ...{ time, news, housekeeping, fanOut },
+    ...{ time, turnChanges, housekeeping, fanOut },
     timedByTraffic: [fanOut],
     linkRouter: { tick: () => void counts.linkTicks++, nextDeadlineMs: () => due.linksAtMs },
     timed: [{ tick: () => void counts.ticks++, nextDeadlineMs: () => due.atMs }, fanOut],
@@ -54,7 +54,7 @@ function turnWithCounts() {
   turn.end()
   Object.assign(counts, { ticks: 0, ends: 0, linkTicks: 0 })
   fanOut.flushes = 0
-  return { turn, counts, due, time, news, housekeeping, fanOut }
+  return { turn, counts, due, time, turnChanges, housekeeping, fanOut }
 }
 
 test('without news neither the end of the turn nor a heartbeat that is due calls the other pieces', (t) => {
@@ -67,11 +67,11 @@ test('without news neither the end of the turn nor a heartbeat that is due calls
 })
 
 test('news makes the turn a whole one, and the deadlines of the pieces are asked for again', (t) => {
-  const { turn, counts, due, news } = turnWithCounts()
+  const { turn, counts, due, turnChanges } = turnWithCounts()
   t.is(turn.nextDeadlineMs(), 50)
   due.atMs = 20
   t.is(turn.nextDeadlineMs(), 50, 'without news it is as it was')
-  news.note()
+  turnChanges.note()
   t.is(turn.nextDeadlineMs(), 20)
   turn.end()
   t.is(counts.ends, 1)
@@ -79,9 +79,9 @@ test('news makes the turn a whole one, and the deadlines of the pieces are asked
 })
 
 test('a deadline of any piece is met, and makes the turn a whole one', (t) => {
-  const { turn, counts, due, time, news } = turnWithCounts()
+  const { turn, counts, due, time, turnChanges } = turnWithCounts()
   due.atMs = 20
-  news.note()
+  turnChanges.note()
   turn.end()
   time.nowMs = 20
   turn.tick()
@@ -97,38 +97,38 @@ test('now and then a quiet turn is a whole one all the same', (t) => {
 })
 
 test('traffic is delivered, and moves its own deadlines, without the housekeeping', (t) => {
-  const { turn, counts, news, fanOut } = turnWithCounts()
-  news.noteTraffic()
+  const { turn, counts, turnChanges, fanOut } = turnWithCounts()
+  turnChanges.noteTraffic()
   fanOut.atMs = 30
   turn.end()
   t.deepEqual([fanOut.flushes, counts.ends, turn.nextDeadlineMs()], [1, 0, 30])
 })
 
 test('housekeeping that wait for the log are done after traffic, until they rest', (t) => {
-  const { turn, counts, news, housekeeping } = turnWithCounts()
+  const { turn, counts, turnChanges, housekeeping } = turnWithCounts()
   housekeeping.areAtRest = false
-  news.note()
+  turnChanges.note()
   turn.end()
   housekeeping.areAtRest = true
   for (let k = 0; k < 3; k++) {
-    news.noteTraffic()
+    turnChanges.noteTraffic()
     turn.end()
   }
   t.is(counts.ends, 2)
 })
 
 test('news that a delivery makes is looked after in the same turn', (t) => {
-  const { turn, counts, news, fanOut } = turnWithCounts()
-  fanOut.flush = () => news.note()
-  news.noteTraffic()
+  const { turn, counts, turnChanges, fanOut } = turnWithCounts()
+  fanOut.flush = () => turnChanges.note()
+  turnChanges.noteTraffic()
   turn.end()
   t.is(counts.ends, 1)
 })
 
 test('traffic without a break does not starve what looks at something now and then', (t) => {
-  const { turn, counts, due, news } = turnWithCounts()
+  const { turn, counts, due, turnChanges } = turnWithCounts()
   due.isRetentionDue = true
-  news.noteTraffic()
+  turnChanges.noteTraffic()
   turn.end()
   t.like(counts, { ticks: 1, ends: 1 })
 })

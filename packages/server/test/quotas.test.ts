@@ -10,6 +10,7 @@ import { Usage } from '#dist/core/broker/quotas/usage.js'
 import { ConnectionMemory } from '#dist/core/protocols/mqtt/connection-memory.js'
 import { LoneCore } from './support/lone-core.js'
 import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { partial } from './support/partial.js'
 
 function quotaOf(limit: number) {
   const [usage, time, warnings] = [new Usage(), { nowMs: 0 }, [] as unknown[]]
@@ -20,7 +21,7 @@ function quotaOf(limit: number) {
     usage: () => usage,
     limit: () => limit,
   } as const
-  const quota = new Quota(definition, { time, outbox: { report: (event) => warnings.push(event) } })
+  const quota = new Quota(definition, partial({ time, outbox: { report: (event) => warnings.push(event) } }))
   const fill = (user: string) => {
     while (quota.whyNot(user, 1) === undefined) usage.add(user, 1)
     return usage.of(user)
@@ -54,7 +55,7 @@ test('whatever users take and free, the total holds and the heaviest leaves room
   )
 })
 
-test('what one user has stored above the limit leaves the reserve to the others', (t) => {
+test("one user's data above the limit leaves the reserve to the others", (t) => {
   const { usage, fill } = quotaOf(1_600)
   usage.add('old', 5_000)
   t.deepEqual([fill('old'), fill('new')], [5_000, 93])

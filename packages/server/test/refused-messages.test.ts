@@ -44,7 +44,7 @@ async function acknowledged(talker: Talker, id: number): Promise<void> {
   }
 }
 
-test('a refused message is named, those behind it wait for its number, and nobody hears of it', async (t) => {
+test('a refusal names the message, which is not delivered, and later messages wait for its id', async (t) => {
   const server = await serve(t, { operatorToken })
   await forbid(server, 'news')
   const { talker: reader } = await logIn(t, server, { features: ['topics'], subscribe: ['#'] })
@@ -68,7 +68,7 @@ test('a refused message is named, those behind it wait for its number, and nobod
   t.deepEqual(await heardUpTo(reader, 'c 5'), ['a 1', 'b 3'])
 })
 
-test('what is too much to retain is refused alone, and so is what cannot be', async (t) => {
+test('a message that is too large to retain, or cannot be retained, is refused alone', async (t) => {
   const server = await serve(t, { retainedBytes: 1_000 })
   const { talker } = await logIn(t, server, { features: numbered })
   const long = { retain: true, activity: { text: 'x'.repeat(2_000) } }
@@ -86,7 +86,7 @@ test('what is too much to retain is refused alone, and so is what cannot be', as
   t.is((await talker.next())['command'], 'INVALID_MESSAGE')
 })
 
-test('without numbers a client is told, too, and goes on', async (t) => {
+test('a client without message ids also gets the refusal, and continues', async (t) => {
   const server = await serve(t, { operatorToken })
   await forbid(server, 'news')
   const { talker: reader } = await logIn(t, server, { features: ['topics'], subscribe: ['#'] })
@@ -98,7 +98,7 @@ test('without numbers a client is told, too, and goes on', async (t) => {
   t.deepEqual(await heardUpTo(reader, 'end'), [])
 })
 
-test('what is published cannot be withdrawn', async (t) => {
+test('a published message cannot be withdrawn', async (t) => {
   const server = await serve(t)
   const { talker: reader } = await logIn(t, server, { features: ['topics'], subscribe: ['#'] })
   const { talker } = await logIn(t, server, { features: numbered })
@@ -109,7 +109,7 @@ test('what is published cannot be withdrawn', async (t) => {
   t.deepEqual(await heardUpTo(reader, 'b 2'), ['a 1'])
 })
 
-test('the server dies with the refusal: at the next one the message is judged anew, or withdrawn', async (t) => {
+test('if the server dies with the refusal, the next one checks the message again or lets it be withdrawn', async (t) => {
   const root = await serve(t, { operatorToken })
   const second = await serveBelow(t, root, { operatorToken })
   const { talker: reader } = await logIn(t, root, { features: ['topics'], subscribe: ['#'] })

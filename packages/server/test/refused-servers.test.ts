@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asLinkId, asServerId, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
-import { equalInConstantTime } from '#dist/core/equal-in-constant-time.js'
+import { equalInConstantTime } from '#dist/core/base/equal-in-constant-time.js'
 import { authenticate } from './support/authenticate.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 import { address } from './support/make-core.js'

@@ -66,7 +66,7 @@ async function withHistory(
   return { server, publisher, heard }
 }
 
-test('who comes later gets the last retained activity of each topic, in the order of the log, and then what is new', async (t) => {
+test('a new subscriber gets the retained activity of each topic in log order, then live messages', async (t) => {
   const { server, publisher, heard } = await withHistory(t)
   t.deepEqual(heard.map(wordsOf), [
     'lamp: on',
@@ -93,14 +93,14 @@ test('who comes later gets the last retained activity of each topic, in the orde
   }
 })
 
-test('an activity without members clears what was retained of its topic', async (t) => {
+test("an empty activity clears its topic's retained value", async (t) => {
   const { server, publisher } = await withHistory(t)
   say(publisher, 'lamp', '', true)
   t.is(wordsOf(await take(publisher, 'ACTIVITY_BROADCAST')), 'lamp: ')
   t.deepEqual((await subscribe(await logIn(t, server), ['#'])).past, ['retained room/2: two'])
 })
 
-test('a replay begins with the last so many, after a place, or at a time; what it had is not retained as well', async (t) => {
+test('a replay starts at the last N, after a position or at a time, and retained values are not duplicated', async (t) => {
   const { server, heard } = await withHistory(t)
   const reader = await logIn(t, server)
   const past = async (filters: string[], from: object, more = {}): Promise<string[]> =>
@@ -127,11 +127,11 @@ test('a replay begins with the last so many, after a place, or at a time; what i
   t.deepEqual(await past(['room/#'], { time: Date.now() + 1e6 }), ['retained room/2: two'])
   t.deepEqual(await past(['room/1'], { epoch, index: 1e9 }), [], 'a place that is not there yet')
   const unknown = await subscribe(reader, ['room/1'], { from: { epoch: '7.nobody', index: 3 } })
-  t.is(unknown.answer['info'], 'this place is not in the log: all that is kept comes')
+  t.is(unknown.answer['info'], 'this position is not in the log: replaying all stored messages')
   t.deepEqual(unknown.past, ['replayed room/1: one', 'replayed room/1: three'])
 })
 
-test('lines of the past have the places where they were said', async (t) => {
+test('replayed messages carry their original positions', async (t) => {
   const { server, heard } = await withHistory(t)
   const reader = await logIn(t, server, { features: ['topics', 'resume'] })
   reader.say({ command: 'SUBSCRIBE', filters: ['lamp'], from: { last: 5 } })
@@ -140,7 +140,7 @@ test('lines of the past have the places where they were said', async (t) => {
   t.deepEqual(rest, heard[0])
 })
 
-test('what cannot be is refused in words', async (t) => {
+test('an invalid replay request gets an error', async (t) => {
   const { server } = await withHistory(t, { retainedBytes: 1_000 })
   const refusal = async (command: object): Promise<unknown> => {
     const talker = await logIn(t, server)
@@ -161,7 +161,7 @@ test('what cannot be is refused in words', async (t) => {
     t.regex((await refusal({ command: 'SUBSCRIBE', filters: ['a'], from })) as string, /^from must be/)
 })
 
-test('a client with a window gets the past as it returns lines, and what is new after it', async (t) => {
+test("a replay respects the client's window, and live messages follow it", async (t) => {
   const { server, publisher } = await withHistory(t)
   const reader = await logIn(t, server, { window: 2 })
   reader.say({ command: 'SUBSCRIBE', filters: ['#'], from: { time: 0 } })
@@ -180,7 +180,7 @@ test('a client with a window gets the past as it returns lines, and what is new 
   ])
 })
 
-test('who says UNSUBSCRIBE amid what is retained gets the rest of what it still takes, and nothing twice', async (t) => {
+test('after an UNSUBSCRIBE amid retained values, those of the remaining filters arrive, each once', async (t) => {
   const { server, publisher } = await withHistory(t)
   say(publisher, 'door', 'open', true)
   while (wordsOf(await take(publisher, 'ACTIVITY_BROADCAST')) !== 'door: open');
@@ -196,7 +196,7 @@ test('who says UNSUBSCRIBE amid what is retained gets the rest of what it still 
   t.deepEqual(got, ['retained room/2: two', 'retained door: open', 'REPLAYED'])
 })
 
-test('a device that subscribes for good gets the past after its answer, and what is new after that', async (t) => {
+test('a durable subscription gets its reply, then the replay, then live messages', async (t) => {
   const { server, publisher } = await withHistory(t)
   const ann = { username: 'ann', secret: 'x' }
   t.is((await new Talker(t, server).ask({ command: 'REGISTER', ...ann }))['command'], 'REGISTER_SUCCESS')

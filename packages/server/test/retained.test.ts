@@ -1,4 +1,4 @@
-/** What is retained is what the log says, whatever was cut from it, dropped or brought by a snapshot. */
+/** Retained values follow the log through truncations, compactions and snapshots. */
 import test from 'ava'
 import {
   asEpoch,
@@ -15,15 +15,16 @@ import fc from 'fast-check'
 import { Purges } from '#dist/core/broker/retention/purges.js'
 import { RetainedClears } from '#dist/core/broker/retention/retained-clears.js'
 import { RetainedMerge } from '#dist/core/broker/retention/retained-merge.js'
-import { Retained } from '#dist/core/broker/subscriptions/retained.js'
+import { Retained } from '#dist/core/broker/retention/retained.js'
 import { bytes, text } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const platform = { decodeUtf8: text, encodeUtf8: bytes }
 
-const newClears = (): RetainedClears => new RetainedClears({ networkLevel: { inLog: 3 } })
+const newClears = (): RetainedClears => new RetainedClears({ clusterLevel: { inLog: 3 } })
 
 const newTable = (purges = new Purges({ platform }), clears = newClears()): Retained =>
-  new Retained({ persistent: { voids: new Set() }, platform, purges, clears })
+  new Retained({ persistent: { voids: new Set() }, platform, purges, clears, clusterLevel: { inLog: 3 } })
 
 interface Said {
   readonly topic: string
@@ -70,7 +71,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ moveOn: fc.constant(true) }) },
 )
 
-test('after anything that happens to the log it is the fold of the log, in its order', (t) => {
+test('after any sequence of log changes, the table equals the fold of the log, in log order', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let retained = newTable()
@@ -119,7 +120,7 @@ test('after anything that happens to the log it is the fold of the log, in its o
   )
 })
 
-test('what is retained does not keep what came with it in memory', (t) => {
+test('a retained value does not keep the rest of its batch in memory', (t) => {
   const retained = newTable()
   const whole = new Uint8Array(1_000_000)
   const run = new LogRun(
@@ -145,11 +146,13 @@ function republishedBy(junior: Retained): LogEntry[] {
     then?.(0)
     return sent.push(entryOf(kind, body))
   }
-  new RetainedMerge({
-    platform,
-    ownEntries: { publish },
-    levelGate: { needsOperator: () => false, open: () => undefined },
-  }).keep(junior)
+  new RetainedMerge(
+    partial({
+      platform,
+      ownEntries: { publish },
+      levelGate: { needsOperator: () => false, open: () => undefined },
+    }),
+  ).keep(junior)
   return sent
 }
 

@@ -25,9 +25,10 @@ import {
   term,
   type EffectOf,
 } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const timeoutMs = 100
-/** The watch of this machine shows Unix milliseconds, as its calendar does. */
+/** The watch of this machine shows Unix milliseconds, as its wall clock does. */
 const nowMs = 1_800_000_000_000
 
 class Bench extends Ground {
@@ -38,13 +39,21 @@ class Bench extends Ground {
   /** Up to where what a client waits for may have been placed, and whether all of it was. */
   readonly placed: (readonly [number, boolean])[] = []
   readonly clocks = new ClockChoice(clock)
-  readonly calendar = new WallClock({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })
-  readonly sequencer = new Sequencer({
-    ...{ time: this.time, timers: this.timers, role: this.role, log: this.log, queue: this.queue },
-    ...{ calendar: this.calendar, clocks: this.clocks, persistence: this.persistence, outbox: this.outbox },
-    demand: { placed: (last, isAll) => this.placed.push([last, isAll]) },
-    expiry: { appended: (run) => void this.expiryHeard.push(run) },
-  })
+  readonly wallClock = new WallClock({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })
+  readonly sequencer = new Sequencer(
+    partial({
+      ...{ time: this.time, timers: this.timers, role: this.role, log: this.log, queue: this.queue },
+      ...{
+        wallClock: this.wallClock,
+        clocks: this.clocks,
+        persistence: this.persistence,
+        outbox: this.outbox,
+      },
+      options: this.options,
+      demand: { placed: (last, isAll) => this.placed.push([last, isAll]) },
+      expiry: { appended: (run) => void this.expiryHeard.push(run) },
+    }),
+  )
 
   constructor() {
     super({ timing: { clockTimeoutMs: timeoutMs } })
@@ -273,7 +282,7 @@ test('a clock that does not answer stops nobody: its time passes twice, then hyb
   bench.time.nowMs += 1
   bench.sequencer.tick()
   t.deepEqual(bench.ordered(), ['a1'])
-  t.is(bench.entries()[0]!.timestamp, timestampAtUnixMs(bench.calendar.hybridMs))
+  t.is(bench.entries()[0]!.timestamp, timestampAtUnixMs(bench.wallClock.hybridMs))
   bench.queueUp('a2')
   t.is(bench.order(), undefined, 'no wait for a clock now')
   t.deepEqual(bench.ordered(), ['a1', 'a2'])

@@ -1,4 +1,4 @@
-/** Publishers are forgotten when nobody has heard of them for the session lifetime, and not before. */
+/** Publishers are forgotten after a session lifetime without contact, and not before. */
 import test from 'ava'
 import { asClientId, asSessionToken, unixMsOfTimestamp } from '@jwp/protocol'
 import { CoreAtHand } from './support/core-at-hand.js'
@@ -18,7 +18,7 @@ function rootWithSession(): CoreAtHand {
   return server
 }
 
-/** Time passes in small steps; whatever wants its place in the log gets it. */
+/** Advances time in small steps, and appends every pending entry to the log. */
 function live(server: CoreAtHand, ms: number): void {
   for (let passedMs = 0; passedMs < ms; passedMs += 1_000) {
     server.pass(1_000)
@@ -40,7 +40,7 @@ const kindsIn = (server: CoreAtHand): string[] => {
   return Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)?.kind ?? 'dropped')
 }
 
-/** The log's own time goes on only with entries: somebody else talks. */
+/** Log time advances only with entries, so another client publishes. */
 function somebodyElseTalks(server: CoreAtHand, id: number): void {
   const bob = asClientId(2)
   if (id === 1) {
@@ -57,7 +57,7 @@ function somebodyElseTalks(server: CoreAtHand, id: number): void {
   server.stored()
 }
 
-test('a session that is gone is forgotten after its lifetime', (t) => {
+test('a disconnected session is forgotten after its lifetime', (t) => {
   const server = rootWithSession()
   server.turn({ type: 'client-closed', client: ann })
   for (let id = 1; id <= 5; id++) {
@@ -87,7 +87,7 @@ test('a session that is connected and silent is kept', (t) => {
   t.is(server.core.inspect().entryAt(server.core.inspect().lastIndex)!.n, 2)
 })
 
-test('when the log jumps ahead in time, nobody looks old for it', (t) => {
+test('a timestamp jump expires no session', (t) => {
   const server = rootWithSession()
   server.turn({ type: 'client-closed', client: ann })
   somebodyElseTalks(server, 1)

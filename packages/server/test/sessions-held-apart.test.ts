@@ -120,7 +120,7 @@ for (const [from, to] of [
   [0, 1],
   [1, 0],
 ] as const) {
-  test(`two programs hold a session in two trees, the later one at server ${to}: one is left, and both were heard`, async (t) => {
+  test(`two clients hold a session in two trees, the later at server ${to}: one remains, and the messages of both arrive`, async (t) => {
     const pair = await Pair.of(t)
     const [here, there] = [pair.servers[from], pair.servers[to]]
     const lookers = await Promise.all(pair.servers.map((server) => enter(t, server, {})))
@@ -148,7 +148,7 @@ for (const [from, to] of [
   })
 }
 
-test('a client that moved by itself while the network was parted is one holder, and says nothing twice', async (t) => {
+test('a client that moved during a partition counts as one holder, and publishes no duplicate', async (t) => {
   const pair = await Pair.of(t)
   const [here, there] = pair.servers
   const looker = await enter(t, here, {})
@@ -174,7 +174,7 @@ test('a client that moved by itself while the network was parted is one holder, 
   t.notRegex(pair.log, /lost [0-9]+ message/)
 })
 
-test('two that name no holder are taken for one: the older is ended, and the log says that a message is lost', async (t) => {
+test('two clients without a holder name count as one: the older is closed, and a lost message is logged', async (t) => {
   const pair = await Pair.of(t)
   const [here, there] = pair.servers
   const first = await enter(t, here, {})

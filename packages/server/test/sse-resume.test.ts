@@ -81,7 +81,7 @@ test('an orphan that is behind a stream refuses it', async (t) => {
 })
 
 test('after a gap the stream brings the current retained messages', async (t) => {
-  const server = await serve(t, { retentionBytes: 65_536 })
+  const server = await serve(t, { retentionBytes: 65_536, historyBytes: 0 })
   await say(server, 'lamp&retain', 1)
   const first = listen(t, server, {}, '?subscribe=lamp')
   const id = await eventually('the past has ended', () =>
@@ -92,7 +92,8 @@ test('after a gap the stream brings the current retained messages', async (t) =>
   const { index } = JSON.parse((await publish(server, '{}')).text) as { index: number }
   await eventually('the log has dropped it', async () => {
     await publish(server, JSON.stringify({ text: 'x'.repeat(50_000) }))
-    return server.status().log.first > index || undefined
+    const { log, history } = server.status()
+    return (log.first > index && history!.messages === 0) || undefined
   })
   const again = listen(t, server, { 'last-event-id': id }, '?subscribe=lamp')
   t.deepEqual(await until(again, 2), [2])

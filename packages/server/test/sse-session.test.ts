@@ -7,7 +7,7 @@ const epoch = asEpoch('1.a#1')
 const publisher = asPublisherId('p')
 
 /** One connection that resumes at `lastId`, and is subscribed at `liveFrom`. */
-function resume(lastId: string, liveFrom: number) {
+function resume(lastId: string, liveFrom: number, answer: object = {}) {
   const cursor = parseEventId(lastId)!
   let text = ''
   const session = new EventSession(
@@ -25,7 +25,14 @@ function resume(lastId: string, liveFrom: number) {
     },
   )
   session.command({ command: 'LOGIN_SUCCESS', info: '' })
-  session.command({ command: 'SUBSCRIBED', filters: ['room/+'], replay: true, epoch, index: liveFrom })
+  session.command({
+    command: 'SUBSCRIBED',
+    filters: ['room/+'],
+    replay: true,
+    epoch,
+    index: liveFrom,
+    ...answer,
+  })
   const fields = (name: string): string[] =>
     text.split('\n').flatMap((line) => (line.startsWith(`${name}: `) ? [line.slice(name.length + 2)] : []))
   return { session, fields }
@@ -42,4 +49,29 @@ test('history beyond the position of a stream is not sent again as live messages
   second.session.message({ epoch, index: 12, publisher, n: 1 }, '12')
   second.session.message({ epoch, index: 13, publisher, n: 2 }, '13')
   t.deepEqual(second.fields('data'), ['13'])
+})
+
+test('only a gap with missed messages is an event', (t) => {
+  const { session, fields } = resume(`10.8.0 ${epoch}`, 10)
+  session.command({ command: 'REPLAYED', filters: ['room/+'] })
+  session.command({ command: 'GAP', from: 11, to: 20, missed: 0, lineage: [[epoch, 20]] })
+  t.false(fields('event').includes('gap'))
+  t.is(parseEventId(fields('id').at(-1)!)!.index, 20)
+  session.command({ command: 'GAP', from: 21, to: 30, missed: 1, lineage: [[epoch, 30]] })
+  t.true(fields('event').includes('gap'))
+})
+
+test('history that lacks messages is reported', (t) => {
+  const { session, fields } = resume(`10.8.0 ${epoch}`, 10)
+  session.command({ command: 'REPLAYED', filters: ['room/+'], missed: 3 })
+  t.deepEqual([fields('event').at(-1), fields('data').includes('{"missed":3}')], ['incomplete', true])
+})
+
+test('messages that a stream has missed before it resumes within its history are a gap', (t) => {
+  const { fields } = resume(`10.8.5 ${epoch}`, 20, { missed: 3 })
+  t.deepEqual(
+    fields('event').filter((name) => name !== 'position'),
+    ['gap'],
+  )
+  t.like(parseEventId(fields('id').at(-1)!), { pending: { retainedUpTo: 0 } })
 })

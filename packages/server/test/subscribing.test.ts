@@ -3,7 +3,7 @@ import { asSessionToken } from '@jwp/protocol'
 import test from 'ava'
 import { ann, CoreAtHand } from './support/core-at-hand.js'
 
-test('a client that subscribes again and again, and reads no answer, is read when it reads', (t) => {
+test('a client that keeps subscribing without reading replies is paused until it reads', (t) => {
   const at = new CoreAtHand()
   const types = (): string[] => at.effects.map(({ type }) => type).filter((type) => /client$/.test(type))
   at.turn({ type: 'start' })

@@ -2,13 +2,14 @@
 import test from 'ava'
 import { asPublisherId, asSessionToken, type LogEntry, type SessionId } from '@jwp/protocol'
 import { Takeovers } from '#dist/core/broker/sessions/takeovers.js'
-import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
+import type { ClientState } from '#dist/core/broker/common/client-state.js'
 import { bytes, clientState, platform, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const id = '0123456789abcdef0123456789abcdef' as SessionId
 /** Marks of holders. */
 const [ours, theirs] = ['0a0a0a0a', '0b0b0b0b']
-/** What the calendar here shows; later than the log's first timestamp. */
+/** What the wall clock here shows; later than the log's first timestamp. */
 const hereMs = 2e12
 const aheadMs = hereMs + 500
 
@@ -16,21 +17,23 @@ const aheadMs = hereMs + 500
 function served(): { takeovers: Takeovers; client: ClientState; closed: ClientState[] } {
   const client = clientState(1, 'ack', 'resume')
   const closed: ClientState[] = []
-  const takeovers = new Takeovers({
-    calendar: { hybridMs: hereMs },
-    log: { lastTimestamp: 0, marksOf: () => [] },
-    outbox: { sendToClient: () => undefined },
-    sessions: {
-      close: (state) => void closed.push(state),
-      holderOf: () => client,
-      *numbered() {
-        yield client.session!
+  const takeovers = new Takeovers(
+    partial({
+      wallClock: { hybridMs: hereMs },
+      log: { lastTimestamp: 0, marksOf: () => [] },
+      outbox: { sendToClient: () => undefined },
+      sessions: {
+        close: (state) => void closed.push(state),
+        holderOf: () => client,
+        *numbered() {
+          yield client.session!
+        },
       },
-    },
-    ownEntries: { publish: () => 1 },
-    platform,
-    self: { publisher: asPublisherId('here') },
-  })
+      ownEntries: { publishJson: () => undefined },
+      platform,
+      self: { publisher: asPublisherId('here') },
+    }),
+  )
   client.session = {
     ...{ id, mark: ours, stamp: takeovers.resumed(id, ours), toldAt: undefined, ackLevel: 'logged' },
     ...{ token: asSessionToken('0'.repeat(32)), publisher: asPublisherId('client') },
@@ -44,14 +47,14 @@ const resumed = (home: string, stamp: number, mark: string): LogEntry => ({
   body: bytes(JSON.stringify({ sessions: [[id, stamp, mark]] })),
 })
 
-test('a program that moves faster than the log stays, though the calendar of the server that it left is ahead', (t) => {
+test("a client that moves faster than the log stays connected, although its previous server's wall clock is ahead", (t) => {
   const { takeovers, closed } = served()
   takeovers.apply(resumed('there', aheadMs, ours), 1)
   takeovers.apply(resumed('here', hereMs, ours), 2)
   t.deepEqual(closed, [])
 })
 
-test('a program that has moved on since is closed here, and so is one that another has taken over from', (t) => {
+test('a connection is closed if its client has moved on, or another has taken over its session', (t) => {
   const moved = served()
   moved.takeovers.apply(resumed('here', hereMs, ours), 1)
   moved.takeovers.apply(resumed('there', aheadMs, ours), 2)

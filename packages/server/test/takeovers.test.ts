@@ -34,7 +34,7 @@ async function lastWords(client: Talker): Promise<Line[]> {
   return client.lines.filter(({ command }) => command !== 'ACTIVITY_BROADCAST' && command !== 'EPOCH')
 }
 
-test('the older holder of a session is told that it was taken over, at the same server and at any other', async (t) => {
+test('the older holder of a session gets a takeover notice, at the same server and at any other', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const grandchild = await serveBelow(t, child)
@@ -57,7 +57,7 @@ test('the older holder of a session is told that it was taken over, at the same 
   }
 })
 
-test('a client that moves by itself hears nothing of it', async (t) => {
+test('a client that moves to another server gets no takeover notice', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const { client, resume } = await begin(t, root, 'the same program')
@@ -68,7 +68,7 @@ test('a client that moves by itself hears nothing of it', async (t) => {
   t.false(other.closed)
 })
 
-test('two that resume a session at once at two servers: one of them is left', async (t) => {
+test('of two clients that resume a session at once at two servers, one remains', async (t) => {
   const root = await serve(t)
   const [b, c] = [await serveBelow(t, root), await serveBelow(t, root)]
   for (let round = 0; round < 10; round++) {
@@ -84,7 +84,7 @@ test('two that resume a session at once at two servers: one of them is left', as
   }
 })
 
-test('a holder that is no short text is refused', async (t) => {
+test('a holder name that is not a short string is refused', async (t) => {
   const server = await serve(t)
   for (const holder of [7, {}, 'x'.repeat(65)])
     t.is((await new Talker(t, server).ask({ ...login, holder }))['command'], 'INVALID_MESSAGE')

@@ -1,10 +1,11 @@
 /** The table of ticket hashes: what a ticket proves, the limits, and servers that lack the start of the log. */
 import test from 'ava'
 import { asPublisherId, type LogEntry } from '@jwp/protocol'
-import { maxTickets, maxTicketsPerUser, Tickets } from '#dist/core/broker/accounts/tickets.js'
+import { maxTickets, maxTicketsPerUser, Tickets } from '#dist/core/broker/logins/tickets.js'
 import { nodePlatform } from '#dist/shell/platform.js'
-import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
+import type { ClientState } from '#dist/core/broker/common/client-state.js'
 import { clientState } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 const ann = { username: 'ann', secret: 'horse', verifier: 'aa' }
 
@@ -17,15 +18,17 @@ function newCluster() {
     for (const server of servers) server.apply(entry, index)
   }
   const addServer = (clients: ClientState[] = []): Tickets => {
-    const tickets = new Tickets({
-      platform: nodePlatform,
-      ownEntries: { publish: (_kind, body) => (append(nodePlatform.decodeUtf8(body)), log.length) },
-      sessions: { all: () => clients },
-      presence: { homes: () => [asPublisherId('0')].values() },
-      role: { isOrphan: false },
-      self: { publisher: asPublisherId(String(servers.length)) },
-      time: { nowMs: 0 },
-    })
+    const tickets = new Tickets(
+      partial({
+        platform: nodePlatform,
+        ownEntries: { publishJson: (_kind, body) => append(JSON.stringify(body)) },
+        sessions: { all: () => clients },
+        presence: { ownerServers: () => [asPublisherId('0')].values() },
+        role: { isOrphan: false },
+        self: { publisher: asPublisherId(String(servers.length)) },
+        time: { nowMs: 0 },
+      }),
+    )
     servers.push(tickets)
     return tickets
   }

@@ -2,9 +2,9 @@
 import { asClientId, filterMatches, type ClientId } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import type { MessageBatch } from '#dist/core/broker/delivery/stream-event.js'
+import type { MessageBatch } from '#dist/core/broker/common/stream-event.js'
 import { EventBuffer } from '#dist/core/broker/delivery/event-buffer.js'
-import { TopicReaders } from '#dist/core/broker/delivery/topic-readers.js'
+import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
 
 const clients = [1, 2, 3, 4].map(asClientId)
 const filters = ['a', 'a/b', 'a/+', 'a/#', '#', '+', '+/b', 'b/#', 'a/b/c', '+/+/c', '$x', '$x/#', '/', '+/']
@@ -32,7 +32,7 @@ const step = fc.record({
   some: fc.uniqueArray(fc.constantFrom(...filters, ...long), { minLength: 1, maxLength: 3 }),
 })
 
-test('whoever comes and goes, a topic has the readers whose filters match it', (t) => {
+test("after any subscription changes, a topic's readers are those whose filters match it", (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const readers = new TopicReaders()

@@ -2,7 +2,7 @@
 import { filterMatches } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { TopicTree } from '#dist/core/broker/topic-tree.js'
+import { TopicTree } from '#dist/core/broker/common/topic-tree.js'
 
 const namesOf = (...levels: string[]) =>
   fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 5 }).map((each) => each.join('/'))

@@ -54,7 +54,7 @@ test('readers get their topics and broadcasts, in one order, at any server', asy
   for (const client of [plain, resuming, publisher]) t.deepEqual(await heardUpTo(client, 'end'), ['two'])
 })
 
-test('a line with a topic has it behind the activity, and before the place', async (t) => {
+test('a line has its topic after the activity and before the position', async (t) => {
   const server = await serve(t)
   const [plain, placed] = [
     await logIn(t, server, { subscribe: ['#'] }),
@@ -73,7 +73,7 @@ test('a line with a topic has it behind the activity, and before the place', asy
   t.deepEqual(Object.keys(line).slice(2, 5), ['topic', 'epoch', 'index'])
 })
 
-test('subscriptions begin and end at places that the server tells', async (t) => {
+test('subscriptions start and end at positions that the server reports', async (t) => {
   const server = await serve(t)
   const reader = await logIn(t, server, { features: ['topics', 'resume'] })
   const publisher = await logIn(t, server, { subscribe: ['a'] })
@@ -93,7 +93,7 @@ test('subscriptions begin and end at places that the server tells', async (t) =>
   t.deepEqual(await heardUpTo(reader, 'end'), ['b: still'])
 })
 
-test('a reader that gets nothing is told where it is, and goes on from there', async (t) => {
+test('an idle reader is sent its position, and resumes from it', async (t) => {
   const server = await serve(t)
   const features = ['topics', 'resume']
   const reader = new Talker(t, server)
@@ -114,7 +114,7 @@ test('a reader that gets nothing is told where it is, and goes on from there', a
   t.is(answer['at'], index)
 })
 
-test('activities come in their numbers, whatever their topics, also when one is late', async (t) => {
+test('activities arrive in message id order across topics, also when one is late', async (t) => {
   const server = await serve(t)
   const reader = await logIn(t, server, { subscribe: ['#'] })
   const talker = await logIn(t, server, { features: ['ack', 'topics'], broadcasts: false })
@@ -130,7 +130,7 @@ test('activities come in their numbers, whatever their topics, also when one is 
   t.pass()
 })
 
-test('without the feature a topic is a field that nobody knows', async (t) => {
+test('the topic field is ignored without the feature', async (t) => {
   const server = await serve(t)
   const client = await new Talker(t, server).loginAnonymously()
   say(client, 'for all', 'a+#')
@@ -147,18 +147,18 @@ const refused: readonly (readonly [string, object, RegExp])[] = [
   [
     'no topic',
     { command: 'ACTIVITY_MESSAGE', topic: 'a/#', activity: {} },
-    /not published: a topic has no \+ and no #/,
+    /not published: a topic must not contain \+ or #/,
   ],
   ['a topic of the servers', { command: 'ACTIVITY_MESSAGE', topic: '$a', activity: {} }, /reserved/],
   [
     'a topic that is a number',
     { command: 'ACTIVITY_MESSAGE', topic: 7, activity: {} },
-    /a topic is a string/,
+    /a topic must be a string/,
   ],
   ['no filters', { command: 'SUBSCRIBE' }, /filters must be an array/],
   ['a filter that is none', { command: 'SUBSCRIBE', filters: ['a', 'a#'] }, /filters: in a filter, \+ and #/],
   ['10,000 filters', { command: 'SUBSCRIBE', filters: many }, /at most 1024 filters/],
-  ['a filter to end that is none', { command: 'UNSUBSCRIBE', filters: [''] }, /a filter is not empty/],
+  ['a filter to end that is none', { command: 'UNSUBSCRIBE', filters: [''] }, /a filter must not be empty/],
 ]
 for (const [story, command, words] of refused)
   test(`a client sends ${story}`, async (t) => {
@@ -173,7 +173,7 @@ for (const [story, command, words] of refused)
     t.deepEqual(await heardUpTo(other, 'unharmed'), [])
   })
 
-test('filters that come bit by bit are counted as well', async (t) => {
+test('filters that are added one by one also count against the limit', async (t) => {
   const server = await serve(t)
   const client = await logIn(t, server, { subscribe: many.slice(0, 1_000) })
   t.is((await client.ask({ command: 'SUBSCRIBE', filters: many.slice(0, 1_024) }))['command'], 'SUBSCRIBED')
@@ -181,7 +181,7 @@ test('filters that come bit by bit are counted as well', async (t) => {
 })
 
 for (const [story, more, words] of [
-  ['a filter that is none', { subscribe: ['#/a'] }, /subscribe: in a filter, # is the last level/],
+  ['a filter that is none', { subscribe: ['#/a'] }, /subscribe: in a filter, # must be the last level/],
   ['a text', { subscribe: 'a' }, /subscribe must be an array/],
   ['broadcasts that are neither', { broadcasts: 'no' }, /broadcasts must be true or false/],
 ] as const)

@@ -3,19 +3,22 @@ import test from 'ava'
 import { asPublisherId, EntryRun, type LogRun } from '@jwp/protocol'
 import { Truncation } from '#dist/core/replication/log/truncation.js'
 import { bytes, effectsOf, Ground, namesIn, pending, pendingRun } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   readonly commit = { applied: 0 }
   /** What the followers and the projections were told, in order. */
   readonly told: string[] = []
-  readonly truncation = new Truncation({
-    ...{ log: this.log, queue: this.queue, outbox: this.outbox, commit: this.commit },
-    followers: { truncateTo: (end: number) => void this.told.push(`log ends at ${end}`) },
-    projections: {
-      truncateTo: (end: number, cut: readonly LogRun[]) =>
-        void this.told.push(`undo after ${end}: ${namesIn(cut).join(' ')}`),
-    },
-  })
+  readonly truncation = new Truncation(
+    partial({
+      ...{ log: this.log, queue: this.queue, outbox: this.outbox, commit: this.commit },
+      followers: { truncateTo: (end: number) => void this.told.push(`log ends at ${end}`) },
+      projections: {
+        truncateTo: (end: number, cut: readonly LogRun[]) =>
+          void this.told.push(`undo after ${end}: ${namesIn(cut).join(' ')}`),
+      },
+    }),
+  )
 
   waiting(): string[] {
     return namesIn(this.queue.all())

@@ -14,6 +14,7 @@ import {
   pendingRun,
   type GroundOptions,
 } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   readonly published: string[] = []
@@ -34,24 +35,26 @@ class Bench extends Ground {
 
   constructor(options: GroundOptions = {}) {
     super(options)
-    this.uplink = new Uplink({
-      quarantine: { isOn: false },
-      ...{ queue: this.queue, log: this.log, children: this.children, links: this.links, role: this.role },
-      ...{ options: this.options, demand: this.demand },
-      calendar: { published: (publisher, n) => void this.published.push(named({ publisher, n })) },
-      sequencer: { arrived: (publisher) => this.arrived.push(publisher) },
-      host: {
-        publishers: {
-          isLocal: (publisher) => this.local.has(publisher),
-          arrived: () => undefined,
-          held: ([publisher, firstN, count]) => {
-            for (let n = firstN; n < firstN + count; n++) this.held.push(named({ publisher, n }))
+    this.uplink = new Uplink(
+      partial({
+        quarantine: { isOn: false },
+        ...{ queue: this.queue, log: this.log, children: this.children, links: this.links, role: this.role },
+        ...{ options: this.options, demand: this.demand },
+        wallClock: { published: (publisher, n) => void this.published.push(named({ publisher, n })) },
+        sequencer: { arrived: (publisher) => this.arrived.push(publisher) },
+        host: {
+          publishers: {
+            isLocal: (publisher) => this.local.has(publisher),
+            arrived: () => undefined,
+            held: ([publisher, firstN, count]) => {
+              for (let n = firstN; n < firstN + count; n++) this.held.push(named({ publisher, n }))
+            },
           },
         },
-      },
-      receipts: this.receipts,
-      levelGuard: { letsUp: () => true },
-    })
+        receipts: this.receipts,
+        levelGuard: { letsUp: () => true },
+      }),
+    )
     this.onChildLost = (child) => this.receipts.childLost(child)
   }
 

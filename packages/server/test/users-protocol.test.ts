@@ -1,4 +1,4 @@
-/** Operators and users change accounts, and clients that speak by hand feel it, at any server, with the reason in words. */
+/** Account changes by operators and users reach raw protocol clients at any server, with the reason. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { askServer, type OperatorAnswer } from './support/ask-server.js'
@@ -49,7 +49,7 @@ async function network(t: ExecutionContext): Promise<readonly [RunningServer, Ru
   return [root, below]
 }
 
-test('who is banned is put out everywhere and told why, and comes in again when that is over', async (t) => {
+test('a banned user is disconnected everywhere with the reason, and can log in once the ban ends', async (t) => {
   const [root, below] = await network(t)
   const there = [
     await logIn(t, below, 'horse'),
@@ -69,7 +69,7 @@ test('who is banned is put out everywhere and told why, and comes in again when 
   await logIn(t, below, 'horse')
 })
 
-test('with another secret the old one opens nothing, at no server, and the new one opens all at once', async (t) => {
+test('a changed secret takes effect at once at every server, and the old one is refused', async (t) => {
   const [root, below] = await network(t)
   const before = await logIn(t, below, 'horse')
   t.is((await change(root, 'passwd', { secret: 'battery' })).code, 200)
@@ -78,7 +78,7 @@ test('with another secret the old one opens nothing, at no server, and the new o
   for (const server of [root, below]) t.is((await tryTo(t, server, 'horse'))['info'], 'wrong secret for ann')
 })
 
-test('users change their secret themselves, go on, and put their other programs out', async (t) => {
+test('a user that changes its own secret stays connected, and its other connections are closed', async (t) => {
   const [root, below] = await network(t)
   const [own, other] = [await logIn(t, below, 'horse'), await logIn(t, root, 'horse')]
   const wrong = await own.ask({ command: 'PASSWD', secret: 'guess', newSecret: 'battery' })
@@ -100,7 +100,7 @@ test('users change their secret themselves, go on, and put their other programs 
   )
 })
 
-test('a deleted name is free, and whoever takes it gets nothing of what was meant for the one before', async (t) => {
+test("a deleted name is free, and its next owner gets none of the previous owner's messages", async (t) => {
   const [root, below] = await network(t)
   const talks = { features: ['topics', 'resume'], subscribe: ['$user/ann'], device: 'phone' }
   const before = await logIn(t, below, 'horse', talks)
@@ -130,7 +130,7 @@ test('a deleted name is free, and whoever takes it gets nothing of what was mean
   t.deepEqual(new Set(texts), new Set(['end']))
 })
 
-test('operators see who is there and what was changed, and no secret in any form', async (t) => {
+test('operators can list users and changes, and see no secret in any form', async (t) => {
   const [root, below] = await network(t)
   await logIn(t, below, 'horse', { features: ['topics'], device: 'phone' })
   await change(root, 'passwd', { secret: 'battery' })
@@ -155,7 +155,7 @@ test('operators see who is there and what was changed, and no secret in any form
     t.notRegex(JSON.stringify(told), /horse|battery|verifier|salt/)
 })
 
-test('nonsense, strangers and old networks are answered in words, and change nothing', async (t) => {
+test('malformed requests, unauthorised callers and older clusters get an error and change nothing', async (t) => {
   const [root] = await network(t)
   t.is((await askServer(root, '/users', 'guess', { username: 'ann', does: 'ban' })).code, 403)
   t.is((await askServer(root, '/log', '')).code, 403)

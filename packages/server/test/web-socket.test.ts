@@ -7,7 +7,7 @@ import { serve, serveBelow, Talker, type Line } from './support/server-under-tes
 class WebTalker {
   readonly lines: Line[] = []
   closeCode: number | undefined
-  /** What the server has answered instead of a WebSocket: its number and words. */
+  /** The HTTP status and text that the server sent instead of an upgrade. */
   refusal: string | undefined
   readonly socket: WebSocket
 
@@ -45,7 +45,7 @@ class WebTalker {
 
 const login = { command: 'LOGIN', username: 'anonymous' }
 
-test('clients over WebSocket and over TCP hear each other, in the same words', async (t) => {
+test("WebSocket and TCP clients receive each other's messages, in the same format", async (t) => {
   const server = await serve(t)
   const web = new WebTalker(t, `ws://localhost:${server.port}`)
   t.deepEqual(await web.ask(login), { command: 'LOGIN_SUCCESS', info: 'logged in as user anonymous' })
@@ -68,7 +68,7 @@ test('clients over WebSocket and over TCP hear each other, in the same words', a
   await eventually('it is gone', () => server.status().clients === 1 || undefined)
 })
 
-test('a line that is too long is refused by this door, too', async (t) => {
+test('a line that is too long is also refused over WebSocket', async (t) => {
   const server = await serve(t)
   const web = new WebTalker(t, `ws://localhost:${server.port}`)
   const answer = await web.ask({ command: 'ACTIVITY_MESSAGE', activity: 'x'.repeat(1_048_576) })
@@ -117,7 +117,7 @@ const strangers: readonly (readonly [Record<string, string>, RegExp | undefined]
   [{ origin: 'file://' }, /^403 .*--allow-origin/],
 ]
 for (const [headers, refusal] of strangers) {
-  test(`${JSON.stringify(headers)} is ${refusal === undefined ? 'let in' : 'refused'}`, async (t) => {
+  test(`${JSON.stringify(headers)} is ${refusal === undefined ? 'accepted' : 'refused'}`, async (t) => {
     const options = { allowHosts: ['chat.example'], allowOrigins: ['https://pages.example'] }
     const server = await serve(t, options)
     const web = new WebTalker(t, `ws://localhost:${server.port}`, headers)
@@ -126,7 +126,7 @@ for (const [headers, refusal] of strangers) {
   })
 }
 
-test('a page goes on at another server of the network, also when its own has died', async (t) => {
+test('a page resumes at another server of the cluster, also when its own has died', async (t) => {
   const root = await serve(t)
   const child = await serveBelow(t, root)
   const headers = { origin: `http://localhost:${child.port}` }

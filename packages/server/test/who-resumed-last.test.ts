@@ -11,15 +11,16 @@ import {
   type EntryKind,
   type LogEntry,
   type PendingEntry,
-  type ServerCommand,
   type SessionHolding,
   type SessionId,
 } from '@jwp/protocol'
 import test from 'ava'
-import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
+import type { ClientState } from '#dist/core/broker/common/client-state.js'
+import type { ClientEvent } from '#dist/core/broker/common/client-events.js'
 import { Takeovers } from '#dist/core/broker/sessions/takeovers.js'
 import { Log } from '#dist/core/replication/log/log.js'
-import { bytes, clientState, parsed, pending, platform, term } from './support/pieces.js'
+import { bytes, clientState, pending, platform, term } from './support/pieces.js'
+import { partial } from './support/partial.js'
 
 /** An id that is these hex digits. */
 const idOf = (digits: string): SessionId =>
@@ -47,41 +48,42 @@ class Bench {
   constructor() {
     const bench = (): Bench => this
     const log = new Log(platform)
-    this.takeovers = new Takeovers({
-      platform,
-      self: { publisher: self },
-      calendar: {
-        get hybridMs() {
-          return bench().hybridMs
+    this.takeovers = new Takeovers(
+      partial({
+        platform,
+        self: { publisher: self },
+        wallClock: {
+          get hybridMs() {
+            return bench().hybridMs
+          },
         },
-      },
-      log: {
-        get lastTimestamp() {
-          return bench().lastTimestamp
+        log: {
+          get lastTimestamp() {
+            return bench().lastTimestamp
+          },
+          marksOf: (entry: PendingEntry) => log.marksOf(entry),
         },
-        marksOf: (entry: PendingEntry) => log.marksOf(entry),
-      },
-      sessions: {
-        holderOf: (id: SessionId) => this.clients.get(id),
-        numbered: function* () {
-          for (const { session } of bench().clients.values()) yield session!
+        sessions: {
+          holderOf: (id: SessionId) => this.clients.get(id),
+          numbered: function* () {
+            for (const { session } of bench().clients.values()) yield session!
+          },
+          close: (client: ClientState) => {
+            this.clients.delete(client.session!.id)
+          },
         },
-        close: (client: ClientState) => {
-          this.clients.delete(client.session!.id)
+        outbox: {
+          sendToClient: (client: ClientId, event: ClientEvent) => {
+            if (event.type === 'refused' && event.request === 'identity') this.told.push([client, event.info])
+          },
         },
-      },
-      outbox: {
-        sendToClient: (client: ClientId, command: ServerCommand) => {
-          if (command.command === 'AUTHENTICATION_FAIL') this.told.push([client, command.info])
+        ownEntries: {
+          publishJson: (_: EntryKind, { sessions }: { readonly sessions: SessionHolding[] }) => {
+            this.said.push(sessions)
+          },
         },
-      },
-      ownEntries: {
-        publish: (_: EntryKind, body: Uint8Array) => {
-          const { sessions } = parsed<{ readonly sessions: SessionHolding[] }>(body)
-          return this.said.push(sessions)
-        },
-      },
-    })
+      }),
+    )
   }
 
   get isHeld(): boolean {
@@ -132,7 +134,7 @@ class Bench {
   }
 }
 
-test('whoever resumed later keeps it; who never resumed loses it to anybody who did', (t) => {
+test('the later resume keeps the session, and any resume wins against a holder that never resumed', (t) => {
   const bench = new Bench()
   bench.begin()
   bench.hear(1, 5)
@@ -144,7 +146,7 @@ test('whoever resumed later keeps it; who never resumed loses it to anybody who 
   t.false(bench.isHeld)
 })
 
-test('of two with one stamp the same one is left, whichever hears of the other: by mark, then by server', (t) => {
+test('with equal stamps, both servers choose the same holder: by mark, then by server id', (t) => {
   for (const [ours, theirs, home, isLeft] of [
     ['aaaaaaaa', 'bbbbbbbb', 'a#1', false],
     ['bbbbbbbb', 'aaaaaaaa', 'z#1', true],
@@ -159,7 +161,7 @@ test('of two with one stamp the same one is left, whichever hears of the other: 
   }
 })
 
-test('the same holder stays where it has moved to faster than the log could tell, and is told nothing later', (t) => {
+test('a holder that moves faster than the log stays connected, and gets no takeover notice later', (t) => {
   const bench = new Bench()
   const stamp = bench.resume('aaaaaaaa')
   bench.hear(1, stamp + 1, 'aaaaaaaa')
@@ -170,7 +172,7 @@ test('the same holder stays where it has moved to faster than the log could tell
   t.deepEqual(bench.told, [])
 })
 
-test('a server whose calendar is behind goes above what it has heard of, in the log or from its parent', (t) => {
+test('a server whose wall clock is behind stamps above the highest stamp from the log or its parent', (t) => {
   const bench = new Bench()
   bench.hear(1, now + 50_000)
   t.is(bench.resume(), now + 50_001)
@@ -185,7 +187,7 @@ test('a server whose calendar is behind goes above what it has heard of, in the 
   t.deepEqual(new Bench().takeovers.stampForChildren(), {}, 'who knows of none says nothing')
 })
 
-test('what was resumed in one turn is told at once, in entries of bounded length; the rest is silence', (t) => {
+test('the resumes of one turn are published together, in entries of bounded length, and new sessions are not', (t) => {
   const bench = new Bench()
   bench.begin('aaaaaaaa', other)
   t.deepEqual(bench.flush(), [])
@@ -198,7 +200,7 @@ test('what was resumed in one turn is told at once, in entries of bounded length
   t.deepEqual(bench.flush(), [])
 })
 
-test('an old holding that comes after a newer one was told is answered with that, once', (t) => {
+test('a stale holding that is logged after a newer one causes the newer one to be republished once', (t) => {
   const bench = new Bench()
   const stamp = bench.resume()
   bench.flush()
@@ -212,7 +214,7 @@ test('an old holding that comes after a newer one was told is answered with that
   t.deepEqual(bench.flush(), [])
 })
 
-test('what was told in a part of the log that is cut comes again by itself', (t) => {
+test('a holding in a truncated part of the log is not republished, since it is resent anyway', (t) => {
   const bench = new Bench()
   const stamp = bench.resume()
   bench.flush()
@@ -225,7 +227,7 @@ test('what was told in a part of the log that is cut comes again by itself', (t)
   t.is(bench.flush().length, 1)
 })
 
-test('a log that starts over without what was told is told all that is held here, begun or resumed', (t) => {
+test('a log restart republishes all sessions held here, new or resumed', (t) => {
   const bench = new Bench()
   bench.begin('aaaaaaaa', other)
   const stamp = bench.resume()
@@ -239,7 +241,7 @@ test('a log that starts over without what was told is told all that is held here
   ])
 })
 
-test('so it is when somebody has dropped what this server said, and not when it was somebody else', (t) => {
+test('a skip entry for this server republishes its sessions, and one for another server does not', (t) => {
   const bench = new Bench()
   const stamp = bench.resume()
   bench.flush()
@@ -251,7 +253,7 @@ test('so it is when somebody has dropped what this server said, and not when it 
   t.deepEqual(bench.flush(), [[[session, stamp, 'aaaaaaaa']]])
 })
 
-test('a body that is something else says nothing', (t) => {
+test('a malformed body is ignored', (t) => {
   const bench = new Bench()
   bench.begin()
   for (const body of [

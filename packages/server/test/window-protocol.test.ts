@@ -26,7 +26,7 @@ async function heardBeforeAnswer(talker: Talker): Promise<unknown[]> {
   }
 }
 
-test('a full window holds up nobody else, and what waits comes in order', async (t) => {
+test('a full window blocks no other client, and queued messages arrive in order', async (t) => {
   const server = await serve(t)
   const page = await logIn(t, server, { window: 2, subscribe: ['a'] })
   const other = await logIn(t, server, { window: 100, subscribe: ['a'] })
@@ -50,15 +50,15 @@ test('a full window holds up nobody else, and what waits comes in order', async 
 })
 
 const refused: readonly (readonly [what: string, login: object, count: unknown, says: RegExp])[] = [
-  ['more than was sent', { window: 3 }, 1, /RECEIVED must carry a count of delivered lines/],
-  ['no count', { window: 3 }, undefined, /RECEIVED must carry a count/],
-  ['less than nothing', { window: 3 }, -1, /RECEIVED must carry a count/],
-  ['without a window', {}, 1, /RECEIVED requires a window/],
+  ['more than was sent', { window: 3 }, 1, /credit must carry a count of delivered lines/],
+  ['no count', { window: 3 }, undefined, /credit must carry a count/],
+  ['less than nothing', { window: 3 }, -1, /credit must carry a count/],
+  ['without a window', {}, 1, /credit requires a window/],
   ['without the feature', { features: ['ack'], window: 3 }, 1, /unknown command "RECEIVED"/],
 ]
 
 for (const [what, login, count, says] of refused)
-  test(`who returns ${what} is told so, and has to go`, async (t) => {
+  test(`a client that returns ${what} gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const talker = await logIn(t, server, login)
     const answer = await talker.ask({ command: 'RECEIVED', count })
@@ -67,7 +67,7 @@ for (const [what, login, count, says] of refused)
   })
 
 for (const window of [0, 1.5, -1, '7', 1e300])
-  test(`a window of ${JSON.stringify(window)} lines is none`, async (t) => {
+  test(`a window of ${JSON.stringify(window)} lines is invalid`, async (t) => {
     const talker = new Talker(t, await serve(t))
     const answer = await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], window })
     t.deepEqual(answer, {

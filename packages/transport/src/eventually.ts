@@ -22,7 +22,7 @@ export async function eventually<Value>(
     return value !== undefined && value !== false
   }
   if ((await waitUntil(see, { everyMs, limitMs })) === undefined)
-    throw new Error(`in vain for ${limitMs} ms and more: ${typeof what === 'string' ? what : what()}`)
+    throw new Error(`timed out after ${limitMs} ms: ${typeof what === 'string' ? what : what()}`)
   return value as Value
 }
 

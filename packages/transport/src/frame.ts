@@ -105,7 +105,7 @@ export function unpackFrame(bytes: Uint8Array): unknown[] | undefined {
   if (left === undefined) return unpackOther(bytes)
   at += bytes[at] === list32 ? 5 : bytes[at] === list16 ? 3 : 1
   // Each has at least one byte.
-  if (left > bytes.length - at) throw new MalformedFrame('a frame that announces more than it holds')
+  if (left > bytes.length - at) throw new MalformedFrame('a frame shorter than its declared length')
   const messages: unknown[] = []
   for (; left > 0; left--) {
     const end = valueEnd(bytes, at)
@@ -117,7 +117,7 @@ export function unpackFrame(bytes: Uint8Array): unknown[] | undefined {
     )
     at = end
   }
-  if (at !== bytes.length) throw new MalformedFrame('a frame that does not end with its value')
+  if (at !== bytes.length) throw new MalformedFrame('a frame with trailing bytes')
   return messages
 }
 
@@ -126,8 +126,8 @@ function unpackOther(bytes: Uint8Array): unknown[] | undefined {
   checkMessagePack(bytes)
   const packet = unpackValue(bytes) as { readonly t?: unknown; readonly d?: unknown } | null
   if (packet?.t === packets.end) return undefined
-  if (packet?.t !== packets.message) throw new MalformedFrame('a net-ipc packet that is no message')
-  if (!Array.isArray(packet.d)) throw new MalformedFrame('a frame that is no list of messages')
+  if (packet?.t !== packets.message) throw new MalformedFrame('a net-ipc packet that is not a message')
+  if (!Array.isArray(packet.d)) throw new MalformedFrame('a frame that is not a list of messages')
   return packet.d as unknown[]
 }
 

@@ -32,7 +32,7 @@ export async function freePortRange(wanted: number): Promise<number> {
     const first = anyPort(count - wanted)
     if (await areFree(first, wanted)) return first
   }
-  throw new Error(`found no ${wanted} free ports in a row`)
+  throw new Error(`cannot find ${wanted} consecutive free ports`)
 }
 
 async function areFree(first: number, wanted: number): Promise<boolean> {

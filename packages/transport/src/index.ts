@@ -1,4 +1,9 @@
-/** How bytes travel between processes of the network: links over net-ipc, and one port for them and for clients. */
+/**
+ * @jwp/transport: links between servers, the shared port, admission limits, logging and metrics. Applications need
+ * nothing from this package: they use `@jwp/client` or `@jwp/server`.
+ */
+
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/transport/internal`.
 export { addressGroup } from './address-group.js'
 export { AddressRanges } from './address-ranges.js'
 export * from './admission.js'

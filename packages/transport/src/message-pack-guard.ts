@@ -8,8 +8,7 @@ export class MalformedFrame extends Error {}
 
 /** @throws MalformedFrame unless `bytes` are exactly one value. */
 export function checkMessagePack(bytes: Uint8Array): void {
-  if (valueEnd(bytes, 0) !== bytes.length)
-    throw new MalformedFrame('a frame that does not end with its value')
+  if (valueEnd(bytes, 0) !== bytes.length) throw new MalformedFrame('a frame with trailing bytes')
 }
 
 /** Where the value ends that begins here. @throws MalformedFrame if it does not end within `bytes`, or has forbidden types */
@@ -19,7 +18,7 @@ export function valueEnd(bytes: Uint8Array, from: number): number {
   /** Values that are announced and not seen yet, all levels together. */
   let outstanding = 1
   while (outstanding > 0) {
-    if (outstanding > end - at) throw new MalformedFrame('a frame that announces more than it holds')
+    if (outstanding > end - at) throw new MalformedFrame('a frame shorter than its declared length')
     outstanding--
     const token = bytes[at++]!
     if (token < 0x80 || token >= 0xe0) continue
@@ -29,11 +28,11 @@ export function valueEnd(bytes: Uint8Array, from: number): number {
     else {
       const width = lengthWidths[token - 0xc0]!
       if (width === forbidden || (token === undefinedToken && bytes[at] !== 0))
-        throw new MalformedFrame('a frame with types of no message of ours')
+        throw new MalformedFrame('a frame with unsupported MessagePack types')
       if (width >= 0) at += width
       else {
         const lengthBytes = -width
-        if (lengthBytes > end - at) throw new MalformedFrame('a frame that ends too early')
+        if (lengthBytes > end - at) throw new MalformedFrame('a truncated frame')
         let length = 0
         for (let i = 0; i < lengthBytes; i++) length = length * 256 + bytes[at++]!
         if (token >= firstMap) outstanding += 2 * length
@@ -42,7 +41,7 @@ export function valueEnd(bytes: Uint8Array, from: number): number {
       }
     }
   }
-  if (at > end) throw new MalformedFrame('a frame that ends too early')
+  if (at > end) throw new MalformedFrame('a truncated frame')
   return at
 }
 

@@ -4,7 +4,8 @@
  */
 import { X509Certificate } from 'node:crypto'
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
-import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
+import type { TlsIdentity } from '@jwp/lines'
+import { certificatesIn, isSignedBy, type PeerCertificate } from '@jwp/lines/internal'
 
 export interface Peer {
   /** Why it is not a server or tool of this cluster; undefined: it is one. */

@@ -14,6 +14,7 @@ import { TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
 export interface ProtocolDetectionNeeds {
   readonly tls?: TlsIdentity | undefined
   readonly clientCa?: readonly X509Certificate[] | undefined
+  readonly plainMqttPort?: number | undefined
   readonly onFailedHandshake: (address: string, info: string) => void
   readonly handshakes?: HandshakeLimits | undefined
   readonly firstByteTimeoutMs?: number
@@ -82,6 +83,7 @@ export class ProtocolDetection {
 
   detect(socket: Socket): void {
     const tls = this.tls
+    const { plainMqttPort } = this.#needs
     if (tls === undefined) this.#meetPlain(socket)
     else {
       this.#awaitFirstBytes(
@@ -94,6 +96,8 @@ export class ProtocolDetection {
         (told) => {
           if (told === 'proxied') this.#refuseProxy(socket)
           else if (told === 'tls') tls.take(socket, this.#needs.admission.isTrusted(socket))
+          else if (told === 'mqtt' && plainMqttPort !== undefined && socket.localPort === plainMqttPort)
+            this.#needs.handOver(socket, told, undefined)
           else
             this.#needs.refuse(socket, told, 'this server speaks TLS only: connect with TLS', 'tls-required')
         },

@@ -44,7 +44,7 @@ export function readProxyHeader(first: Buffer): ProxyHeader {
 
 function readLine(first: Buffer): ProxyHeader {
   const end = first.subarray(0, longestLine).indexOf('\r\n')
-  if (end === -1) return first.length < longestLine ? unfinished : broken('its line has no end')
+  if (end === -1) return first.length < longestLine ? unfinished : broken('its line is not terminated')
   const [, family, from = '', to = '', ...ports] = first.toString('latin1', 0, end).split(' ')
   const whole = { is: 'whole', bytes: end + 2 } as const
   // What a proxy that cannot name the other end writes behind this word means nothing.
@@ -68,7 +68,7 @@ function readBytes(first: Buffer): ProxyHeader {
   const command = first[12]!
   const bytes = fixedBytes + first.readUInt16BE(14)
   if (command !== 0x20 && command !== 0x21) return broken('it is neither LOCAL nor PROXY of version 2')
-  if (bytes > mostBytes) return broken(`it has ${bytes} bytes, and ${mostBytes} are read`)
+  if (bytes > mostBytes) return broken(`it has ${bytes} bytes, over the limit of ${mostBytes}`)
   const family = families[first[13]!]
   const isNamed = command === 0x21 && family !== undefined
   if (isNamed && bytes < fixedBytes + family[1]) return broken('it is too short for its addresses')

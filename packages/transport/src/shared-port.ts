@@ -77,6 +77,8 @@ export interface SharedPortOptions {
   readonly port: number
   /** A further port that serves the same. */
   readonly secondPort?: number | undefined
+  /** With `tls`: on this one of the two, MQTT over TCP is also admitted in the clear. */
+  readonly plainMqttPort?: number | undefined
   /** A forwarded port that leads here. Requests that name any other port than these two have passed a proxy. */
   readonly advertisedPort?: number | undefined
   /** A connection that says nothing for so long is closed, in milliseconds. Raise: idle peers hold sockets longer. */

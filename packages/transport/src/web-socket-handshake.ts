@@ -7,6 +7,8 @@ import type { Refusal } from './refuse-socket.js'
 export const subprotocol = 'jwp.v1'
 /** Fixed by the standard. */
 const standardSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
+/** Besides `/`: the defaults of MQTT clients and of other brokers. */
+const mqttPaths = ['/mqtt', '/mqtt/', '/ws', '/ws/']
 
 type HttpRefusal = Pick<Refusal, 'status' | 'info'>
 
@@ -31,7 +33,7 @@ export function answerHandshake(request: IncomingMessage, chosen = subprotocol):
   const { headers, url = '/' } = request
   const path = url.split('?', 1)[0]
   const key = headers['sec-websocket-key'] ?? ''
-  if (path !== '/' && (path !== '/mqtt' || chosen === subprotocol))
+  if (path !== '/' && (!mqttPaths.includes(path!) || chosen === subprotocol))
     return { status: '404 Not Found', info: 'the WebSocket endpoint is at the path /' }
   if (headers['sec-websocket-version'] !== '13')
     return { status: '426 Upgrade Required', info: 'only WebSocket version 13 is supported' }

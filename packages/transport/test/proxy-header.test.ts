@@ -32,7 +32,7 @@ for (const [what, header, from] of whole)
   })
 
 const broken: readonly (readonly [what: string, header: Buffer, info: RegExp])[] = [
-  ['a line without end', line(`PROXY TCP4 ${'1'.repeat(200)}`), /no end/],
+  ['a line without end', line(`PROXY TCP4 ${'1'.repeat(200)}`), /not terminated/],
   ['a name for an address', line('PROXY TCP4 localhost 192.0.2.1 1 2\r\n'), /no addresses of TCP4/],
   [
     'an address of the other family',
@@ -43,7 +43,7 @@ const broken: readonly (readonly [what: string, header: Buffer, info: RegExp])[]
   ['a port too few', line('PROXY TCP4 203.0.113.7 192.0.2.1 1\r\n'), /two ports/],
   ['another family', line('PROXY UDP4 203.0.113.7 192.0.2.1 1 2\r\n'), /neither TCP4 nor TCP6/],
   ['a length that cuts the addresses', proxyWords({ length: 11 }), /too short/],
-  ['a length beyond all bounds', proxyWords({ length: 65_535 }), /65551 bytes, and 4096 are read/],
+  ['a length beyond all bounds', proxyWords({ length: 65_535 }), /65551 bytes, over the limit of 4096/],
   ['another version', proxyWords({ command: 0x31 }), /neither LOCAL nor PROXY/],
   ['another command', proxyWords({ command: 0x22 }), /neither LOCAL nor PROXY/],
 ]

@@ -19,6 +19,15 @@ export function readMarkdown(folder = ''): SourceFile[] {
     })
 }
 
+/** Words of 7 to 40 hex digits that mix letters and digits, outside link targets. */
+export function commitHashes(files: readonly SourceFile[]): string[] {
+  return files.flatMap(({ path: name, text }) =>
+    (text.replace(/\]\([^)]*\)/g, '').match(/\b[\da-f]{7,40}\b/g) ?? [])
+      .filter((word) => /\d/.test(word) && /[a-f]/.test(word))
+      .map((hash) => `${name}: ${hash}`),
+  )
+}
+
 /** Links whose file is not there, or whose `#anchor` is no heading of it. Links to the web are not looked at. */
 export function brokenLinks(files: readonly SourceFile[], exists = existsInCheckout): string[] {
   const anchors = new Map(files.map((file) => [file.path, new Set(anchorsOf(file.text))]))

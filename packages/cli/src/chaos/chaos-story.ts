@@ -137,7 +137,7 @@ async function playAll(run: ChaosRun, cast: Cast): Promise<Played> {
   const judgeQuiet = (): void => {
     const standstills = machine.during({ fromMs: quietSinceMs, toMs: performance.now() })
     troubles.push(...standstills)
-    if (whyOrderIsFree([], standstills) !== undefined) freeOrder.end(quietBegin)
+    if (!fleet.isStrict && whyOrderIsFree([], standstills) !== undefined) freeOrder.end(quietBegin)
   }
   for (const [at, round] of schedule.rounds.entries()) {
     await sleep(Math.max(200, round.atMs - (performance.now() - startedMs)))

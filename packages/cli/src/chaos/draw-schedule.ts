@@ -23,6 +23,8 @@ export interface ScheduleOptions {
   readonly families: readonly FaultFamily[]
   /** Servers have disks: they may all be killed at once. */
   readonly data: boolean
+  /** Any faults may strike together. */
+  readonly strict?: boolean
   /** Three clocks share an etcd. */
   readonly hasSeveralClocks: boolean
 }
@@ -78,7 +80,8 @@ function drawStrikes(random: Random, names: readonly string[], options: Schedule
   for (let drawn = 0; drawn < count; drawn++) {
     const fault = drawFault(random, names, random.pick(options.families), options.hasSeveralClocks)
     const afterMs = drawn === 0 ? 0 : random.chance(0.3) ? 0 : whole(random, 0, 900)
-    if (isFair([...strikes.map((strike) => strike.fault), fault])) strikes.push({ afterMs, fault })
+    if (options.strict === true || isFair([...strikes.map((strike) => strike.fault), fault]))
+      strikes.push({ afterMs, fault })
   }
   return strikes.sort((a, b) => a.afterMs - b.afterMs)
 }

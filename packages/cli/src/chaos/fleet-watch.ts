@@ -38,13 +38,14 @@ export class FleetWatch {
     return runningServers.length === names.length && isWhole(await this.look(), names.length)
   }
 
-  /** They are one tree, and its root has the time of a clock. */
+  /** They are one tree that commits, and its root has the time of a clock. */
   async isHealed(): Promise<boolean> {
     const { names, runningServers } = this.#fleet
     if (runningServers.length < names.length) return false
     const view = await this.look()
     return (
       isWhole(view, names.length) &&
+      view.servers.every(({ strict }) => strict?.trouble === undefined) &&
       view.servers.some(({ role, clock }) => role === 'root' && clock.mode === 'clock')
     )
   }

@@ -27,6 +27,7 @@ export interface FleetOptions {
   readonly folder: string
   /** Every server and the clock keep their state on disk. */
   readonly data: boolean
+  readonly strict?: boolean
   /** Servers move clients to those that have fewer. */
   readonly balance: boolean
   /** Servers accept tokens signed with this key, and no registrations. */
@@ -117,6 +118,10 @@ export class Fleet {
     this.#members = members
     this.#board = board
     this.cutsKnowSpeakers = knowsSpeakers
+  }
+
+  get isStrict(): boolean {
+    return this.#options.strict === true
   }
 
   get runningServers(): string[] {
@@ -224,6 +229,7 @@ export class Fleet {
         name,
         bindHost: this.cutsKnowSpeakers ? listens.hostname : undefined,
         balance: this.#options.balance,
+        strict: this.isStrict,
         authJwtKey: this.#options.authJwtKey,
       }),
       ...argvOf(placeOptions, {

@@ -61,7 +61,7 @@ export async function playRound(
       wholeAfterMs,
       longestSilenceMs: longestOf(audience.filter((member) => !hit.has(homes.get(member)))),
       longestSilenceOfStruckMs: longestOf(audience.filter((member) => hit.has(homes.get(member)))),
-      orderFreeSince: whyOrderIsFree(struck, standstills),
+      orderFreeSince: fleet.isStrict ? undefined : whyOrderIsFree(struck, standstills),
     },
   }
 }

@@ -38,6 +38,7 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
     ...schedule,
     folder,
     data: settings.data,
+    strict: settings.strict,
     balance: settings.balance,
     authJwtKey: issuer?.keyFile,
     hasSeveralClocks,

@@ -99,7 +99,7 @@ function reasonToSpare(
   if (!('target' in fault)) return undefined
   if (server === undefined) return 'there is none at the moment'
   if (!fleet.process(server).isRunning) return 'it is down'
-  if ((fault.kind === 'kill' || fault.kind === 'restart') && scene.wouldEndCore(server))
+  if ((fault.kind === 'kill' || fault.kind === 'restart') && !fleet.isStrict && scene.wouldEndCore(server))
     return 'it is the last of the root and its in-sync children'
   if (fault.kind === 'restart' && scene.paused.has(server)) return 'it is paused'
   if (fault.kind === 'pause' && scene.paused.has(server)) return 'it is paused already'

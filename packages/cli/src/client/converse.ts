@@ -14,6 +14,7 @@ import { drawActivity } from './draw-activity.js'
 import { Rooms } from './rooms.js'
 import { SecretDialogue } from './secret-dialogue.js'
 import { helpLines, terminalCommandOf } from './terminal-commands.js'
+import { sendExactly } from './publish-input.js'
 import { readTypedLine } from './typed-line.js'
 
 export interface Conversation {
@@ -127,8 +128,7 @@ export async function converse(
 
   function publish(activity: Activity, line: string, topic = rooms.current, done?: () => void): void {
     onTheirWay += 1
-    connection
-      .send(activity, topic === undefined ? {} : { topic })
+    sendExactly(connection, activity, line, topic === undefined ? {} : { topic })
       .then(done)
       .catch((error: Error) => note(`${error.message}: ${line}`, 'red'))
       .finally(() => {

@@ -1,5 +1,6 @@
 /** From the flags of `jwp client` to a connection: anonymous, registering, or logging in. */
 import { connect, NotConnected, register, type ClientTls, type Connection } from '@jwp/client'
+import { keepAllPayloads } from '@jwp/client/internal'
 import { anonymous, visibleText, type Endpoint } from '@jwp/protocol'
 import { randomBytes } from 'node:crypto'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -29,6 +30,7 @@ const onlineLimitMs = 20_000
 
 /** @throws CliFailure when no server answers, or the network refuses. */
 export async function logIn(settings: LoginSettings): Promise<Connection> {
+  keepAllPayloads()
   const { server, tls } = settings
   const username = settings.username === anonymous ? undefined : settings.username
   await reachServer(server, tls)

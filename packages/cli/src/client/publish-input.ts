@@ -1,8 +1,9 @@
 /** Each line of the input is published. A file of any size passes through in little memory. */
 import type { Connection, Receipt } from '@jwp/client'
-import { visibleText } from '@jwp/protocol'
-import { createInterface } from 'node:readline'
+import { visibleText, type Activity } from '@jwp/protocol'
 import { exitCodes } from '../failure/exit-codes.js'
+import { inexactNumberIn } from './exact-json.js'
+import { inputLines } from './input-lines.js'
 import { activityOfPipedLine, activityOfTypedLine } from './typed-line.js'
 
 /** Lines read ahead of their acknowledgements. */
@@ -20,14 +21,14 @@ export async function publishInput(
   let lineNumber = 0
   // A user who types into a pipe need not write JSON.
   const activityOf = process.stdin.isTTY ? activityOfTypedLine : activityOfPipedLine
-  const lines = createInterface({ input: process.stdin, crlfDelay: Infinity })
-  stop.addEventListener('abort', () => {
-    lines.close()
-    process.stdin.destroy()
-  })
-  for await (const line of lines) {
+  for await (const input of inputLines(process.stdin, stop)) {
     lineNumber += 1
     if (stop.aborted) break
+    if ('whyNot' in input) {
+      complain(`line ${lineNumber} is ${input.whyNot} and was not published`)
+      continue
+    }
+    const line = input.text
     if (line.trim() === '') continue
     const activity = activityOf(line)
     if (!activity) {
@@ -36,7 +37,7 @@ export async function publishInput(
       continue
     }
     const itsLine = lineNumber
-    const sending: Promise<void> = connection.send(activity, options).then(
+    const sending: Promise<void> = sendExactly(connection, activity, line, options).then(
       (receipt) => {
         published += 1
         onPublished?.(receipt)
@@ -48,6 +49,22 @@ export async function publishInput(
     if (underWay.size >= mostUnderWay) await Promise.race(underWay)
   }
   return { underWay, ownPublished: () => published }
+}
+
+/** Sends the activity that was read from this line. JSON whose numbers the library would change goes as it was written. */
+export function sendExactly(
+  connection: Connection,
+  activity: Activity,
+  line: string,
+  options: { readonly topic?: string; readonly retain?: boolean },
+): Promise<Receipt> {
+  const json = line.trim()
+  const number = inexactNumberIn(json, activity)
+  if (number === undefined) return connection.send(activity, options)
+  const { topic, retain = false } = options
+  if (topic !== undefined) return connection.sendRaw(topic, json, { retain })
+  const why = `the number ${number.slice(0, 40)} would be rounded: put it in quotes, or publish to a topic`
+  return Promise.reject(new Error(`the activity was not published: ${why}`))
 }
 
 /** Something was not done, and the rest is. */

@@ -51,7 +51,7 @@ export class Rooms {
       return left === undefined ? 'broadcasting to all clients' : `you have not joined ${left}`
     this.#joined.delete(left!)
     joined.unsubscribe()
-    return `left ${left}; publishing to ${this.current ?? 'everybody'}`
+    return `left ${left}; publishing to ${this.current ?? 'all clients'}`
   }
 
   #listenTo(topic: string): Subscription {

@@ -7,6 +7,7 @@ import { exitCodes } from '../failure/exit-codes.js'
 import { paletteFor } from '../terminal/palette.js'
 import { broadcastLine } from './broadcast-line.js'
 import { drawActivity } from './draw-activity.js'
+import { drawDeadLetter } from './draw-dead-letter.js'
 import { logIn, type LoginSettings } from './log-in.js'
 
 export interface HistorySettings extends Omit<HistoryOptions, 'signal'> {
@@ -74,7 +75,7 @@ function print(messages: readonly Broadcast[], json: boolean): Promise<boolean> 
     const { activity, time, topic } = message
     if (json) return `${broadcastLine(message)}\n`
     const localDay = new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 10)
-    return `${palette('dim', localDay)} ${drawActivity(activity, time.getTime(), palette, topic)}\n`
+    return `${palette('dim', localDay)} ${drawActivity(activity, time.getTime(), palette, topic) + drawDeadLetter(message)}\n`
   })
   return new Promise((resolve) => process.stdout.write(lines.join(''), (error) => resolve(!error)))
 }

@@ -8,6 +8,7 @@ import { checkCount } from '../run/unmet-count.js'
 import { paletteFor } from '../terminal/palette.js'
 import { broadcastLine } from './broadcast-line.js'
 import { drawActivity } from './draw-activity.js'
+import { drawDeadLetter } from './draw-dead-letter.js'
 import { logIn, type LoginSettings } from './log-in.js'
 import { printJobs } from './print-jobs.js'
 import { complain } from './publish-input.js'
@@ -53,7 +54,7 @@ export async function runSub({
   const lineOf = (broadcast: Broadcast): string | Uint8Array => {
     if (raw) return rawLine(payloadOf(broadcast))
     const { activity, time, topic } = broadcast
-    return `${json ? broadcastLine(broadcast) : drawActivity(activity, time.getTime(), palette, topic)}\n`
+    return `${json ? broadcastLine(broadcast) : drawActivity(activity, time.getTime(), palette, topic) + drawDeadLetter(broadcast)}\n`
   }
   const announce = (): void => {
     if (!json && process.stdout.isTTY)

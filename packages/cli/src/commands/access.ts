@@ -1,4 +1,5 @@
-import { accessKinds, whyNoRule } from '@jwp/protocol'
+import { accessKinds } from '@jwp/protocol'
+import { whyNoRule } from '@jwp/protocol/internal'
 import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'

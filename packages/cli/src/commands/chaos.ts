@@ -5,7 +5,7 @@ import { chaosOptions } from '../options/chaos-options.js'
 export default defineCommand({
   summary: 'Inject random faults into a real cluster and verify every delivery.',
   description:
-    'Starts a clock and servers as local processes, each behind a relay that can drop traffic. Clients publish steadily while a\nseed selects the faults: SIGKILL, SIGSTOP and SIGCONT, restarts, one-way and two-way partitions and connection resets, for\nservers and the clock. After each round it waits for the tree to heal. At the end it compares every acknowledged message\nwith what each client received.\n\nThe seed also selects optional features: replicated clocks (if etcd is installed), topics, reconnecting devices, WebSocket\nclients and high-latency links. Use --with to choose them yourself.\n\nIt checks the guarantees in docs/reference/guarantees.md: no loss, no duplicates and per-publisher order always; total order\nunless a partition outlasted the bound for that guarantee. The last survivor of the root and its in-sync children is never\nkilled. A seed always gives the same faults, but timing depends on the machine.\n\nExit codes: 0 all guarantees held; 1 violation (logs and deliveries are kept in ./jwp-chaos-<seed>).',
+    'Starts a clock and servers as local processes, each behind a relay that can drop traffic. Clients publish steadily while a\nseed selects the faults: SIGKILL, SIGSTOP and SIGCONT, restarts, one-way and two-way partitions and connection resets, for\nservers and the clock. After each round it waits for the tree to heal. At the end it compares every acknowledged message\nwith what each client received.\n\nThe seed also selects optional features: replicated clocks (if etcd is installed), topics, reconnecting devices, WebSocket\nclients and high-latency links. Use --with to choose them yourself.\n\nIt checks the guarantees in docs/reference/guarantees.md: no loss, no duplicates and per-publisher order always; total order\nunless a partition outlasted the bound for that guarantee. The last survivor of the root and its in-sync children is never\nkilled. With --strict, neither exception applies. A seed gives the same faults, but timing depends on the machine.\n\nExit codes: 0 all guarantees held; 1 violation (logs and deliveries are kept in ./jwp-chaos-<seed>).',
   usage: 'chaos [--seed <seed>] [--seconds <n>] [--servers <n>] [--clients <n>] [flags]',
   examples: {
     'Inject faults for one minute': 'jwp chaos',
@@ -13,10 +13,11 @@ export default defineCommand({
     'Only pauses and partitions, for ten minutes': 'jwp chaos --faults pause,cut --seconds 600',
     'Add three replicated clocks and topic subscribers': 'jwp chaos --with clocks,topics',
     'Use disks, and occasionally kill all processes at once': 'jwp chaos --data',
+    'Check strict mode': 'jwp chaos --strict',
   },
   options: chaosOptions,
   async run({ seed = randomInt(1, 1_000_000), ...settings }) {
     const { runChaos } = await import('../chaos/run-chaos.js')
-    await runChaos({ ...settings, seed })
+    await runChaos({ ...settings, seed, data: settings.data || settings.strict })
   },
 })

@@ -24,6 +24,7 @@ export default defineCommand({
   },
   async run(_settings, { flags }) {
     const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
+    const { givenSecret } = await import('../secrets/given-secret.js')
     const { runClock } = await import('../clock/run-clock.js')
     const { logRenewal, openLogFile, tlsRenewal } = await import('../reload/files-of-a-process.js')
     const { data, peers, advertise, json, logFile } = settingsOf(clockCommandOptions, flags)
@@ -33,6 +34,7 @@ export default defineCommand({
     const tls = tlsIdentityFrom(tlsFiles)
     const options = {
       ...settings,
+      secret: givenSecret(clockOptions.secret, flags),
       file: data === undefined ? file : join(data, 'clock.json'),
       peers: peers && {
         ...settingsOf(clockPeersOptions, flags),

@@ -7,17 +7,18 @@ import { isConfirmed } from '../terminal/confirm.js'
 import { print, printJson } from '../terminal/print.js'
 
 export default operatorCommand({
-  summary: 'List consumer groups and their members, or delete a group.',
+  summary: 'List consumer groups and their members, retry dead letters, or delete a group.',
   description:
-    'LAG counts the jobs that wait for a member or a retry, and MISSED those that were evicted or expired first. "delete"\nremoves all groups of that name, ends their members and drops their waiting jobs. It asks for confirmation on a terminal.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
-  usage: 'groups [list] | groups show|delete <name> [flags]',
+    'LAG counts the jobs that wait for a member or a retry, and MISSED those that were evicted or expired first. "delete"\nremoves all groups of that name, ends their members and drops their waiting jobs. It asks for confirmation on a terminal.\n"retry" gives the dead letters to that group again, with new attempts. Each is retried once, however often you run it.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  usage: 'groups [list] | groups show|retry|delete <name> [flags]',
   examples: {
     'List all groups': 'jwp groups',
     'Show the members of one': 'jwp groups show mailer',
+    'Run its dead letters again': 'jwp groups retry mailer',
     'Delete it': 'jwp groups delete mailer',
   },
   args: {
-    action: argument({ description: 'list (default), show or delete' }),
+    action: argument({ description: 'list (default), show, retry or delete' }),
     name: argument({ description: 'Name of the group' }),
   },
   options: {
@@ -26,13 +27,23 @@ export default operatorCommand({
   },
   advice: 'jwp groups',
   async run({ action = 'list', name, yes, json }, server) {
-    if (!['list', 'show', 'delete'].includes(action))
-      throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, delete`)
+    if (!['list', 'show', 'retry', 'delete'].includes(action))
+      throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, retry, delete`)
     if (action === 'list') {
       if (name !== undefined) throw wrong('"list" takes no name')
     } else {
       const whyNot = name === undefined ? `"${action}" requires a group name` : whyNoGroupName(name)
       if (whyNot !== undefined) throw wrong(whyNot)
+    }
+    if (action === 'retry') {
+      const { index, count } = await server.ask<{ index: number; count: number }>('/groups', {
+        does: action,
+        name,
+      })
+      if (json) return printJson({ index, count })
+      return print(
+        `done: ${count} dead ${count === 1 ? 'letter' : 'letters'} queued again at log index ${index}`,
+      )
     }
     if (action === 'delete') {
       const question = `Delete the group ${JSON.stringify(name)} and drop its waiting jobs?`

@@ -2,7 +2,7 @@ import { choice, count, toggle } from '@jwp/protocol/options'
 import type { FaultMix } from '@jwp/simulator'
 import { defineCommand } from '../flags/define-command.js'
 
-const mixes: Readonly<Record<FaultMix, string>> = {
+const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   none: '',
   processes: 'server and clock crashes',
   people: 'also partitions and user churn',
@@ -16,6 +16,8 @@ const mixes: Readonly<Record<FaultMix, string>> = {
   groups: 'crashes, pauses and partitions while workers hang, stop and crash',
   all: 'also slow networks, pauses and clock faults',
 }
+
+const names = ['', 'strict-'].flatMap((mode) => Object.keys(mixes).map((name) => `${mode}${name}`))
 
 export default defineCommand({
   summary: 'Check the guarantees in a deterministic simulation.',
@@ -50,11 +52,11 @@ export default defineCommand({
     },
     faults: {
       flag: 'faults',
-      kind: { ...choice(...(Object.keys(mixes) as FaultMix[])), placeholder: '<mix>' },
+      kind: { ...choice(...(names as FaultMix[])), placeholder: '<mix>' },
       default: 'processes',
       help: `Fault mix: ${Object.entries(mixes)
         .map(([name, what]) => (what === '' ? name : `${name} (${what})`))
-        .join('; ')}`,
+        .join('; ')}. With the prefix strict-, the cluster runs in strict mode`,
     },
     trace: { flag: 'trace', kind: toggle, needs: ['seed'], help: 'Print every event' },
     open: {

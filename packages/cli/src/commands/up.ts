@@ -1,5 +1,7 @@
+import { serverOptions } from '@jwp/server/options'
 import { knownFlagsOf } from '../argv/known-flags.js'
 import { wordsThatSet } from '../argv/words-that-set.js'
+import { CliFailure } from '../failure/cli-failure.js'
 import { flagsFrom, settingsOf } from '../flags/flags-from.js'
 import { sharedServerFlags } from '../flags/server-flags.js'
 import { defineCommand } from '../flags/define-command.js'
@@ -15,6 +17,7 @@ export default defineCommand({
     'Three servers on 3781, 3782, 3783 and a clock on 3779': 'jwp up',
     'Seven servers with up to three children each': 'jwp up --servers 7 --fan-out 3',
     'Persist data across restarts': 'jwp up --data ./network',
+    'Keep one order through partitions': 'jwp up --strict',
     'Run beside another cluster': 'jwp up --clock-port 4779 --port-base 4781',
     'Add servers when all are full': 'jwp up --max-clients 200 --autoscale',
   },
@@ -23,12 +26,19 @@ export default defineCommand({
   async run(settings, { flags, command }) {
     const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
     const { runUp } = await import('../up/run-up.js')
+    const { minInSync } = settingsOf({ minInSync: serverOptions.minInSync }, flags)
+    if (flags.strict === true && settings.count < minInSync)
+      throw CliFailure.usage(
+        `--min-in-sync ${minInSync} needs that many servers`,
+        `jwp up --strict --servers ${minInSync + 1}`,
+      )
     const json = settings.json ? ['--json'] : []
     await runUp({
       ...settings,
       serverFlags: [...wordsThatSet(knownFlagsOf({ flags: sharedServerFlags }), command.argv), ...json],
       clockFlags: [...wordsThatSet(knownFlagsOf({ flags: flagsFrom(tlsOptions) }), command.argv), ...json],
       autoscale: flags.autoscale,
+      strict: flags.strict,
       tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
       tlsCaFile: flags['tls-ca'],
     })

@@ -43,3 +43,39 @@ export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
     ]
   })
 }
+
+/** A child has the trouble of the server at its top, so only those are asked. */
+export function strictFindings(servers: readonly ServerStatus[]): Finding[] {
+  const namesWith = (isStrict: boolean): string[] =>
+    servers.filter(({ strict }) => (strict !== undefined) === isStrict).map(({ name }) => name)
+  const [strictOnes, others] = [namesWith(true), namesWith(false)]
+  const findings = servers.flatMap(({ name, role, strict }): Finding[] => {
+    if (strict?.trouble === undefined || role === 'child') return []
+    const members = `the members are ${strict.members.join(', ') || 'not known yet'}`
+    if (role === 'root' && strict.service === 'on')
+      return [
+        {
+          kind: 'wrong',
+          what: `${name} commits, but a failure would stop it: ${strict.trouble}`,
+          next: `repair the clock; ${members}`,
+        },
+      ]
+    return [
+      {
+        kind: 'wrong',
+        what: `${name} is not committing: ${strict.trouble}`,
+        next: `restart or reconnect what is missing; ${members}`,
+      },
+    ]
+  })
+  const { minInSync = 0, service } = servers.find(({ role }) => role === 'root')?.strict ?? {}
+  if (service === 'on' && strictOnes.length <= minInSync)
+    findings.push({
+      kind: 'risk',
+      what: `there is no spare server: commits stop if one fails (--min-in-sync is ${minInSync})`,
+      next: 'start another server',
+    })
+  if (strictOnes.length === 0 || others.length === 0) return findings
+  const what = `--strict differs: on at ${strictOnes.join(', ')}; off at ${others.join(', ')}`
+  return [...findings, { kind: 'wrong', what, next: 'restart the servers in the same mode' }]
+}

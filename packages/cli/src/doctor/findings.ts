@@ -1,7 +1,8 @@
 /** What is wrong with a network, or will be, as its servers tell it, and what to do next. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
-import { lostFindings, settingFindings, uncomparedFindings } from './cluster-findings.js'
+import { lostFindings, settingFindings, strictFindings, uncomparedFindings } from './cluster-findings.js'
+import { historyFindings, lossFindings } from './loss-findings.js'
 import { machineFindings, type Finding } from './machine-findings.js'
 import { quotaFindings } from './quota-findings.js'
 
@@ -27,12 +28,13 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
     )
   findings.push(
     ...lostFindings({ servers, silent }),
+    ...strictFindings(servers),
     ...settingFindings(servers),
     ...uncomparedFindings(servers),
   )
-  for (const server of servers.filter(({ role }) => role === 'orphan'))
+  for (const server of servers.filter(({ role, strict }) => role === 'orphan' && strict === undefined))
     wrong(`${server.name} cannot find a parent`, 'check its log for rejected or failed join attempts')
-  if (roots.length > 1)
+  if (roots.length > 1 && root?.strict === undefined)
     wrong(
       `the cluster is split into ${roots.length} trees that order messages independently: the roots are ${listed(roots)}`,
       'restore connectivity, or restart one root with the -rh and -rp of another',
@@ -60,19 +62,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `${name} is drained and accepts no clients`,
       `stop it, or return it to service: jwp drain ${name} --undo`,
     )
-  for (const { name, history } of servers) {
-    if (history === undefined) continue
-    if (history.missing > 0)
-      risk(
-        `${name} lacks history that no reachable server has (ranges: ${history.missing})`,
-        'start a server that has it; until then, readers get a gap',
-      )
-    if (history.bytes > 0.9 * history.capacity)
-      risk(
-        `the history of ${name} is near its capacity: the heaviest topics lose their oldest messages`,
-        'raise --history-bytes, free disk space, or shorten a policy: jwp retention list',
-      )
-  }
+  findings.push(...servers.flatMap(historyFindings))
   const versions = new Set(servers.map(({ version }) => version))
   if (versions.size > 1)
     risk(`versions differ: ${[...versions].sort().join(', ')}`, 'upgrade all servers to the newest version')
@@ -93,12 +83,16 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `${root.name} is the only server: no failover available`,
       `add a server: jwp server -lp … -rp ${root.port}`,
     )
-  else if (root !== undefined && !root.children.some(({ core }) => core))
+  else if (root !== undefined && root.strict === undefined && !root.children.some(({ core }) => core))
     risk(
       `${root.name} has no in-sync child: messages may be lost if it fails now`,
       'check again shortly; if this persists, the links to its children are too slow',
     )
-  findings.push(...quotaFindings(servers), ...servers.flatMap(machineFindings))
+  findings.push(
+    ...servers.flatMap(lossFindings),
+    ...quotaFindings(servers),
+    ...servers.flatMap(machineFindings),
+  )
   return findings.sort((a, b) => Number(b.kind === 'wrong') - Number(a.kind === 'wrong'))
 }
 

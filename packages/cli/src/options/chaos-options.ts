@@ -71,6 +71,11 @@ export const chaosOptions = defineOptions({
     kind: toggle,
     help: 'Give each server a data directory, and also kill all servers and the clock at once',
   },
+  strict: {
+    flag: 'strict',
+    kind: toggle,
+    help: 'Run the servers in strict mode, and check total order through every fault; implies --data',
+  },
   balance: {
     flag: 'balance',
     kind: toggle,

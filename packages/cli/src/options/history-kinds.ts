@@ -1,17 +1,6 @@
 /** The values of `jwp history` and `jwp retention`. They refuse bare numbers that would be read in the wrong unit. */
-import { readIsoTime } from '@jwp/protocol'
 import { duration, size, type OptionKind } from '@jwp/protocol/options'
-import { moment } from './moment-kind.js'
-
-const isBare = (text: string): boolean => /^[\d.]+ ?$/.test(text)
-
-function readAge(text: string): number | undefined {
-  try {
-    return isBare(text) ? undefined : duration.read(text)
-  } catch {
-    return undefined
-  }
-}
+import { isBare, moment, readAge, readMoment } from './moment-kind.js'
 
 /** As milliseconds, `--age 30` would delete everything. */
 export const policyAge: OptionKind<number> = {
@@ -32,17 +21,15 @@ export const policyBytes: OptionKind<number> = {
   },
 }
 
-/** A cursor, or Unix milliseconds. A date without a zone is local, like the times that are printed. */
+/** A cursor, or Unix milliseconds. */
 export const pageBound: OptionKind<string | number> = {
   placeholder: '<cursor|when>',
   unit: undefined,
   read: (typed) => {
     const text = typed.trim()
     if (/^c[\da-z.]+-[\da-z]+$/.test(text)) return text
-    const time = readIsoTime(text)
-    if (time !== undefined) return moment.read(time.text)
-    const ageMs = readAge(text)
-    if (ageMs !== undefined) return Math.max(0, Date.now() - ageMs)
+    const unixMs = readMoment(text)
+    if (unixMs !== undefined) return unixMs
     throw new Error(
       `expected a cursor, a date such as 2026-12-24T18:00 or an age such as 10min, not ${JSON.stringify(typed)}`,
     )

@@ -1,14 +1,35 @@
-/** A time in the past: a date, or how long ago it was. In Unix milliseconds. */
+/** A point in time: a date, or how long ago it was. In Unix milliseconds. */
+import { readIsoTime } from '@jwp/protocol'
 import { duration, type OptionKind } from '@jwp/protocol/options'
 
-const datePattern = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?)?$/
+export const isBare = (text: string): boolean => /^[\d.]+ ?$/.test(text)
 
+/** Undefined without a unit. */
+export function readAge(text: string): number | undefined {
+  try {
+    return isBare(text) ? undefined : duration.read(text)
+  } catch {
+    return undefined
+  }
+}
+
+/** A date without a zone is local, like the times that are printed. */
+export function readMoment(text: string): number | undefined {
+  const time = readIsoTime(text.replace(/^(19[7-9]\d|2\d{3})(\d\d)(\d\d)$/, '$1-$2-$3'))
+  if (time !== undefined) return Date.parse(time.text)
+  const ageMs = readAge(text.replace(/ ago$/, ''))
+  return ageMs === undefined ? undefined : Math.max(0, Date.now() - ageMs)
+}
+
+/** In the past. */
 export const moment: OptionKind<number> = {
   placeholder: '<when>',
   unit: undefined,
-  read: (text) => {
-    const unixMs = datePattern.test(text) ? Date.parse(text) : Date.now() - ageOf(text)
-    if (Number.isNaN(unixMs)) throw expected(text)
+  read: (typed) => {
+    const text = typed.trim()
+    // Here a date alone is midnight in UTC, as `Date.parse` reads it.
+    const isDay = /^\d{4}-\d\d-\d\d$/.test(text) && readIsoTime(text) !== undefined
+    const unixMs = isDay ? Date.parse(text) : (readMoment(text) ?? Date.now() - bareAgeOf(text))
     if (unixMs > Date.now()) throw new Error(`${text} is in the future`)
     return unixMs
   },
@@ -16,13 +37,13 @@ export const moment: OptionKind<number> = {
   show: (unixMs) => new Date(unixMs).toISOString(),
 }
 
-function ageOf(text: string): number {
-  try {
-    return duration.read(text)
-  } catch {
-    throw expected(text)
-  }
+/** Scripts rely on milliseconds. A longer number is more likely a date or a Unix time. */
+function bareAgeOf(text: string): number {
+  if (!/^\d{1,9}(\.\d+)?$/.test(text) || /^20[1-9]\d[01]\d[0-3]\d$/.test(text))
+    throw new Error(
+      `expected a date such as 2026-12-24T18:00 or an age such as 10min, not ${JSON.stringify(text)}`,
+    )
+  if (Number(text) > 0)
+    process.stderr.write(`warning: ${text} has no unit, and is read as an age of ${text} ms\n`)
+  return Number(text)
 }
-
-const expected = (text: string): Error =>
-  new Error(`expected a date such as 2026-12-24T18:00 or an age such as 10min, not ${JSON.stringify(text)}`)

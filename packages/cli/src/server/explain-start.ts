@@ -56,6 +56,7 @@ export function explainStop({ exitCode, info, code }: StopReason, { remote }: Jo
     level: sameVersion,
     outdated: sameVersion,
     restored: undefined,
+    mode: `use the same --strict and --clock here and at ${place}`,
     tls: `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${place} trusts`,
     secret: `-s <secret>, using the -ms of ${place}`,
     'name-taken': 'use another --name (or -lp), or wait until the old server has timed out',

@@ -89,10 +89,15 @@ function summary(view: NetworkView): string {
     parts.push(`epoch ${epoch === undefined ? '–' : Number.parseInt(epoch, 10)}`)
     parts.push(clock.mode === 'hybrid' ? 'no clock: hybrid time' : `clock ${clock.host}:${clock.port}`)
   }
+  const strict = newestStrictStatus(view.servers)
+  if (strict !== undefined) parts.push(`strict, members ${strict.members.join(', ') || '–'}`)
   const versions = new Set(view.servers.map(versionOf))
   if (versions.size === 1) parts.push(...versions)
   return parts.join(' · ')
 }
+
+const newestStrictStatus = (servers: readonly ServerStatus[]): ServerStatus['strict'] =>
+  servers.flatMap(({ strict }) => strict ?? []).sort((a, b) => b.term - a.term)[0]
 
 const roleStyle: Record<ServerStatus['role'], Style | undefined> = {
   root: 'cyan',

@@ -13,10 +13,13 @@ const pendingWorthShowing = 1_000
 export function healthOf(status: ServerStatus): Health {
   if (status.leaving) return { text: 'leaving', style: 'yellow' }
   if (status.draining) return { text: drainWords(status), style: 'yellow' }
+  const { service = 'on', trouble } = status.strict ?? {}
+  if (service !== 'on') return { text: `not committing: ${trouble ?? 'starting'}`, style: 'red' }
   if (status.role === 'orphan') return { text: `looking for a parent${waiting(status)}`, style: 'yellow' }
   if (status.clock.mode === 'hybrid') {
     return { text: `clock ${status.clock.host}:${status.clock.port} unreachable`, style: 'yellow' }
   }
+  if (status.role === 'root' && trouble !== undefined) return { text: trouble, style: 'yellow' }
   if (status.pending >= pendingWorthShowing) return { text: `busy${waiting(status)}`, style: 'yellow' }
   const toCopy = status.history?.toCopy ?? 0
   if (toCopy > 0) return { text: `copying history, ${Math.ceil(100 * toCopy)}% left`, style: 'yellow' }

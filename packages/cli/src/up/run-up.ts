@@ -1,4 +1,7 @@
 /** `jwp up`: a local network for as long as this process lives. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { visibleJson, visibleText } from '@jwp/protocol'
 import { defaultClockPort, defaultServerPort, type Settings } from '@jwp/protocol/options'
@@ -23,6 +26,8 @@ export interface UpSettings extends Settings<typeof upOptions> {
   /** Further words of the command lines of all servers and of the clock. */
   readonly serverFlags: readonly string[]
   readonly clockFlags: readonly string[]
+  /** Without `data`, they then get a temporary folder. */
+  readonly strict?: boolean
   /** Servers start others when all are full. */
   readonly autoscale: boolean
   /** The CA that the servers trust, to draw them; undefined: they do not use TLS. */
@@ -35,6 +40,16 @@ const redrawEveryMs = 250
 
 /** @throws CliFailure when a process does not start. */
 export async function runUp(settings: UpSettings): Promise<void> {
+  if (settings.strict !== true || settings.data !== undefined) return runNetwork(settings)
+  const data = mkdtempSync(join(tmpdir(), 'jwp-up-'))
+  try {
+    await runNetwork({ ...settings, data })
+  } finally {
+    rmSync(data, { recursive: true, force: true })
+  }
+}
+
+async function runNetwork(settings: UpSettings): Promise<void> {
   const lastPort = settings.firstPort + settings.count - 1
   if (lastPort > 65_535 || (settings.clockPort >= settings.firstPort && settings.clockPort <= lastPort)) {
     throw CliFailure.usage(

@@ -5,10 +5,12 @@ import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { EventBook } from '#dist/chaos/event-book.js'
 import { FleetWatch } from '#dist/chaos/fleet-watch.js'
-import { Fleet } from '#dist/chaos/fleet.js'
+import { Fleet, type FleetOptions } from '#dist/chaos/fleet.js'
 import { AudienceMember } from '#dist/demo/audience-member.js'
 import { auditDeliveries, type AuditResult } from '#dist/demo/delivery-audit.js'
+import type { ServerStatus } from '@jwp/protocol'
 import { eventually, waitUntil } from '@jwp/transport'
+import { runJwp, type Ended } from './run-jwp.js'
 
 const defaultLimitMs = 30_000
 
@@ -19,19 +21,28 @@ export class FleetUnderTest {
   readonly #watch: FleetWatch
 
   /** a; b and c below a; d below b; e and f below d. Whole, with a clock. */
-  static async startSix(t: ExecutionContext, options: { data?: boolean } = {}): Promise<FleetUnderTest> {
+  static startSix(t: ExecutionContext, options: { data?: boolean } = {}): Promise<FleetUnderTest> {
+    return FleetUnderTest.start(t, { names: [...'abcdef'], parents: [undefined, 0, 0, 1, 3, 3], ...options })
+  }
+
+  /** By default a; b and c below a. A test may change `options.strict` before it restarts servers. */
+  static async start(t: ExecutionContext, options: Partial<FleetOptions>): Promise<FleetUnderTest> {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-fleet-'))
     const books: EventBook[] = []
     const fleet = await Fleet.prepare({
-      names: [...'abcdef'],
-      parents: [undefined, 0, 0, 1, 3, 3],
+      names: [...'abc'],
+      parents: [undefined, 0, 0],
       folder,
-      data: options.data ?? false,
+      data: false,
       balance: false,
+      ...options,
+      get strict() {
+        return options.strict === true
+      },
       onLine: (name, line) => books[0]?.read(name, line, false),
       onUnexpectedEnd: (name) => t.log(`${name} has ended`),
     })
-    const under = new FleetUnderTest(fleet)
+    const under = new FleetUnderTest(fleet, folder)
     books.push(under.book)
     t.teardown(async () => {
       for (const member of under.audience) member.leave()
@@ -46,7 +57,10 @@ export class FleetUnderTest {
     return under
   }
 
-  private constructor(fleet: Fleet) {
+  private constructor(
+    fleet: Fleet,
+    readonly folder: string,
+  ) {
     this.#fleet = fleet
     this.#watch = new FleetWatch(fleet)
   }
@@ -58,7 +72,9 @@ export class FleetUnderTest {
   /** One client at each of these servers, publishing steadily from now on. */
   async talk(...names: string[]): Promise<void> {
     for (const name of names)
-      this.audience.push(await AudienceMember.join(`at ${name}`, this.#fleet.endpoint(name), 20))
+      this.audience.push(
+        await AudienceMember.join(`${this.audience.length} at ${name}`, this.#fleet.endpoint(name), 20),
+      )
     for (const { publisher } of this.audience) publisher.start(0)
     await this.untilTheyHear(5)
   }
@@ -73,6 +89,22 @@ export class FleetUnderTest {
 
   async untilWhole(): Promise<void> {
     await eventually('all servers are one tree', () => this.#watch.isWhole())
+  }
+
+  /** One tree that commits. @returns its root */
+  async untilHealed(): Promise<string> {
+    await eventually('all servers are one tree that commits', () => this.#watch.isHealed())
+    return (await this.rootsOf('a'))[0]!
+  }
+
+  /** Undefined: it does not answer. */
+  async statusOf(name: string): Promise<ServerStatus | undefined> {
+    return (await this.#watch.look()).servers.find((each) => each.name === name)
+  }
+
+  /** Runs an operator's command on the machine of the fleet. */
+  jwp(...argv: string[]): Promise<Ended> {
+    return runJwp(argv, { environment: { JWP_RUNTIME_DIR: join(this.folder, 'runtime') } })
   }
 
   /** The names of the roots above these servers, a root's own name for itself; undefined: an orphan, or no answer. */

@@ -8,11 +8,47 @@ const commands = [...new Set(['server', 'clock', 'up', ...Object.keys(COMMANDS)]
   (command) => Object.keys(COMMANDS[command]!.flags).length > 0,
 )
 
+const optionsOf = (command: string): Option[] =>
+  Object.values(COMMANDS[command]!.flags).flatMap((flag) => optionOf(flag) ?? [])
+
+/** Options that many commands take together. Each set is listed once, and then only named. */
+const sets = [
+  {
+    name: 'client',
+    command: 'client',
+    flags: [
+      'rp',
+      'rh',
+      'u',
+      's',
+      'secret-file',
+      'token',
+      'token-file',
+      'device',
+      'tls',
+      'tls-ca',
+      'tls-cert',
+      'tls-key',
+    ],
+  },
+  {
+    name: 'operator',
+    command: 'dashboard',
+    flags: ['rh', 'operator-token', 'operator-token-file', 'tls-cert', 'tls-key', 'tls-ca'],
+  },
+].map(({ name, command, flags }) => ({
+  name,
+  command,
+  options: optionsOf(command).filter(({ flag }) => flags.includes(flag)),
+}))
+
+const mustMatch = '; must match on all servers'
+
 /** An option whose row already stands under an earlier command is only named. */
 export function optionsTable(): string {
   const explained = new Map<string, string>()
   const sections = commands.map((command) => {
-    const options = Object.values(COMMANDS[command]!.flags).flatMap((flag) => optionOf(flag) ?? [])
+    const options = optionsOf(command)
     const fresh = options.filter((option) => !explained.has(row(option)))
     const shared = options.filter((option) => explained.has(row(option)))
     for (const option of fresh) explained.set(row(option), command)
@@ -21,7 +57,12 @@ export function optionsTable(): string {
     )
     return [`### jwp ${command}`, ...tables, ...sharedWords(shared, explained)].join('\n\n')
   })
-  return sections.join('\n\n')
+  const legend = sets.map(
+    ({ name, command, options }) => `The **${name} flags** are these of \`${command}\`: ${namesOf(options)}.`,
+  )
+  return [wrapped(['Flags marked † must match on all servers.', ...legend].join(' ')), ...sections].join(
+    '\n\n',
+  )
 }
 
 const rows = (options: readonly Option[]): string[] => [
@@ -41,17 +82,22 @@ function cells(option: Option): string[] {
   return [
     spellings.flatMap((spelling) => (spelling === undefined ? [] : `\`${spelling}\``)).join(', '),
     `${required ? 'required' : defaultInWords(option)}${range === undefined ? '' : ` (${range})`}`,
-    helpInWords(option).replaceAll('<', '&lt;'),
+    helpInWords(option).replace(`${mustMatch}.`, '.†').replaceAll('<', '&lt;'),
   ]
 }
 
 function sharedWords(shared: readonly Option[], explained: ReadonlyMap<string, string>): string[] {
-  const sentences = [...grouped(shared, (option) => explained.get(row(option))!)].map(
-    ([command, options]) =>
-      `As for \`${command}\`: ${options.map((option) => `\`${flagName(option)}\``).join(', ')}.`,
+  const set = sets.find(({ options }) => options.every((option) => shared.map(row).includes(row(option))))
+  const rest = shared.filter((option) => set?.options.map(row).includes(row(option)) !== true)
+  const sentences = [...grouped(rest, (option) => explained.get(row(option))!)].map(
+    ([command, options]) => `As for \`${command}\`: ${namesOf(options)}.`,
   )
+  if (set !== undefined) sentences.unshift(`The ${set.name} flags.`)
   return sentences.length === 0 ? [] : [wrapped(sentences.join(' '))]
 }
+
+const namesOf = (options: readonly Option[]): string =>
+  options.map((option) => `\`${flagName(option)}\``).join(', ')
 
 const longestLine = 119
 

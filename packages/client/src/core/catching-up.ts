@@ -17,13 +17,15 @@ interface Late extends BegunSubscription {
   readonly until: LogIndex
 }
 
+/** Truncated messages are logged again behind whatever the servers have queued, which may be many more. */
+const queuedEntries = 65_536
+
 export class CatchingUp {
   #all: Late[] = []
 
   /** @param position of its server. @param furthest how far this client had come anywhere */
   begin(begun: BegunSubscription, position: LogIndex, furthest: LogIndex): void {
-    // What was cut comes again at other places, among what is new: so twice as far.
-    if (furthest > position) this.#all.push({ ...begun, until: 2 * furthest - position })
+    if (furthest > position) this.#all.push({ ...begun, until: 2 * furthest - position + queuedEntries })
   }
 
   end(subscription: number): void {

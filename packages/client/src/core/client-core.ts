@@ -6,6 +6,7 @@
  * This file hands each input to the piece that it concerns, and each line of a server.
  */
 import type { Machine, RefusalCode } from '@jwp/protocol'
+import { Closing } from './closing.js'
 import { Consuming } from './consuming.js'
 import type { ClientEffect, ClientStopError } from './effects.js'
 import type { ClientInput, Ticket } from './inputs.js'
@@ -58,7 +59,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #consuming: Consuming
   readonly #login: Login
   #promisedMs: number | undefined
-  #closing = false
+  readonly #closing: Closing
 
   constructor(options: ClientOptions) {
     this.#returnedLines = new ReturnedLines(options.window)
@@ -83,12 +84,14 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     }
     const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#lineIsOver() }))
     const progress = (this.#progress = new LogProgress({ ...shared, search }))
+    this.#closing = new Closing({ ...shared, search, progress, stop: () => this.#stop(undefined) })
     const publishing = (this.#publishing = new Publishing({
       ...shared,
       search,
       serverHasRaw: () => this.#login.serverHasRaw,
+      isServerStrict: () => this.#login.isServerStrict,
       beginAnew: () => this.#login.beginAnew(),
-      onSettled: () => this.#stopIfDone(),
+      onSettled: () => this.#closing.advance(),
     }))
     const subscribing = (this.#subscribing = new Subscribing({ ...shared, search, progress }))
     this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing })
@@ -165,13 +168,18 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   nextDeadlineMs(): number | undefined {
-    if (!this.#search.isOnline) return this.#search.nextDeadlineMs()
-    const deadlineMs = Math.min(
-      this.#liveness.nextDeadlineMs(),
-      this.#progress.nextDeadlineMs(),
-      this.#renewal.nextDeadlineMs(),
-      this.#consuming.nextDeadlineMs() ?? Infinity,
-    )
+    const closeMs = this.#search.phase.is === 'stopped' ? undefined : this.#closing.deadlineMs
+    if (this.#closing.hasLoggedOut) return closeMs
+    const consumingMs =
+      this.#search.phase.is === 'stopped' ? Infinity : (this.#consuming.nextDeadlineMs() ?? Infinity)
+    const deadlineMs = !this.#search.isOnline
+      ? Math.min(this.#search.nextDeadlineMs() ?? Infinity, closeMs ?? Infinity, consumingMs)
+      : Math.min(
+          this.#liveness.nextDeadlineMs(),
+          this.#progress.nextDeadlineMs(),
+          this.#renewal.nextDeadlineMs(),
+          consumingMs,
+        )
     return deadlineMs === Infinity ? undefined : deadlineMs
   }
 
@@ -180,12 +188,16 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'start':
         return this.#search.start()
       case 'tick':
+        if (!this.#closing.hasLoggedOut) this.#consuming.tick()
+        this.#closing.advance()
+        if (this.#closing.hasLoggedOut) return
         return this.#search.isOnline ? this.#tickOnline() : this.#search.tick()
       case 'connected':
         return this.#search.connected() ? this.#login.begin() : undefined
       case 'connect-failed':
         return this.#search.connectFailed(input.info)
       case 'disconnected':
+        if (this.#closing.hasLoggedOut) return this.#stop(undefined)
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#wayBack()
@@ -194,6 +206,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'consumer':
         return this.#consuming.handle(input)
       case 'unreadable':
+        if (this.#closing.hasLoggedOut) return
         if (this.#consuming.expectsJob) return this.#consuming.job(undefined)
         return input.isHistory === true ? this.#history.unreadable() : this.#receiving.unreadable(input)
       case 'history':
@@ -201,7 +214,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'cancel-history':
         return this.#history.cancel(input.id)
       case 'publish':
-        return this.#closing
+        return this.#closing.isOn
           ? this.#outbox.failed(input.ticket, false, 'the connection is closing')
           : this.#publishing.publish(input)
       case 'subscribe':
@@ -226,8 +239,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         this.#readFlow.areAnswersAwaited = input.areAwaited
         return
       case 'close':
-        this.#closing = true
-        return input.gracefully ? this.#stopIfDone() : this.#stop(undefined)
+        this.#closing.isOn = true
+        return input.gracefully ? this.#closing.advance() : this.#stop(undefined)
     }
   }
 
@@ -237,6 +250,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const command = commandOf(value)
     if (command === undefined) return this.#search.leave('it does not speak the protocol')
     const { name, fields } = command
+    if (this.#closing.hasLoggedOut && name !== 'REDIRECT') return
     switch (name) {
       case 'ACTIVITY_BROADCAST':
         if (fields['job'] === true) return this.#consuming.job(fields)
@@ -247,6 +261,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'UNCONSUMED':
       case 'CONSUME_FAILED':
       case 'JOBS':
+      case 'JOBS_MISSED':
         return this.#consuming.command(name, fields)
       case 'HISTORY_END':
         return this.#history.ended(fields)
@@ -277,7 +292,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'PING':
         return this.#pong(fields)
       case 'LOGIN_SUCCESS':
-        return this.#login.succeeded(fields)
+        this.#login.succeeded(fields)
+        return this.#closing.advance()
       case 'LOGIN_FAILED':
         return this.#login.failed(infoOf(fields), refusalCodeOf(fields))
       case 'RENEW_SUCCESS':
@@ -303,7 +319,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   #tickOnline(): void {
     this.#progress.confirmIfDue()
-    this.#consuming.tick()
     this.#renewal.tick()
     if (!this.#search.isOnline) return
     const verdict = this.#liveness.verdict(this.#time.nowMs)
@@ -334,6 +349,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   /** The next connection is read, and its silence counts from its own beginning. */
   #lineIsOver(): void {
+    this.#closing.hasLoggedOut = false
     this.#history.disconnected()
     this.#consuming.disconnected()
     this.#readFlow.begin()
@@ -350,6 +366,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     if (!this.#search.isOnline) return
     const isAwaiting =
       !this.#own.isSettled ||
+      this.#closing.hasLoggedOut ||
       this.#history.isAwaiting ||
       this.#renewal.isAwaiting ||
       this.#consuming.isAwaiting ||
@@ -362,22 +379,14 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   #returnLines(): void {
-    if (!this.#search.isOnline || !this.#login.serverHasTopics) return
+    if (!this.#search.isOnline || !this.#login.serverHasTopics || this.#closing.hasLoggedOut) return
     const count = this.#returnedLines.take(this.#readFlow.mustReturn)
     if (count > 0) this.#outbox.send({ command: 'RECEIVED', count })
   }
 
-  #stopIfDone(): void {
-    if (this.#closing && this.#own.isSettled) this.#stop(undefined)
-  }
-
   #stop(error: ClientStopError | undefined): void {
     if (this.#search.phase.is === 'stopped') return
-    if (this.#search.isOnline && error === undefined) {
-      // What we had need not be kept for our next login.
-      this.#progress.confirm()
-      this.#outbox.send({ command: 'LOGOUT' })
-    }
+    if (this.#search.isOnline && error === undefined) this.#closing.logOut()
     this.#search.stop()
     this.#history.fail(error?.info ?? 'the connection was closed')
     this.#ownSecret.stop(error?.info ?? 'the connection was closed')

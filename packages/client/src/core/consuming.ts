@@ -14,6 +14,7 @@ interface Announced {
   /** Undefined: its membership has ended. */
   readonly member: GroupMember | undefined
   readonly attempt: number
+  readonly lease: string | undefined
   readonly end: number
   next: number
 }
@@ -59,19 +60,24 @@ export class Consuming {
   disconnected(): void {
     this.#server = 'none'
     this.#announced = undefined
-    for (const member of this.#members.values()) member.left()
+    for (const member of this.#members.values()) member.disconnected()
     this.#removeEnded()
   }
 
-  command(name: 'CONSUMING' | 'UNCONSUMED' | 'CONSUME_FAILED' | 'JOBS', fields: Fields): void {
-    const { id, first, count, attempt } = fields
+  command(
+    name: 'CONSUMING' | 'UNCONSUMED' | 'CONSUME_FAILED' | 'JOBS' | 'JOBS_MISSED',
+    fields: Fields,
+  ): void {
+    const { id, first, count, attempt, total, known } = fields
+    const lease = typeof fields['lease'] === 'string' ? fields['lease'] : undefined
     const member = isCount(id) ? [...this.#members.values()].find((each) => each.id === id) : undefined
     this.#announced = undefined
     if (name === 'CONSUMING') member?.joined()
     else if (name === 'UNCONSUMED') member?.left()
     else if (name === 'CONSUME_FAILED') member?.refused(infoOf(fields), refusalCodeOf(fields))
+    else if (name === 'JOBS_MISSED' && isCount(total) && isCount(known)) member?.missed(total, known)
     else if (isCount(first) && isCount(count) && isCount(attempt))
-      this.#announced = { member, attempt, next: first, end: first + count }
+      this.#announced = { member, attempt, lease, next: first, end: first + count }
     this.#removeEnded()
   }
 
@@ -80,15 +86,17 @@ export class Consuming {
     if (!this.expectsJob) return
     const announced = this.#announced!
     const job = announced.next++
-    announced.member?.take(job, announced.attempt, fields && broadcastOf(fields, this.#needs.publisher()))
+    announced.member?.take(job, announced, fields && broadcastOf(fields, this.#needs.publisher()))
   }
 
   tick(): void {
     for (const member of this.#members.values()) {
       if (member.dueMs > this.#needs.time.nowMs) continue
+      member.dueMs = Infinity
       if (member.wantsToJoin) this.#join(member)
       else member.renew()
     }
+    this.#removeEnded()
   }
 
   nextDeadlineMs(): number | undefined {

@@ -67,6 +67,14 @@ export class Cursors {
     this.#cache.clear()
   }
 
+  /** Another run of the device has created these filters since this one logged in. */
+  learn(positions: ReadonlyMap<string, LogIndex>): void {
+    for (const [filter, position] of positions) {
+      this.#unopened.set(filter, position)
+      this.#reported.add(filter)
+    }
+  }
+
   /** These filters have ended. */
   forget(filters: readonly string[]): void {
     for (const filter of filters) {
@@ -85,13 +93,16 @@ export class Cursors {
 
   /** @returns after which position it has to catch up; undefined: it has missed nothing */
   open(subscription: number, filters: readonly string[]): Position | undefined {
-    const isBehind = filters.some((filter) => this.#unopened.get(filter) !== undefined)
+    // A gap, or a message for another filter, may have come from before this one's own position.
     const starts = filters.map(
       (filter) =>
         [
           filter,
-          this.#unopened.get(filter) ?? Math.max(this.#seen.end, this.#told.get(filter) ?? 0),
+          Math.max(this.#unopened.get(filter) ?? this.#seen.end, this.#told.get(filter) ?? 0),
         ] as const,
+    )
+    const isBehind = starts.some(
+      ([filter, start]) => this.#unopened.get(filter) !== undefined && start <= this.#seen.end,
     )
     for (const filter of filters) this.#unopened.delete(filter)
     const handled = new Handled(this.#seen)
@@ -243,7 +254,8 @@ export class Cursors {
   }
 
   #catchUp(reader: Reader, starts: Map<string, LogIndex>): Position | undefined {
-    const lowest = Math.min(...starts.values())
+    // An earlier run may have got further than this one, which does not know the epoch there.
+    const lowest = Math.min(this.#seen.end, ...starts.values())
     const index = lowest >= this.#gap.from - 1 ? Math.max(lowest, this.#gap.to) : lowest
     reader.starts = starts
     reader.handedUpTo = index

@@ -3,6 +3,7 @@ import type {
   AckLevel,
   Activity,
   ClientCommand,
+  DeadLetter,
   Endpoint,
   Epoch,
   HistoryGap,
@@ -34,6 +35,7 @@ export interface Broadcast {
   readonly own: boolean
   /** Why it comes although it was said before the subscription began; undefined: it is new. */
   readonly past: PastMark | undefined
+  readonly deadLetter?: DeadLetter
 }
 
 /** Where a message stands in the log. */
@@ -133,7 +135,7 @@ export type ClientEffect =
       readonly info: string
       /** Of the refusal that stopped the client. */
       readonly code?: RefusalCode
-      readonly reason?: NotPublishedReason
+      readonly reason?: NotPublishedReason | 'conflict'
     }
   /** To `change-secret`. `failure` undefined: the new one counts. `mayHaveHappened`: or it may count later. */
   | {

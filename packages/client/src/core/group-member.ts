@@ -1,7 +1,9 @@
 /** One consumer: its membership on the current connection, its jobs, and how it stops. */
 import { isTemporary, type RefusalCode } from '@jwp/protocol'
-import type { ConsumerEnd, JobEffect } from './effects.js'
+import { maxErrorLength } from '@jwp/protocol/internal'
+import type { Broadcast, ConsumerEnd } from './effects.js'
 import type { ConsumeRequest, JobResult } from './inputs.js'
+import { JobRuns, type Delivery } from './job-runs.js'
 import type { Outbox } from './outbox.js'
 
 export interface GroupMemberNeeds {
@@ -12,34 +14,45 @@ export interface GroupMemberNeeds {
 /** Job numbers are valid only within one of these. */
 interface Membership {
   readonly id: number
-  state: 'joining' | 'joined' | 'leaving'
+  /** `resuming`: the jobs that it still holds come before the confirmation. */
+  state: 'joining' | 'resuming' | 'joined' | 'leaving'
   /** What the server was last told. */
   capacity: number
   wasResized: boolean
+  /** The handlers that run its jobs. */
   running: number
   /** The server may exceed the capacity after a merge. */
-  readonly waiting: JobEffect[]
+  readonly waiting: Delivery[]
 }
 
-type Outcomes = Partial<Record<'done' | 'failed' | 'returned', readonly number[]>>
+type Outcomes = Partial<Record<'done' | 'failed' | 'returned', readonly number[]>> & {
+  readonly error?: string
+}
 
 const rejoinAfterMs = 1_000
+/** How long a stopped consumer waits for a connection over which to settle its last jobs. */
+const settleWithinMs = 2_000
 
 export class GroupMember {
   #membership: Membership | undefined
-  /** Handlers, including those of earlier memberships. */
-  #running = 0
+  readonly #runs: JobRuns
   #hasJoined = false
   #isStopping = false
+  /** Set while a lost connection may have left jobs unsettled: until when that delays its end. */
+  #settlesUntilMs: number | undefined
+  /** The group's count of missed jobs, as far as it was reported. Undefined in the first membership, until it is. */
+  #missed: number | undefined
   #failure: ConsumerEnd['failure']
-  /** When to renew the lease, or without a membership, to join again. */
+  /** When to renew the lease, or without a membership, to join again or to end. */
   dueMs = Infinity
 
   constructor(
     private readonly needs: GroupMemberNeeds,
     private readonly consumer: number,
     private readonly request: ConsumeRequest,
-  ) {}
+  ) {
+    this.#runs = new JobRuns(request.concurrency)
+  }
 
   get id(): number | undefined {
     return this.#membership?.id
@@ -50,32 +63,55 @@ export class GroupMember {
   }
 
   get wantsToJoin(): boolean {
-    return this.#membership === undefined && !this.#isStopping
+    return this.#membership === undefined && (!this.#isStopping || this.#settlesUntilMs !== undefined)
   }
 
   /** Undefined: it goes on, or still has something to finish. */
   get end(): ConsumerEnd | undefined {
-    const isOver = this.#isStopping && this.#membership === undefined && this.#running === 0
-    return isOver ? { failure: this.#failure } : undefined
+    const isOver = this.#isStopping && this.#membership === undefined && this.#runs.count === 0
+    return isOver && this.needs.time.nowMs >= (this.#settlesUntilMs ?? -Infinity)
+      ? { failure: this.#failure }
+      : undefined
   }
 
   join(id: number): void {
-    const capacity = this.request.concurrency - this.#running
-    this.#membership = { id, state: 'joining', capacity, wasResized: false, running: 0, waiting: [] }
+    const { consumer, request } = this
+    const capacity = this.#isStopping ? 0 : request.concurrency - this.#runs.count
+    const state = this.#hasJoined ? 'resuming' : 'joining'
+    this.#membership = { id, state, capacity, wasResized: false, running: 0, waiting: [] }
     this.dueMs = Infinity
-    this.needs.outbox.send({ command: 'CONSUME', id, ...this.request, concurrency: capacity })
+    if (this.#hasJoined) this.#missed ??= 0
+    const resumes = this.#hasJoined && { resumes: request.concurrency }
+    this.needs.outbox.send({
+      command: 'CONSUME',
+      id,
+      ...request,
+      concurrency: capacity,
+      consumer,
+      ...resumes,
+    })
   }
 
   joined(): void {
-    if (this.#membership?.state === 'joining') this.#membership.state = 'joined'
+    const membership = this.#membership!
+    if (membership.state !== 'leaving') membership.state = 'joined'
     if (!this.#hasJoined) this.needs.outbox.push({ type: 'consuming', consumer: this.consumer })
     this.#hasJoined = true
+    this.#adjust(membership)
   }
 
   /** The server retries the jobs that were not settled. */
   left(): void {
-    this.#membership = undefined
+    this.#membership = this.#settlesUntilMs = undefined
     this.dueMs = Infinity
+  }
+
+  /** The cluster keeps its jobs for a while. */
+  disconnected(): void {
+    const mayHoldJobs = this.#membership !== undefined && this.#runs.isUsed
+    this.#membership = undefined
+    if (mayHoldJobs) this.#settlesUntilMs = this.needs.time.nowMs + settleWithinMs
+    this.#awaitEnd()
   }
 
   refused(info: string, code: RefusalCode | undefined): void {
@@ -93,35 +129,55 @@ export class GroupMember {
     }
   }
 
+  /** @param known how many of the total an earlier member was told of */
+  missed(total: number, known: number): void {
+    const count = total - (this.#missed ?? known)
+    this.#missed = total
+    const info = `the group ${this.request.group} has missed up to ${count} jobs: no server has them any more`
+    if (count > 0) this.needs.outbox.report({ event: 'warning', info })
+  }
+
   /** @param broadcast undefined: its line cannot be read */
-  take(job: number, attempt: number, broadcast: JobEffect['broadcast'] | undefined): void {
+  take(
+    job: number,
+    { attempt, lease }: Pick<Delivery, 'attempt' | 'lease'>,
+    broadcast: Broadcast | undefined,
+  ): void {
     const membership = this.#membership!
     if (membership.state === 'leaving') return
+    const delivery = broadcast && { membership: membership.id, job, attempt, lease, broadcast }
+    this.dueMs = Math.min(this.dueMs, this.#renewalMs)
+    if (delivery !== undefined && this.#isKnown(membership, delivery)) return
     if (this.#isStopping) return this.#settle(membership, { returned: [job] })
-    if (broadcast === undefined) {
+    if (delivery === undefined) {
       const info = `a job of the group ${this.request.group} cannot be read`
       this.needs.outbox.report({ event: 'warning', info })
-      return this.#settle(membership, { failed: [job] })
+      return this.#settle(membership, { failed: [job], error: 'the worker cannot read the message' })
     }
-    const { consumer } = this
-    membership.waiting.push({ type: 'job', consumer, membership: membership.id, job, attempt, broadcast })
-    this.dueMs = Math.min(this.dueMs, this.#renewalMs)
+    membership.waiting.push(delivery)
     this.#start(membership)
   }
 
   finished(results: readonly JobResult[]): void {
-    this.#running -= results.length
     const membership = this.#membership
-    if (membership === undefined) return
-    const [done, failed]: [number[], number[]] = [[], []]
-    for (const result of results)
-      if (result.membership === membership.id) (result.isDone ? done : failed).push(result.job)
-    membership.running -= done.length + failed.length
-    if (done.length + failed.length > 0)
-      this.#settle(membership, { ...(done.length > 0 && { done }), ...(failed.length > 0 && { failed }) })
-    if (this.#isStopping) return this.#leaveIfIdle(membership)
+    const done: number[] = []
+    for (const result of results) {
+      const jobs = this.#runs
+        .finish(result)
+        .flatMap((each) => (each.membership === membership?.id ? each.job : []))
+      if (membership === undefined || jobs.length === 0) continue
+      membership.running--
+      if (result.isDone) done.push(...jobs)
+      else this.#settle(membership, failure(jobs, result))
+    }
+    if (membership === undefined) {
+      if (this.#settlesUntilMs === undefined) return
+      this.#settlesUntilMs = this.needs.time.nowMs + settleWithinMs
+      return this.#awaitEnd()
+    }
+    if (done.length > 0) this.#settle(membership, { done })
     this.#start(membership)
-    this.#resize(membership, this.request.concurrency - (this.#running - membership.running))
+    this.#adjust(membership)
   }
 
   renew(): void {
@@ -132,22 +188,47 @@ export class GroupMember {
     if (this.#isStopping) return
     this.#isStopping = true
     const membership = this.#membership
-    if (membership === undefined) return this.left()
+    if (membership === undefined) return this.#awaitEnd()
     const returned = membership.waiting.splice(0).map(({ job }) => job)
-    if (membership.running === 0) return this.#leaveIfIdle(membership)
-    this.#resize(membership, 0)
-    if (returned.length > 0) this.#settle(membership, { returned })
+    this.#adjust(membership)
+    if (returned.length > 0 && membership.state !== 'leaving') this.#settle(membership, { returned })
   }
 
   get #renewalMs(): number {
     return this.needs.time.nowMs + Math.floor(this.request.leaseMs / 3)
   }
 
+  #awaitEnd(): void {
+    this.dueMs = this.#isStopping ? (this.#settlesUntilMs ?? Infinity) : Infinity
+  }
+
+  /** Whether a handler runs this job or has run it. Its result then settles the delivery. */
+  #isKnown(membership: Membership, delivery: Delivery): boolean {
+    const deliveries = this.#runs.attach(delivery)
+    if (deliveries === 1) membership.running++
+    if (deliveries > 0) return true
+    const result = this.#runs.resultFor(delivery)
+    if (result === undefined) return false
+    this.#settle(membership, result.isDone ? { done: [delivery.job] } : failure([delivery.job], result))
+    return true
+  }
+
   #start(membership: Membership): void {
-    while (this.#running < this.request.concurrency && membership.waiting.length > 0) {
-      this.#running++
+    while (this.#runs.count < this.request.concurrency && membership.waiting.length > 0) {
+      const delivery = membership.waiting.shift()!
+      // After a merge, a job can wait twice.
+      if (this.#runs.attach(delivery) > 0) continue
+      this.#runs.start(delivery)
       membership.running++
-      this.needs.outbox.push(membership.waiting.shift()!)
+      const { job, attempt, broadcast } = delivery
+      this.needs.outbox.push({
+        type: 'job',
+        consumer: this.consumer,
+        membership: membership.id,
+        job,
+        attempt,
+        broadcast,
+      })
     }
   }
 
@@ -156,17 +237,24 @@ export class GroupMember {
     this.dueMs = running + waiting.length > 0 ? this.#renewalMs : Infinity
   }
 
-  #resize(membership: Membership, capacity: number): void {
+  /** Leaves if it has stopped and is idle. Otherwise handlers that have lost their jobs reduce its capacity. */
+  #adjust(membership: Membership): void {
+    const { id, state, running } = membership
+    if (state === 'resuming' || state === 'leaving') return
+    if (this.#isStopping && running === 0) {
+      membership.state = 'leaving'
+      this.dueMs = Infinity
+      return this.needs.outbox.send({ command: 'UNCONSUME', id })
+    }
+    const capacity = this.#isStopping ? 0 : this.request.concurrency - (this.#runs.count - running)
     if (capacity === membership.capacity) return
     membership.capacity = capacity
     membership.wasResized = true
-    this.needs.outbox.send({ command: 'CONSUME', id: membership.id, ...this.request, concurrency: capacity })
-  }
-
-  #leaveIfIdle(membership: Membership): void {
-    if (membership.running > 0 || membership.state === 'leaving') return
-    membership.state = 'leaving'
-    this.dueMs = Infinity
-    this.needs.outbox.send({ command: 'UNCONSUME', id: membership.id })
+    this.needs.outbox.send({ command: 'CONSUME', id, ...this.request, concurrency: capacity })
   }
 }
+
+const failure = (failed: readonly number[], { error }: Pick<JobResult, 'error'>): Outcomes => ({
+  failed,
+  ...(error !== undefined && { error: error.slice(0, maxErrorLength) }),
+})

@@ -21,6 +21,8 @@ export interface JobResult {
   readonly membership: number
   readonly job: number
   readonly isDone: boolean
+  /** What the handler has thrown. */
+  readonly error?: string | undefined
 }
 
 /** `consumer` is the program's own number. Each `start` is answered by `consumed`, unless the client stops first. */
@@ -64,6 +66,10 @@ export type ClientInput =
       readonly retain?: boolean
       /** With a topic: the activity is `{ base64 }`, and stands for those bytes. */
       readonly isRaw?: boolean
+      /** With `retain`: only if this is the cursor of the retained message; null: if there is none. */
+      readonly ifLast?: string | null | undefined
+      /** With a topic: it is a request, whose caller waits for this long. */
+      readonly timeoutMs?: number | undefined
     }
   /** The program takes topics that match. Each `subscribe` is undone by one `unsubscribe` of the same filters. */
   | {

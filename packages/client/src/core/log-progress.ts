@@ -26,6 +26,8 @@ export class LogProgress {
   readonly #handled: Handled
   readonly #confirmations: Confirmations
   readonly cursors: Cursors
+  /** A named user's program has handled a message. */
+  hasHandled = false
   #serverHasCursors = false
   #furthest: LogIndex = 0
 
@@ -84,6 +86,12 @@ export class LogProgress {
     this.#seen.startAt(lineage)
   }
 
+  /** The cluster's log is another one: the next login names no position. */
+  forget(): void {
+    this.#furthest = 0
+    this.#seen.forget()
+  }
+
   /** The entry at this place has come, and so all before it. */
   arrivedAt({ epoch, index }: LogPosition): void {
     if (this.#needs.readFlow.hasSkipped) return
@@ -110,6 +118,7 @@ export class LogProgress {
 
   /** The program is done with what is at this place, and with all before it. */
   handled({ subscription, ...place }: LogPosition & { readonly subscription?: number }): void {
+    this.hasHandled = this.#needs.options.username !== anonymous
     if (subscription === undefined) this.#handled.done(place)
     else this.#confirmations.subscriptionAdvanced(this.cursors.handled(subscription, place))
     this.confirmIfDue()

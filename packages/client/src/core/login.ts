@@ -2,9 +2,11 @@
 import {
   anonymous,
   clientProtocolVersions,
+  commonPrefix,
   highestInCommon,
   noVersionInCommon,
   isTemporary,
+  type Lineage,
   type RefusalCode,
 } from '@jwp/protocol'
 import type { Consuming } from './consuming.js'
@@ -58,8 +60,12 @@ export class Login {
   readonly #needs: LoginNeeds
   readonly #tokenRetries = new TokenRetries()
   #session: Session | undefined
+  /** What this client had seen before the cluster was restored from a backup, until the gap is reported. */
+  #beforeRestore: Lineage | undefined
+  #wasOnline = false
   #serverHasTopics = false
   #serverHasRaw = false
+  isServerStrict = false
 
   constructor(needs: LoginNeeds) {
     this.#needs = needs
@@ -95,6 +101,8 @@ export class Login {
   failed(info: string, code: RefusalCode | undefined): void {
     const { options, search, ownSecret, stop } = this.#needs
     if (isTemporary(code)) return search.leave(info)
+    if (code === 'bad-session' && this.#wasOnline && info.includes('predates the restore'))
+      return this.#restored()
     if (ownSecret.hasAnother()) return search.comeBack(info)
     const mayRetry = options.hasTokenFunction === true && !search.isOnline
     const pauseMs = mayRetry ? this.#tokenRetries.pauseMsAfter(code) : undefined
@@ -117,13 +125,14 @@ export class Login {
     this.#needs.ownSecret.takeTicket(fields)
     this.#serverHasTopics = welcome.hasTopics
     this.#serverHasRaw = welcome.hasRaw
+    this.isServerStrict = welcome.isStrict === true
     const lacking = this.#lacking(welcome)
     if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)
     const resumed = this.#session !== undefined
     // What we publish has a name of its own, also in a session that another program has begun.
     this.#session = { token: welcome.session, publisher: welcome.publisher }
     // A new session in the middle of it all: only a login that resumes makes the server go on where we were.
-    if (!resumed && progress.hasBegun) return search.comeBack('the new session begins')
+    if (!resumed && progress.hasBegun) return search.comeBack('reconnecting to resume the new session')
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
     this.#goOn(phase, welcome, resumed)
     this.#needs.renewal.loggedIn(fields)
@@ -160,6 +169,14 @@ export class Login {
     presence.listed(welcome.online)
     subscribing.loggedIn(welcome.durable, welcome.cursors)
     if (hasLost) subscribing.missed(welcome.missedAfter + 1, welcome.at, true)
+    if (this.#beforeRestore !== undefined) {
+      // At most the entries since the restore; the server has reported what had expired before it.
+      const common = Math.min(commonPrefix(this.#beforeRestore, welcome.lineage), welcome.at - 1)
+      outbox.report({ event: 'gap', from: common + 1, to: welcome.at, missed: welcome.at - common })
+      if (!hasLost) subscribing.missed(welcome.at, welcome.at, true)
+    }
+    this.#beforeRestore = undefined
+    this.#wasOnline = true
     this.#needs.ownSecret.loggedIn()
     this.#needs.history.loggedIn(welcome.hasHistory)
     this.#needs.consuming.loggedIn(welcome.hasGroups)
@@ -175,14 +192,24 @@ export class Login {
     this.beginAnew()
   }
 
+  #restored(): void {
+    const { progress } = this.#needs
+    this.#beforeRestore ??= progress.lineage
+    progress.forget()
+    this.beginAnew('the cluster was restored from a backup')
+  }
+
   /** No server goes on with our numbers. What some part of the network may still have of them is left as it is. */
-  beginAnew(): void {
+  beginAnew(why?: string): void {
     const { outbox, search, own, publishing } = this.#needs
     this.#session = undefined
-    publishing.fail({ ...own.renumber(), unsent: [] }, 'every server lags behind what was kept for it')
+    publishing.fail(
+      { ...own.renumber(), unsent: [] },
+      why ?? 'every server is behind the messages kept for resending',
+    )
     outbox.report({
       event: 'warning',
-      info: "the cluster has lost this session's messages: a new session begins",
+      info: `${why ?? "the cluster has lost this session's messages"}: a new session begins`,
       code: 'new-session',
     })
     search.comeBack('a new session is needed')

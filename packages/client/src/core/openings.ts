@@ -200,6 +200,6 @@ function restOf({ from, since, last, refreshes }: Opening): ReplayStart | undefi
   if (last !== undefined || since === undefined) return last ?? from
   if (from === undefined) return since
   if ('last' in from) return { last: from.last, ...since }
-  if ('time' in from) return { time: from.time, ...since }
+  if ('time' in from) return { ...from, ...since }
   return from.index < since.index ? from : since
 }

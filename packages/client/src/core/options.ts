@@ -1,29 +1,29 @@
-/** What a client's core is given at its start. */
+/** The options of the client core. */
 import type { AckLevel, Endpoint } from '@jwp/protocol'
 import type { SavedSession } from './saved-session.js'
 
 export interface ClientOptions {
-  /** Servers to begin with; later ones are learned. At least one. */
+  /** Seed servers, at least one. The rest are discovered. */
   readonly seeds: readonly Endpoint[]
-  /** Empty: a token tells, which the shell adds to each login. */
+  /** Empty: the token, which the shell adds to each login, determines it. */
   readonly username: string
   /** Absent for `anonymous`. */
   readonly secret: string | undefined
   /** The shell asks a function for the token of each login, so a rejected login may succeed later. Default: false. */
   readonly hasTokenFunction?: boolean
-  /** When a message counts as safe. `logged` unless there is a reason. */
+  /** When a message counts as acknowledged; normally `logged`. */
   readonly ackLevel: AckLevel
-  /** Ask for presence: which users come and go. */
+  /** Track which users are online. */
   readonly presence: boolean
-  /** Take activities without a topic. */
+  /** Receive messages without a topic. */
   readonly broadcasts: boolean
-  /** What is owed to the user belongs to this device of it; undefined: to all without a name. */
+  /** The device whose backlog this client reads. Undefined: the backlog that unnamed devices share. */
   readonly device: string | undefined
-  /** So many broadcasts may be on their way; undefined: any number, and the socket is paused when there is no room. */
+  /** The flow-control window, in broadcasts. Undefined: none, and the socket is paused when the buffer is full. */
   readonly window: number | undefined
-  /** The holder of the session: a text of this client's own, the same as long as it lives. */
+  /** Identifies this client as the session's holder. Constant for its lifetime. */
   readonly holder: string
-  /** Of an earlier program, which has ended: this one goes on where that one was. */
+  /** The saved session of an earlier connection, which this one continues. */
   readonly resumes?: SavedSession | undefined
   /**
    * Each durable subscription has its own cursor (default: false). The shell numbers its subscriptions, and reports for each
@@ -35,54 +35,60 @@ export interface ClientOptions {
   readonly limits: ClientLimits
 }
 
-/** What holds where nothing is said is in `defaultClientLimits`. */
+/** Tuning options. The defaults are in `defaultClientLimits`. */
 export interface ClientLimits {
-  /** Own messages on their way at once. Below the server's window of 1,000. Raise: more throughput over long lines. */
+  /** Messages in flight; below the server's window of 1,000. Raise it for more throughput on high-latency links. */
   readonly windowSize: number
-  /** Messages that may wait for the window; beyond it `publish` fails at once. Raise: longer bursts, more memory. */
+  /**
+   * Messages queued behind the window; beyond it a send fails immediately. Raise it for longer bursts, at a cost in
+   * memory.
+   */
   readonly maxWaiting: number
   /**
-   * Bytes of own messages on their way at once, one message at least. Below the 4 MiB that a server keeps behind a gap.
-   * Raise: more throughput over long lines.
+   * Bytes in flight, though always at least one message; below the 4 MiB that a server buffers out of order. Raise it
+   * for more throughput on high-latency links.
    */
   readonly windowBytes: number
-  /** Bytes of messages that may wait for the window; beyond it `publish` fails at once. */
+  /** Bytes queued behind the window; beyond it a send fails immediately. */
   readonly maxWaitingBytes: number
-  /** Own messages kept after they were logged, in case a server that lags asks for them again. */
+  /** Sent messages kept after they are logged, in case a lagging server requests them again. */
   readonly keptAfterLogged: number
-  /** The same in bytes. Lower: less memory, and a session has to be begun anew sooner. */
+  /** The same limit in bytes. A lower value saves memory, but forces a new session sooner. */
   readonly keptBytesAfterLogged: number
-  /** Publishers whose last number is remembered to drop duplicates. */
+  /** Publishers whose last sequence number is kept for deduplication. */
   readonly maxPublishers: number
-  /** A server that has not logged the oldest message by then is left, in milliseconds. Lower: false alarms while the tree heals. */
+  /**
+   * The client fails over if its oldest message is not logged within this many milliseconds. A lower value causes
+   * needless failovers while the tree heals.
+   */
   readonly ackWaitMs: number
-  /** Silence after which the server is asked whether it lives, in milliseconds. */
+  /** Idle time before the client sends a PING, in milliseconds. */
   readonly pingEveryMs: number
   /**
-   * Silence after which the server is left, in milliseconds. At least twice `pingEveryMs`. On a high-latency link it is
-   * longer: a PING is given four round trips, up to `connectAtMostMs`.
+   * The client fails over after this many milliseconds of silence; at least twice `pingEveryMs`. On a high-latency link
+   * it is longer: a PING is given four round trips, up to `connectAtMostMs`.
    */
   readonly silenceLimitMs: number
-  /** For one connection to open, in milliseconds; longer at a server that is known, or was found, to be far away. */
+  /** The connect timeout, in milliseconds. It is extended for a server with a high latency. */
   readonly connectWithinMs: number
   /**
-   * The longest that this becomes, in milliseconds. Raise: for round trips of more than a second. Lower: a server
-   * whose machine is gone without a word delays the search for another one less.
+   * The upper bound of the connect timeout, in milliseconds. Raise it for round trips above a second; lower it to skip
+   * an unreachable host sooner.
    */
   readonly connectAtMostMs: number
-  /** For the answer to LOGIN, in milliseconds. Above the server's own deadline, so that its words arrive. */
+  /** The login timeout, in milliseconds. It exceeds the server's own, so that the server's reason arrives. */
   readonly loginWithinMs: number
-  /** First pause after every known server was tried in vain, doubling up to `backoffMaxMs`, times 0.5 to 1.5. */
+  /** The first backoff after all known servers have failed. It doubles up to `backoffMaxMs`, with a jitter of ±50 %. */
   readonly backoffMinMs: number
   readonly backoffMaxMs: number
   /**
-   * How often what was handled is confirmed, in log positions. Raise: fewer lines. Lower: less comes twice at the
-   * next login under this name after the program was killed.
+   * How often handled messages are confirmed, in log positions. A higher value sends fewer confirmations; a lower one
+   * redelivers fewer messages at the user's next login after a crash.
    */
   readonly confirmEvery: number
   /**
-   * The same in milliseconds, counted from the first that is not confirmed; for named users only, since nothing is kept
-   * for others. Raise: fewer lines, two per second and client while there is traffic. Lower: as above.
+   * The same interval in milliseconds, from the first unconfirmed message. It applies only to named users, since others
+   * have no backlog. By default a busy client confirms twice per second.
    */
   readonly confirmEveryMs: number
 }

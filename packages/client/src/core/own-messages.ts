@@ -27,6 +27,9 @@ export interface OwnMessage {
   readonly retain?: boolean
   /** The activity is `{ base64 }`, and stands for those bytes. */
   readonly isRaw?: boolean | undefined
+  /** A request: when its caller stops waiting. */
+  readonly untilMs?: number | undefined
+  readonly ifLast?: string | null | undefined
   /** Length of its JSON. */
   readonly bytes: number
   readonly refusal?: Refusal
@@ -38,6 +41,8 @@ export interface NumberedMessage {
   readonly topic: string | undefined
   readonly retain: boolean
   readonly isRaw?: true
+  readonly untilMs?: number
+  readonly ifLast?: string | null
   /** Nothing is published under this number any more. */
   readonly isWithdrawn: boolean
 }
@@ -46,6 +51,8 @@ export interface Settlement {
   readonly ticket: Ticket
   readonly id: number
   readonly refusal: Refusal | undefined
+  /** Only its place tells whether it took effect. */
+  readonly isConditional?: true
 }
 
 /** What had not settled when it was given up, in the order of publishing. */
@@ -138,13 +145,22 @@ export class OwnMessages {
     const taken: NumberedMessage[] = []
     while (this.#sentUpTo < end && (this.#flyingBytes < windowBytes || !this.isInFlight)) {
       const id = ++this.#sentUpTo
-      const { activity, topic, retain = false, isRaw, bytes, refusal } = this.#messageOf(id)
+      const { activity, topic, retain = false, isRaw, untilMs, ifLast, bytes, refusal } = this.#messageOf(id)
       this.#flyingBytes += bytes
       if (id > this.#everSentUpTo) {
         this.#everSentUpTo = id
         this.#unsentBytes -= bytes
       }
-      taken.push({ id, activity, topic, retain, isWithdrawn: refusal !== undefined, ...(isRaw && { isRaw }) })
+      taken.push({
+        id,
+        activity,
+        topic,
+        retain,
+        isWithdrawn: refusal !== undefined,
+        ...(isRaw && { isRaw }),
+        ...(untilMs !== undefined && { untilMs }),
+        ...(ifLast !== undefined && { ifLast }),
+      })
     }
     return taken
   }
@@ -171,10 +187,10 @@ export class OwnMessages {
    */
   refuse(id: number, reason: NotPublishedReason, info: string): OwnMessage | undefined {
     if (id <= this.#loggedUpTo || id > this.#sentUpTo) return undefined
-    const { ticket, bytes, refusal: before } = this.#messageOf(id)
+    const { ticket, bytes, ifLast, refusal: before } = this.#messageOf(id)
     if (before !== undefined) return undefined
     const refusal = { reason, info, isDoubtful: id <= this.#sentBeforeUpTo }
-    const refused = { ticket, bytes, activity: {}, refusal }
+    const refused = { ticket, bytes, activity: {}, refusal, ...(ifLast !== undefined && { ifLast }) }
     this.#kept[id - this.#firstId] = refused
     return refused
   }
@@ -214,7 +230,12 @@ export class OwnMessages {
       const next = ++this.#settledUpTo
       const message = this.#messageOf(next)
       if (!isSurelyRefused(message))
-        settled.push({ ticket: message.ticket, id: next, refusal: message.refusal })
+        settled.push({
+          ticket: message.ticket,
+          id: next,
+          refusal: message.refusal,
+          ...(message.ifLast !== undefined && { isConditional: true }),
+        })
     }
     if (this.#settledUpTo > settledBefore) this.#forgetOld()
     return settled

@@ -1,5 +1,12 @@
 /** Our own messages on their way: from the program into the server's window, and back as settled or failed. */
-import { ackLevels, whyNoTopic, type AckLevel, type MessagePlace, type RefusalCode } from '@jwp/protocol'
+import {
+  ackLevels,
+  whyNoTopic,
+  type AckLevel,
+  type MessagePlace,
+  type NotPublishedReason,
+  type RefusalCode,
+} from '@jwp/protocol'
 import { copyActivity } from './activity-copy.js'
 import type { Broadcast, LogPlace } from './effects.js'
 import type { ClientInput, Ticket } from './inputs.js'
@@ -22,11 +29,14 @@ export interface PublishingNeeds {
   /** The server that we are at knows topics. */
   readonly serverHasTopics: () => boolean
   readonly serverHasRaw: () => boolean
+  readonly isServerStrict: () => boolean
   /** The session is given up, and another one begins. */
   readonly beginAnew: () => void
   /** Some message waits no more. */
   readonly onSettled: () => void
 }
+
+const conflictInfo = "conflict: the topic's retained message is not the one in ifLast"
 
 export class Publishing {
   readonly #needs: PublishingNeeds
@@ -41,13 +51,18 @@ export class Publishing {
     topic,
     retain = false,
     isRaw,
+    ifLast,
+    timeoutMs = Infinity,
   }: Extract<ClientInput, { type: 'publish' }>): void {
-    const { outbox, own } = this.#needs
+    const { outbox, own, time } = this.#needs
+    const untilMs = timeoutMs < Infinity ? time.nowMs + timeoutMs : undefined
     const copy = copyActivity(activity, topic !== undefined)
     const whyNot = topic === undefined ? undefined : this.#whyNotTo(topic, isRaw)
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
-    else if (!own.add({ ticket, activity: copy.activity, topic, retain, isRaw, bytes: copy.bytes }))
+    else if (
+      !own.add({ ticket, activity: copy.activity, topic, retain, isRaw, untilMs, ifLast, bytes: copy.bytes })
+    )
       outbox.failed(ticket, false, 'too many pending messages')
     else this.fillWindow()
   }
@@ -62,16 +77,30 @@ export class Publishing {
   fillWindow(): void {
     const { search, own, outbox, liveness, time } = this.#needs
     if (!search.isOnline) return
-    for (const { id, topic, retain, activity, isRaw, isWithdrawn } of own.takeForWindow()) {
+    for (const { id, topic, retain, activity, isRaw, untilMs, ifLast, isWithdrawn } of own.takeForWindow()) {
       if (isWithdrawn) {
         outbox.send({ command: 'WITHDRAW', id })
         continue
       }
+      // An older server would ignore the condition.
+      if (ifLast !== undefined && !this.#needs.isServerStrict()) {
+        this.#withdraw(id, 'malformed', 'ifLast needs a cluster in strict mode')
+        continue
+      }
       const about = { ...(topic === undefined ? {} : { topic }), ...(retain ? { retain } : {}) }
+      // What is left of the wait, so that no clocks need to agree.
+      const timeout = untilMs !== undefined && { timeoutMs: Math.max(0, Math.ceil(untilMs - time.nowMs)) }
       outbox.send(
         isRaw
           ? { command: 'RAW_MESSAGE', id, ...about, topic: topic!, base64: activity['base64'] as string }
-          : { command: 'ACTIVITY_MESSAGE', id, ...about, activity },
+          : {
+              command: 'ACTIVITY_MESSAGE',
+              id,
+              ...about,
+              ...timeout,
+              ...(ifLast !== undefined && { ifLast }),
+              activity,
+            },
       )
       liveness.sent(time.nowMs)
     }
@@ -87,11 +116,16 @@ export class Publishing {
   refused(fields: Fields): void {
     const refusal = refusalOf(fields)
     if (refusal === undefined) return
-    const { own, outbox, search, retryBudget } = this.#needs
+    const { own, search, retryBudget } = this.#needs
     const { id, reason, info } = refusal
     // It was acknowledged, and this server lags. Withdrawn here, it could be lost where it is.
     if (id <= own.settledUpTo)
       return retryBudget.spendOnRefusal() ? search.leave(info) : this.#needs.beginAnew()
+    this.#withdraw(id, reason, info)
+  }
+
+  #withdraw(id: number, reason: NotPublishedReason, info: string): void {
+    const { own, outbox } = this.#needs
     const refused = own.refuse(id, reason, info)
     if (refused === undefined) return
     if (!refused.refusal!.isDoubtful)
@@ -104,10 +138,20 @@ export class Publishing {
     const { options, own, outbox } = this.#needs
     if (level !== 'held') this.#logged(id)
     if (ackLevels.indexOf(level) >= ackLevels.indexOf(options.ackLevel))
-      for (const { ticket, id: settled, refusal } of own.settle(id)) {
+      for (const { ticket, id: settled, refusal, isConditional } of own.settle(id)) {
         const place = placeOf(settled, places)
         // What has a place was published, by an earlier server.
         if (refusal !== undefined && place === undefined) outbox.failed(ticket, true, refusal.info)
+        else if (isConditional && place === undefined)
+          outbox.failed(ticket, true, 'the outcome of ifLast is no longer known')
+        else if (isConditional && pieceOf(settled, places)?.conflict === true)
+          outbox.push({
+            type: 'failed',
+            ticket,
+            mayHaveHappened: false,
+            info: conflictInfo,
+            reason: 'conflict',
+          })
         else outbox.push({ type: 'settled', ticket, id: settled, level, place })
       }
     this.fillWindow()
@@ -145,8 +189,11 @@ export class Publishing {
   }
 }
 
+const pieceOf = (id: number, places: readonly MessagePlace[]): MessagePlace | undefined =>
+  places.find((each) => id >= each.id && id < each.id + each.count)
+
 function placeOf(id: number, places: readonly MessagePlace[]): LogPlace | undefined {
-  const piece = places.find((each) => id >= each.id && id < each.id + each.count)
+  const piece = pieceOf(id, places)
   if (piece === undefined) return undefined
   const k = id - piece.id
   return { epoch: piece.epoch, index: piece.index + k, timestamp: piece.timestamp + k }

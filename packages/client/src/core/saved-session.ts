@@ -21,13 +21,24 @@ export interface SavedSession extends Session {
 const version = 1
 
 export function textOfSession({ token, publisher, lineage, filters }: SavedSession): string {
-  return JSON.stringify({ jwpSession: version, token, publisher, lineage, filters })
+  const fields = { jwpSession: version, token, publisher, lineage, filters }
+  return JSON.stringify({ ...fields, checksum: checksumOf(fields) })
+}
+
+/** FNV-1a. A changed position would skip messages without a gap. */
+function checksumOf({ token, publisher, lineage, filters }: Fields): number {
+  let hash = 0x811c9dc5
+  for (const character of JSON.stringify([token, publisher, lineage, filters]))
+    hash = Math.imul(hash ^ character.codePointAt(0)!, 0x01000193)
+  return hash >>> 0
 }
 
 /** Undefined: this is no such text. */
 export function sessionFromText(text: string): SavedSession | undefined {
   const fields = fieldsIn(text)
-  const { jwpSession, token, publisher } = fields
+  const { jwpSession, token, publisher, checksum } = fields
+  // Older releases save none.
+  if (checksum !== undefined && checksum !== checksumOf(fields)) return undefined
   const lineage = lineageOf(fields['lineage'])
   if (jwpSession !== version || lineage === undefined) return undefined
   if (typeof token !== 'string' || typeof publisher !== 'string') return undefined

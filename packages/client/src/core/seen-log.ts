@@ -58,6 +58,12 @@ export class SeenLog {
     this.#lineage = lineage.map(([epoch, last]) => [epoch, last])
   }
 
+  /** The numbers stay, so that nothing is handed out twice. */
+  forget(): void {
+    this.#hasBegun = false
+    this.#lineage = []
+  }
+
   /**
    * The entry at `index` is of `epoch`, and all before it was received. What lies between it and the one before is
    * not shown to clients (logins and the like) and is of the term before, since every change of term is sent; without

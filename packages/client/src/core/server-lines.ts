@@ -19,6 +19,7 @@ import {
   type SessionToken,
   type Timestamp,
 } from '@jwp/protocol'
+import { deadLetterIn } from '@jwp/protocol/internal'
 import type { Broadcast } from './effects.js'
 
 export type Fields = Readonly<Record<string, unknown>>
@@ -50,6 +51,7 @@ export interface Welcome {
   readonly hasHistory: boolean
   readonly hasRaw: boolean
   readonly hasGroups: boolean
+  readonly isStrict?: true
   /** Backlog to us, and kept no longer. */
   readonly missed: number
   /** The index after which that loss begins; 0: unknown. */
@@ -92,6 +94,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     hasHistory: has('history'),
     hasRaw: has('raw'),
     hasGroups: has('groups'),
+    ...(fields['strict'] === true && { isStrict: true }),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
     places: messagePlacesOf(fields),
@@ -100,7 +103,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
   }
 }
 
-function cursorsOf({ cursors }: Fields): ReadonlyMap<string, LogIndex> {
+export function cursorsOf({ cursors }: Fields): ReadonlyMap<string, LogIndex> {
   const isCursor = (value: unknown): value is [string, LogIndex] =>
     Array.isArray(value) && typeof value[0] === 'string' && isCount(value[1])
   return new Map(Array.isArray(cursors) ? cursors.filter(isCursor) : [])
@@ -128,6 +131,7 @@ export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broad
   )
     return undefined
   const user = (activity as Fields)['authenticated_user']
+  const deadLetter = deadLetterIn(fields['meta'])
   return {
     activity: activity as Fields,
     topic: typeof topic === 'string' ? topic : undefined,
@@ -139,6 +143,7 @@ export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broad
     index,
     own: own !== undefined && isSameSession(publisher, own),
     past: pastMarkOf(fields),
+    ...(deadLetter && { deadLetter }),
   }
 }
 

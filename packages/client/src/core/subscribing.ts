@@ -9,7 +9,7 @@ import type { ClientOptions } from './options.js'
 import type { LogProgress } from './log-progress.js'
 import type { Outbox } from './outbox.js'
 import { OwnFilters } from './own-filters.js'
-import { epochOf, filtersOf, isCount, deniedOf, type Fields } from './server-lines.js'
+import { cursorsOf, epochOf, filtersOf, isCount, deniedOf, type Fields } from './server-lines.js'
 import type { ReadFlow } from './read-flow.js'
 import type { ServerSearch } from './server-search.js'
 
@@ -162,10 +162,24 @@ export class Subscribing {
     })
     if (isCount(id) && wish?.refreshes === undefined && filters.length + waiting.length > 0)
       this.#needs.outbox.push({ type: 'ready', subscription: id })
+    if (wish !== undefined && this.#fetchesBacklog(wish, cursorsOf(fields))) return
     this.#began(begun)
     if (typeof info === 'string')
       this.#needs.outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
     this.#tellMissed(fields, wish)
+  }
+
+  /** If another run of the device created these filters, the subscription begins again, with their backlog. */
+  #fetchesBacklog(wish: SubscriptionWish, positions: ReadonlyMap<string, LogIndex>): boolean {
+    const { subscription, filters, durable } = wish
+    const { cursors } = this.#needs.progress
+    if (positions.size === 0 || cursors.has(subscription)) return false
+    cursors.learn(positions)
+    const from = cursors.open(subscription, filters)
+    this.#openings.remove(subscription)
+    this.#openings.add({ subscription, filters, durable, from, isBacklog: true }, false)
+    this.#tellChanges()
+    return true
   }
 
   /** @returns which subscription gets this activity of the past */

@@ -1,38 +1,56 @@
-/** What programs get. */
-import { anonymous, unixMsOfTimestamp, type Activity } from '@jwp/protocol'
+/** The message type that applications receive. */
+import { anonymous, unixMsOfTimestamp, type Activity, type DeadLetter } from '@jwp/protocol'
 import type { Broadcast as PositionedBroadcast } from '@jwp/client/core'
+import { cursorAt } from '@jwp/protocol/internal'
 
-/** One activity of the stream that every client sees in the same order. */
+/** A received message. All clients see messages in the same order. */
 export interface Broadcast {
   readonly activity: Activity
-  /** Only clients that have subscribed to it get this activity; undefined: all do. */
+  /** Only subscribers of this topic receive the message. Undefined: it goes to all clients. */
   readonly topic: string | undefined
   /** The sender; `anonymous` for clients without a login. */
   readonly user: string
-  /** When it was ordered, by the network's clock. */
+  /** When it was ordered, by the cluster's clock. */
   readonly time: Date
-  /** The exact timestamp: rises from one broadcast to the next. */
+  /** The exact timestamp, which increases from one broadcast to the next. */
   readonly timestamp: number
-  /** Place in the order: compare `index` of two broadcasts of one connection. */
+  /** Its position, for `history`, `subscribe({ from })` and `ifLast`, at any server. */
+  readonly cursor: string
+  /** The log index. Use it to compare the order of two broadcasts of one connection. */
   readonly index: number
   readonly epoch: string
-  /** The session that published it, and its own number there: 1, 2, 3… */
+  /** The session that published it. `id` is its sequence number in that session, from 1. */
   readonly publisher: string
   readonly n: number
   /** This connection published it. */
   readonly own: boolean
   /**
-   * It was said before the subscription began, and comes because the subscription asks for what was said before
-   * (`replayed`), or because it is the last one that was published to its topic with `retain` (`retained`). Undefined:
-   * it is new.
+   * Set if it was published before the subscription began: `replayed` if the subscription asked for past messages,
+   * `retained` if it is the topic's retained message. Undefined for a live message.
    */
   readonly past: 'replayed' | 'retained' | undefined
+  /** Only under `$dead/`: why the job has failed, and which message it was. */
+  readonly deadLetter?: DeadLetter
 }
 
-/** As programs see what the core hands out. */
+/** Converts the core's broadcast to the public type. */
 export function shownBroadcast(positioned: PositionedBroadcast): Broadcast {
-  const { activity, topic, user, timestamp, index, epoch, publisher, n, own, past } = positioned
+  const { activity, topic, user, timestamp, index, epoch, publisher, n, own, past, deadLetter } = positioned
   const time = new Date(unixMsOfTimestamp(timestamp))
   const name = user === '' ? anonymous : user
-  return { activity, topic, user: name, time, timestamp, index, epoch, publisher, n, own, past }
+  return {
+    activity,
+    topic,
+    user: name,
+    time,
+    timestamp,
+    cursor: cursorAt(timestamp),
+    index,
+    epoch,
+    publisher,
+    n,
+    own,
+    past,
+    ...(deadLetter && { deadLetter }),
+  }
 }

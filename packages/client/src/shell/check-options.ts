@@ -11,6 +11,7 @@ import {
   whyNoTopic,
 } from '@jwp/protocol'
 import { defaultClientLimits } from '@jwp/client/core'
+import { parseCursor } from '@jwp/protocol/internal'
 import type { ConnectOptions } from './connect-options.js'
 import type { ConsumeOptions } from './consume-options.js'
 import { BadOption } from './errors.js'
@@ -21,6 +22,8 @@ import { shown } from './shown.js'
 
 /** The furthest that a date can be from 1970. */
 const maxUnixMs = 8.64e15
+
+const year10000UnixMs = 253_402_300_800_000
 
 /** Throws, or is content. It is not asked about options that are not given. */
 type Check = (value: unknown, option: string) => void
@@ -42,15 +45,23 @@ export const checkRegisterOptions = (options: unknown): void => {
 
 /** @throws BadOption */
 export const checkSendOptions = (options: unknown): void => {
-  checkAll('send', { withinMs: 5_000 }, { topic: topicName, retain: flag, withinMs: milliseconds }, options)
-  const { topic, retain } = options as { topic?: string; retain?: boolean }
+  checkAll(
+    'send',
+    { withinMs: 5_000 },
+    { topic: topicName, retain: flag, ifLast: condition, withinMs: milliseconds },
+    options,
+  )
+  const { topic, retain, ifLast } = options as { topic?: string; retain?: boolean; ifLast?: unknown }
+  // An undefined cursor must not turn a compare-and-set into a plain write.
+  if ('ifLast' in (options as object)) condition(ifLast, 'ifLast')
+  if (ifLast !== undefined && retain !== true) throw new BadOption('ifLast requires a topic and retain: true')
   if (retain === true && topic === undefined)
     throw new BadOption(`retain requires a topic: send(activity, ${shown({ topic: 'lamp', retain: true })})`)
 }
 
 /** @throws BadOption */
 export function checkRawOptions(topic: unknown, options: unknown): void {
-  topicName(topic, 'sendRaw: the topic')
+  topicName(topic, 'sendRaw')
   checkAll('sendRaw', { withinMs: 5_000 }, { retain: flag, withinMs: milliseconds }, options)
 }
 
@@ -172,25 +183,38 @@ const deviceName: Check = (value, option) => {
   if (whyNot !== undefined) throw new BadOption(`${option}: ${whyNot}`)
 }
 
+const isCursor = (value: unknown): boolean => typeof value === 'string' && parseCursor(value) !== undefined
+
+const condition: Check = (value, option) => {
+  if (value !== null && !isCursor(value))
+    throw new BadOption(`${option} must be a message's cursor, or null for none, not ${shown(value)}`)
+}
+
 const replayStart: Check = (value, option) => {
   const start = isObject(value) ? value : {}
-  const { last, time, epoch, index } = start
+  const { last, time, epoch, index, cursor } = start
   const unixMs = time instanceof Date ? time.getTime() : time
   const isStart =
     'last' in start
       ? Number.isSafeInteger(last) && (last as number) >= 1
       : 'epoch' in start
         ? typeof epoch === 'string' && Number.isSafeInteger(index) && (index as number) >= 0
-        : typeof unixMs === 'number' && Math.abs(unixMs) <= maxUnixMs
+        : 'cursor' in start
+          ? isCursor(cursor)
+          : typeof unixMs === 'number' && Math.abs(unixMs) <= maxUnixMs
   if (!isStart)
-    throw new BadOption(`${option} must be { last: 10 }, { time } or { epoch, index }, not ${shown(value)}`)
+    throw new BadOption(
+      `${option} must be { last: 10 }, { time }, { cursor } or { epoch, index }, not ${shown(value)}`,
+    )
 }
 
 const historyBound: Check = (value, option) => {
   const bound = value instanceof Date ? value.getTime() : value
-  const isCursor = typeof bound === 'string' && /^[a-z][\w.-]{0,255}$/.test(bound)
-  if (!isCursor && !(typeof bound === 'number' && Math.abs(bound) <= maxUnixMs))
-    throw new BadOption(`${option} must be a page's cursor, a Date or Unix milliseconds, not ${shown(value)}`)
+  const mayBeCursor = typeof bound === 'string' && /^[a-z][\w.-]{0,255}$/.test(bound)
+  if (!mayBeCursor && !(typeof bound === 'number' && Math.abs(bound) <= maxUnixMs))
+    throw new BadOption(`${option} must be a cursor, a Date or Unix milliseconds, not ${shown(value)}`)
+  if (option === 'after' && typeof bound === 'number' && bound > year10000UnixMs)
+    throw new BadOption(`${option}: ${bound} is a timestamp rather than a time: pass the message's cursor`)
 }
 
 const pageLimit: Check = (value, option) => {

@@ -1,4 +1,4 @@
-/** How to connect. */
+/** The options of `connect`. */
 import { anonymous, type AckLevel } from '@jwp/protocol'
 import { sessionFromText, type ClientLimits, type SavedSession } from '@jwp/client/core'
 import type { ClientTls, DialTls } from '@jwp/lines'
@@ -6,69 +6,68 @@ import type { ServerAddress } from './addresses.js'
 import { BadOption } from './errors.js'
 import { dialTlsOf } from './platform.js'
 
-/** What holds where nothing is said is in `connectDefaults`. */
+/** The defaults are in `connectDefaults`. */
 export interface ConnectOptions {
   /**
-   * Servers to begin with: `'host:port'`, `{host, port}`, or the `ws://` or `wss://` URL of a server or of a proxy in front
-   * of them. One is enough: the others are learned from it. In a browser the default is where `client.js` was loaded from.
+   * Seed servers: `'host:port'`, `{host, port}`, or the `ws://` or `wss://` URL of a server or its proxy. One is
+   * enough, since the rest are discovered. In a browser the default is the server that `client.js` was loaded from.
    */
   readonly servers?: ServerAddress | readonly ServerAddress[]
   /** `anonymous` needs no secret. */
   readonly username?: string | undefined
-  /** A function is asked at each login: it may fetch a secret that is not kept here. */
+  /** The password. A function is called at each login, so it can fetch the password from elsewhere. */
   readonly secret?: string | (() => string | Promise<string>) | undefined
   /**
-   * In place of a secret, where accounts are kept outside of the network: a signed token, or what its keeper
-   * understands. It tells the user name, too. A function is called at each login, before the token expires (to renew
+   * Replaces `secret` with external authentication: a signed token, or any string that the authentication service
+   * accepts. It also determines the user name. A function is called at each login, before the token expires (to renew
    * the login on the open connection), and with backoff after a token was rejected.
    */
   readonly token?: string | (() => string | Promise<string>) | undefined
   /**
-   * When `send` resolves. `held`: a second server keeps it. `logged`: it has its place in the order.
-   * `everywhere`: every server of the network has it. Higher is safer and later.
+   * When `send` resolves. `held`: a second server has a copy. `logged`: it is ordered in the log. `everywhere`: every
+   * server of the cluster has it. A higher level is safer and slower.
    */
   readonly ackLevel?: AckLevel | undefined
   /**
-   * How long to wait for a server that lets us in, in milliseconds; then `connect` throws `NotConnected`, and nothing has
-   * been published. Later losses of a server have no deadline. `Infinity` waits for ever.
+   * The timeout for the first login, in milliseconds, or `Infinity`. On expiry `connect` throws `NotConnected`, and
+   * nothing has been published. Later reconnects have no timeout.
    */
   readonly withinMs?: number | undefined
-  /** Ends the connection, at once. */
+  /** Closes the connection immediately when aborted. */
   readonly signal?: AbortSignal | undefined
-  /** Broadcasts that may wait for a slow reader before the socket is paused. */
+  /** How many unread broadcasts are buffered before the socket is paused. */
   readonly maxBuffered?: number | undefined
-  /** The same in bytes, as they came over the wire. */
+  /** The same limit in bytes, as received on the wire. */
   readonly maxBufferedBytes?: number | undefined
   /**
-   * Speak TLS, and trust servers whose certificate names their host and is signed by `ca` (PEM); `{}`: by the CAs
-   * that this system trusts. Needed if the servers speak TLS (default: plain). With `cert` and `key`, in Node, the client
-   * logs in under the certificate's common name.
+   * Enables TLS (default: off). A server's certificate must name its host and be signed by `ca` (PEM), or with `{}` by
+   * one of the system's CAs. With `cert` and `key`, in Node, the client logs in under the certificate's common name.
    */
   readonly tls?: ClientTls | undefined
-  /** Ask which users come and go: `'presence'` events, and `connection.online`. Without, it costs nothing. */
+  /** Tracks which users are online, in `'presence'` events and `connection.online`. It costs nothing when off. */
   readonly presence?: boolean | undefined
-  /** Take what has no topic as well. `false`: this client gets what it subscribes to, and nothing else. */
+  /** Also receive messages without a topic. With `false`, the client receives only its subscriptions. */
   readonly broadcasts?: boolean | undefined
   /**
-   * A name for this device of the user, such as `'phone'`: each device gets what it has missed itself. Programs without
-   * one share what is owed to the user.
+   * The name of this device, such as `'phone'`. Each of a user's devices has its own backlog of missed messages.
+   * Connections without a device name share one.
    */
   readonly device?: string | undefined
   /**
-   * For readers that cannot pause a socket, such as pages in a browser: the server sends at most so many activities that
-   * this client has no room for yet. They wait here, beyond `maxBuffered`. Default: the socket is paused instead.
+   * A flow-control window for clients that cannot pause a socket, such as browsers: the server sends at most this many
+   * messages beyond `maxBuffered`. Default: none, and the socket is paused instead.
    */
   readonly window?: number | undefined
   /**
-   * What `save()` of an earlier connection has given: this one goes on where that one was. For anonymous clients; a
-   * user's `device` has that by itself.
+   * The result of an earlier connection's `save()`, whose session this one continues. For anonymous clients; a named
+   * user resumes with `device`.
    */
   readonly resume?: string | undefined
   /** For tuning: see `ClientLimits`. */
   readonly limits?: Partial<ClientLimits> | undefined
 }
 
-/** @throws BadOption for a text that no connection has saved, or that is for somebody else. */
+/** @throws BadOption if `resume` is not a saved session, or belongs to another user. */
 export function savedSessionFrom({ resume }: ConnectOptions, username: string): SavedSession | undefined {
   if (resume === undefined) return undefined
   if (username !== anonymous) throw new BadOption(`resume: ${whyNotSaved}`)
@@ -92,7 +91,7 @@ export function dialTlsFrom(tls: ClientTls | undefined): DialTls | undefined {
 
 /** @throws BadOption when a name comes without its secret, or a device without a name. */
 export function credentialsFrom({ username, secret, token, device, tls }: ConnectOptions): {
-  /** Empty: the token or certificate tells. */
+  /** Empty: the token or certificate determines it. */
   username: string
   secret: ConnectOptions['secret']
   token: ConnectOptions['token']

@@ -1,4 +1,4 @@
-/** Joining the network as a client. */
+/** Connecting to a cluster. */
 import { Connection } from './connection.js'
 import { checkConnectOptions } from './check-options.js'
 import type { ConnectOptions } from './connect-options.js'
@@ -7,10 +7,10 @@ import { connectDefaults } from './defaults.js'
 import { NotConnected } from './errors.js'
 
 /**
- * Connects and logs in. Resolves when online; from then on the connection heals itself, however long that takes.
+ * Connects and logs in. Resolves once online; from then on the connection reconnects automatically, without a deadline.
  *
- * @throws BadOption when an option makes no sense, LoginFailed when the network refuses the name or the secret, NotConnected when no server has let us in within
- * `withinMs`, or `signal` was aborted.
+ * @throws BadOption for an invalid option, LoginFailed if the cluster rejects the credentials, NotConnected if no
+ * server accepts the login within `withinMs` or `signal` is aborted
  * @example
  * const connection = await connect({ servers: ['localhost:3781'] })
  * await connection.send({ text: 'hello' })
@@ -21,12 +21,12 @@ export function connect(options: ConnectOptions): Promise<Connection> {
     checkConnectOptions(options)
     const { signal, withinMs = connectDefaults.withinMs } = options
     if (signal?.aborted === true) {
-      reject(new NotConnected('aborted before it began'))
+      reject(new NotConnected('aborted before connecting'))
       return
     }
     const connection = new Connection(options)
     let why = 'aborted while connecting'
-    let last = 'none has answered yet'
+    let last = 'no server has responded yet'
     const met = inTime(withinMs, () => {
       why = `no server accepted the login within ${withinMs} ms (${last})`
       void connection.close({ now: true })

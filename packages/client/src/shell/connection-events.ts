@@ -4,27 +4,25 @@ import type { ClientEvent } from '@jwp/client/core'
 import type { Broadcast } from './broadcast.js'
 import { afterThisTurn } from './platform.js'
 
-/** What a connection emits, with what listeners get. */
+/** The events of a connection, with their listeners' arguments. */
 export interface ConnectionEvents {
   broadcast: [Broadcast]
-  /** Online at this server; `resumed`: after a change of servers. */
+  /** Logged in at this server. `resumed` is true after a reconnect. */
   connected: [Endpoint, { resumed: boolean }]
-  /** Lost a server, or could not reach one. The next one is being tried. */
+  /** A server was lost or unreachable, with the reason. The client tries the next one. */
   disconnected: [Endpoint | undefined, string]
-  /**
-   * The server has sent this client on to that one, which has fewer clients: nothing is lost, and `connected` follows.
-   */
+  /** The client was redirected to this server, which has fewer clients. Nothing is lost, and `connected` follows. */
   redirected: [Endpoint]
   /**
-   * This client was away, or did not read, for longer than the network keeps messages: `missed` activities, with an
-   * `index` from `from` to `to`, are lost for it. Emitted as soon as it is known: broadcasts with a lower index may
-   * still wait to be read. Right after `connect`: so much of this user's backlog is no longer kept.
+   * This client was offline, or did not read, for longer than the cluster's retention: it has lost `missed` messages,
+   * with an `index` from `from` to `to`. Emitted as soon as it is known, so broadcasts with a lower index may still be
+   * unread. Directly after `connect`, it reports the expired part of this user's backlog.
    */
   gap: [{ from: number; to: number; missed: number }]
-  /** A user has come or gone; `time` undefined: the time is unknown. Needs `presence: true`. */
+  /** A user came online or went offline. `time` is undefined if unknown. Needs `presence: true`. */
   presence: [{ username: string; online: boolean; time: Date | undefined }]
   warning: [string]
-  /** The end. With an error if it was not asked for. */
+  /** The connection has closed, with an error unless the close was requested. */
   closed: [Error | undefined]
 }
 

@@ -1,4 +1,4 @@
-/** What programs hold: a connection to the network that outlives its servers. */
+/** The public connection to a cluster, which survives the loss of its server. */
 import {
   anonymous,
   answerTopicOf,
@@ -47,12 +47,19 @@ import { Requests } from './requests.js'
 import { replayStartFrom, type SubscribeOptions } from './subscribe-options.js'
 import type { Subscription } from './subscription.js'
 
+interface SendOptions {
+  topic?: string
+  retain?: boolean
+  ifLast?: string | null
+  withinMs?: number
+}
+
 /**
- * Publishes and receives activities, reconnecting to another server when one dies: nothing is lost, doubled or out of
- * order over a change of servers.
+ * Publishes and receives activities, and fails over to another server without losing, duplicating or reordering
+ * messages.
  *
- * Broadcasts come as `'broadcast'` events, and by `for await (const broadcast of connection)`. Iterating slowly is fine:
- * the socket is paused, and the server keeps what is not read.
+ * Read messages as `'broadcast'` events, or with `for await (const broadcast of connection)`. A slow loop applies
+ * backpressure: the socket is paused, and the server keeps the unread messages.
  */
 export class Connection extends EventEmitter<ConnectionEvents> implements AsyncIterable<Broadcast> {
   readonly #driver: ClientDriver
@@ -74,9 +81,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       this.#brake.report()
       return this.#readers.subscribe([filter], false)
     },
-    publish: (activity, topic) => ({
+    publish: (activity, topic, timeoutMs) => ({
       ticket: this.#sends.nextTicket,
-      receipt: this.send(activity, { topic }),
+      receipt: new Promise((resolve, reject) =>
+        this.#publish({ resolve, reject }, activity, { topic }, false, timeoutMs),
+      ),
     }),
     awaitAnswers: (areAwaited) => this.#driver.handle({ type: 'answers', areAwaited }),
     ticketOf: (id) => this.#driver.ticketOf(id),
@@ -155,38 +164,35 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     watchNewListeners(this, this.#onNewListener)
   }
 
-  /** Removes the program's listeners. */
+  /** Removes the application's listeners. */
   override removeAllListeners(...event: [event?: unknown]): this {
     EventEmitter.prototype.removeAllListeners.apply(this, event as [])
     watchNewListeners(this, this.#onNewListener)
     return this
   }
 
-  /** Who this is; with a `token` alone, as the network says. */
+  /** The user name. With only a `token`, it is the name that the cluster assigned. */
   get username(): string {
     return this.#username
   }
 
-  /** The server that this client is connected to right now. */
+  /** The server that this client is currently connected to. */
   get server(): Endpoint | undefined {
     return this.#driver.isOnline ? this.#server : undefined
   }
 
-  /**
-   * Users that are connected somewhere right now, with `presence: true`; 4,096 of them at most. One that has several
-   * connections is in it once.
-   */
+  /** The users that are online, up to 4,096. Needs `presence: true`. A user with several connections appears once. */
   get online(): ReadonlySet<string> {
     return this.#driver.online
   }
 
-  /** More users are connected than `online` holds. */
+  /** More users are online than `online` lists. */
   get onlineMore(): boolean {
     return this.#driver.onlineMore
   }
 
   /**
-   * Durable filters of this device that this program has not subscribed to. Their messages wait at the servers.
+   * This device's durable filters that this connection has not subscribed to yet. The cluster keeps their messages.
    * @example for (const room of connection.durable) open(connection.subscribe(room, { durable: true }))
    */
   get durable(): readonly string[] {
@@ -220,24 +226,24 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Publishes an activity: a JSON object. Resolves when it is as safe as `ackLevel` asks for, however many servers die
-   * meanwhile.
+   * Publishes an activity (a JSON object). Resolves when it is acknowledged at `ackLevel`, and resends it after a
+   * failover.
    *
-   * @param options.topic only clients that have subscribed to it get the activity (default: all do)
-   * @param options.retain the network keeps it as the last one of its topic, for who subscribes later; `{}` clears it
-   * (default: false)
-   * @param options.withinMs how long to wait for that, in milliseconds. Then it throws: NotPublished if the message has not left
-   * yet, and it never will; MaybePublished if it has, and it may still arrive. Default: as long as it takes.
-   * @throws BadOption when an option makes no sense, NotPublished if it surely was not published (MessageRefused if the
-   * servers refuse it, such as without a permission), MaybePublished if that is unknown. The connection goes on.
+   * @param options.topic only subscribers of this topic receive the activity (default: all clients)
+   * @param options.retain store it as the topic's retained message, for later subscribers; `{}` clears it (default:
+   * false)
+   * @param options.ifLast in strict mode, with `retain`: publish only if this is the cursor of the topic's retained
+   * message, or with null if there is none. Otherwise it throws MessageRefused with the reason `conflict`
+   * @param options.withinMs the timeout in milliseconds (default: none). On expiry it throws NotPublished if the
+   * message was not sent yet, and then it never is; otherwise MaybePublished, and it may still be delivered
+   * @throws BadOption for an invalid option, NotPublished if it definitely was not published (MessageRefused if the
+   * cluster rejects it, such as for lack of permission), MaybePublished if the outcome is unknown. The connection stays
+   * open.
    * @example await connection.send({ text: 'hello' })
    * @example await connection.send({ text: 'hello' }, { topic: 'team/red' })
    * @example await connection.send({ is: 'on' }, { topic: 'lamp/kitchen', retain: true })
    */
-  send(
-    activity: Activity,
-    options: { topic?: string; retain?: boolean; withinMs?: number } = {},
-  ): Promise<Receipt> {
+  send(activity: Activity, options: SendOptions = {}): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       checkSendOptions(options)
       this.#publish({ resolve, reject }, activity, options, false)
@@ -263,32 +269,33 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #publish(
     promise: Parameters<OpenSends['add']>[0],
     activity: Activity,
-    { topic, retain = false, withinMs = Infinity }: { topic?: string; retain?: boolean; withinMs?: number },
+    { topic, retain = false, ifLast, withinMs = Infinity }: SendOptions,
     isRaw: boolean,
+    timeoutMs?: number,
   ): void {
     const ticket = this.#sends.add(promise, withinMs, (ticket) => {
       const info = `not acknowledged within ${withinMs} ms`
       this.#driver.handle({ type: 'give-up', ticket, info })
     })
-    this.#driver.handle({ type: 'publish', ticket, activity, topic, retain, isRaw })
+    this.#driver.handle({ type: 'publish', ticket, activity, topic, retain, ifLast, isRaw, timeoutMs })
   }
 
   /**
-   * The activities whose topics match, from now on and over all changes of servers. Each comes once, however many of the
-   * filters match. `+` stands for one level, `#` at the end for all that follow.
+   * Subscribes to topic filters, across failovers. A message is delivered once, however many of the filters match. `+`
+   * matches one level, and a final `#` matches all remaining levels.
    *
-   * First come those that were published with `retain`, the last one of each topic, with `past: 'retained'`.
+   * The retained message of each matching topic comes first, with `past: 'retained'`.
    *
-   * If a filter matches nothing that this user may read, now or later, the loop ends with NotAllowed.
+   * If a filter matches nothing that this user may read, at the start or later, the loop throws NotAllowed.
    *
-   * @param options.durable the network keeps it for this user's device until `unsubscribe`, also beyond the end of this program:
-   * what matches while the device is away comes when it subscribes again. Needs `username` and `device`
-   * (default: false)
-   * @param options.from first also what was said before, with `past: 'replayed'`, as far as servers keep it: the `{ last }` so
-   * many that match; since a `{ time }`, a Date or Unix milliseconds; or after a place, `{ epoch, index }`, such as a
-   * broadcast that you have. What a device has subscribed to for good already, and what `resume` goes on with, comes
-   * from where it was, whatever `from` says
-   * @throws BadOption for what is no filter, or more than 1,024 of them
+   * @param options.durable the cluster keeps the subscription for this user's device until `unsubscribe`, even after
+   * this process exits. Messages published while the device is offline are delivered when it subscribes again. Needs
+   * `username` and `device` (default: false)
+   * @param options.from first replay stored messages, with `past: 'replayed'`: the `{ last }` N that match; those since
+   * a `{ time }`, a Date or Unix milliseconds; or those after a `{ cursor }` or a log position, `{ epoch, index }`,
+   * such as a received broadcast. An existing durable subscription, or one restored by `resume`, ignores `from` and
+   * continues from its own position
+   * @throws BadOption for an invalid filter, or more than 1,024 filters
    * @example for await (const { topic, activity } of connection.subscribe('team/#')) console.log(topic, activity)
    * @example connection.subscribe('chat/lobby', { durable: true })
    */
@@ -338,11 +345,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Publishes an activity to a topic, and resolves with the first answer to it: a broadcast that one of the topic's
-   * readers has published with `respond`. Anybody who may publish can answer: look at its `user` if that matters.
+   * Publishes an activity to a topic, and resolves with the first response that a subscriber sends with `respond`. Any
+   * client with permission to publish can respond, so check the response's `user` if that matters.
    *
-   * @param options.withinMs how long to wait for the answer, in milliseconds (default: `requestDefaults`)
-   * @throws NotAnswered when the request was published and no answer has come; else as `send`
+   * @param options.withinMs the response timeout in milliseconds (default: `requestDefaults`)
+   * @throws NotAnswered if the request was published and no response arrived; otherwise as `send`
    * @example const { activity } = await connection.request('kitchen/kettle', { ask: 'temperature' })
    */
   async request(topic: string, activity: Activity, options: { withinMs?: number } = {}): Promise<Broadcast> {
@@ -351,8 +358,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Answers an activity. Only the program that has published it gets the answer, and it does if it waits for one.
-   * @throws BadOption for an activity whose program has no session: one that speaks the public protocol
+   * Responds to a request. Only the connection that published it receives the response, and only if it is waiting for
+   * one.
+   * @throws BadOption if the request came from a plain client, which has no session
    * @example for await (const request of kettle) await connection.respond(request, { celsius: 96 })
    */
   respond(
@@ -362,7 +370,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   ): Promise<Receipt>
   /**
    * Answers requests as one of a group of responders, with what the handler returns; `undefined` sends no answer.
-   * Otherwise as `consume`, except that the group ends 10 s after its last member has left.
+   * Otherwise as `consume`, except that requests whose callers have timed out are skipped, and that the group ends
+   * 10 s after its last member has left.
    * @example await connection.respond('kitchen/kettle', { group: 'kettles' }, () => ({ celsius: 96 }))
    */
   respond(
@@ -390,10 +399,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * A text with which a later program goes on where this one is: `connect({ resume })`. Keep it where only that program
-   * finds it, since it proves who this client is. What a loop or a listener has in its hands comes again there. It does
-   * not hold what was sent and is not acknowledged.
-   * @throws BadOption for a connection with a name: a user has devices
+   * Serialises the session, so that a later process can continue it with `connect({ resume })`. The result is a
+   * credential: store it privately. Messages that a loop or listener is still handling are delivered again.
+   * Unacknowledged sends are not saved.
+   * @throws BadOption for a named user, who resumes with `device` instead
    * @example addEventListener('pagehide', () => sessionStorage.setItem('chat', connection.save()))
    */
   save(): string {
@@ -407,8 +416,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Gives this user another secret. Other programs that came with the old one are logged out; this one goes on.
-   * @throws SecretNotChanged: the message tells why, such as a wrong old secret
+   * Changes this user's password. Other connections that logged in with the old one are logged out; this one stays
+   * open.
+   * @throws SecretNotChanged with the reason in its message, such as a wrong old password
    * @example await connection.changeSecret('old', 'new')
    */
   async changeSecret(oldSecret: string, newSecret: string): Promise<void> {
@@ -425,7 +435,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   /**
    * Calls the `token` or `secret` function now, and resolves once the permissions that it grants apply. While
    * reconnecting, it waits for the next login.
-   * @throws LoginFailed: the login stays as it was, unless the connection has closed
+   * @throws LoginFailed: the login is unchanged, unless the connection has closed
    * @example await connection.renew()
    */
   async renew(): Promise<void> {
@@ -439,9 +449,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Ends the connection. First stops its consumers and waits until everything that was sent is safe, unless `now` is
-   * set. Resolves when it has ended.
-   * @param options.withinMs how long to wait, in milliseconds; what has not settled then fails as `send` tells. Default: `closeDefaults`.
+   * Closes the connection, and resolves when it is closed. Unless `now` is set, it first stops its consumers and waits
+   * until all sends are acknowledged.
+   * @param options.withinMs the timeout in milliseconds, after which pending sends fail as described for `send`
+   * (default: `closeDefaults`)
    */
   async close(options: { now?: boolean; withinMs?: number } = {}): Promise<void> {
     checkCloseOptions(options)
@@ -470,8 +481,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * The broadcasts from now on; those since `connect`, if none was read yet. One reader at a time gets each; a second
-   * one shares them.
+   * Iterates over new broadcasts; the first iterator also gets those buffered since `connect`. Concurrent iterators
+   * share the stream: each broadcast goes to one of them.
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast> {
     return this.#readers.iterator()
@@ -542,7 +553,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#emit('closed', error)
   }
 
-  /** Why the connection ended, if it was not asked to. */
+  /** The error that closed the connection. Undefined while it is open, and after a requested close. */
   get error(): Error | undefined {
     return this.#error
   }

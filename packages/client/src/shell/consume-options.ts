@@ -17,7 +17,7 @@ export interface ConsumeOptions {
 /** A message that one member of a group is to handle. */
 export interface Job extends Broadcast {
   readonly topic: string
-  /** 1 at first, and one more after each throw, lease timeout or lost member. */
+  /** 1 at first, and one more after each throw, lease timeout or lost member. A planned move costs none. */
   readonly attempt: number
 }
 

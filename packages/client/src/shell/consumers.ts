@@ -128,17 +128,16 @@ export class Consumers {
   }
 
   async #run(open: Open, { consumer, broadcast, attempt, membership, job }: Effect<'job'>): Promise<void> {
-    let isDone = true
+    let why: string | undefined
     await open.firstTurn
     if (!this.#open.has(consumer)) return
     try {
       await open.handler(Object.assign(shownBroadcast(broadcast), { topic: broadcast.topic!, attempt }))
     } catch (error) {
-      isDone = false
-      const why = error instanceof Error ? error.message : shown(error)
+      why = error instanceof Error ? String(error.message) : shown(error)
       this.#needs.warn(`attempt ${attempt} at a job of the group ${open.group} has failed: ${why}`)
     }
-    open.results.push({ membership, job, isDone })
+    open.results.push({ membership, job, isDone: why === undefined, error: why })
     if (!this.#isFlushDue) afterThisTurn(() => this.#flush())
     this.#isFlushDue = true
   }

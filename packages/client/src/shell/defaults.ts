@@ -14,7 +14,7 @@ export const connectDefaults = {
 } as const
 
 export const registerDefaults = {
-  /** As for the answer to LOGIN. */
+  /** The same as the login timeout. */
   withinMs: defaultClientLimits.loginWithinMs,
 } as const
 

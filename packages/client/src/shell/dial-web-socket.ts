@@ -95,7 +95,7 @@ class NodeWebSocketLine implements ServerLine {
     try {
       value = JSON.parse(line)
     } catch {
-      return this.onUnreadable?.('it is no JSON', line.slice(-maxPlaceBytes))
+      return this.onUnreadable?.('it is not JSON', line.slice(-maxPlaceBytes))
     }
     this.onValue?.(value, line.length, line)
   }

@@ -1,4 +1,4 @@
-/** What can go wrong, and whether a message may have been published all the same. */
+/** The client's errors. Those of a send say whether the message may have been published. */
 
 import { visibleText, type NotPublishedReason, type RefusalCode } from '@jwp/protocol'
 
@@ -10,7 +10,7 @@ class ClientError extends Error {
 }
 
 class RefusalError extends ClientError {
-  /** The reason, for programs. Undefined: no server gave one. */
+  /** The machine-readable reason. Undefined if the server gave none. */
   readonly code: RefusalCode | undefined
 
   constructor(message?: string, options?: ErrorOptions & { readonly code?: RefusalCode | undefined }) {
@@ -19,7 +19,7 @@ class RefusalError extends ClientError {
   }
 }
 
-/** An option of `connect`, `register`, `send` or `close` makes no sense. Nothing was done; the message names the option. */
+/** An option or argument is invalid. Nothing was done; the message names the option. */
 export class BadOption extends TypeError {
   override readonly name = 'BadOption'
 
@@ -33,23 +33,21 @@ export class LoginFailed extends RefusalError {
   override readonly name = 'LoginFailed'
 }
 
-/**
- * No server has let this client in in time, or the attempt was aborted. Nothing was published; trying again is safe.
- */
+/** No server accepted the login in time, or the attempt was aborted. Nothing was published; retrying is safe. */
 export class NotConnected extends ClientError {
   override readonly name = 'NotConnected'
 }
 
-/** The name was not registered; the message tells why. */
+/** The user was not registered; the message gives the reason. */
 export class RegisterFailed extends RefusalError {
   override readonly name = 'RegisterFailed'
 }
 
-/** The secret is what it was. The connection goes on. */
+/** The password is unchanged. The connection stays open. */
 export class SecretNotChanged extends ClientError {
   override readonly name = 'SecretNotChanged'
 
-  /** @param mayStill the network has not decided yet: from some moment on the new one may count */
+  /** @param mayStill the outcome is unknown: the change may still take effect */
   constructor(
     message: string,
     readonly mayStill: boolean,
@@ -58,51 +56,51 @@ export class SecretNotChanged extends ClientError {
   }
 }
 
-/** Another program goes on with this session; this one has ended. */
+/** Another connection has resumed this session, so this one is closed. */
 export class SessionTakenOver extends ClientError {
   override readonly name = 'SessionTakenOver'
 }
 
-/** The message surely was not published: sending it again is safe. */
+/** The message definitely was not published: sending it again is safe. */
 export class NotPublished extends ClientError {
   override readonly name: string = 'NotPublished'
 }
 
 /**
- * The servers refuse this message, and surely have not published it. The connection goes on with others. Sending the
- * same again helps only when what `reason` names has changed.
+ * The cluster rejected this message, and definitely did not publish it. The connection stays open. Retrying helps only
+ * once the cause in `reason` is removed.
  */
 export class MessageRefused extends NotPublished {
   override readonly name = 'MessageRefused'
 
   /**
-   * @param reason `forbidden`: no permission to publish there; `no-room`: servers retain no more; `malformed`: the
-   * message is too big
+   * @param reason `forbidden`: no permission to publish to the topic; `no-room`: a storage limit is reached;
+   * `malformed`: the message is too large; `conflict`: its `ifLast` was not the topic's retained message
    */
   constructor(
     message: string,
-    readonly reason: NotPublishedReason,
+    readonly reason: NotPublishedReason | 'conflict',
   ) {
     super(message)
   }
 }
 
-/** The message was sent, and what became of it is unknown: sending it again may publish it twice. */
+/** The message was sent, and the outcome is unknown: sending it again may publish it twice. */
 export class MaybePublished extends ClientError {
   override readonly name = 'MaybePublished'
 }
 
-/** The request was published, and no answer has come, or none can come any more. */
+/** The request was published, and no response arrived before the timeout or the end of the session. */
 export class NotAnswered extends ClientError {
   override readonly name = 'NotAnswered'
 }
 
-/** This user may not read what a subscription is for. The connection and other subscriptions go on. */
+/** This user has no permission to read the topics. The connection and other subscriptions are unaffected. */
 export class NotAllowed extends ClientError {
   override readonly name = 'NotAllowed'
 }
 
-/** The servers refused what this client says, again and again; or this server cannot answer `history`. */
+/** The servers repeatedly rejected this client's commands, or a server rejected `history` or `consume`. */
 export class Refused extends RefusalError {
   override readonly name = 'Refused'
 }

@@ -1,4 +1,8 @@
-/** @jwp/client: publish and receive activities over a network of JWP servers. */
+/**
+ * @jwp/client: the client library for a JWP cluster, in Node and in browsers. `connect` resolves with a `Connection`,
+ * which publishes, subscribes and fails over; `register` creates a user. The other exports are their options, defaults,
+ * results and errors, and the helpers `inboxOf` and `payloadOf`.
+ */
 export type { AckLevel, Activity, Endpoint, NotPublishedReason, RefusalCode } from '@jwp/protocol'
 export { inboxOf } from '@jwp/protocol'
 export type { ClientTls } from '@jwp/lines'

@@ -1,22 +1,24 @@
-/** What was sent and has not settled: each promise, until the network or the clock says what became of it. */
+/** Pending sends: each promise, until it is acknowledged, rejected or timed out. */
 import type { AckLevel } from '@jwp/protocol'
 import type { ClientEffect, Ticket } from '@jwp/client/core'
+import { cursorAt } from '@jwp/protocol/internal'
 import { inTime } from './deadline.js'
 import { MaybePublished, MessageRefused, NotPublished } from './errors.js'
 
-/** A message is safe. */
+/** The acknowledgement of a published message. */
 export interface Receipt {
-  /** This session's own number of the message. */
+  /** The message's sequence number in this session. */
   readonly id: number
   readonly level: AckLevel
   /**
-   * Its place in the order, as each reader of the activity sees it: compare with `Broadcast`. All three are undefined
-   * with `ackLevel: 'held'`, since it has none yet; and if the message was logged long before its server was lost and
-   * another one found. A partition that heals may still move it.
+   * The log index, as subscribers see it in `Broadcast`. It and the next three are undefined if the message was logged
+   * long before a failover, and in the default mode with `ackLevel: 'held'`, since it is not yet ordered. A merge after
+   * a partition may change them.
    */
   readonly index: number | undefined
   readonly epoch: string | undefined
   readonly timestamp: number | undefined
+  readonly cursor: string | undefined
 }
 
 interface OpenSend {
@@ -66,5 +68,12 @@ export class OpenSends {
 }
 
 function receiptOf({ id, level, place }: Extract<ClientEffect, { type: 'settled' }>): Receipt {
-  return { id, level, index: place?.index, epoch: place?.epoch, timestamp: place?.timestamp }
+  return {
+    id,
+    level,
+    index: place?.index,
+    epoch: place?.epoch,
+    timestamp: place?.timestamp,
+    cursor: place && cursorAt(place.timestamp),
+  }
 }

@@ -11,6 +11,13 @@ const decoder = new TextDecoder()
 /** Kept beside the messages, so that they have the same fields whatever their payload. */
 const payloads = new WeakMap<Activity, { readonly text?: string; readonly base64?: string }>()
 
+let keepsAll = false
+
+/** From here on `payloadOf` gives the published bytes of activities too, which costs a copy of each. */
+export function keepAllPayloads(): void {
+  keepsAll = true
+}
+
 /** @throws BadOption, NotPublished */
 export function rawActivityOf(payload: unknown): Activity {
   const bytes = typeof payload === 'string' ? encoder.encode(payload) : payload
@@ -23,9 +30,9 @@ export function rawActivityOf(payload: unknown): Activity {
 /** Remembers the payload of a line with `meta` (`message-record.ts` of @jwp/protocol). */
 export function noteRawPayload(value: unknown, line: { toString(): string } | undefined): void {
   const { meta, activity } = (value ?? {}) as { meta?: MessageMeta | null; activity?: Activity | null }
-  if (!meta || typeof activity !== 'object' || activity === null) return
-  if (meta.raw !== undefined) payloads.set(activity, { base64: meta.raw })
-  else if (meta.in !== undefined) payloads.set(activity, { [meta.in]: activity[meta.in] })
+  if (!(meta ?? keepsAll) || typeof activity !== 'object' || activity === null) return
+  if (meta?.raw !== undefined) payloads.set(activity, { base64: meta.raw })
+  else if (meta?.in !== undefined) payloads.set(activity, { [meta.in]: activity[meta.in] })
   else if (line !== undefined) payloads.set(activity, { text: objectIn(line.toString()) })
 }
 

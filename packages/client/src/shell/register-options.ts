@@ -1,4 +1,4 @@
-/** How to register. */
+/** The options of `register`. */
 import type { ClientTls } from '@jwp/lines'
 import type { ServerAddress } from './addresses.js'
 
@@ -9,6 +9,6 @@ export interface RegisterOptions {
   readonly secret: string
   /** As in `ConnectOptions`. */
   readonly tls?: ClientTls | undefined
-  /** For the connection to one server, and for its answer, in milliseconds. Default: `registerDefaults`. */
+  /** The timeout for connecting to one server and for its response, in milliseconds. Default: `registerDefaults`. */
   readonly withinMs?: number
 }

@@ -1,4 +1,4 @@
-/** Registering a user: once in the whole network. */
+/** Registering a user, whose name is unique in the cluster. */
 import { refusalCodeOf } from '@jwp/client/core'
 import type { DialTls } from '@jwp/lines'
 import type { Endpoint } from '@jwp/protocol'
@@ -13,9 +13,10 @@ import type { RegisterOptions } from './register-options.js'
 import type { ServerLine } from './server-line.js'
 
 /**
- * Registers a name. It can be used at once, at every server.
+ * Registers a user, who can log in at any server immediately.
  *
- * @throws BadOption when an option makes no sense, RegisterFailed with the network's words: the name is taken, or could not be decided.
+ * @throws BadOption for an invalid option, RegisterFailed with the server's reason, such as a name that is taken or a
+ * cluster that is unavailable
  * @example await register({ servers: ['localhost:3781'], username: 'aaron', secret: 'correct horse' })
  */
 export async function register(options: RegisterOptions): Promise<void> {

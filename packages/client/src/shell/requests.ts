@@ -14,7 +14,7 @@ export interface RequestsNeeds {
   /** Under which name the network knows what we publish; undefined: it has not told yet. */
   readonly publisher: () => string | undefined
   readonly subscribe: (filter: string) => Subscription
-  readonly publish: (activity: Activity, topic: string) => Publication
+  readonly publish: (activity: Activity, topic: string, timeoutMs: number) => Publication
   /** Of the message with this number; undefined: there is none, or it was acknowledged a while ago. */
   readonly ticketOf: (id: number) => Ticket | undefined
   /** Of what comes, answers must come at once, even if the program does not read the rest. */
@@ -66,7 +66,7 @@ export class Requests {
     await inbox.ready.pass(untilMs, withinMs)
     const leftMs = Math.max(0, untilMs - performance.now())
     return new Promise((resolve, reject) => {
-      const { ticket, receipt } = this.#needs.publish(activity, topic)
+      const { ticket, receipt } = this.#needs.publish(activity, topic, leftMs)
       let id: number | undefined
       const met = inTime(leftMs, () => {
         if (id === undefined) return this.#needs.giveUp(ticket, `not acknowledged within ${withinMs} ms`)
@@ -170,7 +170,7 @@ export class Requests {
       return 'the connection was closed'
     } catch (error) {
       // Nobody may read the inbox of a session that is no more.
-      if (this.#needs.publisher() !== inbox.publisher) return 'a new session had to begin'
+      if (this.#needs.publisher() !== inbox.publisher) return 'the session was replaced'
       return (error as Error).message
     }
   }

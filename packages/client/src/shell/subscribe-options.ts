@@ -1,13 +1,16 @@
-/** What a program may say of a subscription. */
-import type { Epoch, ReplayStart } from '@jwp/protocol'
+/** The options of `connection.subscribe`. */
+import { unixMsOfTimestamp, type Epoch, type ReplayStart } from '@jwp/protocol'
+import { parseCursor } from '@jwp/protocol/internal'
 
-/** What was said before and is to come first. */
+/** Where the replay of past messages starts. */
 export type PastStart =
-  /** The last so many that match. */
+  /** The last N matching messages. */
   | { readonly last: number }
-  /** What was said at this time or later; a number is Unix milliseconds. */
+  /** Messages from this time on; a number is Unix milliseconds. */
   | { readonly time: Date | number }
-  /** What was said after this place of the order: a broadcast is one. */
+  /** Messages after the cursor of a message, a receipt or a page. */
+  | { readonly cursor: string }
+  /** Messages after this log position. A received `Broadcast` can be passed. */
   | { readonly epoch: string; readonly index: number }
 
 export interface SubscribeOptions {
@@ -15,11 +18,13 @@ export interface SubscribeOptions {
   readonly from?: PastStart
 }
 
-/** As servers are told. It has been checked. */
+/** Converts a validated start to its wire format. */
 export function replayStartFrom(from: PastStart | undefined): ReplayStart | undefined {
   if (from === undefined) return undefined
   if ('last' in from) return { last: from.last }
   // A broadcast has a time as well: its place says more.
   if ('epoch' in from) return { epoch: from.epoch as Epoch, index: from.index }
+  if ('cursor' in from)
+    return { time: unixMsOfTimestamp(parseCursor(from.cursor)!.timestamp), cursor: from.cursor }
   return { time: from.time instanceof Date ? from.time.getTime() : from.time }
 }

@@ -1,11 +1,11 @@
-/** What `connection.subscribe` gives: the activities of some topics, in the order of the log. */
+/** The result of `connection.subscribe`: the messages of some topics, in log order. */
 import type { Broadcast } from './broadcast.js'
 
 export class Subscription implements AsyncIterable<Broadcast> {
   readonly filters: readonly string[]
   /**
-   * Resolves when a server has confirmed the filters: whatever is published from then on comes. Rejects if the connection
-   * ends before; a program that does not await it need not catch that.
+   * Resolves when a server has confirmed the filters: every matching message published from then on is delivered.
+   * Rejects if the connection closes first. Awaiting it is optional.
    */
   readonly ready: Promise<void>
   readonly #reader: AsyncIterator<Broadcast>
@@ -25,14 +25,16 @@ export class Subscription implements AsyncIterable<Broadcast> {
     this.ready.catch(() => undefined)
   }
 
-  /** Nothing more comes, also not to this device's next program. What has come can still be read; then the loop ends. */
+  /**
+   * Ends the subscription, and deletes it if it is durable. Buffered messages can still be read; then the loop ends.
+   */
   unsubscribe(): void {
     this.#end()
   }
 
   /**
-   * One reader at a time gets each activity. Leaving the loop with `break` ends the subscription; of a durable one the
-   * next loop goes on there.
+   * Each message goes to one iterator. Leaving the loop with `break` ends the subscription, unless it is durable: then
+   * the next loop continues from there.
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast> {
     return this.#reader

@@ -133,7 +133,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
     if (!isGranted && atLeast > timestampAtUnixMs(nowMs + maxAheadMs))
       return 'atLeast is more than a day ahead of this clock'
     if (this.#waiting.length >= this.#options.maxWaiting)
-      return 'too many requests wait for the disk, nothing was granted'
+      return 'too many requests are waiting for the disk: no timestamps were issued'
     return undefined
   }
 

@@ -1,5 +1,13 @@
 /** Every option of a clock that is a plain value; see `@jwp/protocol/options` for what is made from it. */
-import { defaultClockPort, defineOptions, duration, host, port, text } from '@jwp/protocol/options'
+import {
+  defaultClockPort,
+  defineOptions,
+  duration,
+  host,
+  port,
+  secretText,
+  text,
+} from '@jwp/protocol/options'
 
 export const clockOptions = defineOptions({
   listenPort: {
@@ -22,6 +30,15 @@ export const clockOptions = defineOptions({
     otherwise: "in the user's state directory, per port",
     excludes: ['data'],
     help: 'File that stores the ceiling; must be on persistent storage',
+  },
+  secret: {
+    flag: 'ms',
+    singleDash: true,
+    kind: secretText('<secret>'),
+    otherwise: 'only servers on this host or with a TLS certificate can',
+    env: 'JWP_SECRET',
+    file: 'secret-file',
+    help: "A server's secret, with which it can create the record of a strict cluster from another host",
   },
 })
 

@@ -10,6 +10,7 @@ import {
   type ClockMessage,
 } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
+import { recordRequestShape, type RecordRequest } from '@jwp/protocol/internal'
 import type { AskerInput } from './clock-engine.js'
 
 /**
@@ -29,7 +30,10 @@ export class AskerLinks {
   readonly #packed = new WeakSet<Link>()
   #nextAsker = 1
 
-  constructor(handle: (input: AskerInput) => void) {
+  constructor(
+    handle: (input: AskerInput) => void,
+    private readonly askRecord: (request: RecordRequest, link: Link) => void,
+  ) {
     this.#handle = handle
   }
 
@@ -80,6 +84,10 @@ export class AskerLinks {
 
   #received(asker: AskerId, link: Link, raw: unknown): boolean {
     try {
+      if ((raw as { type?: unknown } | null | undefined)?.type === 'RECORD') {
+        this.askRecord(recordRequestShape(raw, 'RECORD'), link)
+        return true
+      }
       const message = clockMessageFromWire(raw)
       if (message.type !== 'TIME')
         throw new MalformedMessage(`unexpected message for a clock: ${message.type}`)

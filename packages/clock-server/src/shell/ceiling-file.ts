@@ -4,10 +4,11 @@
  * began at zero again could repeat what it has served.
  */
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs'
-import { open, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { isTimestamp, type Timestamp } from '@jwp/protocol'
 import { makeFolder } from '@jwp/transport'
+import { replaceFile } from './replace-file.js'
 
 export class CeilingFileError extends Error {
   constructor(
@@ -45,7 +46,10 @@ export class CeilingFile {
     try {
       const text = readFileSync(this.path, 'utf8')
       if (text === '') throw new Error('it is empty')
-      const { ceiling } = JSON.parse(text) as { ceiling?: unknown }
+      const { ceiling, checksum } = JSON.parse(text) as { ceiling?: unknown; checksum?: unknown }
+      // Older releases write none.
+      if (checksum !== undefined && checksum !== crc32(String(ceiling)))
+        throw new Error('it does not match its checksum')
       if (isTimestamp(ceiling)) return ceiling
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0
@@ -54,22 +58,8 @@ export class CeilingFile {
     throw this.#unreadable('it contains no ceiling')
   }
 
-  async write(ceiling: Timestamp): Promise<void> {
-    const draft = `${this.path}.new`
-    const file = await open(draft, 'w', 0o600)
-    try {
-      await file.writeFile(JSON.stringify({ ceiling }))
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    await rename(draft, this.path)
-    const folder = await open(dirname(this.path), 'r')
-    try {
-      await folder.sync()
-    } finally {
-      await folder.close()
-    }
+  write(ceiling: Timestamp): Promise<void> {
+    return replaceFile(this.path, JSON.stringify({ ceiling, checksum: crc32(String(ceiling)) }))
   }
 
   #unreadable(why: string): CeilingFileError {

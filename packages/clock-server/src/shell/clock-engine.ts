@@ -1,6 +1,7 @@
 /** What decides behind a clock's port: a clock of its own with its file, or one of several that share an etcd. */
 import type { AskerId, ClockInput } from '@jwp/clock-server/core'
 import type { ClockMessage, ClockAddress } from '@jwp/protocol'
+import type { RecordStore } from './record-keeper.js'
 
 export type AskerInput = Extract<ClockInput, { type: 'request' } | { type: 'asker-gone' }>
 
@@ -35,6 +36,8 @@ export interface ClockEngine {
   /** Of several. Undefined: this is the only clock. */
   readonly leadership: LeadershipState | undefined
   readonly state: ClockState
+  /** Where the record of a strict cluster is. */
+  readonly records: RecordStore
   /** More for `/status`. */
   readonly about: object
   handle(input: AskerInput): void

@@ -6,6 +6,7 @@ import PQueue from 'p-queue'
 import { CeilingFile } from './ceiling-file.js'
 import type { Answer, AskerInput, ClockEngine, ClockState } from './clock-engine.js'
 import { lockFile, wasLocked } from './file-lock.js'
+import { RecordFile } from './record-file.js'
 
 export interface FileClockOptions {
   readonly path: string
@@ -16,6 +17,7 @@ export interface FileClockOptions {
 
 export class FileClock implements ClockEngine {
   readonly leadership = undefined
+  readonly records: RecordFile
   readonly #options: FileClockOptions
   readonly #disk = new PQueue({ concurrency: 1 })
   readonly #file: CeilingFile
@@ -34,6 +36,7 @@ export class FileClock implements ClockEngine {
     this.#unlock = lockFile(path)
     try {
       this.#core = new ClockCore({ ...defaultClockCoreOptions, ceiling: this.#file.read() })
+      this.records = new RecordFile(`${path}.cluster`, options.onFailure)
     } catch (error) {
       this.#unlock()
       throw error

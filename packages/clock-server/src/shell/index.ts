@@ -1,4 +1,7 @@
-/** Starting JWP clocks. */
+/**
+ * @jwp/clock-server: runs the timestamp service in this process. `startClock` takes `ClockProcessOptions`, resolves
+ * with a `RunningClock`, and throws `CannotStartClock`.
+ */
 export type { ClockLogSettings } from './clock-log.js'
 export {
   CannotStartClock,

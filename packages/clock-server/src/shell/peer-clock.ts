@@ -1,6 +1,7 @@
 /** One of several clocks: its core, the watches that it goes by, and the record in etcd. */
 import {
   SharedClock,
+  type LeaseRecord,
   type LeadershipEvent,
   type Moment,
   type SharedClockEffect,
@@ -10,7 +11,9 @@ import { dialLines, nodeAlarmClock, type DialAttempt } from '@jwp/lines'
 import { MachineDriver, type ClockAddress } from '@jwp/protocol'
 import type { Answer, AskerInput, ClockEngine, ClockState, LeadershipState } from './clock-engine.js'
 import type { ClockLog } from './clock-log.js'
-import { EtcdRecord, EtcdTrouble } from './etcd/etcd-record.js'
+import { etcdLease, etcdRecords } from './etcd/etcd-records.js'
+import type { RecordStore } from './record-keeper.js'
+import { EtcdTrouble, type EtcdRecord } from './etcd/etcd-record.js'
 
 export interface PeerClockOptions {
   readonly id: string
@@ -23,9 +26,10 @@ export interface PeerClockOptions {
 }
 
 export class PeerClock implements ClockEngine {
+  readonly records: RecordStore
   readonly #options: PeerClockOptions
   readonly #core: SharedClock
-  readonly #etcd: EtcdRecord
+  readonly #etcd: EtcdRecord<LeaseRecord>
   readonly #driver: MachineDriver<SharedClockInput, SharedClockEffect>
   #storeFailures = 0
   #probes: NodeJS.Timeout | undefined
@@ -53,7 +57,9 @@ export class PeerClock implements ClockEngine {
       },
     })
     // A member of etcd that hangs must leave time to ask another one before the lease is over.
-    this.#etcd = new EtcdRecord({ endpoints, key, timeoutMs: Math.ceil(leaseMs / 2) })
+    const timeoutMs = Math.ceil(leaseMs / 2)
+    this.#etcd = etcdLease({ endpoints, key, timeoutMs })
+    this.records = etcdRecords({ endpoints, key: `${key}/cluster`, timeoutMs })
   }
 
   start(): void {

@@ -4,10 +4,17 @@
  */
 import { randomBytes } from 'node:crypto'
 import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
-import { clockProtocolVersions, softwareVersion, type ClockAddress } from '@jwp/protocol'
+import { clockProtocolVersions, isLoopbackHost, softwareVersion, type ClockAddress } from '@jwp/protocol'
+import type { RecordRequest } from '@jwp/protocol/internal'
 import { defaultHost, faultAmong, settingsFrom, type GivenOptions, type Options } from '@jwp/protocol/options'
 import { certificateWarning, contextOf, type TlsIdentity } from '@jwp/lines'
-import { defaultAdmissionLimits, loadPromClient, SharedPort, unauthenticatedLimit } from '@jwp/transport'
+import {
+  defaultAdmissionLimits,
+  loadPromClient,
+  SharedPort,
+  unauthenticatedLimit,
+  type Link,
+} from '@jwp/transport'
 import { AskerLinks } from './asker-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
@@ -17,6 +24,7 @@ import { FileClock } from './file-clock.js'
 import { answerTime } from './get-time.js'
 import { httpRoutes } from './http-routes.js'
 import { PeerClock } from './peer-clock.js'
+import { RecordKeeper } from './record-keeper.js'
 import { defaultCeilingPath } from './state-folder.js'
 
 /** Plain values are described in `core/clock-options.ts`. What has a structure of its own is here. */
@@ -73,9 +81,13 @@ export async function startClock(options: ClockProcessOptions): Promise<RunningC
 class ClockShell implements RunningClock {
   readonly #options: ClockProcessOptions
   readonly #log: ClockLog
-  readonly #askers = new AskerLinks((input) => {
-    this.#engine?.handle(input)
-  })
+  readonly #askers = new AskerLinks(
+    (input) => {
+      this.#engine?.handle(input)
+    },
+    (request, link) => this.#askRecord(request, link),
+  )
+  #records: RecordKeeper | undefined
   #port!: SharedPort
   /** There before the first question. */
   #engine: ClockEngine | undefined
@@ -142,6 +154,20 @@ class ClockShell implements RunningClock {
     return this.stopped
   }
 
+  #askRecord(request: RecordRequest, link: Link): void {
+    const { tls, secret } = this.#options
+    if (this.#engine === undefined || this.#ending) return
+    this.#records ??= new RecordKeeper(this.#engine.records, secret)
+    this.#records.ask(request, {
+      // With TLS, a link opens only with a certificate of the CA.
+      isTrusted: tls !== undefined || isLoopbackHost(link.remoteHost),
+      answer: (result) => {
+        link.send({ ...result })
+        link.flush()
+      },
+    })
+  }
+
   #joinPeers(peers: ClockPeersOptions): void {
     const place = peers.advertised ?? { host: hostOf(this.#options.bindHost), port: this.port }
     const { key, leaseMs } = settingsFrom(clockPeersOptions, peers)
@@ -188,6 +214,7 @@ class ClockShell implements RunningClock {
     if (this.#ending) return
     this.#ending = true
     this.#askers.closeAll()
+    await this.#records?.settled()
     await this.#engine?.stop()
     if (reason.exitCode === 0) this.#log.info(reason.info)
     else this.#log.error(reason.info)

@@ -55,6 +55,7 @@ export function App() {
           <li>{counted(tree.online, 'user')} online</li>
           <li>{counted(Math.round(messagesPerSecond), 'message')} per second</li>
           <li>{tree.clock === undefined ? 'no clock' : `clock ${tree.clock}`}</li>
+          {tree.members && <li>strict, members {tree.members.join(', ')}</li>}
         </ul>
         <p class={`age ${ageMs > oldMs ? 'old' : ''}`}>seen {Math.round(ageMs / 1_000)} s ago</p>
       </header>

@@ -20,6 +20,17 @@ export const timeUnits: AmountUnits = {
     ['s', 1_000],
     ['ms', 1],
   ],
+  others: [
+    ['w', 604_800_000],
+    ['sec', 1_000],
+    ...Object.entries({
+      week: 604_800_000,
+      day: 86_400_000,
+      hour: 3_600_000,
+      minute: 60_000,
+      second: 1_000,
+    }).flatMap(([unit, ms]) => [[unit, ms] as const, [`${unit}s`, ms] as const]),
+  ],
 }
 
 export const sizeUnits: AmountUnits = {

@@ -335,6 +335,23 @@ const fields = {
   HISTORY_RANGES: fc.record({ nonce: count, disk: ranges, memory: ranges }),
   HISTORY_FETCH: fc.record({ nonce: count, range, disk: flag, omit: fc.array(topic, { maxLength: 3 }) }),
   HISTORY_PART: fc.record({ nonce: count, part: optional(part) }),
+  HISTORY_READ: fc.record({
+    nonce: count,
+    filters: fc.array(topic, { maxLength: 3 }),
+    broadcasts: flag,
+    durable: fc.array(topic, { maxLength: 3 }),
+    reliableOnly: flag,
+    after: count,
+    upTo: count,
+    epoch: text,
+  }),
+  HISTORY_EXCERPT: fc.record({
+    nonce: count,
+    to: count,
+    lost: fc.array(fc.tuple(count, count), { maxLength: 3 }),
+    lostDurable: fc.array(fc.tuple(count, count), { maxLength: 3 }),
+    isProvisional: flag,
+  }),
   STATUS: fc.record({ secret: text }),
   STATUS_RESULT: fc.record({ status }),
 } as unknown as Fields

@@ -1,7 +1,7 @@
 /** The reference model of `StoreChange`, used by simulated disks and to test the real store. */
 import type { LogEntry, LogIndex, LogRun, PublisherMark } from '@jwp/protocol'
 import { entriesIn, logRuns, maxRememberedOthers, RunTable, type EntryRun } from '@jwp/protocol'
-import { joinParts, type StoredTable } from './broker/projection.js'
+import { joinParts, type StoredTable } from './broker/common/projection.js'
 import { storedTables } from './broker/tables.js'
 import type {
   BaseAdvance,
@@ -24,12 +24,14 @@ export const nothingStored: StoredState = {
 export function applyChange(state: StoredState, change: StoreChange): StoredState {
   const { base, runs } = logAfter(state, change)
   const oldestLevel = change.oldestLevel ?? state.oldestLevel
+  const strict = change.strict ?? state.strict
   return {
     base,
     runs,
     commit: change.commit ?? state.commit,
     highestEpochNumber: change.highestEpochNumber ?? state.highestEpochNumber,
     ...(oldestLevel === undefined ? {} : { oldestLevel }),
+    ...(strict && { strict }),
     queue: queueAfter(state.queue, change),
     cursors: numbersAfter(state.cursors, change.cursors ?? []),
   }

@@ -1,33 +1,7 @@
 /** Metrics that complement a server's status: queues, slow peers and missed messages. */
-import type { Gaps } from './broker/delivery/gaps.js'
-import type { StreamWriter } from './broker/delivery/stream-writer.js'
-import type { Streams } from './broker/delivery/streams.js'
-import type { ReadFlow } from './broker/sessions/read-flow.js'
-import type { OutboundQueue } from './replication/log/outbound-queue.js'
-import type { Balance } from './broker/placement/balance.js'
-import type { Capacity } from './broker/placement/capacity.js'
-import type { Provisioning } from './broker/placement/provisioning.js'
-import type { Presence } from './broker/presence/presence.js'
-import type { Retained } from './broker/subscriptions/retained.js'
-import type { Persistence } from './replication/storage/persistence.js'
-import type { LinkTable } from './replication/tree/link-table.js'
+import type { Parts } from './parts.js'
 
-export interface FiguresNeeds {
-  readonly mqtt: { readonly count: number; readonly refused: number }
-  readonly persistent: { readonly sessions: { readonly size: number } }
-  readonly streams: Pick<Streams, 'blockedCount'>
-  readonly gaps: Pick<Gaps, 'sentCount' | 'activitiesMissed'>
-  readonly readFlow: Pick<ReadFlow, 'countOf'>
-  readonly links: Pick<LinkTable, 'all'>
-  readonly queue: Pick<OutboundQueue, 'activitiesPublished' | 'bytes' | 'size'>
-  readonly writer: Pick<StreamWriter, 'activitiesWritten'>
-  readonly persistence: Pick<Persistence, 'unstoredBytes'>
-  readonly balance: Pick<Balance, 'redirectedCount' | 'movedCount'>
-  readonly capacity: Pick<Capacity, 'waitingCount'>
-  readonly provisioning: Pick<Provisioning, 'isStarting'>
-  readonly presence: Pick<Presence, 'rowCount'>
-  readonly retained: Pick<Retained, 'size' | 'bytes'>
-}
+type FiguresNeeds = Parts & { readonly mqtt: { readonly count: number; readonly refused: number } }
 
 export interface ServerFigures {
   /** Messages received from clients since startup. */
@@ -63,6 +37,8 @@ export interface ServerFigures {
   readonly startingServers: number
   /** Users and devices whose delivery position is recorded in the log. */
   readonly presenceRows: number
+  /** MQTT messages and wills that were delivered, but found no room in the retained store. */
+  readonly unretained: number
   /** Topics with a retained activity, and their total size. */
   readonly retainedTopics: number
   readonly retainedBytes: number
@@ -95,6 +71,7 @@ export function figuresOf(needs: FiguresNeeds): ServerFigures {
     waitingClients: capacity.waitingCount,
     startingServers: provisioning.isStarting ? 1 : 0,
     presenceRows: presence.rowCount,
+    unretained: needs.publishing.unretained,
     retainedTopics: retained.size,
     retainedBytes: retained.bytes,
   }

@@ -1,29 +1,26 @@
 /** All inputs to the core. The shell produces them from sockets, timers and jobs. */
 import type {
-  ActivityLines,
   ClientId,
-  ClientLine,
-  ClockAddress,
   ForeignMessage,
   LinkId,
   PublisherId,
   ServerMessage,
-  SessionToken,
-  Timestamp,
   ServerStatus,
 } from '@jwp/protocol'
 import type { RetentionChange } from './broker/retention/retention-changes.js'
 import type { AccessChange } from './broker/acl/access-changes.js'
-import type { AccountChange } from './broker/accounts/account-change.js'
-import type { AccountAnswer } from './broker/accounts/account-answer.js'
-import type { Command } from './broker/commands.js'
+import type { AccountChange } from './broker/operators/account-changes.js'
+import type { Command } from './broker/common/commands.js'
 import type { Chunk } from './broker/history/store.js'
-import type { Decoded } from './broker/invalid-command.js'
-import type { ClientCertificate } from './broker/sessions/client-state.js'
+import type { Decoded } from './broker/common/invalid-command.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
-import type { Removal } from './broker/quotas/removals.js'
-import type { ClientPacket } from './protocols/mqtt/packets.js'
+import type { Removal } from './broker/operators/removals.js'
 import type { LiveLimits } from './live-limits.js'
+import type { ClientInput } from './protocols/inputs.js'
+import type { ClockAnswer } from './replication/log/sequencer.js'
+import type { JobResult } from './broker/logins/jobs.js'
+import type { StartFailed } from './broker/placement/provisioning.js'
+import type { RecordAnswer } from './replication/strict/arbiter.js'
 
 export type ServerInput =
   /** Sent once, before any other input. */
@@ -35,6 +32,11 @@ export type ServerInput =
    * stream.
    */
   | { readonly type: 'turn-ended' }
+  | ClientInput
+  | ClockAnswer
+  | RecordAnswer
+  | JobResult
+  | StartFailed
 
   // Links to other servers
   /** A peer has connected from `remoteHost`. Accepted links have even ids. */
@@ -63,58 +65,11 @@ export type ServerInput =
   /** Sent when the wall clock diverges from the monotonic input time, after it was set or the machine slept. */
   | { readonly type: 'calendar'; readonly unixMs: number }
 
-  // Clock server
-  | {
-      readonly type: 'clock-granted'
-      readonly nonce: number
-      readonly start: Timestamp
-      readonly count: number
-    }
-  /** The request was rejected, or the peer is not a clock server. */
-  | { readonly type: 'clock-refused'; readonly nonce: number; readonly info: string }
-  /** The clock server is a standby; `leader` is the leader that it knows of. */
-  | { readonly type: 'clock-elsewhere'; readonly nonce: number; readonly leader: ClockAddress | undefined }
-
   // Clients
-  /**
-   * A client has connected. `freshToken` is 128 random bits in hex, for a new session. The `write-utf`
-   * dialect sends numbers as strings.
-   */
-  | {
-      readonly type: 'client-opened'
-      readonly client: ClientId
-      readonly remoteHost?: string
-      /** The key for per-address limits; undefined: no such limits. */
-      readonly addressGroup?: string
-      /** A shared address, subject only to per-name login limits. Default: false. */
-      readonly isTrusted?: boolean
-      /** The local address that the client connected to, if known. */
-      readonly reachedAt?: string
-      readonly certificate?: ClientCertificate | undefined
-      /** The heap that its HTTP headers take. */
-      readonly heldBytes?: number | undefined
-      readonly freshToken: SessionToken
-      readonly dialect: 'lines' | 'write-utf' | 'mqtt'
-      /** Publish-only: it receives no messages, and its user does not count as online. */
-      readonly isVisitor?: boolean
-      /** It cannot follow a redirect, so it is never moved for balance. */
-      readonly isPinned?: boolean
-    }
   /** Logs an empty first entry of this publisher, so that all servers know it until it expires. */
   | { readonly type: 'record-publisher'; readonly publisher: PublisherId }
-  /** One line from `readClientLine`, including ACTIVITY_MESSAGE. An activity given only in `value` is serialised. */
-  | ({ readonly type: 'client-line'; readonly client: ClientId } & ClientLine)
-  /** All complete packets of one read. `aliasBytes`: the heap that the client's topic aliases take after them. */
-  | {
-      readonly type: 'mqtt-packets'
-      readonly client: ClientId
-      readonly packets: readonly ClientPacket[]
-      readonly aliasBytes?: number
-    }
   /** From an adapter that decodes in the shell. */
   | { readonly type: 'client-command'; readonly client: ClientId; readonly command: Decoded<Command> }
-  /** A batch from `readActivityLines`; equivalent to one `client-line` each. */
-  | { readonly type: 'client-activities'; readonly client: ClientId; readonly lines: ActivityLines }
   /** An unparsable line; `info` is the protocol's error text. */
   | { readonly type: 'client-garbled'; readonly client: ClientId; readonly info: string }
   /** The client has half-closed (FIN) and may still read. `client-closed` follows soon. */
@@ -134,25 +89,6 @@ export type ServerInput =
       readonly excessBytes: number
     }
 
-  // Jobs
-  /** `salt` and `verifier` are hex. `ticket`: a fresh random token, for the client's next login. */
-  | {
-      readonly type: 'secret-hashed'
-      readonly job: number
-      readonly salt: string
-      readonly verifier: string
-      readonly ticket?: string
-    }
-  | { readonly type: 'secret-checked'; readonly job: number; readonly ok: boolean; readonly ticket?: string }
-  /** From the external authentication provider. */
-  | { readonly type: 'accounts-answered'; readonly job: number; readonly answer: AccountAnswer }
-  /** The job failed without side effects. */
-  | { readonly type: 'job-failed'; readonly job: number; readonly info: string }
-
-  // Autoscaling
-  /** The server failed to start. `info` contains no program output, so it may be shown to clients. */
-  | { readonly type: 'start-failed'; readonly attempt: number; readonly info: string }
-
   // Disk
   /** Changes up to this number are persisted. Only with `disk`. */
   | { readonly type: 'stored'; readonly number: number }
@@ -168,6 +104,8 @@ export type ServerInput =
   | { readonly type: 'change-access'; readonly request: number; readonly change: AccessChange }
   /** An operator deletes all consumer groups of this name. Answered by `answer-operator`. */
   | { readonly type: 'delete-group'; readonly request: number; readonly name: string }
+  /** An operator has their dead letters run again. Answered by `answer-operator`. */
+  | { readonly type: 'retry-group'; readonly request: number; readonly name: string }
   /** An operator removes what users have stored. Answered by `answer-operator`. */
   | {
       readonly type: 'remove-stored'
@@ -180,6 +118,8 @@ export type ServerInput =
 
   /** An operator starts or cancels a drain. Answered by `answer-operator`. */
   | { readonly type: 'drain'; readonly request: number; readonly isOn: boolean }
+  /** An operator makes this strict server the root. Answered by `answer-operator`. */
+  | { readonly type: 'promote'; readonly request: number }
   /** An operator traces messages; `traced` reports them until `end-trace`. */
   | { readonly type: 'trace'; readonly trace: number; readonly wish: TraceWish }
   | { readonly type: 'end-trace'; readonly trace: number }

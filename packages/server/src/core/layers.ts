@@ -1,15 +1,18 @@
 /** Stacks the layers of one server. */
-import type { Platform, ServerStatus } from '@jwp/protocol'
+import { type Platform, type ServerStatus, Random, serverId } from '@jwp/protocol'
 import { createBroker } from './broker/create-broker.js'
 import { LimitsInForce } from './live-limits.js'
 import type { ServerOptions } from './options.js'
+import { JsonOutput } from './protocols/json-lines/json-output.js'
 import { Mqtt } from './protocols/mqtt/mqtt.js'
 import { createReplication } from './replication/create-replication.js'
 import type { ReplicationHost } from './replication/host.js'
-import { createShared, type Shared } from './shared.js'
-import { Start } from './start.js'
 import { statusOf } from './status.js'
 import { Turn } from './turn.js'
+import { TurnChanges } from './base/turn-changes.js'
+import { Self } from './base/self.js'
+import { ClientOutbox } from './broker/common/client-outbox.js'
+import type { ServerEffect } from './effects.js'
 
 export type Layers = ReturnType<typeof createLayers>
 
@@ -17,16 +20,30 @@ export function createLayers(given: ServerOptions, platform: Platform) {
   // Omit the restored state from the options, so that it is freed when the log drops it.
   const { restored, ...disk } = given.disk ?? {}
   const limitsInForce = new LimitsInForce(given.disk === undefined ? given : { ...given, disk })
-  const shared: Shared = createShared(limitsInForce.options, platform, (event) =>
-    broker.parts.eventsTopic.noted(event),
-  )
+  const { options } = limitsInForce
+  const turnChanges = new TurnChanges()
+  const jsonOutput = new JsonOutput()
+  const outbox: ClientOutbox<ServerEffect> = new ClientOutbox<ServerEffect>(jsonOutput, (event) => {
+    turnChanges.note()
+    broker.parts.eventsTopic.noted(event)
+  })
+  const self = new Self(serverId(options.self.name, options.incarnation), options.self)
+  const shared = {
+    self,
+    options,
+    platform,
+    random: new Random(options.seed),
+    time: { nowMs: 0 },
+    turnChanges,
+    outbox,
+  }
   const host = {} as ReplicationHost
-  const replication = createReplication(shared, host)
+  const replication = createReplication(shared, host, options.disk)
   const status = (): ServerStatus => statusOf(parts)
-  const broker = createBroker(shared, replication.services, status)
+  const broker = createBroker({ ...shared, ...replication.services }, options.disk?.history, status)
   Object.assign(host, broker.host)
 
-  const parts = { ...shared, ...replication.services, ...replication.internals, ...broker.parts }
+  const parts = { ...broker.parts, ...shared, ...replication.services, ...replication.internals }
   const mqtt = (shared.outbox.adapter = new Mqtt(parts))
   const turn = new Turn({
     ...parts,
@@ -36,5 +53,5 @@ export function createLayers(given: ServerOptions, platform: Platform) {
     timedByTraffic: [...replication.timedByTraffic, ...broker.timedByTraffic, mqtt],
   })
   parts.persistence.restore(restored)
-  return { ...parts, mqtt, host, turn, start: new Start({ ...parts, turn }), limitsInForce }
+  return { ...parts, jsonOutput, mqtt, host, turn, limitsInForce }
 }

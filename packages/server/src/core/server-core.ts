@@ -19,18 +19,21 @@ import type { ServerInput, ServerInputOf } from './inputs.js'
 import type { ServerOptions } from './options.js'
 import type { DrainProgress } from './broker/placement/draining.js'
 import { inspectionOf, statusOf, type Inspection } from './status.js'
-import type { TurnChanges } from './turn-changes.js'
-import type { Users } from './broker/accounts/users.js'
+import type { TurnChanges } from './base/turn-changes.js'
+import type { Users } from './broker/operators/users.js'
 import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
-import type { Command } from './broker/commands.js'
+import type { Command } from './broker/common/commands.js'
 import { MemoryHistoryStore } from './broker/history/memory-store.js'
 import type { HistoryContents } from './broker/history/store.js'
-import { valid } from './broker/invalid-command.js'
+import { valid } from './broker/common/invalid-command.js'
 import { sessionReports, type SessionSelection } from './broker/persistent/session-reports.js'
-import { shedBuffers } from './broker/quotas/socket-buffers.js'
-import { usageReports, type UsageReport } from './broker/quotas/usage-reports.js'
+import { shedBuffers } from './broker/sessions/socket-buffers.js'
+import { usageReports, type UsageReport } from './broker/operators/usage-reports.js'
 import { createLayers, type Layers } from './layers.js'
+import { start } from './start.js'
 import { JsonLines } from './protocols/json-lines/json-lines.js'
+
+const notStrict = 'this server is not in strict mode, so it elects a root by itself'
 
 export class ServerCore implements Machine<ServerInput, ServerEffect> {
   readonly #components: Layers
@@ -43,13 +46,13 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   constructor(options: ServerOptions, platform: Platform) {
     this.#components = createLayers(options, platform)
-    this.#jsonLines = new JsonLines(this.#components.clients, this.#components.news, platform)
+    this.#jsonLines = new JsonLines(this.#components)
   }
 
   handle(input: ServerInput, nowMs: number): readonly ServerEffect[] {
-    const { time, news, liveness, outbox } = this.#components
+    const { time, turnChanges, liveness, outbox } = this.#components
     time.nowMs = nowMs
-    noteInput(news, input)
+    noteInput(turnChanges, input)
     liveness.wake(this.#wakeUpMs)
     this.#deadlineIsKnown = false
     try {
@@ -58,7 +61,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       if (!(error instanceof LogUnreadable)) throw error
       this.#components.persistence.failed(error.message)
       // The interrupted step may have advanced a cursor past entries that it did not send, so no turn may follow.
-      this.#components.leaving.stopNow({ exitCode: 1, info: `left the network: ${error.message}` })
+      this.#components.leaving.stopNow({ exitCode: 1, info: `stopped: ${error.message}` })
     }
     if (input.type === 'turn-ended') this.#wakeUpMs = this.nextDeadlineMs()
     // An overdue deadline requests an immediate tick, which must not count as a stall.
@@ -162,7 +165,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     const components = this.#components
     switch (input.type) {
       case 'start':
-        return components.start.begin()
+        return start(components)
       case 'tick':
         return components.turn.tick()
       case 'turn-ended':
@@ -193,20 +196,27 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
           components.capacity,
           components.draining,
         ])
-          component.calendarMoved()
-        return components.calendar.shows(input.unixMs)
+          component.wallClockMoved()
+        return components.liveness.stalled(components.wallClock.shows(input.unixMs))
       case 'clock-granted':
         return components.sequencer.granted(input)
       case 'clock-refused':
         return components.sequencer.refused(input)
       case 'clock-elsewhere':
         return components.sequencer.elsewhere(input)
+      case 'record-answered':
+        return components.strict?.answered(input)
+      case 'promote':
+        if (components.strict !== undefined) return components.strict.promote(input.request)
+        return components.outbox.push({ type: 'answer-operator', request: input.request, info: notStrict })
       case 'client-opened':
         if (components.role.isLeaving)
           return components.outbox.push({ type: 'close-client', client: input.client })
         return input.dialect === 'mqtt' ? components.mqtt.opened(input) : this.#jsonLines.opened(input)
       case 'mqtt-packets':
         return components.mqtt.packets(input)
+      case 'mqtt-sampled':
+        return components.mqtt.statistics.sampled(input.sample)
       case 'client-line':
         return this.#jsonLines.line(input)
       case 'client-command':
@@ -248,7 +258,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'store-failed':
         return components.persistence.failed(input.info)
       case 'delete-group':
-        return components.groupDeletions.make(input.request, input.name)
+        return components.groupChanges.delete(input.request, input.name)
+      case 'retry-group':
+        return components.groupChanges.retry(input.request, input.name)
       case 'remove-stored':
         return components.removals.make(input.request, input.removal, input.by)
       case 'change-retention':
@@ -274,7 +286,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 }
 
 /** The minimum classification of an input; components may raise it. */
-function noteInput(news: TurnChanges, input: ServerInput): void {
+function noteInput(turnChanges: TurnChanges, input: ServerInput): void {
   switch (input.type) {
     case 'tick':
     case 'turn-ended':
@@ -282,29 +294,29 @@ function noteInput(news: TurnChanges, input: ServerInput): void {
     case 'stored':
       return
     case 'link-message':
-      return noteMessage(news, input.message)
+      return noteMessage(turnChanges, input.message)
     case 'client-activities':
     case 'mqtt-packets':
     case 'clock-granted':
-      return news.noteTraffic()
+      return turnChanges.noteTraffic()
     default:
-      return news.note()
+      return turnChanges.note()
   }
 }
 
-function noteMessage(news: TurnChanges, message: ServerInputOf<'link-message'>['message']): void {
+function noteMessage(turnChanges: TurnChanges, message: ServerInputOf<'link-message'>['message']): void {
   switch (message.type) {
     case 'HEARTBEAT':
     case 'ACK':
       return
     case 'LOG':
     case 'UP':
-      return message.runs.every(isActivity) ? news.noteTraffic() : news.note()
+      return message.runs.every(isActivity) ? turnChanges.noteTraffic() : turnChanges.note()
     case 'HELD':
     case 'EVERYWHERE':
-      return news.noteTraffic()
+      return turnChanges.noteTraffic()
     default:
-      return news.note()
+      return turnChanges.note()
   }
 }
 

@@ -1,51 +1,26 @@
 /** The status of a server, for `/status`, `jwp tree` and checkers. */
-import type {
-  AccessRow,
-  AccountRow,
-  Address,
-  ClientId,
-  LogEntry,
-  Lineage,
-  LogIndex,
-  PresenceTable,
-  ServerId,
-  ServerLoad,
-  ServerStatus,
+import {
+  type AccessRow,
+  type AccountRow,
+  type Address,
+  type ClientId,
+  type LogEntry,
+  type Lineage,
+  type LogIndex,
+  type PresenceTable,
+  type ServerId,
+  type ServerLoad,
+  type ServerStatus,
+  serverProtocolVersions,
+  softwareVersion,
 } from '@jwp/protocol'
-import { serverProtocolVersions, softwareVersion } from '@jwp/protocol'
-import type { Member } from './broker/sessions/client-state.js'
-import type { Sessions } from './broker/sessions/sessions.js'
-import type { WallClock } from './replication/log/wall-clock.js'
-import type { ClockChoice } from './replication/log/clock-choice.js'
-import type { Commit } from './replication/log/commit.js'
-import type { InSyncChildren } from './replication/log/in-sync-children.js'
-import type { Log } from './replication/log/log.js'
-import type { OutboundQueue } from './replication/log/outbound-queue.js'
-import type { Sequencer } from './replication/log/sequencer.js'
-import type { StableIndex } from './replication/log/stable-index.js'
-import type { Capacity } from './broker/placement/capacity.js'
-import type { Loads, LoadTotals } from './broker/placement/loads.js'
-import type { PresenceTracker } from './broker/presence/presence-tracker.js'
-import type { Amendments } from './broker/accounts/amendments.js'
+import type { Member } from './broker/common/client-state.js'
+import type { LoadTotals } from './broker/placement/loads.js'
 import type { Directory } from './broker/accounts/directory.js'
-import type { Copier } from './broker/history/copying/copier.js'
-import type { LevelGate } from './replication/log/level-gate.js'
-import type { NetworkLevel } from './replication/log/network-level.js'
-import type { Policies, RetentionPolicy } from './broker/retention/policies.js'
-import type { Permissions } from './broker/acl/permissions.js'
-import { limitedIn, type Quotas } from './broker/quotas/quotas.js'
-import type { Presence } from './broker/presence/presence.js'
-import type { ServerOptions } from './options.js'
-import type { Self } from './self.js'
-import type { Children } from './replication/tree/children.js'
-import type { Deadpool } from './replication/tree/deadpool.js'
-import type { LastSearch } from './replication/tree/last-search.js'
-import type { LinkTable } from './replication/tree/link-table.js'
-import type { LostServers } from './replication/tree/lost-servers.js'
-import type { RoleKeeper } from './replication/tree/role.js'
-import type { SupportedLevels } from './replication/tree/supported-levels.js'
-import type { Topology } from './replication/tree/topology.js'
+import type { RetentionPolicy } from './broker/retention/policies.js'
+import { limitedIn } from './broker/quotas/quotas.js'
 import type { Timed } from './turn.js'
+import type { Parts } from './parts.js'
 
 /** A read-only view of the state for checkers. */
 export interface Inspection {
@@ -71,10 +46,14 @@ export interface Inspection {
   readonly applied: LogIndex
   readonly everywhere: LogIndex
   readonly pendingCount: number
+  /** A subscriber's backlog has left the log, and is not read yet. */
+  readonly hasArchivedBacklog: () => boolean
   /** The source of new timestamps, if this is the root. */
   readonly clockMode: 'clock' | 'hybrid'
   /** Connection slots in use, and clients waiting for one. */
   readonly places: { readonly taken: number; readonly waiting: number }
+  /** The stored form of the topic's retained message. */
+  readonly retained: (topic: string) => Uint8Array | undefined
   readonly knowsUser: (username: string) => boolean
   readonly user: Directory['find']
   /** Account changes. */
@@ -94,47 +73,13 @@ export interface Inspection {
   readonly isLevelTooLow: () => boolean
   /** The components with timers. */
   readonly timed: readonly Timed[]
-  /** Undo steps held by the presence table. */
+  /** How many of the last entries the presence table holds undo steps for. */
   readonly presenceSteps: number
   /** Known client counts of other servers. */
   readonly loads: () => { readonly totals: LoadTotals; readonly known: readonly ServerLoad[] }
 }
 
-export interface StatusNeeds {
-  readonly self: Self
-  readonly role: RoleKeeper
-  readonly log: Log
-  readonly commit: Commit
-  readonly stable: StableIndex
-  readonly queue: OutboundQueue
-  readonly children: Children
-  readonly inSync: InSyncChildren
-  readonly deadpool: Deadpool
-  readonly topology: Topology
-  readonly amendments: Amendments
-  readonly directory: Directory
-  readonly presence: Presence
-  readonly tracker: PresenceTracker
-  readonly options: Pick<ServerOptions, 'limits' | 'peers' | 'settings'>
-  readonly policies: Pick<Policies, 'all'>
-  readonly permissions: Permissions
-  readonly loads: Loads
-  readonly capacity: Capacity
-  readonly sessions: Sessions
-  readonly sequencer: Sequencer
-  readonly clocks: ClockChoice
-  readonly calendar: WallClock
-  readonly links: LinkTable
-  readonly lastSearch: LastSearch
-  readonly lostServers: Pick<LostServers, 'status'>
-  readonly supportedLevels: SupportedLevels
-  readonly levelGate: Pick<LevelGate, 'needsOperator'>
-  readonly networkLevel: NetworkLevel
-  readonly quotas: Quotas
-  readonly copier: Pick<Copier, 'status'>
-}
-
-export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspection {
+export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection {
   const { role, log, commit, children, queue, stable, deadpool, directory, presence, loads, capacity } = needs
   return {
     role: role.now.name,
@@ -157,15 +102,18 @@ export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspe
     applied: commit.applied,
     everywhere: stable.index,
     pendingCount: queue.size,
+    hasArchivedBacklog: () =>
+      needs.replays.count > 0 || [...needs.streams.all].some(({ cursor }) => cursor < log.base),
     clockMode: needs.sequencer.mode,
     places: { taken: capacity.count, waiting: capacity.waitingCount },
     user: (username) => directory.find(username),
+    retained: (topic) => needs.retained.of(topic)?.line,
     knowsUser: (username) => directory.find(username) !== undefined,
     entryAt: (index) => log.at(index),
     presence: () => presence.tableAt(commit.applied),
     numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),
-    levels: () => ({ now: needs.networkLevel.now, inLog: needs.networkLevel.inLog }),
+    levels: () => ({ now: needs.clusterLevel.now, inLog: needs.clusterLevel.inLog }),
     retention: () => {
       const { retentionMs, retentionBytes } = needs.options.limits
       return {
@@ -177,14 +125,14 @@ export function inspectionOf(needs: StatusNeeds, timed: readonly Timed[]): Inspe
     accounts: () => needs.amendments.rowsAt(commit.applied),
     members: () => [...needs.sessions.all()].flatMap(({ member }) => (member === undefined ? [] : [member])),
     timed,
-    presenceSteps: presence.stepCount,
+    presenceSteps: Math.max(0, presence.at - presence.firstUndoable + 1),
     loads: () => ({ totals: loads.totals, known: loads.known() }),
   }
 }
 
-export function statusOf(needs: StatusNeeds): ServerStatus {
+export function statusOf(needs: Parts): ServerStatus {
   const { self, role, log, commit, children, inSync, deadpool, topology, queue, stable, sessions } = needs
-  const { directory, presence, sequencer, clocks, calendar, capacity } = needs
+  const { directory, presence, sequencer, clocks, wallClock, capacity } = needs
   return {
     id: self.id,
     version: softwareVersion,
@@ -215,18 +163,20 @@ export function statusOf(needs: StatusNeeds): ServerStatus {
       bytes: log.bytes,
     },
     history: needs.copier.status,
+    losses: needs.lossLedger.status,
     quotas: limitedIn(needs.quotas).map(({ status }) => status),
     pending: queue.size,
     users: directory.size,
     online: presence.onlineCount,
     contacts: deadpool.contacts.length,
     clock: { ...clocks.current, mode: role.isRoot ? sequencer.mode : 'not-root' },
-    times: calendar.times,
+    times: wallClock.times,
     parentLatencyMs: role.parentLink === undefined ? undefined : needs.links.get(role.parentLink)?.latencyMs,
     search: needs.lastSearch.latest,
     lost: needs.lostServers.status,
     peers: needs.options.peers,
     settings: needs.options.settings,
+    strict: needs.strict?.status,
     leaving: role.isLeaving,
     draining: role.isDraining,
     lastTimestamp: log.lastTimestamp,

@@ -8,9 +8,6 @@ const checkEveryMs = 500
 const maxInputBytes = 2_097_152
 
 export class BufferWatch {
-  readonly #connections: ReadonlyMap<ClientId, ClientConnection>
-  readonly #limitBytes: number
-  readonly #handle: (input: ServerInput) => void
   /** A connection's part of the buffers that it has queued, which it may share with others. */
   readonly #queued = new WeakMap<ClientConnection, number>()
   /** How much had been read when a connection last completed a message. */
@@ -18,14 +15,10 @@ export class BufferWatch {
   #timer: NodeJS.Timeout | undefined
 
   constructor(
-    connections: ReadonlyMap<ClientId, ClientConnection>,
-    limitBytes: number,
-    handle: (input: ServerInput) => void,
-  ) {
-    this.#connections = connections
-    this.#limitBytes = limitBytes
-    this.#handle = handle
-  }
+    private readonly connections: ReadonlyMap<ClientId, ClientConnection>,
+    private readonly limitBytes: number,
+    private readonly handle: (input: ServerInput) => void,
+  ) {}
 
   /** Call when a connection opens. It watches until none is left. */
   start(): void {
@@ -47,20 +40,20 @@ export class BufferWatch {
   }
 
   #check(): void {
-    if (this.#connections.size === 0) {
+    if (this.connections.size === 0) {
       clearInterval(this.#timer)
       this.#timer = undefined
     }
     const buffers: [ClientId, number][] = []
     let total = 0
-    for (const [client, connection] of this.#connections) {
+    for (const [client, connection] of this.connections) {
       const { unsentBytes, readBytes = 0 } = connection
       const input = Math.min(maxInputBytes, readBytes - (this.#handled.get(connection) ?? 0))
       const bytes = input + (unsentBytes === 0 ? 0 : Math.min(unsentBytes, this.#queued.get(connection) ?? 0))
       if (bytes > 0) buffers.push([client, bytes])
       total += bytes
     }
-    if (total > this.#limitBytes)
-      this.#handle({ type: 'buffers-full', buffers, excessBytes: total - this.#limitBytes })
+    if (total > this.limitBytes)
+      this.handle({ type: 'buffers-full', buffers, excessBytes: total - this.limitBytes })
   }
 }

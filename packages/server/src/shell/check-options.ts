@@ -21,6 +21,7 @@ export function checkOptions(options: ServerProcessOptions): void {
   checkSilence(options)
   checkClocks(options)
   checkGrowth(options)
+  checkStrict(options)
 }
 
 /** On the command line it stands together with its host. */
@@ -123,4 +124,17 @@ function checkGrowth({ autoscale, maxClients, advertisedPort }: ServerProcessOpt
       'autoscaling behind a forwarded port (--advertise) requires --autoscale-command',
     )
   }
+}
+
+/** @throws CannotStart when a member could forget what it has acknowledged, or the root could never commit. */
+function checkStrict(options: ServerProcessOptions): void {
+  const { strict, minInSync, maxChildren } = settingsFrom(serverOptions, options)
+  if (!strict) return
+  if (options.data === undefined || options.data.sync === false)
+    throw new CannotStart('bad-option', '--strict requires --data, with fsync (--data-sync on)')
+  if (minInSync > maxChildren + 1)
+    throw new CannotStart(
+      'bad-option',
+      `--min-in-sync ${minInSync} requires --max-children ${minInSync - 1} or more`,
+    )
 }

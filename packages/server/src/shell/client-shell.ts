@@ -12,14 +12,11 @@ import type { RefusedClient } from './refusal-log.js'
 import { WriteBuffer } from './write-buffer.js'
 
 export class ClientShell {
-  readonly #handle: (input: ServerInput) => void
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
   readonly #buffer = new WriteBuffer()
   readonly buffers: BufferWatch
   #maxRate: number | undefined
-  readonly #silenceMs: number
-  readonly #trusted: Pick<AddressRanges, 'has'>
   #next = 1
   /** For `/metrics`. */
   readonly counters = { linesIn: 0, bytesOut: 0, writes: 0 }
@@ -31,16 +28,13 @@ export class ClientShell {
    * @param bufferBytes what all sockets together may hold
    */
   constructor(
-    handle: (input: ServerInput) => void,
+    private readonly handle: (input: ServerInput) => void,
     maxRate: number | undefined,
-    silenceMs: number,
-    trusted: Pick<AddressRanges, 'has'>,
+    private readonly silenceMs: number,
+    private readonly trusted: Pick<AddressRanges, 'has'>,
     bufferBytes = Infinity,
   ) {
     this.buffers = new BufferWatch(this.#connections, bufferBytes, handle)
-    this.#handle = handle
-    this.#trusted = trusted
-    this.#silenceMs = silenceMs
     this.#maxRate = maxRate
   }
 
@@ -60,20 +54,20 @@ export class ClientShell {
     const client = asClientId(this.#next++)
     this.#connections.set(client, connection)
     this.buffers.start()
-    connection.keepAlive(this.#silenceMs)
+    connection.keepAlive(this.silenceMs)
     const reader = new PacedReader(connection, this.#maxRate)
     this.#readers.set(client, reader)
     if ('onCommand' in connection)
       connection.onCommand = (command) => {
         this.counters.linesIn++
-        this.#handle({ type: 'client-command', client, command })
+        this.handle({ type: 'client-command', client, command })
         reader.took()
       }
     else {
       connection.onClientLine = ({ value, activity }) => {
         this.counters.linesIn++
         this.buffers.completed(connection)
-        this.#handle({ type: 'client-line', client, value, activity })
+        this.handle({ type: 'client-line', client, value, activity })
         reader.took()
       }
       // With a limit on their number each message is looked at.
@@ -81,25 +75,25 @@ export class ClientShell {
         connection.onActivityLines = (lines) => {
           this.counters.linesIn += lines.spans.length / 2
           this.buffers.completed(connection)
-          this.#handle({ type: 'client-activities', client, lines })
+          this.handle({ type: 'client-activities', client, lines })
         }
-      connection.onGarbled = (info) => this.#handle({ type: 'client-garbled', client, info })
+      connection.onGarbled = (info) => this.handle({ type: 'client-garbled', client, info })
     }
-    connection.onEnded = () => this.#handle({ type: 'client-ended', client })
+    connection.onEnded = () => this.handle({ type: 'client-ended', client })
     connection.onClosed = (isReset) => {
       this.#readers.delete(client)
-      if (this.#connections.delete(client)) this.#handle({ type: 'client-closed', client, isReset })
+      if (this.#connections.delete(client)) this.handle({ type: 'client-closed', client, isReset })
     }
-    connection.onBlocked = () => this.#handle({ type: 'client-blocked', client })
-    connection.onDrained = () => this.#handle({ type: 'client-drained', client })
+    connection.onBlocked = () => this.handle({ type: 'client-blocked', client })
+    connection.onDrained = () => this.handle({ type: 'client-drained', client })
     const freshToken = asSessionToken(randomBytes(16).toString('hex'))
     const { dialect, remoteHost, reachedAt } = connection
-    this.#handle({
+    this.handle({
       type: 'client-opened',
       client,
       remoteHost,
       addressGroup: addressGroup(remoteHost),
-      isTrusted: this.#trusted.has(remoteHost),
+      isTrusted: this.trusted.has(remoteHost),
       reachedAt,
       certificate: certificateForCore(connection.certificate, Date.now()),
       heldBytes: 'onCommand' in connection ? connection.heldBytes : undefined,
@@ -165,7 +159,7 @@ export class ClientShell {
     this.#connections.delete(client)
     this.#readers.delete(client)
     if (connection === undefined) return
-    connection.onOver = (isReset) => this.#handle({ type: 'client-closed', client, isReset })
+    connection.onOver = (isReset) => this.handle({ type: 'client-closed', client, isReset })
     if (dropsUnsent && connection.destroy !== undefined) connection.destroy()
     else connection.close()
   }

@@ -1,8 +1,8 @@
 /** Other servers that this one has met, kept for its next start, by port. */
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import type { Address } from '@jwp/protocol'
 import { MalformedMessage, addressFromWire } from '@jwp/protocol'
-import PQueue from 'p-queue'
 import { readPrivateJson, writePrivateJson } from './private-file.js'
 import { runtimeFolder } from './runtime-folder.js'
 import { removeStaleFiles } from './stale-files.js'
@@ -30,42 +30,44 @@ export function rememberedAt(key: string): readonly Address[] {
   }
   if (!Array.isArray(stored)) return []
   try {
-    return stored.map((each) => addressFromWire(each))
+    return stored.flatMap((each: { checksum?: unknown }) => {
+      const address = addressFromWire(each)
+      // Older releases write none.
+      return each.checksum === undefined || each.checksum === checksumOf(address) ? [address] : []
+    })
   } catch (error) {
     if (error instanceof MalformedMessage) return []
     throw error
   }
 }
 
+const checksumOf = (address: Address): number => crc32(JSON.stringify(address, Object.keys(address).sort()))
+
 /** The folder may be gone: systemd removes XDG_RUNTIME_DIR when its user logs out. */
 const pathOf = (key: string): string => join(runtimeFolder(), `contacts-${key}.json`)
 
 export class ContactsFile implements ContactsKeeper {
-  readonly #key: string
-  readonly #queue = new PQueue({ concurrency: 1 })
   #latest: readonly Address[] | undefined
   #written: readonly Address[] | undefined
-  readonly #onTrouble: (error: unknown) => void
   #timer: NodeJS.Timeout | undefined
 
   /** @param onTrouble is told each time why contacts could not be written. */
-  constructor(key: string, onTrouble: (error: unknown) => void) {
-    this.#key = key
-    this.#onTrouble = onTrouble
+  constructor(
+    private readonly key: string,
+    private readonly onTrouble: (error: unknown) => void,
+  ) {
     removeStaleFiles(Date.now())
   }
 
   get contacts(): readonly Address[] {
-    return rememberedAt(this.#key)
+    return rememberedAt(this.key)
   }
 
   remember(contacts: readonly Address[]): void {
     this.#latest = contacts
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
-      void this.#queue.add(() => {
-        this.#write()
-      })
+      this.#write()
     }, settleMs).unref()
   }
 
@@ -84,12 +86,13 @@ export class ContactsFile implements ContactsKeeper {
   #write(): void {
     if (this.#latest === undefined) return
     try {
-      writePrivateJson(pathOf(this.#key), this.#latest)
+      const checked = this.#latest.map((each) => ({ ...each, checksum: checksumOf(addressFromWire(each)) }))
+      writePrivateJson(pathOf(this.key), checked)
       this.#written = this.#latest
       this.#latest = undefined
     } catch (error) {
       // Contacts help the next start; this run does not need the file.
-      this.#onTrouble(error)
+      this.onTrouble(error)
     }
   }
 }

@@ -7,18 +7,18 @@ import { MachineDriver, type Machine } from '@jwp/protocol'
 import { ServerCore, type ServerEffect, type ServerInput, type ServerOptions } from '@jwp/server/core'
 import { nodePlatform } from './platform.js'
 
-/** If the calendar and the monotonic watch have moved apart by this much, in milliseconds, the core is told. */
+/** If the wall clock and the monotonic clock have moved apart by this much, in milliseconds, the core is told. */
 const worthReportingMs = 1_000
 
 export interface CoreDriverHandlers {
-  execute(effects: readonly ServerEffect[]): void
+  readonly execute: (effects: readonly ServerEffect[]) => void
   /** A deadline has come, and the core has not heard of it yet. */
-  beforeTick(): void
-  turnEnded(): void
+  readonly beforeTick: () => void
+  readonly turnEnded: () => void
   /** The core threw on the input of one client. That client is closed: its retries must not end one server after another. */
-  clientFailed(error: unknown): void
-  /** The core threw on any other input: better no server than one whose state is wrong. The network heals without it. */
-  failed(error: unknown, input: ServerInput): void
+  readonly clientFailed: (error: unknown) => void
+  /** The core threw on any other input: better no server than one whose state is wrong. The cluster heals without it. */
+  readonly failed: (error: unknown, input: ServerInput) => void
 }
 
 const isSentByClient = (input: ServerInput) =>
@@ -31,7 +31,7 @@ export class CoreDriver {
   readonly core: ServerCore
   readonly #driver: MachineDriver<ServerInput, ServerEffect>
   /** Of the core's time, as the core was told last. */
-  #calendarAheadMs = 0
+  #wallClockAheadMs = 0
 
   constructor(options: ServerOptions, handlers: CoreDriverHandlers) {
     this.core = new ServerCore(options, nodePlatform)
@@ -49,26 +49,20 @@ export class CoreDriver {
     }
     this.#driver = new MachineDriver(machine, {
       clock: nodeAlarmClock(),
-      execute: (effects) => {
-        handlers.execute(effects)
-      },
+      execute: handlers.execute,
       due: () => {
         handlers.beforeTick()
         this.handle({ type: 'tick' })
       },
-      failed: (error, input) => {
-        handlers.failed(error, input)
-      },
+      failed: handlers.failed,
       turns: {
         endInput: { type: 'turn-ended' },
         // After all sockets that are readable in this turn of the event loop.
         soon: setImmediate,
         begins: () => {
-          this.#lookAtCalendar()
+          this.#checkWallClock()
         },
-        ended: () => {
-          handlers.turnEnded()
-        },
+        ended: handlers.turnEnded,
       },
     })
   }
@@ -81,12 +75,12 @@ export class CoreDriver {
     this.#driver.stop()
   }
 
-  /** The monotonic watch stands still while the machine sleeps, and does not notice that the calendar is set. */
-  #lookAtCalendar(): void {
+  /** The monotonic clock stands still while the machine sleeps, and does not notice that the wall clock is set. */
+  #checkWallClock(): void {
     const unixMs = Date.now()
     const aheadMs = unixMs - steadyUnixMs()
-    if (Math.abs(aheadMs - this.#calendarAheadMs) < worthReportingMs) return
-    this.#calendarAheadMs = aheadMs
+    if (Math.abs(aheadMs - this.#wallClockAheadMs) < worthReportingMs) return
+    this.#wallClockAheadMs = aheadMs
     this.handle({ type: 'calendar', unixMs })
   }
 }

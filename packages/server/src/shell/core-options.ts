@@ -11,7 +11,7 @@ import { sharedSettings } from './shared-settings.js'
 export type FoundAtStart = Pick<ServerOptions, 'self' | 'incarnation' | 'remote' | 'contacts' | 'disk'>
 
 export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): ServerOptions {
-  const { autoscale, balance, clock } = told
+  const { autoscale, balance, clock, minInSync = serverOptions.minInSync.default } = told
   const timing = coreSection(serverOptions, 'timing', told)
   return {
     ...found,
@@ -21,6 +21,7 @@ export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): 
     clock: clock ?? { host: defaultHost, port: defaultClockPort },
     seed: randomBytes(4).readUInt32LE(),
     balance,
+    strict: told.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,
     outsideAccounts: [told.authCommand, told.authUrl, told.authJwtKey].some((given) => given !== undefined),
     timing: { ...defaultTiming, ...timing, reportEveryMs: reportEveryMsFor(timing.syncEveryMs) },
     limits: { ...defaultLimits, ...coreSection(serverOptions, 'limits', told) },

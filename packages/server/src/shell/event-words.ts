@@ -5,6 +5,7 @@
  * Servers are shown by their names (host:port unless `--name` says otherwise). The incarnation behind the name, which
  * is new at each start, is in the fields.
  */
+import { describeLoss } from '@jwp/protocol/internal'
 import type { ServerEvent } from '@jwp/server/core'
 
 export function wordsFor(event: ServerEvent): string {
@@ -39,6 +40,10 @@ export function wordsFor(event: ServerEvent): string {
       return `clock unreachable (${event.info}): falling back to hybrid time`
     case 'clock-back':
       return 'clock connection restored'
+    case 'not-committing':
+      return `not committing, so clients are refused: ${event.info}`
+    case 'committing':
+      return 'committing: clients are accepted'
     case 'calendar-jumped':
       return event.byMs > 0
         ? `wall clock jumped forward by ${inWords(event.byMs)} (suspend or time change): hybrid time follows it`
@@ -89,6 +94,10 @@ export function wordsFor(event: ServerEvent): string {
       return 'drain cancelled: accepting clients and children again'
     case 'leaving':
       return 'leaving the cluster'
+    case 'messages-lost': {
+      const { what, why } = describeLoss(event)
+      return `${what}${event.of ? `, starting with ${JSON.stringify(event.of)}` : ''}: ${why} (${event.kind}, ${event.cause})`
+    }
     case 'warning':
       return event.info
   }

@@ -3,13 +3,13 @@ import type { ServerEffect, ServerEffectOf } from '@jwp/server/core'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
 import type { ClientShell } from './client-shell.js'
 import type { ClockLine } from './clock-line.js'
-import type { ContactsKeeper } from './contacts-file.js'
 import type { DataStores } from './disk/data-stores.js'
 import type { ServerStarter } from './growth/server-starter.js'
 import type { LinkShell } from './link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
 import type { TraceRoute } from './operator/trace-route.js'
 import type { MqttClients } from './protocols/mqtt/mqtt-clients.js'
+import type { RecordLine } from './record-line.js'
 import type { RefusalLog } from './refusal-log.js'
 import type { SecretHashing } from './secret-hashing.js'
 
@@ -20,11 +20,12 @@ export interface EffectHandlers {
   readonly mqtt: MqttClients
   readonly refusals: Pick<RefusalLog, 'add'>
   readonly clock: ClockLine
+  readonly record: RecordLine
   readonly hashing: SecretHashing
   readonly accounts: ExternalAccounts
   readonly operators: OperatorRequests
   readonly traces: Pick<TraceRoute, 'traced'>
-  readonly contacts: Pick<ContactsKeeper, 'remember'>
+  readonly rememberContacts: (contacts: ServerEffectOf<'remember-contacts'>['contacts']) => void
   /** Undefined: the core has no disk, and stores nothing. */
   readonly disk: DataStores | undefined
   /** Undefined: the core may not start servers. */
@@ -43,6 +44,8 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
       return by.links.close(effect)
     case 'ask-clock':
       return by.clock.ask(effect)
+    case 'ask-record':
+      return by.record.ask(effect)
     case 'send-to-client':
       return by.clients.tell(effect)
     case 'close-client':
@@ -55,6 +58,8 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
       return by.mqtt.send(effect)
     case 'mqtt-deliver':
       return by.mqtt.deliver(effect)
+    case 'mqtt-sample':
+      return by.mqtt.sample(effect)
     case 'pause-client':
       return by.clients.pause(effect)
     case 'resume-client':
@@ -74,7 +79,7 @@ export function execute(effect: ServerEffect, by: EffectHandlers): void {
     case 'abandon-start':
       return by.starter!.abandon(effect)
     case 'remember-contacts':
-      return by.contacts.remember(effect.contacts)
+      return by.rememberContacts(effect.contacts)
     case 'store':
       return by.disk!.log.store(effect.change)
     case 'store-history':

@@ -12,7 +12,11 @@ export function describeGroups(registry: MetricsRegistry, groups: () => readonly
   gauge('jwp_group_lag', 'Jobs waiting for a member or for their next attempt', ({ lag }) => lag)
   gauge('jwp_group_in_flight', 'Jobs that members hold', ({ inFlight }) => inFlight)
   gauge('jwp_group_members', 'Members in the cluster', ({ members }) => members.length)
-  gauge('jwp_group_dead_letters', 'Dead letters since the group began', ({ deadLetters }) => deadLetters)
+  gauge(
+    'jwp_group_dead_letters',
+    'Dead letters since the group was created',
+    ({ deadLetters }) => deadLetters,
+  )
   gauge('jwp_group_missed', 'Upper bound of the jobs that were evicted or expired', ({ missed }) => missed)
 }
 

@@ -5,58 +5,46 @@ import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
 import { hostOf, type DialTls } from '@jwp/lines'
 import type { Address, Refusal } from '@jwp/protocol'
-import type { ServerCore, ServerEvent, ServerInput } from '@jwp/server/core'
+import type { ServerEvent } from '@jwp/server/core'
 import {
   bearerOf,
+  HttpRouter,
   whyForeign,
+  whyNoAccess,
+  type HttpAccessOptions,
   type MetricsRegistry,
   type SharedPort,
   type WebAccessOptions,
 } from '@jwp/transport'
-import type { ClientShell } from './client-shell.js'
 import { HttpClients } from './protocols/http/http-clients.js'
 import { bufferLimitsOf } from './heap-limit.js'
-import { httpRoutes } from './http-routes.js'
+import { statusRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
-import { accessRoute } from './operator/access-route.js'
-import type { OperatorServer } from './operator/operator-door.js'
 import { backupRoute } from './operator/backup-route.js'
-import { drainRoute } from './operator/drain-route.js'
-import { groupsRoute } from './operator/groups-route.js'
-import { loadRoute } from './operator/load-route.js'
-import { levelRoute } from './operator/level-route.js'
+import { clusterRoutes } from './operator/cluster-routes.js'
 import { logRoute } from './operator/log-route.js'
 import { EventFeed } from './operator/event-feed.js'
 import { eventsRoute } from './operator/events-route.js'
-import { OperatorDoor, whyNoOperator } from './operator/operator-door.js'
+import { OperatorApi, whyNoOperator, type OperatorServer } from './operator/operator-api.js'
 import { OperatorRequests } from './operator/operator-requests.js'
-import { purgeRoute, retentionRoute } from './operator/retention-route.js'
-import { serversRoute } from './operator/servers-route.js'
-import { sessionsRoute, usageRoute } from './operator/usage-routes.js'
-import { usersRoute } from './operator/users-route.js'
+import { storageRoutes } from './operator/storage-routes.js'
+import { userRoutes } from './operator/user-routes.js'
 import { TraceRoute } from './operator/trace-route.js'
 import { serverMetrics, type ShellCounters } from './metrics.js'
-import { pageRoutes } from './page-routes.js'
-import { siteRoutes } from './site-routes.js'
+import { pageRoutes, siteRoutes } from './site-routes.js'
 import { Passes } from './watch/passes.js'
 import { watchFrom } from './watch/server-watch.js'
 import type { TreeWatch } from './watch/tree-watch.js'
-import { WatchDoor, whyNoTree } from './watch/watch-door.js'
+import { WatchApi, whyNoTree } from './watch/watch-api.js'
 import type { RefusalLog } from './refusal-log.js'
-import type { Renewal } from './renewal.js'
-import type { ServerProcessOptions } from './server-process-options.js'
+import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 
 /** The functions are called once the server has started. */
-export interface HttpServerNeeds {
-  readonly core: () => ServerCore
-  readonly copyHistory: OperatorServer['copyHistory']
-  readonly handle: (input: ServerInput) => void
+export interface HttpServerNeeds extends Omit<OperatorServer, 'requests' | 'watch'> {
   readonly port: () => SharedPort
-  readonly self: () => Address
   /** Servers of the cluster, including dead ones: pages that they served continue here. */
   readonly contacts: () => readonly Address[]
   readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
-  readonly clients: ClientShell
   readonly refusals: RefusalLog
   readonly takesTokens: boolean
   readonly tls: DialTls | undefined
@@ -70,7 +58,6 @@ export class HttpServer {
   readonly answer: (request: IncomingMessage, response: ServerResponse) => void
   /** Why a request's host name or origin is not allowed. */
   readonly whyForeign: (request: IncomingMessage) => string | undefined
-  readonly #server: HttpServerNeeds
   readonly #watch: TreeWatch
   readonly #feed: EventFeed
   readonly #openFeeds = new OpenFeeds()
@@ -81,8 +68,10 @@ export class HttpServer {
   #maxRate: number | undefined
   #metrics: MetricsRegistry | undefined
 
-  constructor(options: ServerProcessOptions, server: HttpServerNeeds) {
-    this.#server = server
+  constructor(
+    options: ServerProcessOptions,
+    private readonly server: HttpServerNeeds,
+  ) {
     this.#operatorToken = options.operatorToken ?? randomBytes(16).toString('hex')
     this.localToken = options.operatorToken === undefined ? this.#operatorToken : undefined
     this.#httpToken = options.httpToken
@@ -90,12 +79,7 @@ export class HttpServer {
     this.requests = new OperatorRequests(server.handle)
     this.traces = new TraceRoute(server.handle)
     this.#feed = new EventFeed(() => server.self().name)
-    this.#watch = watchFrom({
-      self: server.self,
-      status: () => server.core().status(),
-      entries: () => server.core().inspect().entryAt,
-      tls: server.tls,
-    })
+    this.#watch = watchFrom(server)
     const ownHosts = (): (string | undefined)[] => [options.advertisedHost, options.bindHost, hostname()]
     const webAccess: WebAccessOptions = {
       ownHosts,
@@ -104,9 +88,7 @@ export class HttpServer {
       otherServers: () =>
         server.contacts().map(({ host, port }) => `${isIPv6(host) ? `[${host}]` : host}:${port}`),
     }
-    const { page, clientLibrary, site } = options
     const httpToken = (): string | undefined => this.#httpToken
-    const maxRate = (): number | undefined => this.#maxRate
     const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
     const onRefused = ({ socket }: IncomingMessage, refusal: Refusal): void =>
       server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal })
@@ -116,78 +98,47 @@ export class HttpServer {
         onRefused(request, { code: 'bad-token', info })
       return info
     }
-    const http = httpRoutes({
-      noteRefusal,
-      status: () => server.core().status(),
-      hasCaughtUp: () => server.core().hasCaughtUp(),
-      metrics: () => this.metrics(),
-      get token() {
-        return httpToken()
-      },
-      ownHosts,
-      others: [
-        ...pageRoutes({ page, clientLibrary }, whyNot),
-        ...siteRoutes(site, whyNot, page === undefined),
-      ],
-    })
-    const watchDoor = new WatchDoor({
+    const access = (): HttpAccessOptions => ({ token: httpToken(), ownHosts })
+    const whyNoStatus = (request: IncomingMessage): string | undefined =>
+      noteRefusal(request, whyNoAccess(request, access()))
+    const http = new HttpRouter([
+      ...statusRoutes(server.core, () => this.metrics(), whyNoStatus),
+      ...pageRoutes(options, whyNot),
+      ...siteRoutes(options.site, whyNot, options.page === undefined),
+    ])
+    const watchApi = new WatchApi({
       watch: this.#watch,
       passes: this.#passes,
       feeds: this.#openFeeds,
       whyForeign: whyNot,
-      whyNoAccess: (request) => noteRefusal(request, whyNoTree(request, { token: httpToken(), ownHosts })),
+      whyNoAccess: (request) => noteRefusal(request, whyNoTree(request, access())),
       whyNoCode: (request) => noteRefusal(request, whyNoOperator(request, this.#operatorToken)),
       whyFull: (request, response) => server.port().admitAsClient(request, response, true),
     })
     const httpClients = new HttpClients({
-      open: (connection, options) => {
-        server.clients.opened(connection, options)
-      },
-      takesTokens: server.takesTokens,
+      ...server,
       httpToken,
       feeds: this.#openFeeds,
       onRefused,
       bodyBytes: bufferLimitsOf(options).requestBodies,
-      lineageTo: (place) => server.core().lineageTo(place),
-      isBehind: (position) => server.core().isBehind(position),
-      isStranded: (position) => server.core().isStranded(position),
-      entryAt: (index) => server.core().inspect().entryAt(index),
-      hasPublisher: (publisher) => server.core().hasPublisher(publisher),
-      recordPublisher: (publisher) => server.handle({ type: 'record-publisher', publisher }),
       whyNot,
       whyFull: (request, response, isStream) => server.port().admitAsClient(request, response, isStream),
-      get maxRate() {
-        return maxRate()
-      },
+      maxRate: () => this.#maxRate,
     })
-    const routes = [
-      accessRoute,
-      backupRoute,
-      drainRoute,
-      groupsRoute,
-      levelRoute,
-      loadRoute,
-      logRoute,
-      purgeRoute,
-      retentionRoute,
-      sessionsRoute,
-      usageRoute,
-      usersRoute,
-    ]
-    const operators = new OperatorDoor(
+    const routes = [backupRoute, logRoute, ...clusterRoutes, ...storageRoutes, ...userRoutes]
+    const operators = new OperatorApi(
       () => this.#operatorToken,
       this.#openFeeds,
       [
-        ...routes.map((route) => route({ ...server, requests: this.requests })),
+        ...routes.map((route) => route({ ...server, requests: this.requests, watch: this.#watch })),
         eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
-        serversRoute(this.#watch),
         this.traces,
       ],
       (request, info) => onRefused(request, { code: 'bad-token', info }),
     )
     this.whyForeign = whyNot
     this.answer = (request, response) => {
-      if (![operators, httpClients, watchDoor].some((door) => door.answer(request, response)))
+      if (![operators, httpClients, watchApi].some((api) => api.answer(request, response)))
         http.answer(request, response)
     }
   }
@@ -210,7 +161,7 @@ export class HttpServer {
 
   /** @throws Error when the metrics library cannot be loaded. The next request tries again. */
   metrics(): MetricsRegistry {
-    const { core, clients, hashCounters, refusals } = this.#server
+    const { core, clients, hashCounters, refusals } = this.server
     return (this.#metrics ??= serverMetrics(() => ({
       status: core().status(),
       figures: core().figures(),

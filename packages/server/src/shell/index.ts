@@ -1,26 +1,28 @@
-/** Starting JWP servers, and what other programs of this machine may know of them. */
+/**
+ * @jwp/server: runs a broker in this process. `startServer` takes `ServerProcessOptions`, resolves with a
+ * `RunningServer`, and throws `CannotStart`. `checkBackup` and `restoreBackup` read the files of `jwp backup`.
+ */
 export { NoBackup, type AboutBackup } from './backup/backup-file.js'
 export { checkBackup, restoreBackup, type BackupContents } from './backup/restore.js'
-export { findSecret, listLocalServers, type LocalServer } from './keyring.js'
-export { readPrivateJson, removeFile, writePrivateJson } from './private-file.js'
-export { describeTrouble } from './disk/disk-trouble.js'
-export { runtimeFolder } from './runtime-folder.js'
-export type { OfflinePolicy, Passage, TraceWord } from '@jwp/server/core'
-export type { LevelAnswer } from './operator/level-route.js'
 export type { ServerLogSettings } from './server-log.js'
 export {
   CannotStart,
   type AutoscaleOptions,
   type DataOptions,
   type RemoteServer,
+  type Renewal,
   type ServerProcessOptions,
 } from './server-process-options.js'
-export { checkPort } from './listen.js'
-export type { Renewal } from './renewal.js'
-export type { DrainAnswer } from './operator/drain-route.js'
-export type { ListedServer } from './operator/servers-route.js'
 export { startServer, type RunningServer, type StopReason } from './start-server.js'
-export type { LoadAnswer } from './operator/load-route.js'
+
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/server/internal`.
+export { findSecret, listLocalServers, type LocalServer } from './keyring.js'
+export { readPrivateJson, removeFile, writePrivateJson } from './private-file.js'
+export { describeTrouble } from './disk/disk-trouble.js'
+export { runtimeFolder } from './runtime-folder.js'
+export type { OfflinePolicy, Passage, TraceWord } from '@jwp/server/core'
+export { checkPort } from './listen.js'
+export type { DrainAnswer, LevelAnswer, ListedServer, LoadAnswer } from './operator/cluster-routes.js'
 export { NoStatus } from './watch/no-status.js'
 export {
   forestOf,

@@ -16,17 +16,16 @@ export interface KeyringEvents {
 }
 
 export class KeyringEntry {
-  readonly #server: LocalServer
-  readonly #events: KeyringEvents
   /** Undefined: the folder could not be used so far. */
   #path: string | undefined
   #isLooking = false
   #hasLeft = false
   readonly #timer: NodeJS.Timeout
 
-  constructor(server: LocalServer, events: KeyringEvents) {
-    this.#server = server
-    this.#events = events
+  constructor(
+    private readonly server: LocalServer,
+    private readonly events: KeyringEvents,
+  ) {
     this.#enter()
     this.#timer = setInterval(() => void this.#look(), lookEveryMs).unref()
   }
@@ -34,7 +33,7 @@ export class KeyringEntry {
   leave(): void {
     this.#hasLeft = true
     clearInterval(this.#timer)
-    leaveKeyring(fileKeyOf(this.#server.port, this.#server.bindHost))
+    leaveKeyring(fileKeyOf(this.server.port, this.server.bindHost))
   }
 
   /** Checks without blocking the event loop: a disk that hangs must not make the server hang. */
@@ -43,16 +42,16 @@ export class KeyringEntry {
     this.#isLooking = true
     const isThere = this.#path !== undefined && (await exists(this.#path))
     this.#isLooking = false
-    if (!isThere && !this.#hasLeft && this.#enter()) this.#events.onReturn()
+    if (!isThere && !this.#hasLeft && this.#enter()) this.events.onReturn()
   }
 
   #enter(): boolean {
     try {
-      this.#path = keyringFileOf(fileKeyOf(this.#server.port, this.#server.bindHost))
-      enterKeyring(this.#server)
+      this.#path = keyringFileOf(fileKeyOf(this.server.port, this.server.bindHost))
+      enterKeyring(this.server)
       return true
     } catch (error) {
-      this.#events.onTrouble(error)
+      this.events.onTrouble(error)
       return false
     }
   }

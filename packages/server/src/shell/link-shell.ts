@@ -18,9 +18,6 @@ import type { DialAttempt, DialIdentity } from '@jwp/lines'
 import { dialLink, type Link } from '@jwp/transport'
 
 export class LinkShell {
-  readonly #handle: (input: ServerInput) => void
-  readonly #identity: DialIdentity
-  readonly #machine: () => MachineFacts
   readonly #links = new Map<LinkId, Link>()
   readonly #dialling = new Map<LinkId, DialAttempt>()
   /** Links with messages that wait for the end of the turn. */
@@ -31,17 +28,17 @@ export class LinkShell {
   /** Accepted links are even, dialled ones odd (the core numbers those). */
   #nextAccepted = 2
 
-  constructor(handle: (input: ServerInput) => void, identity: DialIdentity, machine: () => MachineFacts) {
-    this.#machine = machine
-    this.#handle = handle
-    this.#identity = identity
-  }
+  constructor(
+    private readonly handle: (input: ServerInput) => void,
+    private readonly identity: DialIdentity,
+    private readonly machine: () => MachineFacts,
+  ) {}
 
   accepted(link: Link): void {
     const id = asLinkId(this.#nextAccepted)
     this.#nextAccepted += 2
     this.#attach(id, link)
-    this.#handle({ type: 'link-accepted', link: id, remoteHost: link.remoteHost })
+    this.handle({ type: 'link-accepted', link: id, remoteHost: link.remoteHost })
   }
 
   /** It may not even ask: the transport tells why. Nothing that it says is read. */
@@ -52,19 +49,19 @@ export class LinkShell {
 
   dial({ link: id, address }: ServerEffectOf<'dial'>): void {
     const attempt = dialLink(
-      { host: address.host, port: address.port, ...this.#identity },
+      { host: address.host, port: address.port, ...this.identity },
       {
         onConnected: () => {
-          this.#handle({ type: 'link-connected', link: id })
+          this.handle({ type: 'link-connected', link: id })
         },
         onOpen: (link, roundTripMs) => {
           this.#dialling.delete(id)
           this.#attach(id, link)
-          this.#handle({ type: 'link-opened', link: id, roundTripMs })
+          this.handle({ type: 'link-opened', link: id, roundTripMs })
         },
         onFailure: (why, info) => {
           this.#dialling.delete(id)
-          this.#handle({ type: 'link-failed', link: id, why, info })
+          this.handle({ type: 'link-failed', link: id, why, info })
         },
       },
     )
@@ -91,7 +88,7 @@ export class LinkShell {
       const { progress } = link
       if (this.#progress.get(link) === progress) continue
       this.#progress.set(link, progress)
-      this.#handle({ type: 'link-progress', link: id })
+      this.handle({ type: 'link-progress', link: id })
     }
   }
 
@@ -121,7 +118,7 @@ export class LinkShell {
   /** A core knows nothing of disks and certificates. */
   #completed(message: ServerMessage): ServerMessage {
     if (message.type !== 'STATUS_RESULT') return message
-    return { ...message, status: { ...message.status, machine: this.#machine() } }
+    return { ...message, status: { ...message.status, machine: this.machine() } }
   }
 
   #attach(id: LinkId, link: Link): void {
@@ -133,10 +130,10 @@ export class LinkShell {
       this.#forget(id, link, info)
     }
     link.onBlocked = () => {
-      this.#handle({ type: 'link-blocked', link: id })
+      this.handle({ type: 'link-blocked', link: id })
     }
     link.onDrained = () => {
-      this.#handle({ type: 'link-drained', link: id })
+      this.handle({ type: 'link-drained', link: id })
     }
   }
 
@@ -155,7 +152,7 @@ export class LinkShell {
       this.#forget(id, link, `a malformed message: ${error.message}`)
       return false
     }
-    this.#handle({ type: 'link-message', link: id, message })
+    this.handle({ type: 'link-message', link: id, message })
     return true
   }
 
@@ -163,7 +160,7 @@ export class LinkShell {
     if (this.#links.get(id) !== link) return
     this.#links.delete(id)
     this.#unflushed.delete(link)
-    this.#handle({ type: 'link-closed', link: id, info })
+    this.handle({ type: 'link-closed', link: id, info })
   }
 }
 

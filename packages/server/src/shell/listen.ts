@@ -1,5 +1,6 @@
 /** Opens the one port of a server, with the configured limits. */
 import type { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { settingsFrom } from '@jwp/protocol/options'
 import { serverOptions } from '@jwp/server/options'
@@ -17,10 +18,7 @@ export async function checkPort(
 ): Promise<void> {
   const probe = createServer()
   try {
-    await new Promise<void>((resolve, reject) => {
-      probe.once('error', reject)
-      probe.listen({ port: options.listenPort, host: options.bindHost }, resolve)
-    })
+    await once(probe.listen({ port: options.listenPort, host: options.bindHost }), 'listening')
   } catch (error) {
     throw cannotListen(options.listenPort, error)
   }
@@ -49,6 +47,7 @@ export async function listen(
       {
         port: listenPort,
         secondPort: options.mqttPort,
+        plainMqttPort: options.mqttPlain === true ? options.mqttPort : undefined,
         advertisedPort: options.advertisedPort,
         host: bindHost,
         tls,

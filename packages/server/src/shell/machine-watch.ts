@@ -9,15 +9,12 @@ import { unauthenticatedLimit } from '@jwp/transport'
 const rememberedMs = 600_000
 
 export class MachineWatch {
-  readonly #dataFolder: string | undefined
   readonly #openFiles = unauthenticatedLimit()?.openFiles
   #certificateEndsMs: number | undefined
   #standstills: { readonly atMs: number; readonly forMs: number }[] = []
   #hasFarClients = false
 
-  constructor(dataFolder: string | undefined) {
-    this.#dataFolder = dataFolder
-  }
+  constructor(private readonly dataFolder: string | undefined) {}
 
   shows({ cert }: TlsIdentity): void {
     this.#certificateEndsMs = Date.parse(new X509Certificate(cert).validTo)
@@ -37,7 +34,7 @@ export class MachineWatch {
     this.#forgetOld()
     return {
       certificateEndsMs: this.#certificateEndsMs,
-      disk: this.#dataFolder === undefined ? undefined : diskUnder(this.#dataFolder),
+      disk: this.dataFolder === undefined ? undefined : diskUnder(this.dataFolder),
       openFiles: this.#openFiles,
       stoodStillMs: this.#standstills.reduce((sum, { forMs }) => sum + forMs, 0),
       hasFarClients: this.#hasFarClients,

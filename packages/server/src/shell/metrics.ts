@@ -1,5 +1,6 @@
 /** Prometheus figures, read from the server on request. Nothing is counted per message for their sake. */
 import type { GroupReport, ServerStatus } from '@jwp/protocol'
+import { lossCauses } from '@jwp/protocol/internal'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
 import type { RefusalCounts } from './refusal-log.js'
@@ -14,7 +15,7 @@ export interface ShellCounters {
   /** Logins and registrations that wait for a hash. */
   readonly waitingHashes: number
   readonly hashes: number
-  /** How often each thing that the log tells of has happened. */
+  /** The count of each logged event. */
   readonly events: ReadonlyMap<string, number>
   readonly refusals: RefusalCounts
 }
@@ -41,15 +42,11 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
     now = read()
   })
   const figures: Figures = {
-    gauge: (name, help, read) => {
-      registry.gauge(name, help, () => read(now))
-    },
-    counter: (name, help, read) => {
-      registry.counter(name, help, () => read(now))
-    },
+    gauge: (name, help, read) => registry.gauge(name, help, () => read(now)),
+    counter: (name, help, read) => registry.counter(name, help, () => read(now)),
   }
   describeTree(figures)
-  // What the log tells of, by its name there.
+  // Events, by their names in the log.
   registry.counters(
     'jwp_events_total',
     'Events by name: orphaned, child-lost, clock-lost, entries-cut, late-timers, ...',
@@ -72,7 +69,29 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
   describeClients(figures)
   describeGroups(registry, () => now.groups)
   describeQuotas(registry, () => now.status)
+  describeLosses(registry, () => now.status)
   return registry
+}
+
+function describeLosses(registry: MetricsRegistry, status: () => ServerStatus): void {
+  // Every cause starts at 0, since Prometheus sees no increase in a series that appears with its first loss.
+  const byCause = (kind: string) => (): Map<string, number> => {
+    const counts = new Map(lossCauses.map((cause) => [cause, 0]))
+    for (const loss of status().losses ?? []) if (loss.kind === kind) counts.set(loss.cause, loss.count)
+    return counts
+  }
+  registry.counters(
+    'jwp_pending_dropped_total',
+    'Messages dropped here while a backlog, MQTT session or group waited for them',
+    'cause',
+    byCause('pending'),
+  )
+  registry.counters(
+    'jwp_history_evicted_total',
+    'Messages dropped here that a retention policy should keep',
+    'cause',
+    byCause('history'),
+  )
 }
 
 function describeQuotas(registry: MetricsRegistry, status: () => ServerStatus): void {
@@ -91,14 +110,30 @@ function describeQuotas(registry: MetricsRegistry, status: () => ServerStatus): 
 function describeTree({ gauge }: Figures): void {
   gauge('jwp_children', 'Direct children of this server', ({ status }) => status.children.length)
   gauge('jwp_depth', 'Depth in the tree; 0 at the root', ({ status }) => status.ancestry.length)
-  gauge('jwp_is_root', '1 while this server is a root', ({ status }) => isTrue(status.role === 'root'))
+  gauge('jwp_is_root', '1 while this server is a root', ({ status }) => Number(status.role === 'root'))
   gauge('jwp_is_orphan', '1 while this server looks for a parent', ({ status }) =>
-    isTrue(status.role === 'orphan'),
+    Number(status.role === 'orphan'),
+  )
+  gauge('jwp_strict', '1 in strict mode', ({ status }) => Number(status.strict !== undefined))
+  gauge(
+    'jwp_strict_members',
+    "Servers in the clock's record of the in-sync set",
+    ({ status }) => status.strict?.members.length ?? 0,
+  )
+  gauge(
+    'jwp_strict_is_stalled',
+    '1 while this server has no committing root, and refuses clients',
+    ({ status }) => Number((status.strict?.service ?? 'on') !== 'on'),
+  )
+  gauge(
+    'jwp_strict_has_trouble',
+    '1 while it is stalled, or its root cannot change the record; jwp doctor says why',
+    ({ status }) => Number(status.strict?.trouble !== undefined),
   )
   gauge(
     'jwp_clock_is_lost',
     '1 while this root uses hybrid time because the clock is unreachable',
-    ({ status }) => isTrue(status.clock.mode === 'hybrid'),
+    ({ status }) => Number(status.clock.mode === 'hybrid'),
   )
   gauge(
     'jwp_machine_time_seconds',
@@ -169,7 +204,7 @@ function describeLog({ gauge, counter }: Figures): void {
   gauge('jwp_history_messages', 'Messages kept beyond the log', ({ status }) => status.history?.messages ?? 0)
   gauge(
     'jwp_history_capacity_bytes',
-    'The most that the history may hold',
+    'Size limit of the history',
     ({ status }) => status.history?.capacity ?? 0,
   )
   gauge(
@@ -194,8 +229,13 @@ function describeClients({ gauge, counter }: Figures): void {
   )
   counter(
     'jwp_mqtt_dropped_total',
-    'MQTT publishes dropped because of an ACL, a quota or their topic',
+    'MQTT publishes and wills dropped because of an ACL, their size or their topic',
     ({ figures }) => figures.mqtt.refused,
+  )
+  counter(
+    'jwp_mqtt_unretained_total',
+    'MQTT publishes and wills that were delivered, but found no room in the retained store',
+    ({ figures }) => figures.unretained,
   )
   gauge(
     'jwp_clients_limit',
@@ -270,8 +310,4 @@ function describeClients({ gauge, counter }: Figures): void {
     ({ counters }) => counters.waitingHashes,
   )
   counter('jwp_password_hashes_total', 'Password hashes computed', ({ counters }) => counters.hashes)
-}
-
-function isTrue(value: boolean): number {
-  return value ? 1 : 0
 }

@@ -3,26 +3,27 @@ import type { ClientConnection } from './client-connection.js'
 import { Pace } from '@jwp/transport'
 
 export class PacedReader {
-  readonly #connection: ClientConnection
   readonly #pace: Pace | undefined
   #isPaused = false
   #rests = false
 
   /** @param perSecond messages; undefined: as fast as they come */
-  constructor(connection: ClientConnection, perSecond: number | undefined) {
-    this.#connection = connection
+  constructor(
+    private readonly connection: ClientConnection,
+    perSecond: number | undefined,
+  ) {
     this.#pace = perSecond === undefined ? undefined : new Pace(perSecond, performance.now())
   }
 
   /** The core wants no more of it. */
   pause(): void {
     this.#isPaused = true
-    this.#connection.pause()
+    this.connection.pause()
   }
 
   resume(): void {
     this.#isPaused = false
-    if (!this.#rests) this.#connection.resume()
+    if (!this.#rests) this.connection.resume()
   }
 
   /** A message was handed to the core. */
@@ -30,10 +31,10 @@ export class PacedReader {
     const restMs = this.#pace?.took(performance.now()) ?? 0
     if (restMs === 0 || this.#rests) return
     this.#rests = true
-    this.#connection.pause()
+    this.connection.pause()
     setTimeout(() => {
       this.#rests = false
-      if (!this.#isPaused) this.#connection.resume()
+      if (!this.#isPaused) this.connection.resume()
     }, restMs).unref()
   }
 }

@@ -29,15 +29,12 @@ export class RefusalLog implements RefusalCounts {
   // Every series starts at 0, so that its first increase shows.
   readonly loginFailures = new Map<string, number>(refusalCodes.map((code) => [code, 0]))
   readonly protocolErrors = new Map<string, number>(protocols.map((protocol) => [protocol, 0]))
-  readonly #warn: (message: string, fields: object) => void
   /** The refusals logged in this window, with their address groups. */
   readonly #logged = new Map<string, string>()
   #suppressed = 0
   #timer: NodeJS.Timeout | undefined
 
-  constructor(warn: (message: string, fields: object) => void) {
-    this.#warn = warn
-  }
+  constructor(private readonly warn: (message: string, fields: object) => void) {}
 
   add({ kind, code, protocol, address, ...texts }: RefusedClient): void {
     if (kind === 'protocol') this.protocolErrors.set(protocol, this.protocolErrors.get(protocol)! + 1)
@@ -65,7 +62,7 @@ export class RefusalLog implements RefusalCounts {
     ]
     const what = kind === 'protocol' ? 'protocol error' : `${kind} refused`
     const event = kind === 'protocol' ? 'protocol-error' : 'login-refused'
-    this.#warn(`${what} (${code}): ${who.join(', ')}: ${JSON.stringify(info)}`, {
+    this.warn(`${what} (${code}): ${who.join(', ')}: ${JSON.stringify(info)}`, {
       ...{ event, code, protocol, address, username, clientId, info },
     })
   }
@@ -74,7 +71,7 @@ export class RefusalLog implements RefusalCounts {
   flush(): void {
     const count = this.#suppressed
     if (count > 0)
-      this.#warn(
+      this.warn(
         `suppressed ${count} more refused logins and protocol errors in the last ${windowMs / 1_000} s`,
         {
           event: 'refusals-suppressed',

@@ -18,7 +18,7 @@ const saltBytes = 16
 const maxWaiting = 256
 /**
  * The same for one that has waited for so long, in milliseconds: half of what a login has. On a machine that is slow for a
- * while, all hashes would else be made for clients that have given up, and nobody would get in any more.
+ * while, all hashes would else be made for clients that have given up, and no login would succeed.
  */
 const longestWaitMs = 5_000
 /** About 200 bytes each. */
@@ -26,8 +26,6 @@ const maxCached = 10_000
 
 export class SecretHashing {
   readonly #queue = new PQueue({ concurrency: 2 })
-  readonly #done: (input: ServerInput) => void
-  readonly #nowMs: () => number
   /** The cache holds HMACs of verifier and password. Their key is local to this process. */
   readonly #key = randomBytes(32)
   /** By verifier; the least recently used is first. */
@@ -36,10 +34,10 @@ export class SecretHashing {
   readonly #pending = new Map<string, Promise<boolean>>()
   #computed = 0
 
-  constructor(done: (input: ServerInput) => void, nowMs = () => performance.now()) {
-    this.#done = done
-    this.#nowMs = nowMs
-  }
+  constructor(
+    private readonly done: (input: ServerInput) => void,
+    private readonly nowMs = () => performance.now(),
+  ) {}
 
   get waiting(): number {
     return this.#queue.size
@@ -117,14 +115,14 @@ export class SecretHashing {
   #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
     const refuse = (): Promise<never> => Promise.reject(new Error('too many logins at once'))
     if (this.#queue.size >= maxWaiting) return refuse()
-    const untilMs = this.#nowMs() + longestWaitMs
-    return this.#queue.add(() => (this.#nowMs() > untilMs ? refuse() : work()))
+    const untilMs = this.nowMs() + longestWaitMs
+    return this.#queue.add(() => (this.nowMs() > untilMs ? refuse() : work()))
   }
 
   #answer(job: number, result: Promise<ServerInput>): void {
     result
       .catch((error: unknown): ServerInput => ({ type: 'job-failed', job, info: (error as Error).message }))
-      .then(this.#done)
+      .then(this.done)
       .catch(rethrowLater)
   }
 }

@@ -1,8 +1,9 @@
-/** Two pages, and the files below them that they load: the live tree at `/tree`, and the playground at `/play`. */
+/** The static files that browsers load from a server. */
 import { readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { extname, join } from 'node:path'
 import type { HttpRoute } from '@jwp/transport'
+import type { ServerProcessOptions } from './server-process-options.js'
 
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -10,7 +11,7 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.js': 'text/javascript; charset=utf-8',
 }
 
-/** Nothing from elsewhere, nothing that is written into the page, and no page around it. */
+/** No other origins, no inline code and no framing. */
 const policy = [
   "default-src 'none'",
   ...['script-src', 'style-src', 'connect-src', 'worker-src'].map((what) => `${what} 'self'`),
@@ -21,6 +22,7 @@ const policy = [
 ].join('; ')
 
 /**
+ * The live tree at `/tree` and the playground at `/play`, with their assets.
  * @param folder as `npm run build` makes it; undefined: there is none
  * @param isFirst the live tree is also what is seen at `/`
  */
@@ -51,5 +53,21 @@ export function siteRoutes(
     route('/tree', 'tree.html'),
     route('/play', 'index.html'),
     ...parts.map((part) => route(`/${part}`, part)),
+  ]
+}
+
+/** The client library at `/client.js`, and `--page` at `/`. They are read on request, so a reload shows an edit. */
+export function pageRoutes(
+  { page, clientLibrary }: ServerProcessOptions,
+  whyNot: NonNullable<HttpRoute['whyNot']>,
+): HttpRoute[] {
+  const route = (path: string, file: string | undefined, contentType: string): HttpRoute[] => {
+    if (file === undefined) return []
+    const answer = async () => ({ text: await readFile(file, 'utf8'), contentType })
+    return [{ path, whyNot, answer, isForPages: true, onFailure: 'cannot read the file' }]
+  }
+  return [
+    ...route('/', page, 'text/html; charset=utf-8'),
+    ...route('/client.js', clientLibrary, 'text/javascript; charset=utf-8'),
   ]
 }

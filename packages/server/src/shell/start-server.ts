@@ -2,7 +2,7 @@
 import { randomBytes, type X509Certificate } from 'node:crypto'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
-import type { ServerEvent, ServerOptions } from '@jwp/server/core'
+import type { ServerEffectOf, ServerOptions } from '@jwp/server/core'
 import { liveOptions, serverOptions } from '@jwp/server/options'
 import { asServer, certificateWarning, steadyUnixMs, type DialTls, type TlsIdentity } from '@jwp/lines'
 import type { SharedPort } from '@jwp/transport'
@@ -31,13 +31,13 @@ import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
 import { openData } from './open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
+import { RecordLine } from './record-line.js'
 import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
-import type { Renewal } from './renewal.js'
 import { sharedSettings } from './shared-settings.js'
 import { SecretHashing } from './secret-hashing.js'
 import { ServerLog } from './server-log.js'
-import type { ServerProcessOptions } from './server-process-options.js'
+import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 import type { StopCode } from '../core/replication/tree/stop-code.js'
 
 export interface RunningServer {
@@ -46,7 +46,7 @@ export interface RunningServer {
   /** Where it listens. */
   readonly port: number
   status(): ServerStatus
-  /** Leaves the network in order; resolves when it has, as `stopped` does. */
+  /** Leaves the cluster gracefully; resolves when it has, as `stopped` does. */
   leave(): Promise<StopReason>
   /** Writes a line to the log. */
   note(info: string): void
@@ -58,12 +58,12 @@ export interface RunningServer {
   renew(renewal: Renewal): void
   /** Resolves when the server has ended, however it came to that. */
   readonly stopped: Promise<StopReason>
-  /** Ends at once, without a word to its peers: what SIGKILL would do. For tests. */
+  /** Ends at once, without notifying its peers: what SIGKILL would do. For tests. */
   kill(): void
 }
 
 export interface StopReason {
-  /** 0: left in order. Else the process should exit with this code. */
+  /** 0: a graceful exit. Else the process should exit with this code. */
   readonly exitCode: number
   readonly info: string
   /** Set if it could not join its configured parent. */
@@ -93,15 +93,15 @@ async function startOnce(options: ServerProcessOptions): Promise<ServerShell> {
   return shell
 }
 
-/** Where timestamps come from, for operators who wonder why a network has none, or another clock than they think. */
-function clockWords(clock: ClockAddresses, joins: boolean): string {
+/** Where timestamps come from, for operators who wonder why a cluster has none, or another clock than they think. */
+function describeClock(clock: ClockAddresses, joins: boolean): string {
   const { standbys = [], ...first } = clock
-  const places = [first, ...standbys].map(({ host, port }) => `${host}:${port}`).join(', ')
-  return `clock: ${places}${joins ? ', until the parent names another' : ''}`
+  const addresses = [first, ...standbys].map(({ host, port }) => `${host}:${port}`).join(', ')
+  return `clock: ${addresses}${joins ? ', until the parent names another' : ''}`
 }
 
-/** How long a server that ends waits for its peers to take its last words. */
-const lastWordsMs = 500
+/** How long a server that ends waits for its peers to receive its last messages. */
+const finalFlushMs = 500
 
 class ServerShell implements RunningServer {
   readonly #options: ServerProcessOptions
@@ -109,6 +109,7 @@ class ServerShell implements RunningServer {
   readonly #mqtt: MqttClients
   readonly #links: LinkShell
   readonly #clock: ClockLine
+  readonly #record: RecordLine
   readonly #hashing: SecretHashing
   readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
@@ -126,8 +127,8 @@ class ServerShell implements RunningServer {
   /** Undefined: nothing but contacts outlives the process. */
   #disk: DataStores | undefined
   #contacts!: ContactsKeeper
-  /** Servers of the network, also those that have died since: pages that they have served go on here. */
-  #met: readonly Address[] = []
+  /** Servers of the cluster, also those that have died since: pages that they have served go on here. */
+  #knownServers: readonly Address[] = []
   #self!: Address
   #keyringEntry: KeyringEntry | undefined
   #missesRuntimeFolder = false
@@ -139,26 +140,24 @@ class ServerShell implements RunningServer {
   constructor(options: ServerProcessOptions) {
     this.#options = options
     const handle = this.#handle
+    const { clientSilenceMs, mqttMaxPacketBytes } = settingsFrom(serverOptions, options)
     this.#clients = new ClientShell(
       handle,
       options.maxRate,
-      settingsFrom(serverOptions, options).clientSilenceMs,
+      clientSilenceMs,
       rangesFrom('--trusted-address', options.trustedAddresses),
       bufferLimitsOf(options).sockets,
     )
-    this.#mqtt = new MqttClients(
-      this.#clients,
-      handle,
-      settingsFrom(serverOptions, options).mqttMaxPacketBytes,
-    )
+    this.#mqtt = new MqttClients(this.#clients, handle, mqttMaxPacketBytes, () => this.#driver.core.figures())
     const identity = dialIdentityOf(options)
     this.#tls = options.tls
     this.#clientCa = openClientCa(options)
     this.#machine = new MachineWatch(options.data?.path)
     this.#links = new LinkShell(handle, identity, () => this.#machine.facts())
     this.#clock = new ClockLine(handle, identity)
+    this.#record = new RecordLine(handle, identity)
     this.#hashing = new SecretHashing(handle)
-    this.#accounts = openAccounts(options, handle, (info) => this.#log.warn(info))
+    this.#accounts = openAccounts(options, handle, this.warn)
     this.#dialTls = identity.tls
     this.#http = new HttpServer(options, {
       handle,
@@ -166,7 +165,7 @@ class ServerShell implements RunningServer {
       copyHistory: () => this.#disk?.copyHistory(),
       port: () => this.#port,
       self: () => this.#self,
-      contacts: () => this.#met,
+      contacts: () => this.#knownServers,
       hashCounters: () => ({ hashes: this.#hashing.computed, waitingHashes: this.#hashing.waiting }),
       clients: this.#clients,
       refusals: this.#refusals,
@@ -210,17 +209,13 @@ class ServerShell implements RunningServer {
             this.#machine.clientCame(connection.remoteHost)
             this.#mqtt.opened(connection)
           },
-          onFull: (info) => {
-            this.#log.warn(info)
-          },
+          onFull: this.warn,
           onRefusedClient: ({ dialect, ...refusal }) => {
             const isViolation = refusal.code === 'malformed' || refusal.code === 'tls-required'
             const protocol = dialect === 'lines' || dialect === 'write-utf' ? 'json' : dialect
             this.#refusals.add({ kind: isViolation ? 'protocol' : 'login', protocol, ...refusal })
           },
-          onError: (error) => {
-            this.#logClientError(error)
-          },
+          onError: this.#logClientError,
           whyNoWebSocket: this.#http.whyForeign,
           onHttp: this.#http.answer,
         },
@@ -264,13 +259,10 @@ class ServerShell implements RunningServer {
         randomBytes(16).toString('hex'),
     }
     this.#log = new ServerLog(this.#self.name, this.#options.log)
-    this.#contacts =
-      this.#disk?.log ??
-      new ContactsFile(fileKey, (error) => {
-        this.#missRuntimeFolder(error)
-      })
+    this.#contacts = this.#disk?.log ?? new ContactsFile(fileKey, this.#missRuntimeFolder)
     const time = Math.floor(steadyUnixMs()).toString(36)
-    const starts = this.#disk?.log.begin(this.#self, this.#handle)
+    const { retentionMs } = settingsFrom(serverOptions, this.#options)
+    const starts = this.#disk?.log.begin(this.#self, this.#handle, retentionMs)
     const told = { ...this.#options, quotaMemoryBytes: quotaMemoryOf(this.#options) }
     const coreOptions = coreOptionsOf(told, {
       self: this.#self,
@@ -280,7 +272,7 @@ class ServerShell implements RunningServer {
       contacts: this.#contacts.contacts,
       disk: this.#disk?.takeForCore(),
     })
-    this.#met = coreOptions.contacts
+    this.#knownServers = coreOptions.contacts
     this.#driver = this.#makeDriver(coreOptions)
     const { secret, name } = this.#self
     const { clock } = coreOptions
@@ -296,9 +288,7 @@ class ServerShell implements RunningServer {
         clock,
       },
       {
-        onTrouble: (error) => {
-          this.#missRuntimeFolder(error)
-        },
+        onTrouble: this.#missRuntimeFolder,
         onReturn: () => {
           this.#log.info("recreated this server's missing entry in the runtime directory")
           this.#contacts.rememberAgain?.()
@@ -306,22 +296,22 @@ class ServerShell implements RunningServer {
       },
     )
     this.#log.info(`listening on port ${port}`, { port, id: `${this.#self.name}#${coreOptions.incarnation}` })
-    this.#log.info(clockWords(coreOptions.clock, parent !== undefined))
-    this.#lookAtCertificate(this.#options.tls)
-    this.#disk?.start(this.#handle, (info) => this.warn(info))
+    this.#log.info(describeClock(coreOptions.clock, parent !== undefined))
+    this.#checkCertificate(this.#options.tls)
+    this.#disk?.start(this.#handle, this.warn)
     this.#driver.handle({ type: 'start' })
     // Its library takes a while to load: not before the server has begun, and not when an unauthenticated peer asks.
     setImmediate(() => {
       try {
         this.#http.metrics()
       } catch {
-        // Who asks for them is told.
+        // A request for them gets the error.
       }
     })
   }
 
   /** Keyring and contacts are conveniences: a server does well without them, and says so once. */
-  #missRuntimeFolder(error: unknown): void {
+  readonly #missRuntimeFolder = (error: unknown): void => {
     if (this.#missesRuntimeFolder) return
     this.#missesRuntimeFolder = true
     this.#log.warn(
@@ -337,21 +327,18 @@ class ServerShell implements RunningServer {
       mqtt: this.#mqtt,
       refusals: this.#refusals,
       clock: this.#clock,
+      record: this.#record,
       hashing: this.#hashing,
       accounts: this.#accounts,
       operators: this.#http.requests,
       traces: this.#http.traces,
-      contacts: {
-        remember: (contacts) => {
-          this.#met = contacts
-          this.#contacts.remember(contacts)
-        },
+      rememberContacts: (contacts) => {
+        this.#knownServers = contacts
+        this.#contacts.remember(contacts)
       },
       disk: this.#disk,
       starter: this.#makeStarter(options),
-      report: ({ event }) => {
-        this.#report(event)
-      },
+      report: this.#report,
       end: ({ exitCode, info, code }) => void this.#end({ exitCode, info, ...(code && { code }) }),
     }
     try {
@@ -365,9 +352,7 @@ class ServerShell implements RunningServer {
         turnEnded: () => {
           this.#links.flush()
         },
-        clientFailed: (error) => {
-          this.#logClientError(error)
-        },
+        clientFailed: this.#logClientError,
         failed: (error, input) => {
           this.#log.error(
             `internal error while handling ${input.type}: ${(error as Error).stack ?? String(error)}`,
@@ -383,7 +368,7 @@ class ServerShell implements RunningServer {
     }
   }
 
-  #logClientError(error: unknown): void {
+  readonly #logClientError = (error: unknown): void => {
     this.#log.error(`closed a connection after an internal error: ${(error as Error).stack ?? String(error)}`)
   }
 
@@ -398,9 +383,7 @@ class ServerShell implements RunningServer {
       clock,
       maxClients,
       handle: this.#handle,
-      warn: (info) => {
-        this.#log.warn(info)
-      },
+      warn: this.warn,
     })
   }
 
@@ -408,7 +391,7 @@ class ServerShell implements RunningServer {
     this.#log.info(info)
   }
 
-  warn(info: string): void {
+  readonly warn = (info: string): void => {
     this.#log.warn(info)
   }
 
@@ -429,7 +412,7 @@ class ServerShell implements RunningServer {
     this.#port.renewTls(tls, clientCa)
     this.#tls = tls
     this.#clientCa = clientCa
-    this.#lookAtCertificate(renewal.tls)
+    this.#checkCertificate(renewal.tls)
   }
 
   #limit(limits: Settings<typeof liveOptions>): void {
@@ -445,7 +428,7 @@ class ServerShell implements RunningServer {
     this.#driver.handle({ type: 'limits', limits: ofCore, settings })
   }
 
-  #lookAtCertificate(tls: TlsIdentity | undefined): void {
+  #checkCertificate(tls: TlsIdentity | undefined): void {
     if (tls === undefined) return
     this.#machine.shows(tls)
     const worry = certificateWarning(tls, Date.now())
@@ -472,6 +455,7 @@ class ServerShell implements RunningServer {
     this.#http.close()
     this.#accounts.end()
     this.#clock.close()
+    this.#record.close()
     this.#links.closeAll()
   }
 
@@ -484,12 +468,12 @@ class ServerShell implements RunningServer {
     this.#keyringEntry?.leave()
     if (reason.exitCode === 0) this.#log.info(reason.info)
     else this.#log.error(reason.info)
-    await this.#port.drain(lastWordsMs)
+    await this.#port.drain(finalFlushMs)
     await this.#log.close()
     this.#stop(reason)
   }
 
-  #report(event: ServerEvent): void {
+  readonly #report = ({ event }: ServerEffectOf<'report'>): void => {
     this.#http.record(event)
     if (event.event === 'late-timers') this.#machine.stoodStill(event.lateMs)
     if (event.event !== 'login') this.#log.event(event)

@@ -1,11 +1,15 @@
 import type { LogIndex } from '@jwp/protocol'
 import type { History } from '#dist/core/broker/history/history.js'
 import type { Interval, Losses } from '#dist/core/broker/history/losses.js'
-import { Selection } from '#dist/core/broker/history/selection.js'
+import { Reader, type ReadRequest } from '#dist/core/broker/history/reader.js'
+import { Selection } from '#dist/core/broker/history/scan.js'
+import { partial } from './partial.js'
 
 /** For tests of single components: everything that has left the log is lost. */
 export function emptyHistory(log: { readonly base: LogIndex }) {
-  const history: Pick<History, 'inLogOrder' | 'revisionUpTo' | 'select'> = {
+  const history: Pick<History, 'hiddenIn' | 'inLogOrder' | 'policyFloors' | 'revisionUpTo' | 'select'> = {
+    hiddenIn: () => 0,
+    policyFloors: () => () => 0,
     revisionUpTo: () => '',
     select: ({ filters, broadcasts }) => new Selection(filters, broadcasts, () => 0),
     *inLogOrder({ beforeIndex }) {
@@ -17,5 +21,12 @@ export function emptyHistory(log: { readonly base: LogIndex }) {
     readable: (interval) => interval,
     skippedIn: () => 0,
   }
-  return { history, losses, policies: { purgedUpTo: () => 0 }, persistent: { voids: new Set<LogIndex>() } }
+  const readingRights = { revision: 0, mayReadBacklog: () => true, mayReadPast: () => true }
+  const needs = { log, history, losses, readingRights, remoteReads: { isPossible: () => false } }
+  return {
+    history,
+    losses,
+    readingRights,
+    openReader: (request: ReadRequest) => new Reader(partial(needs), request),
+  }
 }

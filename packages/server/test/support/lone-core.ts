@@ -16,8 +16,9 @@ export class LoneCore {
   constructor(
     options: CoreOptions = {},
     private readonly answer: (effect: ServerEffect) => ServerInput[] = () => [],
+    on = platform,
   ) {
-    this.core = makeCore(options)
+    this.core = makeCore(options, on)
     this.turn({ type: 'start' })
   }
 
@@ -63,6 +64,11 @@ export class LoneCore {
       ...login,
     })
     return say
+  }
+
+  /** Ends the connection with this number, counted from 1. */
+  drop(client: number): void {
+    this.turn({ type: 'client-closed', client: asClientId(client) })
   }
 
   /** All lines that the newest client has received, from its login on. */

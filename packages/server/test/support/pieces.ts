@@ -31,12 +31,12 @@ import {
   type ServerOptions,
   type Timing,
 } from '@jwp/server/core'
-import type { ClientState } from '#dist/core/broker/sessions/client-state.js'
+import type { ClientState } from '#dist/core/broker/common/client-state.js'
 import { Log } from '#dist/core/replication/log/log.js'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
-import { Outbox } from '#dist/core/outbox.js'
-import { NetworkLevel } from '#dist/core/replication/log/network-level.js'
-import { Self } from '#dist/core/self.js'
+import { ClientOutbox } from '#dist/core/broker/common/client-outbox.js'
+import { ClusterLevel } from '#dist/core/replication/log/cluster-level.js'
+import { Self } from '#dist/core/base/self.js'
 import type { Child } from '#dist/core/replication/tree/child.js'
 import { Children } from '#dist/core/replication/tree/children.js'
 import { Deadpool } from '#dist/core/replication/tree/deadpool.js'
@@ -44,12 +44,14 @@ import { LinkTable } from '#dist/core/replication/tree/link-table.js'
 import { OwnPosition } from '#dist/core/replication/tree/position.js'
 import { RetryBudget } from '#dist/core/replication/tree/retry-budget.js'
 import { RoleKeeper } from '#dist/core/replication/tree/role.js'
+import { JsonOutput } from '#dist/core/protocols/json-lines/json-output.js'
 import { featuresOf } from '#dist/core/protocols/json-lines/login-shape.js'
 import { SupportedLevels } from '#dist/core/replication/tree/supported-levels.js'
 import { Terms } from '#dist/core/replication/tree/terms.js'
 import { Timers } from '#dist/core/replication/tree/timers.js'
 import type { ChildJoined, TreeListener } from '#dist/core/replication/tree/tree-listener.js'
 import { address, clock, platform } from './make-core.js'
+import { partial } from './partial.js'
 
 export { address, clock, platform } from './make-core.js'
 
@@ -105,7 +107,7 @@ export function effectsOf<Type extends ServerEffect['type']>(
 export const clientState = (id: number, ...features: Feature[]): ClientState => ({
   id: asClientId(id),
   freshToken: asSessionToken(id.toString(16).padStart(32, '0')),
-  capabilities: { receivesMessages: true, followsRedirects: true, readsNumericPorts: true },
+  capabilities: { receivesMessages: true, followsRedirects: true },
   addressGroup: undefined,
   reachedAt: undefined,
   heardMs: 0,
@@ -147,7 +149,7 @@ export class Ground {
   readonly time = { nowMs: 0 }
   readonly random = { between: (low: number, high: number): number => (low + high) / 2 }
   readonly options: ServerOptions
-  readonly outbox = new Outbox()
+  readonly outbox = new ClientOutbox<ServerEffect>(new JsonOutput())
   readonly self: Self
   readonly role = new RoleKeeper()
   readonly terms = new Terms()
@@ -159,7 +161,7 @@ export class Ground {
   readonly deadpool: Deadpool
   readonly timers: Timers
   readonly retry: RetryBudget
-  readonly networkLevel = new NetworkLevel({ platform })
+  readonly clusterLevel = new ClusterLevel({ platform })
   readonly supportedLevels: SupportedLevels
   /** What the listeners of the tree were told, in order. */
   readonly joined: ChildJoined[] = []
@@ -183,10 +185,10 @@ export class Ground {
     this.children = new Children({ options: all, self, links: this.links, outbox, listeners })
     this.deadpool = new Deadpool({ options: all, self, children: this.children, outbox })
     const { links, children, deadpool } = this
-    this.timers = new Timers({ options: all, random, links, deadpool, children })
+    this.timers = new Timers(partial({ options: all, random, links, deadpool, children }))
     this.retry = new RetryBudget({ time, timers: this.timers, deadpool })
-    const { role, networkLevel } = this
-    this.supportedLevels = new SupportedLevels({ self, options: all, role, children, networkLevel })
+    const { role, clusterLevel } = this
+    this.supportedLevels = new SupportedLevels({ self, options: all, role, children, clusterLevel })
   }
 
   /** An open link to a parent, of which this server is a child from now on. */

@@ -1,11 +1,16 @@
-/** What `jwp sim` calls. */
+/**
+ * @jwp/simulator: deterministic simulation of a cluster under faults, as in `jwp sim`. `runSimulation` runs a range of
+ * seeds with one of the `faultMixes`. To build or shrink a single run, use `@jwp/simulator/world`.
+ */
 export { faultMixes, type FaultMix } from '@jwp/simulator/world'
-export { nodePlatform } from './node-platform.js'
 export {
   runSimulation,
   type SimulationOptions,
   type SimulationOutcome,
   type SimulationProgress,
 } from './run-simulation.js'
-export { replayCommand } from './simulation-lines.js'
 export type { FailedSeed, SimulationSummary } from './tally.js'
+
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/simulator/internal`.
+export { nodePlatform } from './node-platform.js'
+export { replayCommand } from './simulation-lines.js'

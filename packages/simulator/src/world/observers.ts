@@ -36,6 +36,8 @@ export interface Observer {
   /** It begins to handle a grant of the clock. */
   serverGranted?(server: ServerProcess, start: Timestamp, count: number): void
   serverSends?(server: ServerProcess, link: LinkId, message: ServerMessage): void
+  /** It begins to handle a snapshot at this index. */
+  serverGetsSnapshot?(server: ServerProcess, index: LogIndex): void
   /** A ticket has vouched for a password. */
   serverSkipsHash?(server: ServerProcess, isPasswordRight: boolean): void
   serverTells?(server: ServerProcess, client: ClientId, command: ServerCommand): void
@@ -117,6 +119,7 @@ export class Observers {
       observer.serverTurnEnded!(server, (inspection ??= server.core.inspect()))
   }
   serverGranted = this.#hook('serverGranted')
+  serverGetsSnapshot = this.#hook('serverGetsSnapshot')
   serverSends = this.#hook('serverSends')
   serverSkipsHash = this.#hook('serverSkipsHash')
   serverTells = this.#hook('serverTells')

@@ -39,6 +39,8 @@ const underWayShare = 0.1
 const presenceWithinMs = 1_500
 /** Longer than any job, lease or backoff, and shorter than the dispatcher's sweep, which would hide a stall. */
 const nextJobWithinMs = 10_000
+/** The cursors of idle MQTT sessions and groups follow the log this often. */
+const idleCursorsEveryMs = 30_000
 /** After this long every fragment has founded its tree: fresh ones wait longest. */
 const foundingMs = 9_000
 
@@ -136,6 +138,8 @@ function awaitWills(world: World): void {
   const delayMs = 1_000 * Math.max(...world.mqttClients.map(({ plan }) => plan.willDelaySeconds ?? 0))
   const { willGraceMs } = world.servers[0]!.options.timing
   const homes = new Set(world.mqttClients.map(({ connections }) => connections.at(-1)?.server))
+  // The end of a short visit may never have been logged.
+  for (const { server } of world.greedyClients) homes.add(server)
   const isOutnumbered = [...homes].filter((home) => home?.isAlive === false).length > world.alive().length
   world.advance(Math.max((isOutnumbered ? outnumberedGraces : 1) * willGraceMs, 1.5 * keepAliveMs) + delayMs)
   const arrived = (): number =>
@@ -154,6 +158,8 @@ function awaitJobs(world: World): void {
     const before = runs()
     if (!world.advanceUntil(() => runs() > before || isOver(), nextJobWithinMs)) return
   }
+  // The notice of the last missed jobs may still be on its way to the members.
+  world.advance(steadyMs)
 }
 
 /** Presence is settled: no server says anything more about it. */
@@ -161,17 +167,34 @@ function watchPresence(world: World, judge: Judge): void {
   // Who was sent on just now, and does not go there, is said to be gone only after a while.
   world.advanceUntil(() => !isAnybodyMoving(world), simulatedTiming.movedWithinMs)
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
-  world.advance(presenceWithinMs)
-  const before = world.alive().map((server) => server.core.inspect().lastIndex)
   const connections = world.eventSources[0]?.connections
+  world.advance(presenceWithinMs)
+  const lastIndexes = (): number[] => world.alive().map((server) => server.core.inspect().lastIndex)
+  let before = lastIndexes()
   world.advance(presenceWithinMs)
   // An event stream may notice a dead connection only now, and its new login is logged.
   if (world.eventSources[0]?.connections !== connections) return watchPresence(world, judge)
   const why = whyPresenceIsWrong(world)
   if (why !== undefined) judge.accuse('presence matches the connections', why)
-  const after = world.alive().map((server) => server.core.inspect().lastIndex)
+  if (hasOnlyCursorsAfter(world, before)) {
+    // Each follows once. After that, a whole period must be silent.
+    world.advance(idleCursorsEveryMs + presenceWithinMs)
+    before = lastIndexes()
+    world.advance(idleCursorsEveryMs + presenceWithinMs)
+  }
+  const after = lastIndexes()
   if (world.plan.limits?.sessionLifetimeMs === undefined && before.join() !== after.join())
     judge.accuse('the log falls silent', `it grew from ${before.join(' ')} to ${after.join(' ')}`)
+}
+
+/** The logs have grown, but only by entries of MQTT sessions and groups. */
+function hasOnlyCursorsAfter(world: World, lastIndexes: readonly number[]): boolean {
+  const kinds = world.alive().flatMap(({ core }, k) => {
+    const { lastIndex, entryAt } = core.inspect()
+    const after = lastIndexes[k] ?? lastIndex
+    return Array.from({ length: lastIndex - after }, (_, n) => entryAt(after + n + 1)?.kind)
+  })
+  return kinds.length > 0 && kinds.every((kind) => kind === 'session' || kind === 'group')
 }
 
 function isAnybodyMoving(world: World): boolean {

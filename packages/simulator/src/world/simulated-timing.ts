@@ -28,6 +28,7 @@ export const simulatedTiming: Timing = {
   clientSilenceMs: 30_000,
   startWithinMs: 6_000,
   startPauseMs: 2_000,
+  historyWaitMs: 7_000,
 }
 
 /**
@@ -43,3 +44,5 @@ export const longestPartitionMs =
 
 /** A root that has lost more servers with MQTT clients than it has left waits this many will graces. */
 export const outnumberedGraces = 30
+/** For a server that does not refuse connections. */
+export const silentGraces = 3

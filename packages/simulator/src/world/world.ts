@@ -3,12 +3,13 @@
  * judges nothing itself: observers do.
  */
 import type { Address, LogIndex, Platform } from '@jwp/protocol'
-import { asServerName, Random } from '@jwp/protocol'
-import { defaultLimits, type ServerOptions, type StoredState } from '@jwp/server/core'
+import { Random } from '@jwp/protocol'
+import type { StoredState } from '@jwp/server/core'
 import { EventQueue } from './event-queue.js'
 import type { FaultScene } from './faults/fault-scene.js'
 import { strikeFault } from './faults/strike-fault.js'
 import { findTarget, type Target } from './faults/target.js'
+import { Hosts, type StartOptions } from './hosts.js'
 import { Network } from './network/network.js'
 import { Observers, type Observer } from './observers.js'
 import type { MqttClientPlan } from './plan/mqtt-plan.js'
@@ -25,9 +26,9 @@ import { EventSourceClient } from './processes/event-source-client.js'
 import { Account } from './processes/account.js'
 import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
+import { CounterClient } from './processes/counter-client.js'
 import { Dialler } from './processes/dialler.js'
 import type { Directory } from './processes/directory.js'
-import { Disk, type DiskPace } from './processes/disk.js'
 import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
 import { Worker } from './processes/groups/worker.js'
 import { HistoryReader } from './processes/history-reader.js'
@@ -38,18 +39,15 @@ import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
 import { accountRequest, MemberClient } from './processes/member-client.js'
 import { RoomClient } from './processes/room-client.js'
-import { ServerProcess } from './processes/server-process.js'
+import type { ServerProcess } from './processes/server-process.js'
 import { IndependentClient } from './processes/independent-client.js'
 import { User, type UserVisit } from './processes/user.js'
 import { VisitClient } from './processes/visit-client.js'
-import { simulatedTiming } from './simulated-timing.js'
 import { VisitorClient } from './processes/visitor-client.js'
 import type { WorldParts } from './world-parts.js'
 
 /** 2026-01-01: invented time begins at a time that timestamps can hold. */
 const worldStartMs = 1_767_225_600_000
-const firstPort = 4_000
-const usualDiskPaceMs: DiskPace = [0.5, 3]
 const programs = {
   library: LibraryClient,
   independent: IndependentClient,
@@ -57,25 +55,13 @@ const programs = {
   visitor: VisitorClient,
 } as const
 
-/** How a server that was dead is started again. */
-interface StartOptions {
-  /** Name of a server to join instead of the planned one. */
-  readonly remote?: string
-  /** Its disk was replaced by an empty one. */
-  readonly losesDisk?: boolean
-  /** It is given no server to join. */
-  readonly isAlone?: boolean
-  /** It gets another host and port. */
-  readonly moves?: boolean
-}
-
 export class World implements FaultScene {
   readonly plan: WorldPlan
   readonly queue = new EventQueue(worldStartMs)
   readonly network: Network
   readonly clock: ClockProcess
   /** Every run of every server, the dead ones too, in the order in which they started. */
-  readonly servers: ServerProcess[] = []
+  readonly servers: readonly ServerProcess[]
   readonly clients: ClientProcess[] = []
   /** Those that choose topics. They do not get everything, and are seen by other observers. */
   readonly topicClients: ClientProcess[] = []
@@ -87,22 +73,15 @@ export class World implements FaultScene {
   readonly greedyClients: GreedyClient[] = []
   readonly #quotaAccounts = { greedy: new Account(greedyUser), modest: new Account(modestUser) }
   readonly workers: Worker[] = []
+  readonly counters: CounterClient[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
   readonly members: MemberClient[] = []
-  /** Those of another version, by the name of the server in whose place each is or was. */
-  readonly #foreign = new Map<string, ForeignServer>()
   readonly newcomers = new Set<string>()
   readonly #parts: WorldParts
   readonly #observers = new Observers()
   readonly #topicObservers = new Observers()
-  readonly #serverPlans = new Map<string, ServerPlan>()
-  readonly #runs = new Map<string, number>()
-  readonly #disks = new Map<string, Disk>()
-  /** Undefined: no server starts others. */
-  readonly #provisioner: Provisioner | undefined
-  /** How often a server has got another address. */
-  readonly #moves = new Map<string, number>()
+  readonly #hosts: Hosts
   #endings: (() => void)[] = []
 
   get platform(): Platform {
@@ -115,12 +94,15 @@ export class World implements FaultScene {
     const random = new Random(plan.seed ^ 0x0ddba11)
     this.network = new Network(this.queue, plan.network, plan.seed)
     this.#parts = { queue: this.queue, random, network: this.network, platform, observers: this.#observers }
-    if (plan.growth !== undefined) {
-      this.#provisioner = new Provisioner(this.#parts, plan.growth, (server) => this.addServer(server))
-    }
+    const provisioner =
+      plan.growth === undefined
+        ? undefined
+        : new Provisioner(this.#parts, plan.growth, (server) => this.addServer(server))
     this.clock = new ClockProcess(this.#parts)
     this.clock.start()
-    for (const server of plan.servers) this.#serverPlans.set(server.name, server)
+    this.clock.isErratic = plan.hasErraticClock === true
+    this.#hosts = new Hosts(this.#parts, plan, { host: this.clock.host, port: this.clock.port }, provisioner)
+    this.servers = this.#hosts.servers
     for (const server of plan.servers) this.queue.after(server.startAtMs, () => this.startServer(server.name))
     for (const client of plan.clients) this.queue.after(client.startAtMs, () => this.startClient(client))
     for (const client of plan.mqttClients ?? [])
@@ -142,7 +124,7 @@ export class World implements FaultScene {
       const servers = plan.servers.map(({ name }) => name)
       this.queue.after(startAtMs, () =>
         this.roomClients.push(
-          new RoomClient(this.#parts, {
+          new RoomClient(this.#withDirectory(), {
             ...client,
             lastOrdered,
             others,
@@ -161,6 +143,10 @@ export class World implements FaultScene {
     }
     this.#startEventSource(plan.rooms?.eventSource)
     this.#startMembers(plan.members)
+    for (let k = 0; k < (plan.counters ?? 0); k++)
+      this.counters.push(
+        new CounterClient(this.#parts, `k${k}`, this.#endpointsOf(plan.servers.map(({ name }) => name))),
+      )
     if (plan.readsHistory === true) this.historyReader = new HistoryReader(this.#parts, () => this.alive())
     for (const fault of plan.faults) {
       if (fault.atMs < plan.harmMs) this.queue.after(fault.atMs, () => strikeFault(this, fault))
@@ -198,16 +184,26 @@ export class World implements FaultScene {
     this.#endings = []
     for (const end of endings) end()
     this.clock.start()
+    this.clock.isErratic = false
+    if (this.plan.minInSync !== undefined) this.#keepServersRunning()
     for (const client of [
       ...this.clients,
       ...this.topicClients,
       ...this.roomClients,
       ...this.members,
       ...this.mqttClients,
+      ...this.counters,
     ])
       client.stopPublishing()
     for (const client of [...this.users, ...this.eventSources]) client.settle()
     this.historyReader?.stop()
+  }
+
+  /** A strict cluster waits for its members, including one that is still shutting down. */
+  #keepServersRunning(): void {
+    for (const { host } of [...this.servers]) this.startAgain(host)
+    if (this.servers.some(({ isAlive, isAskedToLeave }) => isAlive && isAskedToLeave))
+      this.queue.after(100, () => this.#keepServersRunning())
   }
 
   #startEventSource(plan: RoomsPlan['eventSource']): void {
@@ -248,92 +244,18 @@ export class World implements FaultScene {
   }
 
   /** Starts a server for the first time, or again as a new incarnation that remembers its contacts. */
-  startServer(name: string, { remote, losesDisk, isAlone, moves }: StartOptions = {}): ServerProcess {
-    const plan = this.#serverPlans.get(name)
-    if (plan === undefined) throw new Error(`no server is called ${name}`)
-    const run = (this.#runs.get(name) ?? 0) + 1
-    this.#runs.set(name, run)
-    // Only one can listen there.
-    this.#foreign.get(name)?.end()
-    const joins = remote ?? plan.remote
-    const before = this.servers.findLast((server) => server.host === name)
-    if (losesDisk === true) this.#disks.delete(name)
-    // The first server stays where it is: clients that know no other address any more ask there.
-    if (moves === true && name !== this.plan.servers[0]?.name)
-      this.#moves.set(name, (this.#moves.get(name) ?? 0) + 1)
-    const disk = plan.disk === true ? this.#diskOf(name) : undefined
-    const isContinued = disk !== undefined && before?.options.disk === disk && !disk.isFull
-    const server = new ServerProcess(this.#parts, {
-      address: this.addressOf(name),
-      run,
-      // In some worlds the founder is started again by the line that it was first started by, and founds a second tree
-      // that its contacts must lead home; in the others its operator names a server that it knew.
-      remote:
-        isAlone === true || this.plan.peers !== undefined
-          ? undefined
-          : joins !== undefined
-            ? this.addressOf(joins)
-            : this.plan.seed % 4 === 0
-              ? undefined
-              : before?.contacts[0],
-      contacts:
-        isAlone === true
-          ? []
-          : (before?.contacts ?? plan.contacts?.map((contact) => this.addressOf(contact)) ?? []),
-      clock: { host: this.clock.host, port: this.clock.port },
-      seed: Math.imul(this.plan.seed, 31) + this.servers.length,
-      timing: { ...simulatedTiming, ...this.plan.timing },
-      balance: this.plan.balance === true,
-      // The backlog of absent users keeps no entry longer, unless the plan says so.
-      limits: { ...defaultLimits, backlogMs: 0, maxChildren: this.plan.maxChildren, ...this.plan.limits },
-      skewMs: plan.skewMs,
-      ...this.#foundingOptions(),
-      disk,
-      codec: this.plan.codec,
-      wholeChunks: this.plan.wholeChunks === true,
-      newestLevel: plan.speaks,
-      outsideAccounts: this.plan.hasTokens,
-      ...(this.#provisioner === undefined ? {} : this.#provisioner.optionsFor(plan)),
-    })
-    if (isContinued) before.continuedBy = server
-    this.servers.push(server)
-    server.start()
-    const { tracedPerSecond: perSecond } = this.plan
-    if (perSecond !== undefined)
-      server.receive({
-        type: 'trace',
-        trace: 1,
-        wish: { filter: undefined, perSecond, withActivities: true },
-      })
-    return server
-  }
-
-  /** `ServerProcess` passes them on to its core. */
-  #foundingOptions(): Pick<ServerOptions, 'peers' | 'startedAtMs'> {
-    return {
-      peers: this.plan.peers?.map((name) => this.addressOf(name)),
-      // Only the order matters.
-      startedAtMs: (id) => this.servers.findIndex((server) => server.id === id),
-    }
-  }
-
-  #diskOf(name: string): Disk {
-    let disk = this.#disks.get(name)
-    if (disk === undefined) {
-      disk = new Disk(this.queue, this.#parts.random, this.plan.diskPaceMs ?? usualDiskPaceMs)
-      this.#disks.set(name, disk)
-    }
-    return disk
+  startServer(name: string, how?: StartOptions): ServerProcess {
+    return this.#hosts.start(name, how)
   }
 
   addServer(plan: ServerPlan): ServerProcess {
-    this.#serverPlans.set(plan.name, plan)
+    this.#hosts.add(plan)
     return this.startServer(plan.name)
   }
 
   /** A server whose folder was made from a backup. */
   addRestored(plan: ServerPlan, state: StoredState): ServerProcess {
-    this.#diskOf(plan.name).restore(state)
+    this.#hosts.diskOf(plan.name).restore(state)
     return this.addServer({ ...plan, disk: true })
   }
 
@@ -408,19 +330,11 @@ export class World implements FaultScene {
   }
 
   addressOf(name: string): Address {
-    const place = [...this.#serverPlans.keys()].indexOf(name)
-    const moves = this.#moves.get(name) ?? 0
-    return {
-      name: asServerName(name),
-      host: moves === 0 ? name : `${name}-${moves}`,
-      port: firstPort + place + 100 * moves,
-      secret: `secret of ${name}`,
-    }
+    return this.#hosts.addressOf(name)
   }
 
-  /** The server of another version that listened there last. */
   foreignAt(endpoint: string): ForeignServer | undefined {
-    return [...this.#foreign.values()].find((foreign) => foreign.endpoint === endpoint)
+    return this.#hosts.foreignAt(endpoint)
   }
 
   /** The living run of this server. */
@@ -483,7 +397,7 @@ export class World implements FaultScene {
       knockEveryMs,
       knocksAt: () => this.alive().map((server) => server.options.address),
     })
-    this.#foreign.set(host, foreign)
+    this.#hosts.occupy(host, foreign)
     return () => foreign.end()
   }
 
@@ -495,7 +409,7 @@ export class World implements FaultScene {
   }
 
   install(host: string, speaks: number): void {
-    this.#serverPlans.set(host, { ...this.#serverPlans.get(host)!, speaks })
+    this.#hosts.install(host, speaks)
   }
 
   leave(server: ServerProcess): void {

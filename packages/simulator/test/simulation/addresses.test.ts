@@ -24,7 +24,8 @@ const goersOf = (plan: WorldPlan): Goer[] => [
   ...twinsOf(plan),
 ]
 
-for (const mix of Object.keys(faultMixes) as FaultMix[]) {
+// Strict mode keeps the clients of a plan.
+for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('strict-')) as FaultMix[]) {
   test(`whoever goes to a server knows each of them (${mix})`, (t) => {
     let twins = 0
     for (let seed = 1; seed <= seedsPerMix; seed++) {

@@ -5,7 +5,9 @@ import { runPlan, type WorldPlan } from '@jwp/simulator/world'
 import test from 'ava'
 
 const file = new URL('../../kept-plans/a-members-server-has-evicted-its-jobs.json', import.meta.url)
-const plan = JSON.parse(readFileSync(file, 'utf8')) as WorldPlan
+const newest = JSON.parse(readFileSync(file, 'utf8')) as WorldPlan
+/** Servers without remote reads. */
+const plan = { ...newest, servers: newest.servers.map((server) => ({ ...server, speaks: 3 })) }
 
 interface Operation {
   readonly outcome?: string
@@ -31,14 +33,18 @@ function run(world: WorldPlan) {
   return { violations, lacked, missed }
 }
 
-test("a job that no member's server has is missed", (t) => {
+test("a member's server reads the jobs that it has evicted from another", (t) => {
+  t.deepEqual(run(newest), { violations: [], lacked: new Set(), missed: new Set() })
+})
+
+test("at level 3, a job that no member's server has is missed", (t) => {
   const { violations, lacked, missed } = run(plan)
   t.deepEqual(violations, [])
   t.true(lacked.size > 0)
   t.deepEqual([...missed].sort(), [...lacked].sort())
 })
 
-test("a job that one member's server lacks runs at another", (t) => {
+test("at level 3, a job that one member's server lacks runs at another", (t) => {
   const junior = plan.workers![0]!
   const senior = { ...junior, name: 'all1', servers: ['s2'], startAtMs: 3_000, concurrency: 1 }
   const { violations, lacked, missed } = run({ ...plan, workers: [junior, senior] })

@@ -1,9 +1,11 @@
-/** A few simulation runs of every fault mix. smoke.system.test.ts runs hundreds. */
+/** One simulation run of every fault mix, and one in strict mode. smoke.system.test.ts runs hundreds. */
 import { faultMixes, type FaultMix } from '@jwp/simulator'
 import test from 'ava'
 import { keepsItsPromises } from '../support/worlds.js'
 
-for (const mix of Object.keys(faultMixes) as FaultMix[])
-  test(`all guarantees hold under the fault mix "${mix}", seeds 1001 to 1005`, (t) => {
-    for (let seed = 1001; seed <= 1005; seed++) keepsItsPromises(t, seed, mix)
+const mixes = Object.keys(faultMixes) as FaultMix[]
+
+for (const mix of mixes.filter((name) => !name.startsWith('strict-') || name === 'strict-all'))
+  test(`all guarantees hold under the fault mix "${mix}", seed 1001`, (t) => {
+    keepsItsPromises(t, 1001, mix)
   })

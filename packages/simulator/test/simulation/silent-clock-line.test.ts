@@ -56,3 +56,21 @@ test('the root asks over a new connection soon, each time that one hangs, and un
   t.is(world.server('s0')!.core.inspect().clockMode, 'clock')
   t.deepEqual(judge.violations, [])
 })
+
+test('a server that is root again does not wait for the clock timeouts of its earlier term', (t) => {
+  const world = new World(plan, nodePlatform, [])
+  world.advance(2_000)
+  world.clock.pause()
+  world.advance(10_000)
+  const [s0, s1] = [world.server('s0')!, world.server('s1')!]
+  for (const [from, to] of [
+    [s0, s1],
+    [s1, s0],
+  ] as const) {
+    from.receive({ type: 'drain', request: 1, isOn: true })
+    t.true(world.advanceUntil(() => to.core.status().role === 'root', 5_000))
+    from.receive({ type: 'drain', request: 2, isOn: false })
+    t.true(world.advanceUntil(() => to.core.inspect().clockMode === 'hybrid', 600))
+    world.advance(1_000)
+  }
+})

@@ -1,4 +1,5 @@
 /** A few hundred worlds for every change; `npx jwp sim --seeds 10000` for a night. */
+import { faultMixes, type FaultMix } from '@jwp/simulator'
 import test from 'ava'
 import { keepsItsPromises } from '../support/worlds.js'
 
@@ -6,6 +7,12 @@ const seedsPerTest = 25
 
 const blocks = (first: number, count: number): number[] =>
   Array.from({ length: count }, (_, k) => first + k * seedsPerTest)
+
+// sample.test.ts runs seeds 1001 and 1002.
+for (const mix of Object.keys(faultMixes) as FaultMix[])
+  test(`all guarantees hold under the fault mix "${mix}", seeds 1003 to 1005`, (t) => {
+    for (let seed = 1003; seed <= 1005; seed++) keepsItsPromises(t, seed, mix)
+  })
 
 for (const first of blocks(1, 8)) {
   test(`processes that die, leave and return break no promise, seeds ${first} to ${first + seedsPerTest - 1}`, (t) => {

@@ -10,6 +10,7 @@ import type { Mutant } from './mutants/mutant.js'
 import { placementMutants } from './mutants/placement.js'
 import { presenceMutants } from './mutants/presence.js'
 import { quotaMutants } from './mutants/quotas.js'
+import { strictMutants } from './mutants/strict.js'
 import { treeMutants } from './mutants/tree.js'
 
 export type { Mutant }
@@ -45,5 +46,6 @@ export const mutants: readonly Mutant[] = [
   ...placementMutants,
   ...presenceMutants,
   ...quotaMutants,
+  ...strictMutants,
   ...treeMutants,
 ]

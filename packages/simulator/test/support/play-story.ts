@@ -28,7 +28,7 @@ const quietPlan: WorldPlan = {
 }
 const settleMs = 1_500
 
-/** A partition of the script's own is no fault of the plan: the judge is told of it by a pause that never comes. */
+/** A partition of the script's own is no fault of the plan: the judge is told of it by one that never comes. */
 function planFor(commands: readonly Command[]): WorldPlan {
   const seed = Number(commands.find(({ verb }) => verb === 'seed')?.rest ?? quietPlan.seed)
   const isParted = commands.some(({ verb }) => verb === 'part')
@@ -38,7 +38,15 @@ function planFor(commands: readonly Command[]): WorldPlan {
     ...(commands.some(({ verb }) => verb === 'mqtt') && { limits: { backlogMs: 3_600_000 } }),
     seed,
     faults: isParted
-      ? [{ kind: 'pause', atMs: Number.MAX_SAFE_INTEGER, forMs: Infinity, target: { part: 'root' } }]
+      ? [
+          {
+            kind: 'partition',
+            atMs: Number.MAX_SAFE_INTEGER,
+            forMs: Infinity,
+            side: ['a'],
+            direction: 'both',
+          },
+        ]
       : [],
   }
 }

@@ -134,7 +134,7 @@ export class Device {
     visit.isGone = true
     const isAbrupt = isAtOnce || leftMs - askedMs >= farewellLimitMs
     if (isAtOnce) void visit.connection.close({ now: true })
-    this.#tell(isAbrupt ? 'is gone at once' : 'has said farewell')
+    this.#tell(isAbrupt ? 'disconnected abruptly' : 'disconnected gracefully')
     return { leftMs, isAbrupt }
   }
 

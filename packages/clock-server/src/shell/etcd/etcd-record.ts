@@ -1,12 +1,21 @@
 /**
- * The clocks' record in etcd, over the JSON gateway that every etcd since 3.4 has on its client port. Two calls are all
+ * One record in etcd, over the JSON gateway that every etcd since 3.4 has on its client port. Two calls are all
  * that is needed: a read, and a write that compares. Reads are linearizable (etcd's default), so an etcd that was cut
  * off from the others does not answer with something old.
  */
 import { MalformedMessage } from '@jwp/protocol'
-import { leaseRecordFromWire, type LeaseRecord, type LeaseView } from '@jwp/clock-server/core'
 
-export interface EtcdRecordOptions {
+export interface EtcdView<Value> {
+  /** 0: there is none. */
+  readonly revision: number
+  readonly record: Value | undefined
+}
+
+export interface EtcdRecordOptions<Value> {
+  /** @throws MalformedMessage */
+  readonly parse: (value: unknown) => Value
+  /** The error for a value that does not parse. */
+  readonly describeDamage: (why: string) => string
   /** Base addresses of the members of one etcd, such as `http://127.0.0.1:2379`. At least one. */
   readonly endpoints: readonly string[]
   /** One for each network. */
@@ -39,21 +48,21 @@ interface TxnAnswer {
   readonly responses?: readonly { readonly response_range?: RangeAnswer }[]
 }
 
-export class EtcdRecord {
-  readonly #options: EtcdRecordOptions
+export class EtcdRecord<Value> {
+  readonly #options: EtcdRecordOptions<Value>
   readonly #key: string
   /** The member that answered last. */
   #at = 0
   /** Which etcd it is: that of the first answer. */
   #cluster: string | undefined
 
-  constructor(options: EtcdRecordOptions) {
+  constructor(options: EtcdRecordOptions<Value>) {
     this.#options = options
     this.#key = toBase64(options.key)
   }
 
   /** @throws EtcdTrouble */
-  async read(): Promise<LeaseView> {
+  async read(): Promise<EtcdView<Value>> {
     return this.#viewOf((await this.#call('range', { key: this.#key })) as RangeAnswer)
   }
 
@@ -64,8 +73,8 @@ export class EtcdRecord {
    */
   async write(
     ifRevision: number,
-    record: LeaseRecord,
-  ): Promise<{ revision: number } | { instead: LeaseView }> {
+    record: Value,
+  ): Promise<{ revision: number } | { instead: EtcdView<Value> }> {
     const key = this.#key
     const answer = (await this.#call('txn', {
       compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: String(ifRevision) }],
@@ -78,20 +87,18 @@ export class EtcdRecord {
     return { revision }
   }
 
-  #viewOf(range: RangeAnswer | undefined): LeaseView {
+  #viewOf(range: RangeAnswer | undefined): EtcdView<Value> {
     const [found] = range?.kvs ?? []
     if (found === undefined) return { revision: 0, record: undefined }
     const revision = Number(found.mod_revision)
     if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('the response has no revision')
     try {
       const text = Buffer.from(found.value ?? '', 'base64').toString()
-      return { revision, record: leaseRecordFromWire(JSON.parse(text)) }
+      return { revision, record: this.#options.parse(JSON.parse(text)) }
     } catch (error) {
       if (!(error instanceof MalformedMessage) && !(error instanceof SyntaxError)) throw error
       // Never as if there were none: a clock that began at zero again could repeat what was served.
-      throw new EtcdTrouble(
-        `etcd key ${this.#options.key} does not hold a clock record (${error.message}): use another --key, or delete it if no server has ever used these clocks`,
-      )
+      throw new EtcdTrouble(this.#options.describeDamage(error.message))
     }
   }
 

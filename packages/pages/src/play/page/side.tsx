@@ -94,6 +94,22 @@ export function WholeNetwork({ now, act, open }: SideProps) {
         </select>
       </label>
       <label class="wide">
+        Mode
+        <select
+          onChange={(event) =>
+            open({
+              ...{ ...place, step: undefined, atMs: undefined },
+              scene: { ...place.scene, isStrict: event.currentTarget.value === 'strict', acts: now.acts },
+            })
+          }
+        >
+          <option value="default">default: both sides of a partition continue</option>
+          <option value="strict" selected={place.scene.isStrict === true}>
+            strict: one side waits
+          </option>
+        </select>
+      </label>
+      <label class="wide">
         Disable a safety rule
         <select onChange={(event) => anew({ without: event.currentTarget.value || undefined })}>
           <option value="">none: unmodified code</option>

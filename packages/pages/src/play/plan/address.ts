@@ -26,6 +26,7 @@ export function addressOf({ scene, atMs, without, faults, step }: Place): string
   parts.set('seed', String(scene.seed))
   parts.set('servers', String(scene.servers))
   parts.set('rate', String(scene.messagesPerSecond))
+  if (scene.isStrict === true) parts.set('mode', 'strict')
   if (without !== undefined) parts.set('without', without)
   if (scene.acts.length > 0) parts.set('acts', scene.acts.map(wordOf).join('_'))
   if (atMs !== undefined) parts.set('at', String(atMs))
@@ -54,10 +55,13 @@ export function placeAt(address: string): { readonly place: Place; readonly trou
   if (words.length > mostActs) trouble.push(`only the first ${mostActs} actions are shown`)
   const without = parts.get('without') ?? undefined
   const isKnown = missingRules.some(({ name }) => name === without)
+  const mode = parts.get('mode') ?? 'default'
+  if (mode !== 'default' && mode !== 'strict') trouble.push(`mode must be default or strict, not “${mode}”`)
   const scene = {
     seed: number('seed', 0, 2 ** 32 - 1) ?? usualScene.seed,
     servers: number('servers', 1, mostServers) ?? usualScene.servers,
     messagesPerSecond: number('rate', 0, mostMessagesPerSecond) ?? usualScene.messagesPerSecond,
+    ...(mode === 'strict' && { isStrict: true }),
     acts: acts.sort((a, b) => a.atMs - b.atMs),
   }
   const place = { scene, atMs: number('at', 0, latestMs), step: number('tour', 1, tour.length) }

@@ -1,90 +1,48 @@
 /** The broker's interface for protocol adapters: connections open and close, and their commands run in order. */
-import type { ActivityLines, ClientId, RefusalCode } from '@jwp/protocol'
-import type { Command, CommandOf } from './commands.js'
-import { loginByMessage, logsIn, type LoginByMessageNeeds } from './publishing/login-by-message.js'
-import type { Login } from './accounts/login.js'
-import type { LoginRenewal } from './accounts/login-renewal.js'
-import type { Registration } from './accounts/registration.js'
-import type { SecretChange } from './accounts/secret-change.js'
-import type { Log } from '../replication/log/log.js'
-import type { Capacity } from './placement/capacity.js'
-import type { DurableCursors } from './presence/durable-cursors.js'
-import type { PresenceTracker } from './presence/presence-tracker.js'
-import type { LoginGate } from './screening/login-gate.js'
-import type { SessionCursors } from './sessions/session-cursors.js'
-import type { TurnTime } from '../turn-time.js'
-import { noFeatures, type ClientState } from './sessions/client-state.js'
-import { InvalidCommand, valid } from './invalid-command.js'
-import type { Decisions } from './sessions/decisions.js'
-import type { Streams } from './delivery/streams.js'
+import { isLoopbackHost, type ActivityLines, type ClientId, type RefusalCode } from '@jwp/protocol'
+import type { Command, CommandOf, Decoder } from './common/commands.js'
+import { heapCosts } from './quotas/heap-costs.js'
+import { logsIn, type LoginGate } from './screening/login-gate.js'
+import { noFeatures, type Capabilities, type ClientOpening, type ClientState } from './common/client-state.js'
+import { InvalidCommand, valid } from './common/invalid-command.js'
 import type { Consumers } from './groups/consumers.js'
-import type { Pages } from './history/pages.js'
-import type { Backpressure } from './publishing/backpressure.js'
-import type { Publishing } from './publishing/publishing.js'
-import type { ReadFlow } from './sessions/read-flow.js'
-import type { Sessions } from './sessions/sessions.js'
-import type { SilentClients } from './sessions/silent-clients.js'
-import type { Subscribing } from './subscriptions/subscribing.js'
-import type { ClientWindows } from './subscriptions/client-windows.js'
+import type { Pages } from './delivery/pages.js'
+import type { SilentClients } from './delivery/silent-clients.js'
+import type { Logins } from './logins/create-logins.js'
 
-export interface ClientsNeeds extends LoginByMessageNeeds {
-  readonly time: TurnTime
-  readonly durableCursors: Pick<DurableCursors, 'confirmed'>
-  readonly sessions: Pick<Sessions, 'add' | 'get' | 'remove' | 'close'>
-  readonly decisions: Pick<Decisions, 'of' | 'keepLine' | 'end' | 'nextLines'>
-  readonly readFlow: Pick<ReadFlow, 'resume'>
+interface ClientsNeeds extends Logins {
   readonly silence: Pick<SilentClients, 'heard' | 'opened'>
-  readonly capacity: Pick<Capacity, 'ask' | 'ended'>
   readonly loginGate: Pick<LoginGate, 'holds' | 'isOpen' | 'wait'>
-  readonly login: Pick<Login, 'begin'>
-  readonly loginRenewal: Pick<LoginRenewal, 'begin'>
-  readonly registration: Pick<Registration, 'begin'>
-  readonly secretChange: Pick<SecretChange, 'begin'>
-  readonly publishing: Pick<Publishing, 'finish' | 'publish' | 'publishLines' | 'withdraw'>
-  readonly subscribing: Pick<Subscribing, 'subscribe' | 'unsubscribe'>
-  readonly backpressure: Pick<Backpressure, 'applyToChanges'>
   readonly pages: Pick<Pages, 'request'>
   readonly consumers: Pick<Consumers, 'consume' | 'settle' | 'unconsume'>
-  readonly clientWindows: Pick<ClientWindows, 'returned'>
-  readonly streams: Pick<Streams, 'isBlocked' | 'furthest' | 'join' | 'position'>
-  readonly log: Pick<Log, 'epochAt'>
-  readonly tracker: Pick<PresenceTracker, 'arrive' | 'confirmed' | 'ended'>
-  readonly cursors: Pick<SessionCursors, 'confirmed'>
 }
-
-/**
- * Called just before the input runs, since an earlier login decides the features.
- * @throws InvalidCommand
- */
-export type Decoder<Input> = (input: Input, client: Pick<ClientState, 'certificate' | 'features'>) => Command
 
 /** Besides `publish`, these can add log entries as fast as a client sends them. */
 const changesTables = new Set<Command['type']>(['login', 'subscribe', 'unsubscribe', 'consume', 'unconsume'])
 
+const notAServer = {
+  info: 'only servers authenticate, over net-ipc: a client logs in',
+  code: 'forbidden',
+} as const
+
 export class Clients {
-  readonly #needs: ClientsNeeds
+  constructor(private readonly needs: ClientsNeeds) {}
 
-  constructor(needs: ClientsNeeds) {
-    this.#needs = needs
-  }
-
-  opened(
-    connection: Pick<
-      ClientState,
-      | 'id'
-      | 'freshToken'
-      | 'capabilities'
-      | 'addressGroup'
-      | 'isTrusted'
-      | 'reachedAt'
-      | 'certificate'
-      | 'heldBytes'
-    >,
-  ): void {
-    this.#needs.sessions.add({
-      ...connection,
-      openedMs: this.#needs.time.nowMs,
-      heardMs: this.#needs.time.nowMs,
+  opened(opening: ClientOpening, capabilities: Capabilities): void {
+    const {
+      client: id,
+      freshToken,
+      remoteHost,
+      addressGroup,
+      isTrusted = false,
+      certificate,
+      heldBytes,
+    } = opening
+    const reachedAt = remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : opening.reachedAt
+    this.needs.sessions.add({
+      ...{ id, freshToken, capabilities, addressGroup, isTrusted, certificate, heldBytes, reachedAt },
+      openedMs: this.needs.time.nowMs,
+      heardMs: this.needs.time.nowMs,
       isAsked: false,
       member: undefined,
       registered: undefined,
@@ -92,12 +50,12 @@ export class Clients {
       session: undefined,
       hasEnded: false,
     })
-    this.#needs.silence.opened()
+    this.needs.silence.opened()
   }
 
   /** The input waits while a login, a registration or a password change of this client is pending. */
   receive<Input>(id: ClientId, input: Input, decode: Decoder<Input>): void {
-    const { sessions, silence, decisions } = this.#needs
+    const { sessions, silence, decisions } = this.needs
     const client = sessions.get(id)
     if (client === undefined) return
     silence.heard(client)
@@ -108,49 +66,55 @@ export class Clients {
 
   /** Fast path. False: the adapter must pass these messages to `receive` one by one. */
   publishBatch(id: ClientId, lines: ActivityLines): boolean {
-    const { sessions, silence, decisions, publishing } = this.#needs
+    const { sessions, silence, decisions, publishing } = this.needs
     const client = sessions.get(id)
     if (client === undefined) return true
     silence.heard(client)
-    if (!this.#needs.loginGate.isOpen) return false
+    if (!this.needs.loginGate.isOpen) return false
     return decisions.of(client) === undefined && publishing.publishLines(client, lines)
   }
 
   /** Reports a protocol violation to the client and closes its connection. */
   reject(id: ClientId, info: string): void {
-    const client = this.#needs.sessions.get(id)
+    const client = this.needs.sessions.get(id)
     if (client !== undefined) this.#invalid(client, info)
   }
 
   /** A half-closed client does not count as load. */
   ended(client: ClientId): void {
-    const state = this.#needs.sessions.get(client)
+    const state = this.needs.sessions.get(client)
     if (state === undefined) return
     state.hasEnded = true
-    this.#needs.capacity.ended(state)
+    this.needs.capacity.ended(state)
   }
 
   /** Resumes reading from a client whose send buffer has drained. */
   drained(client: ClientId): void {
-    const { sessions, readFlow } = this.#needs
+    const { sessions, readFlow } = this.needs
     const state = sessions.get(client)
     if (state !== undefined) readFlow.resume(state, 'not-reading')
   }
 
   closed(client: ClientId, isReset = false): void {
-    const { sessions, tracker } = this.#needs
+    const { outbox, sessions, tracker } = this.needs
     tracker.ended(client, isReset)
-    sessions.remove(client, { isReset })
+    if (outbox.adapter?.lingers(client) !== true) sessions.remove(client, { isReset })
   }
 
-  #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>): void {
-    const { sessions, backpressure, loginGate } = this.#needs
+  #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>, wasHeld = false): void {
+    const { sessions, backpressure, loginGate, subscribing, catchingUp } = this.needs
     try {
       const command = decode(input, client)
       if (loginGate.holds(client, command)) {
-        const failure = command.type === 'register' ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
-        return loginGate.wait(client, failure, () => this.#run(client, command, () => command))
+        const request = command.type === 'register' ? 'registration' : 'login'
+        return loginGate.wait(client, request, () => this.#run(client, command, () => command))
       }
+      if (command.type === 'subscribe' && !wasHeld && subscribing.isAsking(client, command))
+        return catchingUp.hold(
+          client,
+          () => !subscribing.isAsking(client, command),
+          () => this.#run(client, command, () => command, true),
+        )
       this.#dispatch(client, command)
       if (changesTables.has(command.type) && sessions.get(client.id) === client)
         backpressure.applyToChanges(client)
@@ -161,11 +125,11 @@ export class Clients {
   }
 
   #dispatch(client: ClientState, command: Command): void {
-    const needs = this.#needs
+    const needs = this.needs
     switch (command.type) {
       case 'publish':
-        if (logsIn(client, command)) return loginByMessage(needs, client, command)
-        return needs.publishing.publish(client, command)
+        if (logsIn(client, command)) return this.#logInAndPublish(client, command)
+        return needs.publishing.receive(client, command)
       case 'withdraw':
         return needs.publishing.withdraw(client, command.id)
       case 'login':
@@ -200,19 +164,51 @@ export class Clients {
         // The client is closing the connection itself, so it does not want unread output.
         return needs.sessions.close(client, { isEnding: false })
       case 'impersonate':
-        return this.#deny(client, 'AUTHENTICATE is for servers, which speak net-ipc: log in with LOGIN')
+        return needs.sessions.refuse(client, 'identity', notAServer, { kind: 'protocol' })
     }
   }
 
+  /** @throws InvalidCommand */
+  #logInAndPublish(client: ClientState, command: CommandOf<'publish'>): void {
+    const { publishing, capacity, decisions, streams, tracker, commit, sessions } = this.needs
+    const member = client.registered!
+    // Admission may take a while: an invalid message is rejected now.
+    publishing.store(member, valid(command.message))
+    capacity.ask({
+      client,
+      replaces: undefined,
+      admit: () => {
+        decisions.end(client)
+        const bytes = heapCosts.connection + heapCosts.login(member)
+        this.needs.connectionUsage.loggedIn(client.id, member.username, bytes)
+        client.member = member
+        client.registered = undefined
+        streams.join(client.id, { format: 'plain', after: commit.applied })
+        tracker.arrive(client, member.username)
+        publishing.receive(client, command)
+        decisions.nextLines(client)
+      },
+      // A plain client does not resend this message after a redirect.
+      sendOn: () => {
+        client.member = member
+        publishing.receive(client, command)
+      },
+      refuse: (why) => {
+        const reason = { info: `${why}; the message was not sent`, code: 'unavailable' } as const
+        sessions.refuse(client, 'identity', reason, { kind: 'login', username: member.username })
+      },
+    })
+  }
+
   #pong({ id }: ClientState, { nonce }: CommandOf<'ping'>): void {
-    if (this.#needs.streams.isBlocked(id)) return
-    this.#needs.outbox.sendToClient(id, { command: 'PONG', ...(nonce !== undefined && { nonce }) })
+    if (this.needs.streams.isBlocked(id)) return
+    this.needs.outbox.sendToClient(id, { type: 'pong', ...(nonce !== undefined && { nonce }) })
   }
 
   #confirm(client: ClientState, { index, epoch, cursors = [] }: CommandOf<'confirm'>): void {
-    const { streams, log } = this.#needs
+    const { streams, log } = this.needs
     if (index > streams.furthest(client.id))
-      throw new InvalidCommand('DELIVERED names an index that was never sent')
+      throw new InvalidCommand('the confirmation names an index that was never sent')
     const position = streams.position(client.id) ?? 0
     // The log was truncated meanwhile: the entry at this index is not the one that the client has handled.
     if (index > position || (epoch !== undefined && log.epochAt(index) !== epoch)) return
@@ -220,21 +216,12 @@ export class Clients {
       const isInLog = at <= index || (at <= position && log.epochAt(at) === itsEpoch)
       return [filter, isInLog ? at : index] as const
     })
-    const confirmed = this.#needs.durableCursors.confirmed(client, index, listed)
-    this.#needs.tracker.confirmed(client.id, confirmed)
-    if (client.session !== undefined) this.#needs.cursors.confirmed(client.session.publisher, confirmed)
+    const confirmed = this.needs.durableCursors.confirmed(client, index, listed)
+    this.needs.tracker.confirmed(client.id, confirmed)
+    if (client.session !== undefined) this.needs.cursors.confirmed(client.session.publisher, confirmed)
   }
 
   #invalid(client: ClientState, info: string, code: RefusalCode = 'malformed'): void {
-    this.#needs.outbox.sendToClient(client.id, { command: 'INVALID_MESSAGE', info, code })
-    this.#needs.outbox.refused(client, { kind: 'protocol', code, info })
-    this.#needs.sessions.close(client)
-  }
-
-  /** Rejects a command that only servers may send. */
-  #deny(client: ClientState, info: string): void {
-    this.#needs.outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', info, code: 'forbidden' })
-    this.#needs.outbox.refused(client, { kind: 'protocol', code: 'forbidden', info })
-    this.#needs.sessions.close(client)
+    this.needs.sessions.refuse(client, 'connection', { info, code }, { kind: 'protocol' })
   }
 }

@@ -1,18 +1,13 @@
 /** The broker's own messages on links between servers. */
 import type { LinkId, ServerMessage, ServerMessageOf, ServerStatus } from '@jwp/protocol'
-import type { LoginFlood } from './accounts/login-flood.js'
+import type { LoginFlood } from './logins/login-flood.js'
 import type { Copier } from './history/copying/copier.js'
-import type { Balance } from './placement/balance.js'
-import type { Loads } from './placement/loads.js'
-import type { StartPermits } from './placement/start-permits.js'
 import type { MembershipSweep } from './presence/membership-sweep.js'
+import type { Placement } from './placement/create-placement.js'
 
-export interface PeerMessagesNeeds {
+export interface PeerMessagesNeeds extends Placement {
   readonly sweep: Pick<MembershipSweep, 'answered' | 'asked' | 'serverLeft'>
-  readonly startPermits: Pick<StartPermits, 'answered' | 'asked' | 'over'>
-  readonly loads: Pick<Loads, 'received'>
   readonly loginFlood: Pick<LoginFlood, 'allowed' | 'asked' | 'denied' | 'linkLost'>
-  readonly balance: Pick<Balance, 'offered'>
   readonly copier: Pick<Copier, 'handle' | 'linkGone'>
   readonly status: () => ServerStatus
 }
@@ -28,16 +23,14 @@ const senderOf: Partial<Record<ServerMessage['type'], 'child' | 'parent'>> = {
 }
 
 export class PeerMessages {
-  readonly #needs: PeerMessagesNeeds
   readonly status: () => ServerStatus
 
-  constructor(needs: PeerMessagesNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: PeerMessagesNeeds) {
     this.status = needs.status
   }
 
   handle(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean {
-    const { sweep, startPermits, loads, loginFlood } = this.#needs
+    const { sweep, startPermits, loads, loginFlood } = this.needs
     if ((senderOf[message.type] ?? from) !== from) return false
     if (message.type === 'LOST') sweep.serverLeft()
     else if (message.type === 'ROLL_CALL') sweep.asked(message)
@@ -49,16 +42,16 @@ export class PeerMessages {
     else if (message.type === 'LOGIN_REQUEST') loginFlood.asked(link, message)
     else if (message.type === 'LOGIN_ALLOWED') loginFlood.allowed(link, message)
     else if (message.type === 'LOGIN_DENIED') loginFlood.denied(link, message)
-    else return this.#needs.copier.handle(link, message)
+    else return this.needs.copier.handle(link, message)
     return true
   }
 
   offered(link: LinkId, message: ServerMessageOf<'OFFER'>): void {
-    this.#needs.balance.offered(link, message)
+    this.needs.balance.offered(link, message)
   }
 
   linkGone(link: LinkId): void {
-    this.#needs.loginFlood.linkLost(link)
-    this.#needs.copier.linkGone(link)
+    this.needs.loginFlood.linkLost(link)
+    this.needs.copier.linkGone(link)
   }
 }

@@ -1,14 +1,14 @@
 /** The list of the broker's projections that have a table under the retained log. */
 import { MalformedMessage, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
-import type { ServerOptions } from '../options.js'
-import type { TableChanges, Tables } from '../replication/storage/store-change.js'
+import type { TableChanges, Tables } from '../replication/services.js'
 import { accountsTable } from './accounts/amendments.js'
 import { auditTable } from './accounts/audit-trail.js'
 import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
 import { groupsTable } from './groups/group-rows.js'
 import { sessionsTable } from './persistent/session-rows.js'
-import { oldestBacklog, type OldestBacklog } from './presence/oldest-backlog.js'
+import { oldestBacklog, type OldestBacklog } from './durable/backlog.js'
+import { forgottenDevicesTable } from './presence/forgotten-devices.js'
 import { presenceTable, type Presence } from './presence/presence.js'
 import {
   joinParts,
@@ -16,11 +16,12 @@ import {
   type Republish,
   type StoredTable,
   type TableProjection,
-} from './projection.js'
+} from './common/projection.js'
 import { policiesTable } from './retention/policies.js'
 import { purgesTable } from './retention/purges.js'
 import { clearsTable } from './retention/retained-clears.js'
-import { retainedTable } from './subscriptions/retained.js'
+import { retainedTable } from './retention/retained.js'
+import type { CoreOptions } from '../base/options.js'
 
 /** Each projection, by its name in the broker, with its storage. Merge rules run in this order. */
 const projections = [
@@ -35,22 +36,21 @@ const projections = [
   ['clears', clearsTable],
   ['persistent', sessionsTable],
   ['groups', groupsTable],
+  ['forgottenDevices', forgottenDevicesTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)
 
 export interface BrokerTablesNeeds
   extends Republish, Record<(typeof projections)[number][0], TableProjection> {
-  readonly options: Pick<ServerOptions, 'limits'>
+  readonly options: Pick<CoreOptions, 'limits'>
   readonly presence: Presence
 }
 
 export class BrokerTables {
-  readonly #needs: BrokerTablesNeeds
   readonly #all: readonly TableProjection[]
 
-  constructor(needs: BrokerTablesNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: BrokerTablesNeeds) {
     this.#all = projections.map(([name]) => needs[name])
   }
 
@@ -89,13 +89,13 @@ export class BrokerTables {
   }
 
   beforeSnapshot(): () => void {
-    const merges = this.#all.map((each) => each.beforeSnapshot?.(this.#needs))
+    const merges = this.#all.map((each) => each.beforeSnapshot?.(this.needs))
     return () => {
       for (const merge of merges) merge?.()
     }
   }
 
   oldestNeeded(): OldestBacklog {
-    return oldestBacklog(this.#needs.presence.rows(), this.#needs.options.limits.offline)
+    return oldestBacklog(this.needs.presence.rows(), this.needs.options.limits.offline)
   }
 }

@@ -1,5 +1,14 @@
 /** The options that decide who may log in. */
-import { choice, count, defineOptions, duration, secretUrl, shellCommand, text } from '@jwp/protocol/options'
+import {
+  choice,
+  count,
+  defineOptions,
+  duration,
+  secretUrl,
+  shellCommand,
+  text,
+  toggle,
+} from '@jwp/protocol/options'
 import { groups } from './groups.js'
 
 export const accountOptions = defineOptions({
@@ -12,6 +21,16 @@ export const accountOptions = defineOptions({
     core: 'limits.anonymous',
     mustMatch: true,
     help: 'Whether clients may log in without credentials',
+  },
+  mqttUnknownAsAnonymous: {
+    flag: 'mqtt-unknown-as-anonymous',
+    kind: toggle,
+    default: false,
+    group: groups.accounts,
+    core: 'limits.admitsUnknownUsers',
+    excludes: ['auth-command', 'auth-url', 'auth-jwt-key'],
+    mustMatch: true,
+    help: 'Log in MQTT clients with an unregistered user name as anonymous',
   },
   registration: {
     flag: 'registration',

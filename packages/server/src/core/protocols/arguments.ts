@@ -9,8 +9,8 @@ import {
   whyNoFilter,
   whyNoTopic,
 } from '@jwp/protocol'
-import type { LoginCredentials } from '../broker/accounts/login-request.js'
-import { InvalidCommand, RefusedMessage, type Decoded } from '../broker/invalid-command.js'
+import type { LoginCredentials } from '../broker/common/login-request.js'
+import { InvalidCommand, RefusedMessage, type Decoded } from '../broker/common/invalid-command.js'
 
 export type Fields = Readonly<Record<string, unknown>>
 
@@ -33,23 +33,20 @@ export function usernameOf(fields: Fields): string {
   return username
 }
 
-/** Absent, null and empty are the same: no secret. @throws InvalidCommand */
-export function secretOf(fields: Fields): string | undefined {
-  const { secret } = fields
-  if (isAbsent(secret)) return undefined
-  if (typeof secret !== 'string') throw new InvalidCommand('the secret must be a string')
-  if (isLongerThan(secret, maxSecretBytes))
-    throw new InvalidCommand(`a secret has at most ${maxSecretBytes} bytes`)
-  return secret
-}
+/** @throws InvalidCommand */
+export const secretOf = ({ secret }: Fields): string | undefined =>
+  optionalString(secret, 'secret', maxSecretBytes)
 
-/** In place of a secret; undefined: there is none. @throws InvalidCommand */
-export function tokenOf({ token }: Fields): string | undefined {
-  if (isAbsent(token)) return undefined
-  if (typeof token !== 'string') throw new InvalidCommand('the token must be a string')
-  if (isLongerThan(token, maxTokenBytes))
-    throw new InvalidCommand(`a token has at most ${maxTokenBytes} bytes`)
-  return token
+/** An alternative to a secret. @throws InvalidCommand */
+export const tokenOf = ({ token }: Fields): string | undefined =>
+  optionalString(token, 'token', maxTokenBytes)
+
+/** Absent, null and empty all give undefined. */
+function optionalString(value: unknown, name: string, maxBytes: number): string | undefined {
+  if (isAbsent(value)) return undefined
+  if (typeof value !== 'string') throw new InvalidCommand(`the ${name} must be a string`)
+  if (isLongerThan(value, maxBytes)) throw new InvalidCommand(`a ${name} has at most ${maxBytes} bytes`)
+  return value
 }
 
 /** Removes duplicates. @throws InvalidCommand */

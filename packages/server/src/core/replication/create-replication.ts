@@ -1,5 +1,4 @@
 /** Builds the tree, the log and their storage. What would be a cycle between components is a callback here. */
-import type { Shared } from '../shared.js'
 import type { ReplicationHost } from './host.js'
 import { BatchReceipts } from './log/batch-receipts.js'
 import { ClockChoice } from './log/clock-choice.js'
@@ -14,7 +13,7 @@ import { LogIntake } from './log/log-intake.js'
 import { LogProjections } from './log/log-projection.js'
 import { LiveTraffic } from './log/live-traffic.js'
 import { Log } from './log/log.js'
-import { NetworkLevel } from './log/network-level.js'
+import { ClusterLevel } from './log/cluster-level.js'
 import { OutboundQueue } from './log/outbound-queue.js'
 import { OwnEntries } from './log/own-entries.js'
 import { Quarantine } from './log/quarantine.js'
@@ -28,6 +27,7 @@ import { Truncation } from './log/truncation.js'
 import { Uplink } from './log/uplink.js'
 import { WallClock } from './log/wall-clock.js'
 import { Persistence } from './storage/persistence.js'
+import { StrictMode } from './strict/strict-mode.js'
 import { AloneCheck } from './tree/alone-check.js'
 import { Attachment } from './tree/attachment.js'
 import { ChildLinks } from './tree/child-links.js'
@@ -47,7 +47,6 @@ import { LostServers } from './tree/lost-servers.js'
 import { Membership } from './tree/membership.js'
 import { Merging } from './tree/merging.js'
 import { NamedParent } from './tree/named-parent.js'
-import { NeighbourMessages } from './tree/neighbour-messages.js'
 import { Origins } from './tree/origins.js'
 import { ParentLink } from './tree/parent-link.js'
 import { ParentSearch } from './tree/parent-search.js'
@@ -62,11 +61,17 @@ import { Timers } from './tree/timers.js'
 import { Topology } from './tree/topology.js'
 import { TreeListeners } from './tree/tree-listener.js'
 import { UnknownPeers } from './tree/unknown-peers.js'
+import type { LogCacheLimits, LogStore } from './storage/log-store.js'
+import type { ReplicationShared } from './shared.js'
 
 export type Replication = ReturnType<typeof createReplication>
 
 /** @param host is not used before the first input, so it may be filled in after this call */
-export function createReplication(shared: Shared, host: ReplicationHost) {
+export function createReplication(
+  shared: Omit<ReplicationShared, 'host'>,
+  host: ReplicationHost,
+  disk: { readonly log?: LogStore; readonly logCache?: LogCacheLimits } = {},
+) {
   const { options, platform, time } = shared
   /** A component further up must find the tree as those further down have left it. */
   const treeListeners: TreeListeners = new TreeListeners(() => [
@@ -75,6 +80,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     lostServers,
     origins,
     quarantine,
+    ...ofStrictMode,
     host.treeListeners.first,
     deadpool,
     merging,
@@ -96,7 +102,7 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     liveness,
     lastSearch,
   ])
-  const logFollowers: LogFollowers = new LogFollowers(() => [
+  const followers: LogFollowers = new LogFollowers(() => [
     commit,
     stable,
     demand,
@@ -118,12 +124,12 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const deadpool = new Deadpool({ ...shared, children })
   const timers = new Timers({ ...shared, links, deadpool, children })
   const retry = new RetryBudget({ time, timers, deadpool })
-  const log = new Log(platform, options.disk?.log, options.disk?.logCache)
+  const log = new Log(platform, disk.log, disk.logCache)
   const queue = new OutboundQueue()
   const clocks = new ClockChoice(options.clock)
-  const calendar = new WallClock({ ...shared, log })
-  const networkLevel = new NetworkLevel({ platform })
-  const supportedLevels = new SupportedLevels({ ...shared, role, children, networkLevel })
+  const wallClock = new WallClock({ ...shared, log })
+  const clusterLevel = new ClusterLevel({ platform })
+  const supportedLevels = new SupportedLevels({ ...shared, role, children, clusterLevel })
   const origins = new Origins({ ...shared, host, log, children, deadpool })
   const lostServers: LostServers = new LostServers({
     ...shared,
@@ -132,119 +138,105 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     deadpool,
     onChanged: () => membership.changed(),
   })
-  const tree = { role, terms, links, children, deadpool, timers, retry }
-  const base = {
-    ...shared,
-    ...tree,
-    log,
-    liveTraffic,
-    queue,
-    clocks,
-    calendar,
-    networkLevel,
-    supportedLevels,
-    origins,
-    lostServers,
-    host,
-  }
+  const demand = new StabilityDemand()
+  const tree = { role, terms, links, children, deadpool, timers, retry, origins, lostServers, treeListeners }
+  const logState = { log, queue, demand, liveTraffic, clocks, wallClock, clusterLevel, supportedLevels }
+  const early = { ...shared, ...tree, ...logState, projections, followers, host }
 
-  const lastSearch = new LastSearch(base)
+  const lastSearch = new LastSearch(early)
   const liveness: Liveness = new Liveness({
-    ...base,
+    ...early,
     appliedFor: (peer) => (peer.purpose === 'parent' ? stable.appliedBelow() : stable.index),
   })
   const foreign = new ForeignServers()
-  const otherNetworks = new ForeignServers()
-  const position = new OwnPosition(base)
-  const aloneCheck = new AloneCheck(base)
+  const otherClusters = new ForeignServers()
+  const position: OwnPosition = new OwnPosition({
+    ...early,
+    ofStrictMode: () =>
+      strict && { recordVersion: strict.arbiter.state.version, mayClaim: strict.takeover.mayClaim },
+  })
+  const aloneCheck = new AloneCheck(early)
   const inSync: InSyncChildren = new InSyncChildren({
-    ...base,
+    ...early,
     sentTo: (link) => downlink.sentTo(link),
     isDraining: (link) => children.isDraining(link),
     onHeirsChanged: () => topology.announce(),
   })
-  const topology: Topology = new Topology({
-    ...base,
-    ownHeirs: () => inSync.heirs(),
-    resumedStamp: () => host.stamps.stampForChildren(),
-  })
 
   const commit: Commit = new Commit({
-    ...base,
+    ...early,
     inSync,
     alone: aloneCheck,
+    byMembers: options.strict && ((stored) => strict!.members.committable(stored)),
     storedIndex: () => persistence.storedIndex,
   })
-  const truncation = new Truncation({ ...base, commit, followers: logFollowers, projections })
-  const ownEntries: OwnEntries = new OwnEntries({
-    ...base,
-    publish: (run) => uplink.publish(run),
-    onForgotten: () => host.publishers.ownEntriesLost(),
-  })
-  const persistence: Persistence = new Persistence({
-    ...base,
-    commit,
-    projections,
-    followers: logFollowers,
-    onFailed: (info) => leaving.begin({ exitCode: 1, info: `left the network gracefully: ${info}` }),
-  })
-  const expiry = new SessionExpiry({ ...base, ownEntries })
   const stable: StableIndex = new StableIndex({
     commit,
     agreedUpTo: () => snapshotInstall.agreedUpTo,
     onMoved: (index) => host.publishers.stable(index),
   })
-  const demand = new StabilityDemand()
-  const sequencer = new Sequencer({ ...base, expiry, persistence, demand })
-  const receipts = new BatchReceipts({ ...base, persistence })
+  const ownEntries: OwnEntries = new OwnEntries({
+    ...early,
+    publish: (run) => uplink.publish(run),
+    onForgotten: () => host.publishers.ownEntriesLost(),
+  })
+  const persistence: Persistence = new Persistence({
+    ...{ ...early, commit, stable },
+    logStore: disk.log,
+    onFailed: (info) => leaving.begin({ exitCode: 1, info: `stopped: ${info}` }),
+  })
+  const strict: StrictMode | undefined =
+    options.strict &&
+    new StrictMode({
+      ...{ ...early, ...options.strict, commit, stable, ownEntries, persistence, inSync },
+      found: (term) => {
+        search.end(undefined)
+        founding.found({ isCertainlyAlone: false }, term)
+      },
+      stepDown: () => childHandover.stepDown(),
+      moveTo: (address, why) => attachment.moveTo(address, why),
+      announce: () => topology.announce(),
+    })
+  const ofStrictMode = strict === undefined ? [] : [strict]
+  const base = { ...early, commit, stable, ownEntries, persistence, strict }
+
+  const topology: Topology = new Topology({ ...base, ownHeirs: () => inSync.heirs() })
+  const truncation = new Truncation(base)
+  const expiry = new SessionExpiry(base)
+  const sequencer = new Sequencer({ ...base, expiry })
+  const receipts = new BatchReceipts(base)
   const levelGuard: LevelGuard = new LevelGuard({
     ...base,
     leaveParent: (why) => attachment.leaveParent(why),
   })
-  const levelGate = new LevelGate({ ...base, commit, ownEntries })
-  const levelChanges = new LevelChanges({ ...base, ownEntries })
+  const levelGate = new LevelGate(base)
+  const levelChanges = new LevelChanges(base)
   const quarantine: Quarantine = new Quarantine({
     ...base,
-    commit,
     isSnapshotDue: () => snapshotInstall.isWaiting,
     resend: () => uplink.parentFound(),
   })
-  const uplink = new Uplink({ ...base, sequencer, receipts, demand, levelGuard, quarantine })
-  const downlink = new Downlink({ ...base, commit, receipts, inSync, stable, demand, levelGuard })
+  const uplink = new Uplink({ ...base, sequencer, receipts, levelGuard, quarantine })
+  const downlink = new Downlink({ ...base, receipts, inSync, levelGuard })
   const intake: LogIntake = new LogIntake({
     ...base,
-    commit,
     truncation,
     uplink,
     quarantine,
     expiry,
-    persistence,
-    stable,
-    demand,
     onLogBegins: () => snapshotInstall.logBegins(),
   })
-  const snapshotInstall: SnapshotInstall = new SnapshotInstall({
-    ...base,
-    truncation,
-    projections,
-    persistence,
-    intake,
-    uplink,
-    ownEntries,
-    followers: logFollowers,
-  })
-  const retention = new Retention({ ...base, commit, stable, downlink, projections, persistence })
+  const snapshotInstall: SnapshotInstall = new SnapshotInstall({ ...base, truncation, intake, uplink })
+  const retention = new Retention({ ...base, downlink })
   const membership: Membership = new Membership({
     ...base,
-    stable,
-    demand,
-    commit,
+    liveness,
     onDrainingChanged: () => topology.announce(),
   })
-  const leaving = new Leaving({ ...base, sequencer, commit, uplink, downlink })
+  const leaving = new Leaving({ ...base, sequencer, uplink, downlink })
 
   const question = new JoinQuestion(base)
-  const founding = new Founding({ ...base, listeners: treeListeners })
+  const founding = new Founding(base)
   const named = new NamedParent(base)
   const windows = new PollWindows(base)
   const search: ParentSearch = new ParentSearch({
@@ -261,20 +253,18 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
   const merging: Merging = new Merging({
     ...base,
     foreign,
-    otherNetworks,
+    otherClusters,
     question,
     onAccepted: (link, answer) => attachment.accepted(link, answer),
   })
-  const joinRequests = new JoinRequests({
+  const joinRequests: JoinRequests = new JoinRequests({
     ...base,
     position,
     topology,
     merging,
-    otherNetworks,
-    listeners: treeListeners,
+    otherClusters,
     logEnd: () => downlink.end,
-    stableIndex: () => stable.index,
-    resumedStamp: () => host.stamps.stampForChildren(),
+    moveTo: (address, why) => attachment.moveTo(address, why),
     isSnapshotDue: () => snapshotInstall.isWaiting || quarantine.isOn,
   })
   const attachment = new Attachment({
@@ -282,28 +272,18 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     topology,
     search,
     joinRequests,
-    listeners: treeListeners,
     onMergeLost: (link) => merging.lost(link),
   })
-  const childHandover: ChildHandover = new ChildHandover({
-    ...base,
-    inSync,
-    commit,
-    membership,
-    merging,
-    attachment,
-  })
-  const neighbours = new NeighbourMessages({ liveness, membership })
+  const childHandover = new ChildHandover({ ...base, inSync, membership, merging, truncation, attachment })
   const linkRouter = new LinkRouter({
     ...base,
     liveness,
     foreign,
     owners: {
       unknown: new UnknownPeers({ ...base, joinRequests, merging }),
-      child: new ChildLinks({ ...base, neighbours, joinRequests, membership, uplink, commit }),
+      child: new ChildLinks({ ...base, joinRequests, membership, uplink, liveness, childHandover }),
       parent: new ParentLink({
         ...base,
-        neighbours,
         attachment,
         joinRequests,
         membership,
@@ -331,17 +311,12 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
     /** What the broker builds on. */
     services: {
       ...tree,
-      log,
-      liveTraffic,
-      queue,
+      ...logState,
       commit,
       stable,
-      demand,
       uplink,
       ownEntries,
       persistence,
-      calendar,
-      networkLevel,
       levelGate,
       membership,
       childHandover,
@@ -349,6 +324,9 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       snapshotInstall,
       quarantine,
       retention,
+      aloneCheck,
+      merging,
+      strict,
     },
     /** What the server's inputs, turns and status need besides. */
     internals: {
@@ -363,12 +341,10 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       levelChanges,
       inSync,
       topology,
-      clocks,
       lastSearch,
-      lostServers,
-      supportedLevels,
     },
     timed: [
+      ...ofStrictMode,
       search,
       merging,
       joinRequests,
@@ -385,6 +361,16 @@ export function createReplication(shared: Shared, host: ReplicationHost) {
       leaving,
     ],
     /** Those whose deadlines a turn with nothing but messages can move. */
-    timedByTraffic: [sequencer, receipts, persistence, commit, downlink, retention, membership, quarantine],
+    timedByTraffic: [
+      ...ofStrictMode,
+      sequencer,
+      receipts,
+      persistence,
+      commit,
+      downlink,
+      retention,
+      membership,
+      quarantine,
+    ],
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Asks a program that the operator has named. A question is a line to it, and its next line is the answer. It may
  * answer one question and end, or go on: then it is asked again. Each process has one question at a time, so that no
- * line needs a number, and one that hangs costs nobody else an answer.
+ * line needs a number, and one that hangs delays no other login.
  */
 import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
@@ -11,15 +11,12 @@ import { longestAnswer, type AccountSource } from './account-source.js'
 type Check = Parameters<AccountSource['ask']>[2]
 
 export class AccountProgram implements AccountSource {
-  readonly #command: string
   readonly #running = new Set<ProgramProcess>()
   /** They have answered, and wait for another question. */
   readonly #idle: ProgramProcess[] = []
 
   /** @param command a line for the shell */
-  constructor(command: string) {
-    this.#command = command
-  }
+  constructor(private readonly command: string) {}
 
   async ask(question: string, withinMs: number, check?: Check): Promise<string> {
     const untilMs = performance.now() + withinMs
@@ -28,7 +25,7 @@ export class AccountProgram implements AccountSource {
       const answer = await this.#askOne(known, question, untilMs, check)
       if (answer !== undefined) return answer
     }
-    const started = new ProgramProcess(this.#command, () => {
+    const started = new ProgramProcess(this.command, () => {
       this.#running.delete(started)
       const at = this.#idle.indexOf(started)
       if (at !== -1) this.#idle.splice(at, 1)

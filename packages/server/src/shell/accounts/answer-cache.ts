@@ -8,15 +8,12 @@ import type { AccountAnswer } from './read-account.js'
 const mostAnswers = 10_000
 
 export class AnswerCache {
-  readonly #lifetimeMs: number
   /** New in each process: a trace is good for nothing elsewhere. */
   readonly #key = randomBytes(32)
   /** The oldest is first. */
   readonly #answers = new Map<string, { readonly answer: AccountAnswer; readonly sinceMs: number }>()
 
-  constructor(lifetimeMs: number) {
-    this.#lifetimeMs = lifetimeMs
-  }
+  constructor(private readonly lifetimeMs: number) {}
 
   traceOf(question: string): string {
     return createHmac('sha256', this.#key).update(question).digest('base64')
@@ -27,17 +24,17 @@ export class AnswerCache {
     if (found === undefined || found.sinceMs <= afterMs) return undefined
     const ageMs = nowMs - found.sinceMs
     const { answer } = found
-    if (ageMs >= this.#lifetimeMs) this.#answers.delete(trace)
+    if (ageMs >= this.lifetimeMs) this.#answers.delete(trace)
     else if (!answer.ok || answer.validMs === undefined) return answer
     // What was to last for an hour lasts for an hour from the answer on.
     else if (answer.validMs > ageMs) return { ...answer, validMs: answer.validMs - ageMs }
     return undefined
   }
 
-  /** Refusals are asked for again: somebody may have just got an account. */
+  /** Refusals are not cached: the account may have just been created. */
   keep(trace: string, answer: AccountAnswer, nowMs: number): void {
     this.#answers.delete(trace)
-    if (!answer.ok || this.#lifetimeMs === 0) return
+    if (!answer.ok || this.lifetimeMs === 0) return
     this.#answers.set(trace, { answer, sinceMs: nowMs })
     const [oldest] = this.#answers.keys()
     if (this.#answers.size > mostAnswers) this.#answers.delete(oldest!)

@@ -1,4 +1,4 @@
-/** Who a user is, as somebody else says it: a program, a web service, or the signature of a token. */
+/** External authentication, by a program, a web service, or the signature of a token. */
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import PQueue from 'p-queue'
 import type { AccountSource } from './account-source.js'
@@ -26,23 +26,21 @@ const mostAtOnce = 4
 const maxWaiting = 256
 
 export class ExternalAccounts {
-  readonly #options: OutsideAccountsOptions
   readonly #queue = new PQueue({ concurrency: mostAtOnce })
   readonly #cache: AnswerCache
   #isFailing = false
 
-  constructor(options: OutsideAccountsOptions) {
-    this.#options = options
+  constructor(private readonly options: OutsideAccountsOptions) {
     this.#cache = new AnswerCache(options.cacheMs)
   }
 
   get exist(): boolean {
-    return (this.#options.source ?? this.#options.tokens) !== undefined
+    return (this.options.source ?? this.options.tokens) !== undefined
   }
 
   /** @throws Error when the text has no public key */
   renewKeys(text: string): void {
-    this.#options.tokens?.renewKeys(text)
+    this.options.tokens?.renewKeys(text)
   }
 
   ask({ job, question, isRenewal = false, maxAgeMs = Infinity }: ServerEffectOf<'ask-accounts'>): void {
@@ -51,7 +49,7 @@ export class ExternalAccounts {
         (answer): ServerInput => ({ type: 'accounts-answered', job, answer }),
         (error: unknown): ServerInput => ({ type: 'job-failed', job, info: (error as Error).message }),
       )
-      .then(this.#options.handle)
+      .then(this.options.handle)
       // A defect in the core must end the process loudly, not vanish in a promise.
       .catch((error: unknown) => {
         setImmediate(() => {
@@ -62,19 +60,19 @@ export class ExternalAccounts {
 
   end(): void {
     this.#queue.clear()
-    this.#options.source?.end()
+    this.options.source?.end()
   }
 
-  /** Rejects with words for the client. A cached answer serves only if it was given after `afterMs`. */
+  /** Rejects with a message for the client. A cached answer serves only if it was given after `afterMs`. */
   async #answerTo(question: Question, afterMs: number): Promise<AccountAnswer> {
-    const { source, tokens } = this.#options
+    const { source, tokens } = this.options
     const { username, token } = question
     if (token !== undefined && tokens !== undefined)
       return forName(username, await tokens.read(token, Date.now()))
     if (source === undefined)
       return {
         ok: false,
-        info: `${username ?? 'this user'} is not registered: this network lets in who has a token`,
+        info: `${username ?? 'this user'} is not registered: this cluster requires a token`,
       }
     return this.#askSource(source, question, afterMs)
   }
@@ -86,11 +84,11 @@ export class ExternalAccounts {
     const known = cached()
     if (known !== undefined) return known
     if (this.#queue.size >= maxWaiting) throw new Error('too many logins at once')
-    const untilMs = performance.now() + this.#options.withinMs
+    const untilMs = performance.now() + this.options.withinMs
     return this.#queue.add(async () => {
       const meanwhile = cached()
       if (meanwhile !== undefined) return meanwhile
-      // Else a slow source would be asked only for clients that have given up, and nobody would get in.
+      // Else a slow source would be asked only for clients that have given up, and no login would succeed.
       if (performance.now() > untilMs) throw new Error('the authentication backend timed out')
       return this.#askNow(source, question, trace)
     })
@@ -101,7 +99,7 @@ export class ExternalAccounts {
     const asked = question.token === undefined ? question.username : undefined
     const read = (text: string): AccountAnswer => readAccount(text, asked)
     try {
-      const answer = read(await source.ask(JSON.stringify(question), this.#options.withinMs, read))
+      const answer = read(await source.ask(JSON.stringify(question), this.options.withinMs, read))
       this.#succeeded()
       this.#cache.keep(trace, answer, performance.now())
       return answer
@@ -114,14 +112,14 @@ export class ExternalAccounts {
   #succeeded(): void {
     if (!this.#isFailing) return
     this.#isFailing = false
-    this.#options.warn('the authentication backend has recovered')
+    this.options.warn('the authentication backend has recovered')
   }
 
   /** Said once, until it answers again. */
   #failed(info: string): void {
     if (this.#isFailing) return
     this.#isFailing = true
-    this.#options.warn(`new logins are failing: the authentication backend is unavailable (${info})`)
+    this.options.warn(`new logins are failing: the authentication backend is unavailable (${info})`)
   }
 }
 
@@ -130,7 +128,7 @@ function forName(username: string | undefined, answer: AccountAnswer): AccountAn
   if (!answer.ok || username === undefined || answer.username === username) return answer
   return {
     ok: false,
-    info: `the token is not good: it is for another user than ${username}`,
+    info: `the token is not good: it is for a user other than ${username}`,
     code: 'bad-token',
   }
 }

@@ -1,4 +1,4 @@
-/** Accounts that are kept outside of the network, as the options tell. */
+/** Accounts that are kept outside the cluster, as configured. */
 import { settingsFrom } from '@jwp/protocol/options'
 import type { ServerInput } from '@jwp/server/core'
 import { serverOptions } from '@jwp/server/options'
@@ -32,22 +32,17 @@ export function openAccounts(
 }
 
 function tokensFrom(
-  {
-    authJwtKey: location,
-    authTimeoutMs: timeoutMs,
-    authJwtIssuer: issuer,
-    authJwtAudience: audience,
-    authJwtName: nameClaim,
-  }: ReturnType<typeof settingsFrom<typeof serverOptions>>,
+  settings: ReturnType<typeof settingsFrom<typeof serverOptions>>,
   warn: (info: string) => void,
 ): TokenReader | undefined {
+  const { authJwtKey: location, authTimeoutMs: timeoutMs } = settings
   if (location === undefined) return undefined
   try {
     return new TokenReader({
       keys: new SigningKeys({ location, timeoutMs, warn }),
-      issuer,
-      audience,
-      nameClaim,
+      issuer: settings.authJwtIssuer,
+      audience: settings.authJwtAudience,
+      nameClaim: settings.authJwtName,
     })
   } catch (error) {
     // A URL may hold a password.

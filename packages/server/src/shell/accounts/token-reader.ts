@@ -22,21 +22,18 @@ const expired = 'it has expired'
 
 export class TokenReader {
   readonly #jose = loadJose()
-  readonly #settings: TokenSettings
   readonly #finders = new WeakMap<KeySet, readonly KeyFinder[]>()
 
-  constructor(settings: TokenSettings) {
-    this.#settings = settings
-  }
+  constructor(private readonly settings: TokenSettings) {}
 
   /** @throws Error when the text has no public key; the keys stay as they were then */
   renewKeys(text: string): void {
-    this.#settings.keys.replace(text)
+    this.settings.keys.replace(text)
   }
 
   /** Rejects when the issuer's keys are unavailable: the token may be valid. */
   async read(token: string, unixMs: number): Promise<AccountAnswer> {
-    const { keys } = this.#settings
+    const { keys } = this.settings
     const known = await keys.current()
     let answer = await this.#readWith(known, token, unixMs)
     if (answer === undefined && this.#isSigned(token)) {
@@ -61,7 +58,7 @@ export class TokenReader {
     token: string,
     unixMs: number,
   ): Promise<AccountAnswer | undefined> {
-    const { issuer, audience, nameClaim } = this.#settings
+    const { issuer, audience, nameClaim } = this.settings
     for (const finder of keys === undefined ? [] : this.#findersOf(keys)) {
       try {
         const { payload } = await this.#jose.jwtVerify(token, finder, {
@@ -86,7 +83,7 @@ export class TokenReader {
     const validMs = Math.floor(Number(claims['exp']) * 1_000 + graceMs - unixMs)
     if (validMs <= 0) return rejection(expired)
     try {
-      const username = nameFrom(claims[this.#settings.nameClaim])
+      const username = nameFrom(claims[this.settings.nameClaim])
       return { ok: true, username, rules: rulesFrom(claims['jwp_permissions']), validMs, graceMs }
     } catch (error) {
       return rejection((error as Error).message)

@@ -25,7 +25,7 @@ export async function* partsIn(path: string, start: number, end: number): AsyncG
   const file = await open(path)
   let at = start
   const take = async (length: number): Promise<Buffer> => {
-    if (at + length > end) throw new RangeError('its history is cut short')
+    if (at + length > end) throw new RangeError('its history is truncated')
     const { buffer } = await file.read(Buffer.alloc(length), 0, length, at)
     at += length
     return buffer

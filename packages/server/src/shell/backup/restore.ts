@@ -87,8 +87,9 @@ async function fill(folder: string, state: StoredState): Promise<void> {
     tables.root.transactionSync(() => {
       // Newer entries have brought a newer one.
       if (fact(tables, 'format', count) === undefined)
-        tables.facts.putSync('format', encodeRecord(firstFormat))
-      tables.facts.putSync('starts', encodeRecord(1))
+        tables.digests.put(tables.facts, 'format', encodeRecord(firstFormat))
+      tables.digests.put(tables.facts, 'starts', encodeRecord(1))
+      tables.digests.store()
     })
   } finally {
     await tables.root.close()

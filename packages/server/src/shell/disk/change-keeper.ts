@@ -5,6 +5,7 @@
 import type { StoreChange } from '@jwp/server/core'
 import type { ChangeGroup } from './change-bytes.js'
 import type { ChangeWriter } from './change-writer.js'
+import type { Eraser } from './eraser.js'
 import type { Journal } from './journal.js'
 
 /** Of changes that only the journal has: each takes up to a kilobyte of memory beside its entries. */
@@ -14,8 +15,6 @@ const maxChanges = 8_192
 const maxRows = 4_096
 
 export class ChangeKeeper {
-  readonly #journal: Journal
-  readonly #writer: ChangeWriter
   /** What the current file of the journal holds. */
   #gathered: ChangeGroup[] = []
   #count = 0
@@ -23,10 +22,13 @@ export class ChangeKeeper {
   #writing: Promise<void> | undefined
   #failure: Error | undefined
 
-  constructor(journal: Journal, writer: ChangeWriter) {
-    this.#journal = journal
-    this.#writer = writer
-  }
+  /** @param onIdle a checkpoint has ended */
+  constructor(
+    private readonly journal: Journal,
+    private readonly writer: ChangeWriter,
+    private readonly eraser: Pick<Eraser, 'isDue' | 'schedule' | 'step'>,
+    private readonly onIdle: () => void,
+  ) {}
 
   /**
    * One call at a time.
@@ -36,14 +38,14 @@ export class ChangeKeeper {
   keep(group: ChangeGroup): Promise<void> | undefined {
     if (this.#failure !== undefined) throw this.#failure
     const isForTables = (change: StoreChange): boolean =>
-      hasManyRows(change) || this.#writer.bringsNewFormat(change)
+      hasManyRows(change) || this.writer.bringsNewFormat(change)
     if (group.changes.some(isForTables)) return this.#keepInTables(group)
-    if (this.#journal.isFull || this.#count >= maxChanges) {
+    if (this.journal.isFull || this.#count >= maxChanges) {
       // The other file is free only then. Until then whoever publishes waits, as for any slow disk.
       if (this.#writing !== undefined) return this.#settle().then(() => this.keep(group))
       this.#toTables()
     }
-    const written = this.#journal.write(group)
+    const written = this.journal.write(group)
     if (written !== undefined) return written.then(() => this.#add(group))
     this.#add(group)
     return undefined
@@ -52,8 +54,20 @@ export class ChangeKeeper {
   async #keepInTables(group: ChangeGroup): Promise<void> {
     await this.#settle()
     this.#add(group)
+    this.journal.skip()
     this.#toTables()
     await this.#settle()
+    this.journal.seal()
+  }
+
+  /**
+   * Begins the checkpoint that the eraser waits for, if it can. Not during `keep`.
+   * @throws as `keep`
+   */
+  erase(): void {
+    if (!this.eraser.isDue || this.#writing !== undefined) return
+    if (this.#failure !== undefined) throw this.#failure
+    this.#toTables()
   }
 
   /** Brings everything into the tables, so that the next start finds it there. */
@@ -71,22 +85,28 @@ export class ChangeKeeper {
   #add(group: ChangeGroup): void {
     this.#gathered.push(group)
     this.#count += group.changes.length
+    if (group.changes.some(({ drop, restart }) => (drop ?? restart) !== undefined)) this.eraser.schedule()
   }
 
   #toTables(): void {
     const groups = this.#gathered
     this.#gathered = []
     this.#count = 0
-    this.#journal.turn()
-    this.#writing = this.#writer.write(groups, this.#journal.number).then(
-      () => {
-        this.#writing = undefined
-      },
-      (error: unknown) => {
-        this.#writing = undefined
+    this.journal.turn()
+    this.#writing = this.#checkpoint(groups)
+      .catch((error: unknown) => {
         this.#failure = error as Error
-      },
-    )
+      })
+      .then(() => {
+        this.#writing = undefined
+        if (this.eraser.isDue) setImmediate(this.onIdle)
+      })
+  }
+
+  async #checkpoint(groups: readonly ChangeGroup[]): Promise<void> {
+    const { isDue } = this.eraser
+    if (groups.length > 0) await this.writer.write(groups, this.journal.number)
+    if (isDue) await this.eraser.step()
   }
 
   async #settle(): Promise<void> {

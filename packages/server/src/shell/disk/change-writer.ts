@@ -1,7 +1,4 @@
-/**
- * Turns changes into writes of one transaction. Nothing is read back: the writer remembers what it needs to know of
- * the disk.
- */
+/** Turns changes into writes of one transaction. The writer remembers what it needs to know of the disk. */
 import { setImmediate } from 'node:timers/promises'
 import { levelNeededBy } from '@jwp/protocol'
 import type { BaseAdvance, StoreChange, StoredBase, StoredTable } from '@jwp/server/core'
@@ -30,16 +27,15 @@ export interface StoredShape {
 }
 
 export class ChangeWriter {
-  readonly #tables: Tables
-  readonly #shape: StoredShape
   /** Of this transaction: only the last value of each is written. */
   readonly #facts = new Map<FactName, unknown>()
   /** Software that does not read this format cannot read what the folder holds. */
   #format: number
 
-  constructor(tables: Tables, shape: StoredShape) {
-    this.#tables = tables
-    this.#shape = shape
+  constructor(
+    private readonly tables: Tables,
+    private readonly shape: StoredShape,
+  ) {
     this.#format = shape.format
   }
 
@@ -57,18 +53,18 @@ export class ChangeWriter {
     // A batch is made at a stretch. This one may be of a million rows: it stays open while other work gets its turns.
     // As a child it is undone if it fails in the middle.
     try {
-      await this.#tables.root.childTransaction(async () => {
+      await this.tables.root.childTransaction(async () => {
         for (const _ of this.#stretches(groups, number)) await setImmediate()
       })
     } catch (error) {
       throw await reasonOf(error)
     }
-    this.#shape.log.committed(groups.findLast(({ changes }) => changes.length > 0)?.changes.at(-1)?.number)
+    this.shape.log.committed(groups.findLast(({ changes }) => changes.length > 0)?.changes.at(-1)?.number)
   }
 
   /** Writes as it is run through, with a stop after every so many changes and rows. */
   *#stretches(groups: readonly ChangeGroup[], number: number): Generator<void> {
-    const { log, queue } = this.#shape
+    const { log, queue } = this.shape
     const before = log.end
     let written = 0
     for (const { changes, contacts } of groups) {
@@ -79,15 +75,18 @@ export class ChangeWriter {
       if (contacts !== undefined) this.#facts.set('contacts', contacts)
     }
     log.write()
+    log.blankDropped()
     queue.write()
     if (log.end !== before) this.#facts.set('end', log.end)
     this.#facts.set('journal', number)
-    for (const [name, value] of this.#facts) void this.#tables.facts.put(name, encodeRecord(value))
+    for (const [name, value] of this.#facts)
+      this.tables.digests.put(this.tables.facts, name, encodeRecord(value))
     this.#facts.clear()
+    this.tables.digests.store()
   }
 
   *#apply(change: StoreChange): Generator<void> {
-    const { log, queue } = this.#shape
+    const { log, queue } = this.shape
     const { restart, cutTo, append, drop, commit, highestEpochNumber, cursors } = change
     if (this.bringsNewFormat(change)) this.#facts.set('format', (this.#format = formatOf(change)))
     if (restart !== undefined) yield* this.#restart(restart)
@@ -97,24 +96,25 @@ export class ChangeWriter {
     if (commit !== undefined) this.#facts.set('commit', commit)
     if (highestEpochNumber !== undefined) this.#facts.set('epoch', highestEpochNumber)
     if (change.oldestLevel !== undefined) this.#facts.set('oldest-level', change.oldestLevel)
+    if (change.strict !== undefined) this.#facts.set('strict', change.strict)
     if (change.queued !== undefined || change.unqueued !== undefined)
       queue.change(change.queued ?? [], change.unqueued ?? [])
     for (const [publisher, index] of cursors ?? []) {
-      if (index === 0) void this.#tables.cursors.remove(publisher)
-      else void this.#tables.cursors.put(publisher, index)
+      if (index === 0) this.tables.digests.remove(this.tables.cursors, publisher)
+      else this.tables.digests.put(this.tables.cursors, publisher, index)
     }
   }
 
   *#restart(base: StoredBase): Generator<void> {
-    void this.#tables.marks.clearAsync()
-    for (const store of this.#shape.projections) store.clear()
-    this.#shape.others.restart()
-    this.#shape.log.restart(base.index)
+    this.tables.digests.clear(this.tables.marks)
+    for (const store of this.shape.projections) store.clear()
+    this.shape.others.restart()
+    this.shape.log.restart(base.index)
     yield* this.#base(base, (table) => table.toRecords(base))
   }
 
   *#drop(drop: NonNullable<StoreChange['drop']>): Generator<void> {
-    this.#shape.log.dropTo(drop.index)
+    this.shape.log.dropTo(drop.index)
     yield* this.#base(drop, (table) => table.writes(drop))
   }
 
@@ -124,17 +124,21 @@ export class ChangeWriter {
   ): Generator<void> {
     this.#facts.set('base', { index, lineage, lastTimestamp })
     if (level !== undefined) this.#facts.set('level', level)
-    this.#shape.others.append(index, others)
+    this.shape.others.append(index, others)
     yield* inStretches(marks, ([publisher, n]) => {
-      if (n === 0) void this.#tables.marks.remove(publisher)
-      else void this.#tables.marks.put(publisher, n)
+      if (n === 0) this.tables.digests.remove(this.tables.marks, publisher)
+      else this.tables.digests.put(this.tables.marks, publisher, n)
     })
-    for (const store of this.#shape.projections)
+    for (const store of this.shape.projections)
       yield* inStretches(writesTo(store.table), ([key, value]) => store.write(key, value))
   }
 }
 
-function formatOf({ restart, append, queued }: StoreChange): number {
+const levelOfStrictMode = 4
+
+function formatOf({ restart, append, queued, strict }: StoreChange): number {
+  // An older release would run it in the default mode.
+  if (strict !== undefined) return formatAt(levelOfStrictMode)
   const inEntries = levelNeededBy([...(append?.runs ?? []), ...(queued ?? [])], nodePlatform)
   return formatAt(Math.max(restart?.level ?? 1, inEntries))
 }

@@ -10,13 +10,10 @@ import { ReplaceableHistory } from './history/replaceable-history.js'
 import { checkFile } from './lmdb-file.js'
 
 export class DataStores {
-  readonly log: DiskStore
-  readonly #history: ReplaceableHistory
-
-  private constructor(log: DiskStore, history: ReplaceableHistory) {
-    this.log = log
-    this.#history = history
-  }
+  private constructor(
+    readonly log: DiskStore,
+    private readonly history: ReplaceableHistory,
+  ) {}
 
   /** @throws CannotStart */
   static async open(options: DiskStoreOptions): Promise<DataStores> {
@@ -40,29 +37,29 @@ export class DataStores {
   }
 
   takeForCore(): ServerOptions['disk'] {
-    return { ...this.log.takeForCore(), history: this.#history }
+    return { ...this.log.takeForCore(), history: this.history }
   }
 
   /** Starts the history's background work. */
   start(handle: (input: ServerInput) => void, warn: (info: string) => void): void {
-    this.#history.start({ handle, warn })
+    this.history.start({ handle, warn })
   }
 
   storeHistory(write: HistoryWrite): void {
-    this.#history.write(write)
+    this.history.write(write)
   }
 
   copyHistory(): HistoryCopy | undefined {
-    return this.#history.copy()
+    return this.history.copy()
   }
 
   async close(): Promise<void> {
-    await this.#history.close()
+    await this.history.close()
     await this.log.close()
   }
 
   /** As if the process had been killed. */
   async abandon(): Promise<void> {
-    await Promise.all([this.#history.close(), this.log.abandon()])
+    await Promise.all([this.history.close(), this.log.abandon()])
   }
 }

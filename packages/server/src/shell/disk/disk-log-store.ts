@@ -1,6 +1,7 @@
 /** The `LogStore` of a data folder: the `log` table as of the last checkpoint. */
 import type { LogIndex, LogRun } from '@jwp/protocol'
 import { countOf, MalformedBytes, unpackLog } from '@jwp/protocol'
+import { entryCountOf } from '@jwp/protocol/internal'
 import type { LogStore, StoredBlock } from '@jwp/server/core'
 import type { LogBlocks } from './log-blocks.js'
 import { DamagedData, decodeBlock } from './record.js'
@@ -12,7 +13,7 @@ const prefetchBlocks = 32
 export class DiskLogStore implements LogStore {
   readonly #table: Tables['log']
   readonly #blocks: LogBlocks
-  #isPrefetching = false
+  #prefetching: Promise<void> | undefined
   /** The last read-ahead covers readers in this range. */
   #prefetched: readonly [LogIndex, LogIndex] = [0, 0]
 
@@ -64,8 +65,7 @@ export class DiskLogStore implements LogStore {
     for (let index = this.first; index <= this.last;) {
       const [key = Infinity, nextKey = Infinity] = this.#blocks.keysFrom(index, 2)
       const record = key <= index ? this.#borrow(key) : undefined
-      // A block begins with the number of its entries.
-      const end = record === undefined ? 0 : key + contentOf(record, key).readUInt32LE(0)
+      const end = record === undefined ? 0 : key + entryCountOf(contentOf(record, key))
       if (end <= index) throw new DamagedData(`log entry ${index} is missing`)
       index = Math.min(end, nextKey)
     }
@@ -97,12 +97,18 @@ export class DiskLogStore implements LogStore {
 
   /** Loads the following blocks into the page cache, off the event loop. */
   prefetch(index: LogIndex): void {
-    if (this.#isPrefetching || (this.#prefetched[0] <= index && index < this.#prefetched[1])) return
+    if (this.#prefetching !== undefined || (this.#prefetched[0] <= index && index < this.#prefetched[1]))
+      return
     const keys = this.#blocks.keysFrom(index, 1 + prefetchBlocks).slice(1)
     if (keys.length === 0) return
     this.#prefetched = [index, keys[keys.length >> 1]!]
-    this.#isPrefetching = true
-    void this.#table.prefetch(keys, () => (this.#isPrefetching = false))
+    const end = (): undefined => (this.#prefetching = undefined)
+    this.#prefetching = this.#table.prefetch(keys).then(end, end)
+  }
+
+  /** Waits for the read-ahead in progress. */
+  async prefetched(): Promise<void> {
+    await this.#prefetching
   }
 
   /** Every block in order, one at a time. @throws DamagedData */

@@ -8,14 +8,15 @@ import type { LogStore, ServerInput, StoreChange, StoredBlock, StoredState } fro
 import { CannotStart } from '../server-process-options.js'
 import { ChangeKeeper } from './change-keeper.js'
 import { ChangeWriter } from './change-writer.js'
-import { DamagedFolder } from './damaged-folder.js'
+import { cannotUse } from './damaged-folder.js'
 import { DataFolder, whyNoGrowth } from './data-folder.js'
 import type { DiskLogStore } from './disk-log-store.js'
 import { describeTrouble } from './disk-trouble.js'
+import { Eraser } from './eraser.js'
 import { Journal, makeJournal, readJournal } from './journal.js'
 import { checkFile } from './lmdb-file.js'
 import { fact, identify, readContents, type FolderContents } from './read-state.js'
-import { DamagedData, encodeRecord } from './record.js'
+import { DamagedData, encodeRecord, isDamage } from './record.js'
 import {
   firstFormat,
   isReadable,
@@ -28,6 +29,9 @@ import {
 /** One write holds about this much, in bytes of bodies. */
 const groupBytes = 4_194_304
 
+/** The longest time from a drop to the beginning of its erasure. */
+const maxEraseDelayMs = 30_000
+
 export interface DiskStoreOptions extends TablesOptions {
   readonly path: string
   /** The server's name, if it is known already: another server's folder is then refused before it is migrated. */
@@ -37,18 +41,16 @@ export interface DiskStoreOptions extends TablesOptions {
 }
 
 export class DiskStore {
-  readonly #folder: DataFolder
-  readonly #tables: Tables
   /** Remembered from the run before, newest first. */
   readonly contacts: readonly Address[]
   readonly #writer: ChangeWriter
   readonly #log: DiskLogStore
-  readonly #sync: boolean
   /** Number of the last write to the journal. */
   readonly #journalled: number
   #journal: Journal | undefined
   /** From the beginning of this run on. */
   #keeper: ChangeKeeper | undefined
+  #eraser: Eraser | undefined
   readonly #owner: string | undefined
   #restored: StoredState | undefined
   #handle: (input: ServerInput) => void = () => undefined
@@ -57,13 +59,15 @@ export class DiskStore {
   #writing: Promise<void> | undefined
   #isBroken = false
 
-  private constructor(folder: DataFolder, tables: Tables, contents: FolderContents, sync: boolean) {
-    this.#folder = folder
-    this.#tables = tables
+  private constructor(
+    private readonly folder: DataFolder,
+    private readonly tables: Tables,
+    contents: FolderContents,
+    private readonly sync: boolean,
+  ) {
     this.#restored = contents.state
     this.#log = contents.log
     this.contacts = contents.contacts
-    this.#sync = sync
     this.#owner = fact(tables, 'server', String)
     this.#journalled = fact(tables, 'journal', count) ?? 0
     this.#writer = new ChangeWriter(tables, contents.shape)
@@ -95,6 +99,7 @@ export class DiskStore {
         await migrate(path, onProgress)
       }
       tables = await openTables(path, { sync })
+      tables.digests.verify()
       let contents = readContents(tables)
       contents.log.verify()
       if (version !== undefined && (await bringIntoTables(folder, tables, contents)))
@@ -140,7 +145,7 @@ export class DiskStore {
     try {
       return this.#log.read(index, isSparse)
     } catch (error) {
-      const info = `cannot read the log in ${this.#folder.path}: ${describeTrouble(error)}`
+      const info = `cannot read the log in ${this.folder.path}: ${describeTrouble(error)}`
       // The core does not see the failure of a read outside its inputs, such as a backup's.
       setImmediate(() => this.#handle({ type: 'store-failed', info }))
       throw new Error(info, { cause: error })
@@ -149,41 +154,62 @@ export class DiskStore {
 
   /** The secret by which other servers knew this one in the last run. */
   get secret(): string | undefined {
-    return fact(this.#tables, 'secret', String)
+    return fact(this.tables, 'secret', String)
   }
 
   /**
    * From now on the folder is this server's, and a new run of it has begun.
    * @param handle is told `stored` and `store-failed`
+   * @param retentionMs how long the log keeps entries. A short retention hastens their erasure too.
    * @returns how many runs there have been, this one included
    * @throws CannotStart when it is another server's
    */
-  begin({ name, secret }: Address, handle: (input: ServerInput) => void): number {
-    refuseOtherOwner(this.#folder.path, this.#owner, name)
+  begin({ name, secret }: Address, handle: (input: ServerInput) => void, retentionMs = Infinity): number {
+    refuseOtherOwner(this.folder.path, this.#owner, name)
     this.#handle = handle
     try {
-      const starts = (fact(this.#tables, 'starts', count) ?? 0) + 1
-      if (starts === 1) makeJournal(this.#folder.path)
-      this.#journal = new Journal(this.#folder.path, this.#journalled, { sync: this.#sync })
-      this.#keeper = new ChangeKeeper(this.#journal, this.#writer)
-      this.#tables.root.transactionSync(() => {
-        const { facts } = this.#tables
-        if (fact(this.#tables, 'format', count) === undefined)
-          facts.putSync('format', encodeRecord(firstFormat))
-        facts.putSync('server', encodeRecord(name))
-        facts.putSync('secret', encodeRecord(secret))
-        facts.putSync('starts', encodeRecord(starts))
+      const starts = (fact(this.tables, 'starts', count) ?? 0) + 1
+      if (starts === 1) makeJournal(this.folder.path)
+      const journal = (this.#journal = new Journal(this.folder.path, this.#journalled, { sync: this.sync }))
+      this.#eraser = this.#startEraser(journal, Math.min(maxEraseDelayMs, Math.max(1_000, retentionMs)))
+      this.#keeper = new ChangeKeeper(journal, this.#writer, this.#eraser, () => this.#write())
+      this.tables.root.transactionSync(() => {
+        const { facts, digests } = this.tables
+        if (fact(this.tables, 'format', count) === undefined)
+          digests.put(facts, 'format', encodeRecord(firstFormat))
+        digests.put(facts, 'server', encodeRecord(name))
+        digests.put(facts, 'secret', encodeRecord(secret))
+        digests.put(facts, 'starts', encodeRecord(starts))
+        digests.put(facts, 'journal', encodeRecord(journal.skip()))
+        digests.store()
       })
-      this.#folder.hasBegun()
+      journal.seal()
+      this.folder.hasBegun()
       return starts
     } catch (error) {
-      throw cannotUse(this.#folder.path, error)
+      throw cannotUse(this.folder.path, error)
     }
+  }
+
+  #startEraser(journal: Journal, delayMs: number): Eraser {
+    const eraser = new Eraser({
+      folder: this.folder.path,
+      sync: this.sync,
+      delayMs,
+      journal,
+      endOldReads: () => {
+        this.tables.root.resetReadTxn()
+        return this.#log.prefetched()
+      },
+      onDue: () => this.#write(),
+    })
+    eraser.schedule()
+    return eraser
   }
 
   /** For what was read back and made no sense to the core: what is wrong, in words. */
   cannotGoOn(error: unknown): CannotStart {
-    return cannotUse(this.#folder.path, new DamagedData((error as Error).message))
+    return cannotUse(this.folder.path, new DamagedData((error as Error).message))
   }
 
   store(change: StoreChange): void {
@@ -200,6 +226,7 @@ export class DiskStore {
 
   /** Everything that was to be stored is, unless the disk has failed. */
   async close(): Promise<void> {
+    this.#eraser?.stop()
     while (this.#writing !== undefined) await this.#writing
     try {
       // A disk that takes nothing would not take this.
@@ -213,6 +240,7 @@ export class DiskStore {
 
   /** As if the process had been killed, as far as that can be had within it. */
   async abandon(): Promise<void> {
+    this.#eraser?.stop()
     this.#waiting = []
     this.#contacts = undefined
     this.#handle = () => undefined
@@ -223,18 +251,19 @@ export class DiskStore {
 
   async #release(): Promise<void> {
     this.#journal?.close()
-    await this.#tables.root.close()
-    this.#folder.close()
+    await this.tables.root.close()
+    this.folder.close()
   }
 
   #write(): void {
     const keeper = this.#keeper
     while (keeper !== undefined && this.#writing === undefined && !this.#isBroken) {
-      if (this.#waiting.length === 0 && this.#contacts === undefined) return
-      const changes = this.#waiting.splice(0, groupLength(this.#waiting))
-      const contacts = this.#contacts
-      this.#contacts = undefined
       try {
+        keeper.erase()
+        if (this.#waiting.length === 0 && this.#contacts === undefined) return
+        const changes = this.#waiting.splice(0, groupLength(this.#waiting))
+        const contacts = this.#contacts
+        this.#contacts = undefined
         const writing = keeper.keep({ changes, contacts })
         if (writing === undefined) this.#written(changes)
         else
@@ -264,8 +293,8 @@ export class DiskStore {
     this.#isBroken = true
     this.#waiting = []
     this.#writing = undefined
-    const why = whyNotWritten(this.#folder, error)
-    this.#handle({ type: 'store-failed', info: `cannot write to ${this.#folder.path}: ${why}` })
+    const why = whyNotWritten(this.folder, error)
+    this.#handle({ type: 'store-failed', info: `cannot write to ${this.folder.path}: ${why}` })
   }
 }
 
@@ -288,6 +317,7 @@ async function bringIntoTables(
   try {
     await new ChangeWriter(tables, shape).write(groups, number)
   } catch (error) {
+    if (isDamage(error) && whyNoGrowth(folder.path) === undefined) throw error
     throw new CannotStart('data', `cannot write to ${folder.path}: ${whyNotWritten(folder, error)}`)
   }
   return true
@@ -307,11 +337,4 @@ function groupLength(changes: readonly StoreChange[]): number {
     bytes += bytesOf(append?.runs ?? []) + bytesOf(queued ?? [])
   }
   return length
-}
-
-function cannotUse(path: string, error: unknown): CannotStart {
-  if (error instanceof CannotStart) return error
-  const isLmdbs = /MDB_/.test((error as Error).message)
-  if (error instanceof DamagedData || isLmdbs) return new DamagedFolder(path, (error as Error).message)
-  return new CannotStart('data', `cannot use ${path}: ${describeTrouble(error)}`)
 }

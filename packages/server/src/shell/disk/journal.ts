@@ -21,7 +21,8 @@ import {
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { groupFrom, partsOf, type ChangeGroup } from './change-bytes.js'
-import { frameHeadBytes, framesAfter, sealFrame, type FramesFile } from './journal-frame.js'
+import { frameHeadBytes, framesAfter, sealAfter, sealFrame, type FramesFile } from './journal-frame.js'
+import { overwrite } from './overwrite.js'
 import { DamagedData } from './record.js'
 
 export const journalFiles = ['journal-1', 'journal-2'] as const
@@ -51,8 +52,16 @@ export interface JournalOptions {
   readonly sync: boolean
 }
 
+interface JournalFile {
+  readonly path: string
+  readonly handle: number
+  /** Its writes do not wait for the disk. */
+  readonly lazyHandle: number
+  readonly seed: number
+}
+
 export class Journal {
-  readonly #files: readonly { readonly handle: number; readonly seed: number }[]
+  readonly #files: readonly JournalFile[]
   readonly #sync: boolean
   readonly #memory = Buffer.allocUnsafeSlow(keptBytes)
   #current = 0
@@ -66,10 +75,11 @@ export class Journal {
   constructor(folder: string, number: number, { sync }: JournalOptions) {
     const flags = constants.O_RDWR | (sync && flushesWithWrite ? constants.O_DSYNC : 0)
     this.#files = journalFiles.map((name) => {
-      const handle = openSync(join(folder, name), flags)
+      const path = join(folder, name)
+      const handle = openSync(path, flags)
       const seed = Buffer.alloc(seedChecksumAt - seedAt)
       readSync(handle, seed, 0, seed.length, seedAt)
-      return { handle, seed: seed.readUInt32LE() }
+      return { path, handle, lazyHandle: openSync(path, 'r+'), seed: seed.readUInt32LE() }
     })
     this.#sync = sync
     this.#number = number
@@ -88,6 +98,24 @@ export class Journal {
   turn(): void {
     this.#current = 1 - this.#current
     this.#position = framesFrom
+  }
+
+  /** Gives a number to a write that goes to the tables alone. `seal` follows once they have it. */
+  skip(): number {
+    return ++this.#number
+  }
+
+  /** From now on, the loss of any write so far is detected. */
+  seal(): void {
+    const { lazyHandle, seed } = this.#files[this.#current]!
+    writeSync(lazyHandle, sealAfter(this.#number, seed), 0, frameHeadBytes, this.#position)
+  }
+
+  /** Overwrites the frames of the other file, which the tables must have. */
+  async wipeIdleFile(): Promise<void> {
+    const { path, lazyHandle, seed } = this.#files[1 - this.#current]!
+    writeSync(lazyHandle, sealAfter(this.#number, seed), 0, frameHeadBytes, framesFrom)
+    await overwrite(path, [[framesFrom + frameHeadBytes, Infinity]], this.#sync)
   }
 
   /**
@@ -117,10 +145,11 @@ export class Journal {
   #written(frame: Buffer): void {
     this.#position += frame.length
     this.#number++
+    this.seal()
   }
 
   close(): void {
-    for (const { handle } of this.#files) closeSync(handle)
+    for (const { handle, lazyHandle } of this.#files) for (const each of [handle, lazyHandle]) closeSync(each)
   }
 
   #frameOf(parts: readonly Uint8Array[]): Buffer {

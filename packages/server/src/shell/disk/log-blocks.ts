@@ -1,15 +1,15 @@
 /**
  * The log on disk: blocks of entries in columns, under the index of their first.
  *
- * A block is never rewritten. Cutting the log removes the blocks that begin beyond the end; one that reaches across it
+ * A block keeps its place. Cutting the log removes the blocks that begin beyond the end; one that reaches across it
  * keeps its tail, which no longer counts: a block counts up to where the next one begins, and the last one up to the
  * end. In the same way a block goes when all of its entries that count are at or below the base.
  *
  * What many turns have appended gathers until it fills a block, or until the transaction ends.
  */
-import type { BatchLimits, LogIndex, LogRun } from '@jwp/protocol'
-import { countOf, inBatches, packLog } from '@jwp/protocol'
-import { encodeBlock } from './record.js'
+import type { BatchLimits, LogIndex } from '@jwp/protocol'
+import { asPublisherId, countOf, inBatches, LogRun, packLog, unpackLog } from '@jwp/protocol'
+import { decodeBlock, encodeBlock } from './record.js'
 import type { Tables } from './tables.js'
 
 /** Small, because reading one entry costs its whole block. The entry that fills a block may exceed the size. */
@@ -23,20 +23,24 @@ export interface LogCheckpoint {
 }
 
 export class LogBlocks {
-  readonly #tables: Tables
   /** First indexes in rising order; the first `#dead` are gone already. */
   #firsts: LogIndex[]
   #dead = 0
   #base: LogIndex
   #end: LogIndex
   #checkpoint: LogCheckpoint
+  #blankedUpTo: LogIndex = 0
   /** The last entries up to the end, which no block holds yet. */
   #gathered: LogRun[] = []
   #gatheredCount = 0
   readonly #scratch = Buffer.allocUnsafeSlow(2 * blockLimits.maxBytes)
 
-  constructor(tables: Tables, firsts: LogIndex[], base: LogIndex, end: LogIndex) {
-    this.#tables = tables
+  constructor(
+    private readonly tables: Tables,
+    firsts: LogIndex[],
+    base: LogIndex,
+    end: LogIndex,
+  ) {
     this.#firsts = firsts
     this.#base = base
     this.#end = end
@@ -70,10 +74,10 @@ export class LogBlocks {
   restart(index: LogIndex): void {
     this.#gathered = []
     this.#gatheredCount = 0
-    void this.#tables.log.clearAsync()
+    this.tables.digests.clear(this.tables.log)
     this.#firsts = []
     this.#dead = 0
-    this.#base = this.#end = index
+    this.#base = this.#end = this.#blankedUpTo = index
   }
 
   truncateTo(end: LogIndex): void {
@@ -81,7 +85,7 @@ export class LogBlocks {
     this.write()
     this.#end = end
     while (this.#firsts.length > this.#dead && this.#firsts.at(-1)! > end)
-      void this.#tables.log.remove(this.#firsts.pop()!)
+      this.tables.digests.remove(this.tables.log, this.#firsts.pop()!)
   }
 
   append(from: LogIndex, runs: readonly LogRun[]): void {
@@ -98,7 +102,7 @@ export class LogBlocks {
   write(): void {
     let first = this.#end - this.#gatheredCount + 1
     for (const block of inBatches(this.#gathered, blockLimits)) {
-      this.#tables.log.putSync(first, encodeBlock(packLog(block), this.#scratch))
+      this.tables.digests.put(this.tables.log, first, encodeBlock(packLog(block), this.#scratch))
       this.#firsts.push(first)
       first += countOf(block)
     }
@@ -109,13 +113,38 @@ export class LogBlocks {
   dropTo(base: LogIndex): void {
     this.write()
     while (this.#dead < this.#firsts.length && this.#lastOf(this.#dead) <= base)
-      void this.#tables.log.remove(this.#firsts[this.#dead++]!)
+      this.tables.digests.remove(this.tables.log, this.#firsts[this.#dead++]!)
     if (this.#dead * 2 > this.#firsts.length) {
       this.#firsts.splice(0, this.#dead)
       this.#dead = 0
     }
     this.#base = base
     this.#end = Math.max(this.#end, base)
+  }
+
+  /** Replaces the dropped entries of the first block by empty ones, since the block may outlast them by far. */
+  blankDropped(): void {
+    const first = this.#firsts[this.#dead] ?? Infinity
+    if (first > this.#base || this.#blankedUpTo === this.#base) return
+    const record = this.tables.log.get(first) ?? Buffer.alloc(0)
+    const runs: LogRun[] = []
+    let left = this.#base + 1 - first
+    for (const run of unpackLog(decodeBlock(record, `the block of log entries at ${first}`))) {
+      const { epoch, firstTimestamp, count } = run
+      const blank = {
+        publisher: asPublisherId('-'),
+        n: 1,
+        epoch,
+        kind: 'barrier',
+        body: new Uint8Array(0),
+      } as const
+      for (let k = 0; k < Math.min(left, count); k++)
+        runs.push(LogRun.of({ ...blank, timestamp: firstTimestamp + k }))
+      if (left < count) runs.push(run.slice(Math.max(0, left)))
+      left -= count
+    }
+    this.tables.digests.put(this.tables.log, first, encodeBlock(packLog(runs)))
+    this.#blankedUpTo = this.#base
   }
 
   /** The last index that counts of the block at this place. */

@@ -2,10 +2,9 @@
 import type { StoredBase, StoredTable } from '@jwp/server/core'
 import type { Database, RangeOptions } from 'lmdb'
 import { decodeRecord, encodeRecord } from './record.js'
+import type { TableDigests } from './table-digests.js'
 
 export class ProjectionStore {
-  readonly table: StoredTable
-  readonly #database: Database<Buffer, string | number>
   /** Of a sequence: the number under which each key's record is stored. */
   readonly #numbers = new Map<string, number>()
   #lastNumber = 0
@@ -13,9 +12,11 @@ export class ProjectionStore {
   readonly #prefix: string
   readonly #keys = new Set<string>()
 
-  constructor(table: StoredTable, database: Database<Buffer, string | number>) {
-    this.table = table
-    this.#database = database
+  constructor(
+    readonly table: StoredTable,
+    private readonly database: Database<Buffer, string | number>,
+    private readonly digests: TableDigests,
+  ) {
     this.#prefix = table.layout === 'records' ? `${table.name}/` : ''
   }
 
@@ -25,7 +26,7 @@ export class ProjectionStore {
    */
   read(): Partial<StoredBase> {
     const { table } = this
-    const records = [...this.#database.getRange(this.#range)].map(({ key: stored, value }) => {
+    const records = [...this.database.getRange(this.#range)].map(({ key: stored, value }) => {
       const key = `${stored}`.slice(this.#prefix.length)
       if (table.layout === 'records') this.#keys.add(key)
       const what = table.label === undefined ? key : `${table.label} ${key}`
@@ -43,7 +44,7 @@ export class ProjectionStore {
   /** Before all records are written anew. A single value is overwritten instead. */
   clear(): void {
     if (this.table.layout === 'records') for (const key of this.#keys) this.write(key, undefined)
-    else if (this.table.layout !== 'value') void this.#database.clearAsync()
+    else if (this.table.layout !== 'value') this.digests.clear(this.database)
     this.#numbers.clear()
     this.#lastNumber = 0
   }
@@ -70,7 +71,7 @@ export class ProjectionStore {
   }
 
   #put(key: string | number, value: unknown): void {
-    if (value === undefined) void this.#database.remove(key)
-    else void this.#database.put(key, encodeRecord(value))
+    if (value === undefined) this.digests.remove(this.database, key)
+    else this.digests.put(this.database, key, encodeRecord(value))
   }
 }

@@ -32,16 +32,13 @@ interface Piece {
 }
 
 export class QueueBlocks {
-  readonly #tables: Tables
   readonly #piecesOf = new Map<PublisherId, Piece[]>()
   #nextNumber = 1
   /** Queued by the transaction that is being put together. */
   readonly #queued = new RunTable()
   readonly #touched = new Set<QueueBlock>()
 
-  constructor(tables: Tables) {
-    this.#tables = tables
-  }
+  constructor(private readonly tables: Tables) {}
 
   /** A block that the disk has: these of its entries are in the queue, those have left it. */
   restored(number: number, runs: readonly EntryRun[], gone: readonly NumberRange[]): void {
@@ -61,16 +58,17 @@ export class QueueBlocks {
   /** The transaction is complete: writes what is left of its changes. */
   write(): void {
     for (const block of this.#touched) {
-      if (block.left > 0) void this.#tables.unqueued.put(block.number, encodeRecord(block.gone))
+      if (block.left > 0)
+        this.tables.digests.put(this.tables.unqueued, block.number, encodeRecord(block.gone))
       else {
-        void this.#tables.queue.remove(block.number)
-        void this.#tables.unqueued.remove(block.number)
+        this.tables.digests.remove(this.tables.queue, block.number)
+        this.tables.digests.remove(this.tables.unqueued, block.number)
       }
     }
     this.#touched.clear()
     for (const runs of inBatches(this.#queued.all(), diskBlockLimits)) {
       const number = this.#nextNumber++
-      void this.#tables.queue.put(number, encodeBlock(packPending(runs)))
+      this.tables.digests.put(this.tables.queue, number, encodeBlock(packPending(runs)))
       this.#index({ number, left: countOf(runs), gone: [] }, runs)
     }
     this.#queued.clear()

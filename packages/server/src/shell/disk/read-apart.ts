@@ -2,9 +2,13 @@
  * A process of its own that touches every page of a data folder's LMDB file, and begins to write: see
  * `check-process.ts`. It knows no format, and so starts quickly. Nothing in the folder changes.
  */
-import { ABORT, type Database } from 'lmdb'
+import { join } from 'node:path'
+import type { Database } from 'lmdb'
+import { checkPages } from './check-pages.js'
 import { endCheck } from './check-process.js'
 import { openEnvironment } from './environment.js'
+import { LmdbPages } from './lmdb-pages.js'
+import { probeWrite } from './probe-write.js'
 import { isDamage } from './record.js'
 
 try {
@@ -14,11 +18,8 @@ try {
     (name) => (root.openDB(String(name), raw) as Database<Buffer, Buffer> | undefined) ?? [],
   )
   for (const table of tables) for (const key of table.getKeys()) table.getBinaryFast(key)
-  // A write that needs a new page walks the list of free pages.
-  root.transactionSync(() => {
-    for (const table of tables) table.putSync(Buffer.of(0xff), Buffer.alloc(20_000))
-    return ABORT
-  })
+  checkPages(new LmdbPages(join(process.argv[2]!, 'data.mdb')))
+  probeWrite(root, tables)
   endCheck({})
 } catch (error) {
   // The server meets any other error too, and reports it.

@@ -10,6 +10,7 @@ import {
   addressFromWire,
   asEpoch,
   asPublisherId,
+  asServerId,
   count,
   lineageEnd,
   list,
@@ -45,6 +46,8 @@ const baseFact = record({
   lastTimestamp: count,
 })
 
+const strictFact = record({ member: name, key: name, version: count, term: count })
+
 /** Reads everything, the log included, and keeps nothing. @throws DamagedData */
 export function verifyContents(tables: Tables): void {
   readContents(tables).log.verify()
@@ -55,7 +58,7 @@ export function readContents(tables: Tables): FolderContents {
   try {
     const others = readOthers(tables)
     const projections = [...tables.projections].map(
-      ([table, database]) => new ProjectionStore(table, database),
+      ([table, database]) => new ProjectionStore(table, database, tables.digests),
     )
     const base = readBase(tables, others.places, projections)
     const end = fact(tables, 'end', count) ?? base.index
@@ -63,19 +66,21 @@ export function readContents(tables: Tables): FolderContents {
     const blocks = new LogBlocks(tables, [...tables.log.getKeys({})], base.index, end)
     const queue = readQueue(tables)
     const oldestLevel = fact(tables, 'oldest-level', count)
+    const strict = fact(tables, 'strict', strictFact)
     const state: StoredState = {
       base,
       runs: [],
       commit: fact(tables, 'commit', count) ?? 0,
       highestEpochNumber: fact(tables, 'epoch', count) ?? 0,
       ...(oldestLevel === undefined ? {} : { oldestLevel }),
+      ...(strict && { strict: { ...strict, member: asServerId(strict.member) } }),
       queue: queue.runs,
       cursors: numbersOf(tables.cursors),
     }
     const { commit, highestEpochNumber, cursors } = state
     const isNew = end === 0 && commit + highestEpochNumber + cursors.length + state.queue.length === 0
     return {
-      state: isNew ? undefined : state,
+      state: isNew && strict === undefined ? undefined : state,
       log: new DiskLogStore(tables, blocks),
       shape: {
         log: blocks,
@@ -124,7 +129,7 @@ function readOthers(tables: Tables): { places: LogIndex[]; blocks: OtherBlocks }
   const places: LogIndex[] = []
   const blocks: (readonly [LogIndex, number])[] = []
   for (const { key, value } of tables.others.getRange({})) {
-    const what = `the block of other places at ${key}`
+    const what = `the block of other positions at ${key}`
     const block = list(count, Infinity)(decodeRecord(value, what), what)
     for (const place of block) places.push(place)
     blocks.push([key, block.length])
@@ -139,7 +144,7 @@ function readBase(tables: Tables, others: LogIndex[], projections: readonly Proj
     lastTimestamp: 0,
   }
   const epochs = lineage.map(([epoch, last]) => [asEpoch(epoch), last] as const)
-  if (lineageEnd(epochs) !== index) throw new DamagedData('the lineage ends elsewhere than the base')
+  if (lineageEnd(epochs) !== index) throw new DamagedData('the lineage does not end at the base')
   const marks = numbersOf(tables.marks)
   const level = fact(tables, 'level', count)
   const base = { index, lineage: epochs, lastTimestamp, marks, others, level }

@@ -1,8 +1,9 @@
 /** The tables of a data folder: an LMDB environment with one named database per table. */
 import { newestLevel, type BatchLimits } from '@jwp/protocol'
 import { storedTables, type StoredTable } from '@jwp/server/core'
-import type { Database, RootDatabase } from 'lmdb'
+import type { Database, Key, RootDatabase } from 'lmdb'
 import { openEnvironment, type TablesOptions } from './environment.js'
+import { TableDigests } from './table-digests.js'
 
 export { openEnvironment, type TablesOptions }
 
@@ -36,9 +37,12 @@ export type FactName =
   | 'journal'
   | 'level'
   | 'oldest-level'
+  | 'strict'
 
 export interface Tables {
   readonly root: RootDatabase
+  /** Makes all writes. */
+  readonly digests: TableDigests
   /** Name of a fact → record. */
   readonly facts: Database<Buffer, FactName>
   /** First index → record of a block of log entries. It counts up to the next block's first index, or the log's end. */
@@ -63,24 +67,28 @@ export interface Tables {
  */
 export async function openTables(folder: string, options: TablesOptions): Promise<Tables> {
   const root = await openEnvironment(folder, options)
-  const binary = { encoding: 'binary' } as const
+  const names = new Map<Database, string>()
+  const open = <Value, K extends Key>(name: string, isBinary = true): Database<Value, K> => {
+    const table = root.openDB<Value, K>(name, isBinary ? { encoding: 'binary' } : {})
+    names.set(table, name)
+    return table
+  }
+  const facts = open<Buffer, string | number>('facts')
   return {
     root,
-    facts: root.openDB<Buffer, FactName>('facts', binary),
-    log: root.openDB<Buffer, number>('log', binary),
-    queue: root.openDB<Buffer, number>('queue', binary),
-    unqueued: root.openDB<Buffer, number>('unqueued', binary),
-    marks: root.openDB<number, string>('marks', {}),
-    others: root.openDB<Buffer, number>('others', binary),
+    digests: new TableDigests(root, facts, names),
+    facts: facts as Database<Buffer, FactName>,
+    log: open('log'),
+    queue: open('queue'),
+    unqueued: open('unqueued'),
+    marks: open('marks', false),
+    others: open('others'),
     projections: new Map(
       storedTables.map((table) => [
         table,
-        root.openDB<Buffer, string | number>(
-          table.layout === 'value' || table.layout === 'records' ? 'facts' : table.name,
-          binary,
-        ),
+        table.layout === 'value' || table.layout === 'records' ? facts : open(table.name),
       ]),
     ),
-    cursors: root.openDB<number, string>('cursors', {}),
+    cursors: open('cursors', false),
   }
 }

@@ -1,4 +1,4 @@
-/** Executes the core's wish for another server: a process on this machine, or a command that knows better. */
+/** Executes the core's request for another server: a process on this machine, or a command that knows better. */
 import { randomBytes } from 'node:crypto'
 import type { Address, ClockAddresses } from '@jwp/protocol'
 import { argvOf, settingsFrom } from '@jwp/protocol/options'
@@ -25,20 +25,17 @@ export interface StarterSettings {
 }
 
 export class ServerStarter {
-  readonly #settings: StarterSettings
   /** The attempt under way; what is heard of earlier ones is of no interest. */
   #attempt: number | undefined
   #process: StartedProcess | undefined
 
-  constructor(settings: StarterSettings) {
-    this.#settings = settings
-  }
+  constructor(private readonly settings: StarterSettings) {}
 
   start({ attempt }: ServerEffectOf<'start-server'>): void {
     this.#attempt = attempt
     this.#process = undefined
     this.#begin(attempt).catch((error: unknown) => {
-      this.#settings.warn(`the server could not be started: ${(error as Error).message}`)
+      this.settings.warn(`the server could not be started: ${(error as Error).message}`)
       this.#failed(attempt, 'it could not be started; see the log')
     })
   }
@@ -46,27 +43,27 @@ export class ServerStarter {
   abandon({ attempt }: ServerEffectOf<'abandon-start'>): void {
     if (attempt !== this.#attempt) return
     this.#attempt = undefined
-    this.#reportLastWords()
+    this.#reportOutput()
     this.#process?.end()
   }
 
   async #begin(attempt: number): Promise<void> {
-    const port = await freePort(this.#settings.bindHost)
+    const port = await freePort(this.settings.bindHost)
     if (attempt !== this.#attempt) return
     const started = startProcess(this.#orderFor(port))
     this.#process = started
     const failure = await started.ended
-    const { command } = this.#settings.autoscale
+    const { command } = this.settings.autoscale
     // A command may well end when it has started something; a server that ends will not come.
     if (failure === undefined && command !== undefined) return
     if (attempt !== this.#attempt) return
-    this.#reportLastWords()
+    this.#reportOutput()
     const what = command === undefined ? 'the new server' : 'the command'
     this.#failed(attempt, `${what}: ${failure ?? 'it ended'}`)
   }
 
   #orderFor(port: number): StartOrder {
-    const { autoscale, self, nearHost, clock, maxClients } = this.#settings
+    const { autoscale, self, nearHost, clock, maxClients } = this.settings
     const { command, maxServers, idleMs } = settingsFrom(autoscaleOptions, autoscale)
     const server: NewServer = {
       host: self.host,
@@ -89,14 +86,14 @@ export class ServerStarter {
     return { file, args: [...args, ...own], shell: false, environment, port }
   }
 
-  #reportLastWords(): void {
-    const words = this.#process?.lastWords() ?? ''
-    if (words !== '') this.#settings.warn(`output of the new server: ${words}`)
+  #reportOutput(): void {
+    const output = this.#process?.lastWords() ?? ''
+    if (output !== '') this.settings.warn(`output of the new server: ${output}`)
   }
 
   #failed(attempt: number, info: string): void {
     if (attempt !== this.#attempt) return
     this.#attempt = undefined
-    this.#settings.handle({ type: 'start-failed', attempt, info })
+    this.settings.handle({ type: 'start-failed', attempt, info })
   }
 }

@@ -1,9 +1,9 @@
-/** `jwp backup`: a copy of all that this server knows of the network, streamed as fast as the asker reads it. */
+/** `jwp backup`: a copy of this server's data, streamed as fast as the client reads it. */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { aboutBackupOf, backupBytes } from '../backup/backup-file.js'
 import { partsInMemory } from '../disk/history/history-copy.js'
-import type { OperatorRoute, OperatorServer } from './operator-door.js'
+import type { OperatorRoute, OperatorServer } from './operator-api.js'
 
 /** A backup keeps disk space from being freed, so a stalled download is ended. */
 const stallLimitMs = 120_000
@@ -23,7 +23,7 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
       history?.close()
     })
     response.setTimeout(stallLimitMs, () => response.destroy())
-    // An asker that goes away is its own affair, and finds no checksum at the end.
+    // A client that disconnects early finds no checksum at the end.
     pipeline(Readable.from(backupBytes(about, messages, parts)), response).catch(() => undefined)
   },
 })

@@ -3,10 +3,10 @@ import { maxOperatorWordsLength } from '@jwp/protocol'
 
 /** Who makes a change, as `jwp log --admin` shows it: a name of the operator's own choice. The token alone proves anything. */
 export function operatorNameIn(by: unknown): string {
-  return wordsIn(by, 'the operator name') ?? ''
+  return lineIn(by, 'the operator name') ?? ''
 }
 
-export function wordsIn(value: unknown, what: string): string | undefined {
+export function lineIn(value: unknown, what: string): string | undefined {
   if (value === undefined || value === null || value === '') return undefined
   if (typeof value !== 'string' || value.length > maxOperatorWordsLength || /[\p{Cc}\p{Cs}]/u.test(value))
     throw new Error(

@@ -10,7 +10,6 @@ const maxKept = 1_000
 type Listener = (line: string | undefined) => void
 
 export class EventFeed {
-  readonly #server: () => string
   /** Logins are many, and must not push out what happens to the tree. */
   readonly #kept = { logins: new Array<Kept>(), others: new Array<Kept>() }
   readonly #listeners = new Set<Listener>()
@@ -19,9 +18,7 @@ export class EventFeed {
   #count = 0
 
   /** @param server its name */
-  constructor(server: () => string) {
-    this.#server = server
-  }
+  constructor(private readonly server: () => string) {}
 
   record(event: ServerEvent): void {
     const kept = event.event === 'login' ? this.#kept.logins : this.#kept.others
@@ -34,7 +31,7 @@ export class EventFeed {
   /** With the fields that all events have. */
   lineOf(fields: object): string {
     const eventId = `${this.#run}.${++this.#count}`
-    return `${JSON.stringify({ timestamp: new Date().toISOString(), server: this.#server(), ...fields, eventId })}\n`
+    return `${JSON.stringify({ timestamp: new Date().toISOString(), server: this.server(), ...fields, eventId })}\n`
   }
 
   /** The last so many, oldest first. */

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http'
 import { liveStreamHeaders } from '@jwp/transport'
 import type { EventFeed } from './event-feed.js'
-import { refuse, type OperatorRoute } from './operator-door.js'
+import { refuse, type OperatorRoute } from './operator-api.js'
 
 /** Who has not read so much is told later how many events it has missed. */
 const mostUnreadBytes = 262_144

@@ -1,12 +1,12 @@
-/** `jwp log`: a stretch of the log that this server keeps, or what operators have changed. Secrets and their hashes stay here. */
-import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
-import { entryWords, type ServerCore } from '@jwp/server/core'
+/** `jwp log`: a range of the log that this server keeps, or what operators have changed. Secrets and their hashes stay here. */
+import { unixMsOfTimestamp, type AuditRow, type LogIndex } from '@jwp/protocol'
+import { entryWords } from '@jwp/server/core'
 import { nodePlatform } from '../platform.js'
-import type { OperatorRoute, OperatorServer } from './operator-door.js'
+import type { OperatorRoute, OperatorServer } from './operator-api.js'
 import type { OperatorAnswer } from './operator-requests.js'
 
-/** Entries in one answer. Raise: fewer questions. Lower: other work waits less. */
-const mostEntries = 500
+/** Entries per response. Raise: fewer requests. Lower: other work waits less. */
+const maxEntries = 500
 
 export function logRoute({ core }: OperatorServer): OperatorRoute {
   const entriesFrom = (asked: LogIndex): OperatorAnswer => {
@@ -14,15 +14,15 @@ export function logRoute({ core }: OperatorServer): OperatorRoute {
     const { first, applied } = core().status().log
     const from = Math.max(first, asked)
     const entries: object[] = []
-    let place = from
-    for (; place <= applied && entries.length < mostEntries; place++) {
-      const entry = entryAt(place)
+    let index = from
+    for (; index <= applied && entries.length < maxEntries; index++) {
+      const entry = entryAt(index)
       if (entry === undefined) continue
       const { timestamp, kind, publisher, n, topic } = entry
       const says = entryWords(entry, nodePlatform)
-      entries.push({ place, time: timeOf(timestamp), kind, publisher, n, topic, says })
+      entries.push({ place: index, time: timeOf(timestamp), kind, publisher, n, topic, says })
     }
-    return [200, { first, applied, next: place, entries }]
+    return [200, { first, applied, next: index, entries }]
   }
   return {
     path: '/log',
@@ -37,12 +37,7 @@ export function logRoute({ core }: OperatorServer): OperatorRoute {
 
 const timeOf = (timestamp: number): string => nodePlatform.isoTime(unixMsOfTimestamp(timestamp))
 
-const shownChange = ({
-  index,
-  timestamp,
-  by,
-  says,
-}: ReturnType<ServerCore['auditTrail']>[number]): object => ({
+const shownChange = ({ index, timestamp, by, says }: AuditRow): object => ({
   place: index,
   time: timeOf(timestamp),
   by,

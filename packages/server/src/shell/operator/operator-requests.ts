@@ -9,13 +9,10 @@ type WithoutRequest<Input> = Input extends { request: number } ? Omit<Input, 're
 const withinMs = 10_000
 
 export class OperatorRequests {
-  readonly #handle: (input: ServerInput) => void
   readonly #waiting = new Map<number, (answer: OperatorAnswer) => void>()
   #count = 0
 
-  constructor(handle: (input: ServerInput) => void) {
-    this.#handle = handle
-  }
+  constructor(private readonly handle: (input: ServerInput) => void) {}
 
   /** Gives the core the input with a request number, which its answer names. */
   ask(input: WithoutRequest<ServerInput>): Promise<OperatorAnswer> {
@@ -31,7 +28,7 @@ export class OperatorRequests {
         withinMs,
       ).unref()
       this.#waiting.set(request, answer)
-      this.#handle({ ...input, request })
+      this.handle({ ...input, request })
     })
   }
 

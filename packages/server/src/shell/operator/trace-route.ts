@@ -3,12 +3,12 @@ import type { ServerResponse } from 'node:http'
 import { whyNoRuleFilter } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput, TraceWish } from '@jwp/server/core'
 import { liveStreamHeaders } from '@jwp/transport'
-import { refuse, type OperatorRoute } from './operator-door.js'
+import { refuse, type OperatorRoute } from './operator-api.js'
 
-const mostTraces = 8
-const mostPerSecond = 50
-/** Who has not read so much gets nothing more until it has. */
-const mostUnreadBytes = 1_048_576
+const maxTraces = 8
+const maxPerSecond = 50
+/** A reader with this many unread bytes gets nothing until it catches up. */
+const maxUnreadBytes = 1_048_576
 /**
  * Whatever becomes of an operator's machine, no trace is left on for longer, in milliseconds. The command asks again when
  * its answer ends.
@@ -17,20 +17,17 @@ const longestMs = 600_000
 
 export class TraceRoute implements OperatorRoute {
   readonly path = '/trace'
-  readonly #handle: (input: ServerInput) => void
   readonly #readers = new Map<number, ServerResponse>()
   #count = 0
 
-  constructor(handle: (input: ServerInput) => void) {
-    this.#handle = handle
-  }
+  constructor(private readonly handle: (input: ServerInput) => void) {}
 
   /** GET `/trace?filter=team/%23&rate=5&activities`, all of them optional. */
   readonly stream = (query: URLSearchParams, response: ServerResponse): void => {
-    const wish = wishFrom(query)
-    if (typeof wish === 'string') return refuse(response, 400, wish)
-    if (this.#readers.size >= mostTraces)
-      return refuse(response, 503, `${mostTraces} traces are already running on this server`)
+    const request = traceRequestFrom(query)
+    if (typeof request === 'string') return refuse(response, 400, request)
+    if (this.#readers.size >= maxTraces)
+      return refuse(response, 503, `${maxTraces} traces are already running on this server`)
     response.writeHead(200, {
       'content-type': 'application/x-ndjson',
       ...liveStreamHeaders,
@@ -42,9 +39,9 @@ export class TraceRoute implements OperatorRoute {
     response.once('close', () => {
       clearTimeout(timer)
       this.#readers.delete(trace)
-      this.#handle({ type: 'end-trace', trace })
+      this.handle({ type: 'end-trace', trace })
     })
-    this.#handle({ type: 'trace', trace, wish })
+    this.handle({ type: 'trace', trace, wish: request })
   }
 
   close(): void {
@@ -53,18 +50,18 @@ export class TraceRoute implements OperatorRoute {
 
   traced({ trace, word }: ServerEffectOf<'traced'>): void {
     const response = this.#readers.get(trace)
-    if (response === undefined || response.writableLength > mostUnreadBytes) return
+    if (response === undefined || response.writableLength > maxUnreadBytes) return
     response.write(`${JSON.stringify(word)}\n`)
   }
 }
 
-/** A text: what is wrong with it. */
-function wishFrom(query: URLSearchParams): TraceWish | string {
+/** A string is an error message. */
+function traceRequestFrom(query: URLSearchParams): TraceWish | string {
   const filter = query.get('filter') ?? undefined
   const whyNot = filter === undefined ? undefined : whyNoRuleFilter(filter)
   if (whyNot !== undefined) return whyNot
   const perSecond = Number(query.get('rate') ?? 5)
-  return perSecond > 0 && perSecond <= mostPerSecond
+  return perSecond > 0 && perSecond <= maxPerSecond
     ? { filter, perSecond, withActivities: query.has('activities') }
-    : `rate must be a number of messages per second, up to ${mostPerSecond}`
+    : `rate must be a number of messages per second, up to ${maxPerSecond}`
 }

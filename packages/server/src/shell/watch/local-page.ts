@@ -1,5 +1,5 @@
 /**
- * The live page on a port of its own, for whoever has started the servers: it outlives each of them, and may kill them.
+ * The live page on a port of its own, for the user who started the servers: it outlives each of them, and may kill them.
  * Only this machine reaches it, and only who has the address with its code may do something.
  */
 import { createServer, type RequestListener } from 'node:http'
@@ -9,17 +9,17 @@ import { HttpRouter, whyForeign } from '@jwp/transport'
 import { siteRoutes } from '../site-routes.js'
 import { Passes } from './passes.js'
 import { TreeWatch } from './tree-watch.js'
-import { WatchDoor, type WatchDoorNeeds } from './watch-door.js'
+import { WatchApi, type WatchApiNeeds } from './watch-api.js'
 
 export interface LocalPageOptions {
   /** The folder of the pages, as `npm run build` makes it. */
   readonly site: string
   readonly look: () => Promise<TreeSample>
-  readonly act: NonNullable<WatchDoorNeeds['act']>
+  readonly act: NonNullable<WatchApiNeeds['act']>
 }
 
 export interface LocalPage {
-  /** Good once, and for ten minutes: somebody may have to copy it. */
+  /** Good once, and for ten minutes: the user may have to copy it. */
   readonly address: string
   readonly close: () => void
 }
@@ -33,7 +33,7 @@ export async function openLocalPage({ site, look, act }: LocalPageOptions): Prom
   const watch = new TreeWatch({ look, everyMs })
   const passes = new Passes(codeLifeMs)
   const closed = (): string => 'open this page with the URL that jwp printed'
-  const door = new WatchDoor({
+  const api = new WatchApi({
     ...{ watch, passes, act, whyForeign: whyForeignHere },
     whyNoAccess: closed,
     whyNoCode: closed,
@@ -41,7 +41,7 @@ export async function openLocalPage({ site, look, act }: LocalPageOptions): Prom
   })
   const router = new HttpRouter(siteRoutes(site, whyForeignHere, true))
   const local = await listenLocally((request, response) => {
-    if (!door.answer(request, response)) router.answer(request, response)
+    if (!api.answer(request, response)) router.answer(request, response)
   })
   return {
     address: `${local.address}#code=${passes.newCode()}`,
@@ -73,5 +73,5 @@ async function listenLocally(answer: RequestListener): Promise<LocalPage> {
   }
 }
 
-const whyForeignHere: WatchDoorNeeds['whyForeign'] = (request) =>
+const whyForeignHere: WatchApiNeeds['whyForeign'] = (request) =>
   whyForeign(request, { ownHosts: () => [], allowedHosts: [], allowedOrigins: [], otherServers: () => [] })

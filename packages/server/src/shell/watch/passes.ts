@@ -9,20 +9,17 @@ const mostCodes = 100
 const mostPasses = 1_000
 
 export class Passes {
-  readonly #codeLifeMs: number
   /** Until when, by code. */
   readonly #codes = new Map<string, number>()
   /** Oldest first. */
   readonly #passes = new Set<string>()
 
-  constructor(codeLifeMs = usualCodeLifeMs) {
-    this.#codeLifeMs = codeLifeMs
-  }
+  constructor(private readonly codeLifeMs = usualCodeLifeMs) {}
 
   newCode(): string {
     if (this.#codes.size >= mostCodes) this.#codes.delete([...this.#codes.keys()][0]!)
     const code = randomBytes(16).toString('base64url')
-    this.#codes.set(code, performance.now() + this.#codeLifeMs)
+    this.#codes.set(code, performance.now() + this.codeLifeMs)
     return code
   }
 

@@ -21,6 +21,7 @@ export function sampleOf(
     ...servers.map((status) => sampledServer(status, atMs, names)),
     ...silent.map((server) => silentServer(server, servers)),
   ]
+  const strict = root?.strict ?? servers[0]?.strict
   const lost = lostAmong(servers, sampled)
   return {
     atMs,
@@ -30,6 +31,7 @@ export function sampleOf(
     topics,
     servers: sampled,
     ...(lost.length === 0 ? {} : { lost }),
+    ...(strict && { members: strict.members }),
   }
 }
 
@@ -54,7 +56,7 @@ function sampledServer(
   return {
     ...{ id, name, place: `${hostname}:${port}`, role, clients },
     parent: role === 'child' ? ancestry[0]?.id : undefined,
-    trouble: status.leaving ? 'shutting down' : status.draining ? 'draining' : undefined,
+    trouble: status.leaving ? 'shutting down' : status.draining ? 'draining' : status.strict?.trouble,
     ...{ last: log.last, committed: log.commit, stable: log.everywhere, waiting: pending },
     latencyMs: status.parentLatencyMs === undefined ? undefined : Math.ceil(status.parentLatencyMs),
     healed: search && {

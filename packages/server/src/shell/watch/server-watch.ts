@@ -1,6 +1,7 @@
-/** The tree as one server can see it: it knows itself, asks its neighbours, and all whom these name. */
-import type { Address, LogEntry, ServerStatus } from '@jwp/protocol'
+/** The tree as one server can see it: it knows itself, asks its neighbours, and the servers that they list. */
+import type { Address } from '@jwp/protocol'
 import type { DialTls } from '@jwp/lines'
+import type { ServerCore } from '@jwp/server/core'
 import { busiestTopics, sampleOf } from './sample-of.js'
 import { StatusLines } from './status-lines.js'
 import { TreeWatch } from './tree-watch.js'
@@ -10,20 +11,20 @@ const everyMs = 1_000
 
 export interface ServerWatchNeeds {
   readonly self: () => Address
-  readonly status: () => ServerStatus
-  /** Looks entries of the log up by their places. */
-  readonly entries: () => (index: number) => LogEntry | undefined
+  readonly core: () => ServerCore
   /** Undefined: plain. */
   readonly tls: DialTls | undefined
 }
 
-export function watchFrom({ self, status, entries, tls }: ServerWatchNeeds): TreeWatch {
+export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
   const lines = new StatusLines(tls)
   const ask: AskStatus = (target) => {
     const { port, secret } = self()
-    return target.port === port && target.secret === secret ? Promise.resolve(status()) : lines.ask(target)
+    return target.port === port && target.secret === secret
+      ? Promise.resolve(core().status())
+      : lines.ask(target)
   }
-  /** Those that answered the last time: nobody names one that has just lost its parent. */
+  /** Those that answered the last time: no server lists one that has just lost its parent. */
   let known: readonly StatusTarget[] = []
   return new TreeWatch({
     everyMs,
@@ -37,12 +38,20 @@ export function watchFrom({ self, status, entries, tls }: ServerWatchNeeds): Tre
       const asked = new Set(known.map(({ host, port }) => `${host}:${port}`))
       known = answered
       // One that only we remember has gone.
-      const peers = new Set(status().peers?.map(({ name }): string => name))
+      const peers = new Set(
+        core()
+          .status()
+          .peers?.map(({ name }): string => name),
+      )
       const silent = view.silent.filter(
         ({ id, endpoint: { hostname, port } }) =>
           id !== undefined || peers.has(`${hostname}:${port}`) || !asked.has(`${hostname}:${port}`),
       )
-      return sampleOf({ ...view, silent }, atMs, busiestTopics(entries(), status().log.last))
+      return sampleOf(
+        { ...view, silent },
+        atMs,
+        busiestTopics(core().inspect().entryAt, core().status().log.last),
+      )
     },
   })
 }

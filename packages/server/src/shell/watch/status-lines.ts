@@ -6,19 +6,16 @@ import type { AskStatus, StatusTarget } from './walk-network.js'
 
 export class StatusLines {
   #lines = new Map<string, StatusLine>()
-  readonly #tls: DialTls | undefined
 
   /** @param tls undefined: plain */
-  constructor(tls?: DialTls) {
-    this.#tls = tls
-  }
+  constructor(private readonly tls?: DialTls) {}
 
   /** A line that has failed is dialled anew. */
   readonly ask: AskStatus = (target): Promise<ServerStatus> => {
     const key = keyOf(target)
     let line = this.#lines.get(key)
     if (!line || line.hasFailed) {
-      line = new StatusLine(target, this.#tls)
+      line = new StatusLine(target, this.tls)
       this.#lines.set(key, line)
     }
     return line.ask()

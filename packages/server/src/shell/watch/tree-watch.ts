@@ -1,11 +1,11 @@
-/** One look at the network for all who watch it. Nobody watches: nobody is asked. */
+/** Samples the cluster once for all watchers. Without a watcher, no server is polled. */
 import { treeChange, type TreeSample } from '@jwp/protocol'
 
 export interface TreeWatchNeeds {
   readonly look: () => Promise<TreeSample>
   /** From one look to the next, at least. */
   readonly everyMs: number
-  /** Nobody watches any more. */
+  /** Called when the last watcher has left. */
   readonly rest?: (() => void) | undefined
 }
 
@@ -13,15 +13,12 @@ export interface TreeWatchNeeds {
 type Watcher = (change: string) => void
 
 export class TreeWatch {
-  readonly #needs: TreeWatchNeeds
   readonly #watchers = new Set<Watcher>()
   #last: TreeSample | undefined
   #timer: NodeJS.Timeout | undefined
   #isLooking = false
 
-  constructor(needs: TreeWatchNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: TreeWatchNeeds) {}
 
   get count(): number {
     return this.#watchers.size
@@ -43,24 +40,24 @@ export class TreeWatch {
   end(): void {
     clearTimeout(this.#timer)
     this.#watchers.clear()
-    this.#needs.rest?.()
+    this.needs.rest?.()
   }
 
   async #look(): Promise<void> {
     this.#timer = undefined
     if (this.#watchers.size === 0) {
       this.#last = undefined
-      this.#needs.rest?.()
+      this.needs.rest?.()
       return
     }
     this.#isLooking = true
     const begunMs = performance.now()
-    const sample = await this.#needs.look()
+    const sample = await this.needs.look()
     this.#isLooking = false
     const change = JSON.stringify(treeChange(this.#last, sample))
     this.#last = sample
     for (const watcher of this.#watchers) watcher(change)
-    const restMs = this.#needs.everyMs - (performance.now() - begunMs)
+    const restMs = this.needs.everyMs - (performance.now() - begunMs)
     this.#timer = setTimeout(() => void this.#look(), Math.max(0, restMs)).unref()
   }
 }

@@ -3,7 +3,7 @@
  * - `held`: while there is no more than one crash until the tree has healed;
  * - `logged`: while one of {root, its core, the publisher's server} at that time lives;
  * - `everywhere`: while one of the servers lives that were attached then.
- * A server with a disk lives on in its next run; then what its acknowledgement stood on must be written there.
+ * In strict mode they all survive. A server with a disk lives on in its next run; then what its acknowledgement stood on must be written there.
  */
 import { commonPrefix, type AckLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -53,6 +53,7 @@ export class AcknowledgedSurvive extends Checker implements Observer {
   judge(finalIndex: ReadonlyMap<string, number>): void {
     for (const { key, level, atMs, by, witnesses, writers } of this.#all) {
       const isPromised =
+        this.world.plan.minInSync !== undefined ||
         writers.some(livesOn) ||
         (level === 'held'
           ? this.#heldIsPromised(atMs, witnesses)

@@ -7,7 +7,7 @@
  * read when it was killed was written less than a second before, and is in its backlog again. Else, and when it logs
  * out, it has what was written to its socket.
  */
-import type { ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
+import type { DurableBody, ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import { LibraryClient } from '../processes/library-client.js'
@@ -275,7 +275,11 @@ export class Backlog extends Checker implements Observer {
       const { index: confirmed = 0, cursors = [] } =
         confirmations.findLast(({ atMs }) => atMs + heardWithinMs < endedMs) ?? {}
       // A confirmation does not cover what waits for a durable filter that it, or an overlapping run, reports as behind.
-      const behind = [...cursors, ...this.#heldDuring(sitting[0]!, leftAt)]
+      const behind = [
+        ...cursors,
+        ...this.#heldDuring(sitting[0]!, leftAt),
+        ...createdByOthers(log, login, leftAt),
+      ]
       const isWaiting = (key: string, index: number): boolean => {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
         return topic !== undefined && behind.some(([filter, at]) => index > at && takes(filter, topic))
@@ -318,6 +322,22 @@ export class Backlog extends Checker implements Observer {
   #isCareful(user: User, host: string): boolean {
     return user.visits.some((visit) => visit.host === host && visit.isCareful)
   }
+}
+
+/**
+ * The filters that a sitting asked for after another run of its device had created them. It has not got their earlier
+ * messages, so they stay pending from there on.
+ */
+function createdByOthers(
+  log: ShadowLog,
+  { name, index }: PresenceModel['logins'][number],
+  leftAt: number,
+): Cursors {
+  const asked = log.entries
+    .slice(index, leftAt)
+    .flatMap(({ kind, body }) => (kind === 'durable' ? [jsonOf(body) as DurableBody] : []))
+    .flatMap(({ device, filters, after }) => (device === name && after !== undefined ? filters : []))
+  return asked.filter((filter, k) => asked.indexOf(filter) < k).map((filter) => [filter, 0] as const)
 }
 
 /** What was sent is received within this, in a network without partitions, and the end of a connection noticed. */

@@ -5,7 +5,7 @@
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import { Checker, type CheckedRun } from './checker.js'
-import { entryKey } from './log-shadow.js'
+import { entryKey, type ShadowLog } from './log-shadow.js'
 import type { Missed } from './missed.js'
 
 export class Completeness extends Checker implements Observer {
@@ -29,10 +29,10 @@ export class Completeness extends Checker implements Observer {
 
   /**
    * To be called when the world is whole.
-   * @param finalIndex the index of each entry in the final log
-   * @param accounted and of those that it passes over, since they were dropped on the other side of a long partition
+   * @param accounted the index of each entry in the final log, and of those that it passes over, since they were dropped
+   * on the other side of a long partition
    */
-  judge(finalIndex: ReadonlyMap<string, number>, accounted: ReadonlyMap<string, number>): void {
+  judge({ entries, indexByKey }: ShadowLog, accounted: ReadonlyMap<string, number>): void {
     const { clients } = this.world
     for (const client of clients) {
       if (!client.isAlive || client.publisher === undefined) continue
@@ -42,12 +42,13 @@ export class Completeness extends Checker implements Observer {
           this.accuse('I5 nothing is lost', `${key} of ${client.options.name} is not in the log`)
       }
     }
-    for (const key of finalIndex.keys()) {
+    for (const [key, index] of indexByKey) {
       const publishedMs = this.#publishedMs.get(key)
       if (publishedMs === undefined) continue
       const colon = key.lastIndexOf(':')
       const n = Number(key.slice(colon + 1))
       const publisher = key.slice(0, colon)
+      if (entries[index - 1]!.kind === 'barrier' && this.#mayBeScreenedOut(publisher)) continue
       for (const client of clients) {
         const sinceMs = this.#firstLoginMs.get(client)
         if (
@@ -62,5 +63,11 @@ export class Completeness extends Checker implements Observer {
         }
       }
     }
+  }
+
+  /** A name that was registered again in a second cluster belongs to another account, whose messages a merge discards. */
+  #mayBeScreenedOut(publisher: string): boolean {
+    const client = this.world.clients.find((each) => each.publisher === publisher)
+    return this.run.precondition.isFoundedApart && client?.options.username !== undefined
   }
 }

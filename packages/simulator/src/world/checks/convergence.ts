@@ -31,6 +31,8 @@ export function whyNotConverged(world: World): string | undefined {
     if (commit !== lastIndex || applied !== lastIndex)
       return `${name} has committed ${commit} and applied ${applied} of ${lastIndex}`
     if (pendingCount > 0) return `${name} has ${pendingCount} entries waiting`
+    // It may wait for a server that is absent.
+    if (server.core.inspect().hasArchivedBacklog()) return `${name} has not delivered a backlog`
   }
   if (root.clockMode === 'hybrid' && world.clock.isAlive && !world.clock.refuses(root.server.host))
     return `${root.server.host} stamps without the clock, which is there`
@@ -52,6 +54,8 @@ function whyClientsWait(world: World, root: ServerProcess): string | undefined {
     if (client.endpoint !== undefined && world.serverAt(client.endpoint) === undefined)
       return `${name} has not noticed that its server is gone`
   }
+  for (const { name, increments } of world.counters)
+    if (increments.some(({ outcome }) => outcome === 'open')) return `${name} waits for an acknowledgement`
   for (const member of world.members) {
     const why = member.whyWaiting(root.core.inspect().user(member.username))
     if (why !== undefined) return `${member.username} ${why}`

@@ -11,6 +11,13 @@ export interface LoggedJob {
   readonly text: string
 }
 
+interface Operation {
+  readonly name?: string
+  readonly isLost?: boolean
+  readonly outcome?: string
+  readonly indexes?: readonly LogIndex[]
+}
+
 export class GroupHistory {
   readonly jobs: LoggedJob[] = []
   /** How many there are of each text. */
@@ -19,18 +26,24 @@ export class GroupHistory {
   readonly gone: { readonly server: string; readonly index: LogIndex }[] = []
   /** Where a server logged that it had lost a member. */
   readonly lostMembers: LogIndex[] = []
+  /** A server could not hand over some job, and has returned it. */
+  readonly hasObstacles: boolean = false
   /** The index of the first member's entry. */
   readonly createdAt: LogIndex = Infinity
   readonly terms: number = 0
+  readonly #done = new Set<string>()
 
   constructor({ entries }: ShadowLog, { name, filter }: GroupPlan) {
-    for (const [k, { kind, key, topic, body }] of entries.entries()) {
+    for (const [k, { kind, key, publisher, topic, body }] of entries.entries()) {
       const index = k + 1
       if (kind === 'marker') this.terms++
       else if (kind === 'gone') this.gone.push({ server: (jsonOf(body) as GoneBody).server, index })
       else if (kind === 'group') {
-        for (const operation of jsonOf(body) as { name?: string; isLost?: boolean }[]) {
+        for (const operation of jsonOf(body) as Operation[]) {
+          if (operation.outcome === 'done')
+            for (const job of operation.indexes ?? []) this.#done.add(`${job} ${publisher}`)
           if (operation.name === name) this.createdAt = Math.min(this.createdAt, index)
+          if (operation.outcome === 'lacked' || operation.outcome === 'denied') this.hasObstacles = true
           if (operation.isLost === true) this.lostMembers.push(index)
         }
       } else if (kind === 'activity' && topic !== undefined) {
@@ -40,5 +53,10 @@ export class GroupHistory {
         else if (filterMatches(filter, topic)) this.jobs.push({ key, index, text })
       }
     }
+  }
+
+  /** Whether that server has logged the job as done. */
+  isDoneAt({ index }: LoggedJob, server: string): boolean {
+    return this.#done.has(`${index} ${server}`)
   }
 }

@@ -7,12 +7,12 @@ import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { GroupPlan } from '../plan/worker-plan.js'
 import type { ClientProcess } from '../processes/client-process.js'
-import type { JobRun } from '../processes/groups/records.js'
+import type { JobRun, Membership } from '../processes/groups/records.js'
 import type { Worker } from '../processes/groups/worker.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { isOneHistory } from './checker.js'
 import { GroupHistory, type LoggedJob } from './group-history.js'
-import { GroupRights } from './group-rights.js'
+import { GroupOperation } from './group-operation.js'
 import { whyGroupsAreBusy } from './groups-at-rest.js'
 import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
 
@@ -22,12 +22,14 @@ const askEveryMs = 1_000
 /** Within an attempt, a returned run precedes the one that is done, even if it reached its worker later. */
 const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
 
-export class GroupJobs extends GroupRights implements Observer {
+export class GroupJobs extends GroupOperation implements Observer {
   readonly watchesTopics = true
   readonly judged = { done: 0, dead: 0, repeated: 0, missed: 0 }
   readonly #published = new Map<ClientProcess, number[]>()
   /** Runs whose SETTLE their server has read, each with an index by which it is committed; Infinity: not yet. */
   readonly #loggedBy = new Map<JobRun, LogIndex>()
+  /** A run that was delivered again since is settled again. */
+  readonly #settledIn = new Map<JobRun, Membership>()
   readonly #unlogged = new Map<ServerProcess, JobRun[]>()
   readonly #askedMs = new Map<ServerProcess, number>()
   #hasSnapshot = false
@@ -46,6 +48,7 @@ export class GroupJobs extends GroupRights implements Observer {
   workerSettled(run: JobRun): void {
     const { server } = run.membership
     this.#loggedBy.set(run, Infinity)
+    this.#settledIn.set(run, run.membership)
     this.#unlogged.set(server, [...(this.#unlogged.get(server) ?? []), run])
   }
 
@@ -57,7 +60,8 @@ export class GroupJobs extends GroupRights implements Observer {
       server.core.groups()
     }
     if (pendingCount > 0 || applied < lastIndex) return
-    for (const run of this.#unlogged.get(server) ?? []) this.#loggedBy.set(run, lastIndex)
+    for (const run of this.#unlogged.get(server) ?? [])
+      if (run.membership.server === server) this.#loggedBy.set(run, lastIndex)
     this.#unlogged.delete(server)
   }
 
@@ -100,10 +104,12 @@ export class GroupJobs extends GroupRights implements Observer {
       const runs = runsOf.get(job.key) ?? []
       if (isOrdered) this.#judgeRepeats(job, runs, history)
       if (history.deadLetters.has(job.text)) {
+        // A merge keeps only the order of each publisher, so a loss may then precede the job that it cost.
+        const since = isOrdered ? job.index : 0
         // A member gets jobs until its server has noticed its loss.
         const lost = Math.min(
           memberships.filter(({ lostAtMs }) => lostAtMs !== undefined).length,
-          history.lostMembers.filter((index) => index > job.index).length,
+          history.lostMembers.filter((index) => index > since).length,
         )
         this.#judgeDeadLetter(
           job,
@@ -117,7 +123,12 @@ export class GroupJobs extends GroupRights implements Observer {
     // Jobs of a side that gave way after its log had dropped them.
     for (let index = 1; index <= log.entries.length; index++)
       open.push(...skippedKeys(log, index).filter((key) => isOwed(key) && !runsOf.has(key)))
-    this.#judgeOpen(group, open, isOrdered)
+    const { missed } = this.world
+      .alive()[0]!
+      .core.groups()
+      .find(({ name }) => name === group.name)!
+    this.#judgeOpen(group, open, isOrdered, missed)
+    this.judgeOperation(workers, history, missed)
   }
 
   /** When each job of this group was published. A simulated publisher of jobs has one topic. */
@@ -130,16 +141,22 @@ export class GroupJobs extends GroupRights implements Observer {
   }
 
   /** @param open neither done nor dead letters */
-  #judgeOpen({ name }: GroupPlan, open: readonly string[], isOrdered: boolean): void {
-    const { missed } = this.world
-      .alive()[0]!
-      .core.groups()
-      .find((report) => report.name === name)!
+  #judgeOpen({ name }: GroupPlan, open: readonly string[], isOrdered: boolean, missed: number): void {
     this.judged.missed += open.length
     // The history has room for every job here, but its holders may die before a server with a snapshot has copied it.
     const mayLackHistory = this.#hasSnapshot && this.world.servers.some(({ isAlive }) => !isAlive)
-    if (open.length > (isOrdered && !mayLackHistory ? 0 : missed))
+    if (open.length > (isOrdered && !mayLackHistory && this.#isHeldSomewhere ? 0 : missed))
       this.accuse('no job is lost', `${name} lacks ${open.length}, from ${open[0]} on, and reports ${missed}`)
+  }
+
+  /** A server with room for every job has been in the tree throughout, or all have room. */
+  get #isHeldSomewhere(): boolean {
+    const { servers, plan } = this.world
+    if (plan.servers.every(({ historyBytes }) => historyBytes === undefined)) return true
+    const roomy = plan.servers
+      .filter(({ historyBytes }) => historyBytes === undefined)
+      .map(({ name }) => `${name}#1`)
+    return !this.#hasSnapshot && servers.some(({ id, isAlive }) => isAlive && roomy.includes(id))
   }
 
   /** @param losses of members and servers, each of which may have cost an attempt */
@@ -164,11 +181,13 @@ export class GroupJobs extends GroupRights implements Observer {
     }
   }
 
-  #mayRepeat(job: LoggedJob, run: JobRun, { gone }: GroupHistory): boolean {
-    const loggedBy = this.#loggedBy.get(run)
+  #mayRepeat(job: LoggedJob, run: JobRun, history: GroupHistory): boolean {
+    const loggedBy = this.#settledIn.get(run) === run.membership ? this.#loggedBy.get(run) : undefined
     if (run.outcome !== 'done') return true
     if (loggedBy === undefined) return run.membership.lostAtMs !== undefined
-    const home = run.membership.server.id
-    return gone.some(({ server, index }) => server === home && index > job.index && index <= loggedBy)
+    // Its server died before the outcome was in the log, and the member resumed elsewhere.
+    const { id: home, isAlive } = run.membership.server
+    if (loggedBy === Infinity && !isAlive && !history.isDoneAt(job, home)) return true
+    return history.gone.some(({ server, index }) => server === home && index > job.index && index <= loggedBy)
   }
 }

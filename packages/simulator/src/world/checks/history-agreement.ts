@@ -15,8 +15,15 @@ interface Sighting {
 }
 
 export class HistoryAgreement extends Checker {
-  /** @returns how many messages had to be in a page because another server had them */
-  judge(walks: readonly Walk[], publishedMs: ReadonlyMap<string, number>): number {
+  /**
+   * @param mayExceedBytes like an age, a byte limit that was lifted may have reached only some servers
+   * @returns how many messages had to be in a page because another server had them
+   */
+  judge(
+    walks: readonly Walk[],
+    publishedMs: ReadonlyMap<string, number>,
+    mayExceedBytes: (key: string, topic: string) => boolean,
+  ): number {
     const sightings = this.#sightingsIn(walks)
     let compared = 0
     for (const walk of walks) {
@@ -27,7 +34,7 @@ export class HistoryAgreement extends Checker {
           if (timestamp < low || timestamp > high || !takes(walk.filter, topic)) continue
           if (page.atMs - (publishedMs.get(key) ?? 0) >= this.#shortestAgeMs(topic)) continue
           if (other.server !== page.server) compared++
-          if (had.has(key)) continue
+          if (had.has(key) || mayExceedBytes(key, topic)) continue
           this.accuse(
             walk.at === undefined ? 'a cursor continues at any server' : 'all servers agree on history',
             `${nameOf(walk)} at ${page.server.id} lacks ${key} of ${topic}, which ${other.server.id} has`,

@@ -2,7 +2,7 @@
  * Pages of history hold published, readable messages, each once and in order, and no purged one. A page without a gap
  * lacks nothing that retention must keep. A flood costs a quiet topic nothing, and after healing all servers agree.
  */
-import type { Inspection } from '@jwp/server/core'
+import type { Inspection, ServerEvent } from '@jwp/server/core'
 import { secretTopic } from '../faults/history-fault.js'
 import type { Observer } from '../observers.js'
 import { quietTopic } from '../plan/with-history.js'
@@ -13,8 +13,9 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker, isOneHistory } from './checker.js'
 import { HistoryAgreement } from './history-agreement.js'
 import { HistoryGaps } from './history-gaps.js'
+import { HistoryRemoval } from './history-removal.js'
 import { HistoryUnion } from './history-union.js'
-import { limitsFrom, purgedUpTo } from './kept-messages.js'
+import { limitsFrom, mayExceedBytes, purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf, spansOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
@@ -22,25 +23,38 @@ import { takes } from './takes.js'
 
 /** So many of a topic's newest messages fit into its share of the smallest log. */
 const quietCount = 3
+/** A server first measures its disk at its first tick. */
+const firstMeasuredMs = 100
 
 export class HistoryPages extends Checker implements Observer {
   readonly watchesTopics = true
   readonly #publishedMs = new Map<string, number>()
   readonly #ends = new Map<object, number>()
   #hasSnapshot = false
+  #hasStartedShort = false
   /** The other checkers of history belong to this one, so the playground's bundle leaves them out with it. */
   readonly #agreement = new HistoryAgreement(this.run)
   readonly #union = new HistoryUnion(this.run)
+  readonly #removal = new HistoryRemoval(this.run)
   readonly #gaps = new HistoryGaps(this.run)
   /**
    * Messages that pages had to hold: all, those that had left the log in the end, those of the quiet topic, those that
-   * another server had, and those that only a junior side had. Also the gaps that needed a cause.
+   * another server had, and those that only a junior side had. Also the gaps that needed a cause, and the limits
+   * and purges that had to exclude something.
    */
-  readonly judged = { due: 0, archived: 0, quiet: 0, compared: 0, united: 0, gaps: 0 }
+  readonly judged = { due: 0, archived: 0, quiet: 0, compared: 0, united: 0, gaps: 0, excluded: 0 }
 
   /** No server has ever lacked a range of the history. */
   get isIntact(): boolean {
-    return this.#isUndamaged && !this.#hasSnapshot
+    return this.#isUndamaged && !this.#hasSnapshot && !this.#hasFullDisk
+  }
+
+  /** Or a server has started below its floor, which leaves its history no room to grow either. */
+  get #hasFullDisk(): boolean {
+    return (
+      this.#hasStartedShort ||
+      this.world.plan.faults.some((fault) => fault.kind === 'dip' && fault.freeBytes === 0)
+    )
   }
 
   get #isUndamaged(): boolean {
@@ -51,6 +65,19 @@ export class HistoryPages extends Checker implements Observer {
     if (this.world.historyReader === undefined || client.publisher === undefined) return
     this.#publishedMs.set(entryKey(client.publisher, n), this.world.queue.nowMs)
     this.#union.published(client, n)
+  }
+
+  serverStarted({ options }: ServerProcess): void {
+    const look = (): void => {
+      if ((options.disk?.history.spareBytes ?? Infinity) < Infinity) this.#hasStartedShort = true
+    }
+    look()
+    if (this.world.plan.readsHistory === true) this.world.queue.after(firstMeasuredMs, look)
+  }
+
+  serverReports({ id }: ServerProcess, event: ServerEvent): void {
+    if (event.event === 'messages-lost' && event.cause === 'disk-low' && !this.#hasFullDisk)
+      this.accuse('a dip in disk space evicts nothing', `${id} dropped ${event.count} of ${event.of}`)
   }
 
   serverTurnEnded(server: ServerProcess, { base, lastIndex }: Inspection): void {
@@ -70,7 +97,10 @@ export class HistoryPages extends Checker implements Observer {
     }
     this.#judgeAgreement(reader, log)
     const settled = reader.walks.filter(({ isSettled }) => isSettled)
-    this.judged.compared = this.#agreement.judge(settled, this.#publishedMs)
+    this.judged.compared = this.#agreement.judge(settled, this.#publishedMs, (key, topic) =>
+      this.#mayExceedBytes(log.entries, key, topic),
+    )
+    this.judged.excluded = this.#removal.judge(settled, log, this.#hasSnapshot)
     this.judged.united = this.#union.judge(reader, log)
     if (this.#isUndamaged) this.judged.gaps = this.#gaps.judge(reader.walks, log, this.#publishedMs)
   }
@@ -133,14 +163,23 @@ export class HistoryPages extends Checker implements Observer {
 
   #isKept({ entries }: ShadowLog, index: number, atMs: number): boolean {
     const { key, topic = '', timestamp } = entries[index - 1]!
-    if (topic === secretTopic || isRoom(topic) || timestamp <= purgedUpTo(entries, topic)) return false
-    // The other side of a partition may have had stricter policies.
+    // The other side of a partition, or a log that died, may have had stricter policies and further purges.
     const since = isOneHistory(this.run) ? index : 0
     const changes = since > 0 ? entries : this.run.shadow.policyChanges
+    if (topic === secretTopic || isRoom(topic) || timestamp <= purgedUpTo(changes, topic)) return false
     const { ageMs, messages } = limitsFrom(changes, since, topic, this.world.plan.limits!.retentionMs!)
     if (atMs - (this.#publishedMs.get(key) ?? 0) >= ageMs) return false
+    if (this.#mayExceedBytes(entries, key, topic)) return false
     if (messages === Infinity) return true
     return since > 0 && entries.slice(index).filter((entry) => entry.topic === topic).length < messages
+  }
+
+  /** The other side of a partition may have had further messages. */
+  #mayExceedBytes(entries: ShadowLog['entries'], key: string, topic: string): boolean {
+    const newer = isOneHistory(this.run)
+      ? entries.slice(entries.findIndex((it) => it.key === key))
+      : 'unknown'
+    return mayExceedBytes(this.run.shadow.policyChanges, topic, newer)
   }
 
   #judgeAgreement(reader: HistoryReader, log: ShadowLog): void {

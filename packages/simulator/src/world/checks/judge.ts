@@ -10,6 +10,7 @@ import { AcknowledgedSurvive } from './acknowledged.js'
 import { Backlog } from './backlog.js'
 import { isOneHistory, type CheckedRun } from './checker.js'
 import { ClockHonesty } from './clock-honesty.js'
+import { CompareAndSet } from './compare-and-set.js'
 import { Completeness } from './completeness.js'
 import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
@@ -35,6 +36,7 @@ import { LogShadow, positionsByKey, skippedKeys } from './log-shadow.js'
 import { MemoryBounds } from './memory.js'
 import { Missed } from './missed.js'
 import { MqttDelivery } from './mqtt-delivery.js'
+import { MqttMerges } from './mqtt-merges.js'
 import { MqttWills } from './mqtt-wills.js'
 import { OrderPrecondition, type OrderPromise } from './order-precondition.js'
 import { PlainDelivery } from './plain-delivery.js'
@@ -45,6 +47,7 @@ import { ReadingRightsChecker } from './reading-rights.js'
 import { Quotas } from './quotas.js'
 import { Redirects } from './redirects.js'
 import { Settled } from './settled.js'
+import { StrictCommits } from './strict-commits.js'
 import { TimestampAges } from './timestamp-ages.js'
 import { ToldEverywhere } from './told-everywhere.js'
 import { ToldPlaces } from './told-places.js'
@@ -105,11 +108,13 @@ export interface Verdict {
   /** Messages that pages of history had to hold. */
   readonly history: Readonly<HistoryPages['judged']>
   /** Messages and wills that MQTT subscribers had to get, and wills that they must not. */
-  readonly mqtt: Readonly<MqttDelivery['judged'] & MqttWills['judged']>
+  readonly mqtt: Readonly<MqttDelivery['judged'] & MqttMerges['judged'] & MqttWills['judged']>
   /** Requests of a greedy user that quotas have refused. */
   readonly quotaRefusals: number
   /** Jobs of consumer groups by their end, and runs that were followed by another. */
   readonly jobs: Readonly<GroupJobs['judged']>
+  /** Conditional messages, by their outcome. */
+  readonly compareAndSet: Readonly<CompareAndSet['judged']>
   /** Servers that came to a newer level, and old ones that were refused for theirs. */
   readonly levels: { readonly raised: number; readonly refused: number }
   /** Users who were sent to another server, and must not be reported as gone. */
@@ -170,9 +175,11 @@ export class Judge {
   readonly #durable = new DurableDelivery(this.#run)
   readonly #history = new HistoryPages(this.#run)
   readonly #mqtt = new MqttDelivery(this.#run)
+  readonly #merges = new MqttMerges(this.#run)
   readonly #wills = new MqttWills(this.#run)
   readonly #quotas = new Quotas(this.#run)
   readonly #jobs = new GroupJobs(this.#run)
+  readonly #compareAndSet = new CompareAndSet(this.#run)
   readonly #founders = new Founders(this.#run)
   #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
@@ -214,6 +221,7 @@ export class Judge {
     new HeardPeers(this.#run),
     new KeptDeadlines(this.#run),
     new TreeShape(this.#run),
+    new StrictCommits(this.#run),
     this.#accounts,
     new PlainDelivery(
       () => this.#world!.plan.limits?.sessionLifetimeMs !== undefined && this.#precondition.isFoundedApart,
@@ -258,24 +266,25 @@ export class Judge {
     const root = world.alive().find((server) => server.core.inspect().role === 'root')!
     const log = this.#shadow.of(root)
     const hasOneHistory = isOneHistory(this.#run)
-    const finalIndex = log.indexByKey
     // What a partition longer than the retention has left only one side with is accounted for, and kept no more.
-    const accounted = new Map(finalIndex)
+    const accounted = new Map(log.indexByKey)
     for (let index = 1; index <= log.entries.length; index++)
       for (const key of skippedKeys(log, index)) accounted.set(key, index)
-    this.#completeness.judge(finalIndex, accounted)
+    this.#completeness.judge(log, accounted)
     this.#acknowledged.judge(accounted)
     this.#accountsSurvive.judge(log)
     this.#changedAccounts.judge(log)
     this.#memory.judge(hasOneHistory)
     this.#levels.judge()
     this.#founders.judge(log)
+    this.#compareAndSet.judge(log)
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)
     this.#durable.judge(log, hasOneHistory, this.#history.isIntact)
     this.#history.judge(log)
     this.#mqtt.judge()
+    this.#merges.judge(log)
     this.#wills.judge()
     this.#quotas.judge(log, hasOneHistory)
     this.#jobs.judge(log)
@@ -325,9 +334,10 @@ export class Judge {
       rights: { allowed: this.#readingRights.allowed, forbidden: this.#readingRights.forbidden },
       letters: this.#letters.judged,
       history: this.#history.judged,
-      mqtt: { ...this.#mqtt.judged, ...this.#wills.judged },
+      mqtt: { ...this.#mqtt.judged, ...this.#merges.judged, ...this.#wills.judged },
       quotaRefusals: this.#quotas.judged,
       jobs: this.#jobs.judged,
+      compareAndSet: this.#compareAndSet.judged,
       levels: { raised: this.#levels.raised, refused: this.#levels.refused },
       refused: this.#refusals.judged,
       past: { replayed: this.#past.replayed, retained: this.#past.retained },

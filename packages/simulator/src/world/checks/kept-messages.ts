@@ -34,3 +34,15 @@ export function limitsFrom(entries: Entries, index: number, topic: string, reten
   tighten()
   return { ageMs, messages }
 }
+
+/** Whether a byte limit among these changes may have excluded a message, given the messages from it on. */
+export function mayExceedBytes(changes: Entries, topic: string, newer: Entries | 'unknown'): boolean {
+  return changes.some(({ kind, body }) => {
+    if (kind !== 'policy') return false
+    const { filter, limits } = jsonOf(body) as PolicyBody
+    if (limits.bytes === undefined || !takes(filter, topic)) return false
+    return newer === 'unknown' || bytesOf(newer.filter((entry) => takes(filter, entry.topic))) > limits.bytes
+  })
+}
+
+export const bytesOf = (entries: Entries): number => entries.reduce((sum, { body }) => sum + body.length, 0)

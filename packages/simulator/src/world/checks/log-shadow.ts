@@ -58,7 +58,7 @@ export class LogShadow implements Observer {
   forgotten = 0
   /** What stands twice in some log: its publisher was forgotten in between, and came back with it. */
   readonly loggedAgain = new Set<string>()
-  /** The policy changes of all terms, including those that a merge has skipped. */
+  /** The policy changes and purges of all terms, including those that a merge has skipped or that died with a log. */
   readonly policyChanges: ShadowEntry[] = []
   /** What a log that gave way to another had dropped, and whose publisher it had forgotten: no `skip` can name it. */
   readonly goneWithoutTrace = new Set<string>()
@@ -186,7 +186,8 @@ export class LogShadow implements Observer {
     this.forgotten += forgotten.length
     const place = `${epoch} ${index}`
     const known = this.#written.get(place)
-    if (known === undefined && entry.kind === 'policy') this.policyChanges.push(entry)
+    if (known === undefined && (entry.kind === 'policy' || entry.kind === 'purge'))
+      this.policyChanges.push(entry)
     if (known === undefined) this.#written.set(place, entry)
     else if (known.key !== key || known.timestamp !== timestamp || known.topic !== entry.topic) {
       const here = `${key} ${timestamp} at ${place}`

@@ -7,6 +7,7 @@ import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import { isRoom } from '../processes/room-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import { RoomRules } from './room-rules.js'
 import { Checker } from './checker.js'
 import { entryKey, skippedKeys } from './log-shadow.js'
 import { takes } from './takes.js'
@@ -81,10 +82,20 @@ export class Missed extends Checker implements Observer {
       const entries = log.entries.slice(gap.from - 1, gap.to)
       const count = entries.filter((entry) => entry.isActivity).length
       // What a server passes over for others is counted by the server that dropped it. What went by while a user was
-      // away is not missed.
+      // away is not missed, nor is what the ACLs deny when it would be read.
+      const rules = new RoomRules(log)
+      const { applied, first } = server.core.status().log
+      // It must also pass the rules at its own index, or the oldest ones that the server knows.
+      const isDenied = (topic: string, index: number): boolean =>
+        [applied, first - 1, index].some((at) => rules.isForbidden(topic, at))
       const least = this.#mayHaveBeenAway(gap.host)
         ? 0
-        : entries.filter(({ isActivity, topic }) => isActivity && this.#takes(gap.host, topic)).length
+        : entries.filter(
+            ({ isActivity, topic }, k) =>
+              isActivity &&
+              this.#takes(gap.host, topic) &&
+              (topic === undefined || !isDenied(topic, gap.from + k)),
+          ).length
       const isWrong = gap.missed > count || gap.missed < least
       if (entries.every((entry) => entry.skips.length === 0) && isWrong)
         this.accuse(

@@ -3,6 +3,9 @@
  * that was published after its SUBACK, in its sender's order, and only once at QoS 2. A repeat or a loss on the way in
  * shows at the subscribers too, so this covers both directions. QoS 1 loses nothing across a partition either, as long
  * as no server dies and both sides know the session.
+ *
+ * Only its own messages above QoS 0 can overflow a session's quota. Then it gets Session Present = 0, and every server
+ * reports the loss to the operator.
  */
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Published } from '../processes/mqtt/outbound.js'
@@ -28,9 +31,12 @@ function byText(messages: readonly Published[]): Map<string, Published[]> {
   return groups
 }
 
+/** An upper bound for what one simulated message takes in the history. */
+const maxStoredBytes = 700
+
 export class MqttDelivery extends Checker {
-  /** Messages that a subscriber had to get, by QoS. */
-  readonly judged = { atLeastOnce: 0, exactlyOnce: 0 }
+  /** Messages that a subscriber had to get, by QoS, and sessions that overflowed. */
+  readonly judged = { atLeastOnce: 0, exactlyOnce: 0, overflows: 0 }
 
   judge(): void {
     const { mqttClients, servers } = this.world
@@ -38,16 +44,44 @@ export class MqttDelivery extends Checker {
     const isOrdered = precondition.promise() === 'holds'
     const isIntact = !precondition.isFoundedApart && servers.every(({ isAlive }) => isAlive)
     for (const client of mqttClients) {
+      if (client.lostSessions > 0 && this.#mayOverflow) {
+        this.#judgeOverflow(client)
+        continue
+      }
       if (isOrdered) this.#judgeSession(client)
       const counts = countsOf(client.inbound.delivered)
-      for (const { outbound } of mqttClients) {
+      for (const { outbound, lostSessions } of mqttClients) {
         if (isOrdered) this.#judgeOrder(client, outbound.all)
         const judged = outbound.all.filter(
           ({ qos }) => isOrdered || (isIntact && qos === 1 && client.lostSessions === 0),
         )
-        for (const [text, equal] of byText(judged)) this.#judgeCount(client, equal, counts.get(text) ?? 0)
+        for (const [text, equal] of byText(judged)) {
+          const count = counts.get(text) ?? 0
+          // A sender whose session has ended resends into a new one, which does not know its packet ids.
+          this.#judgeCount(
+            client,
+            equal,
+            lostSessions > 0 && this.#mayOverflow ? Math.min(count, equal.length) : count,
+          )
+        }
       }
     }
+  }
+
+  get #mayOverflow(): boolean {
+    const { mqttClients, plan } = this.world
+    const { backlogBytes = Infinity } = plan.limits ?? {}
+    return mqttClients.some(({ outbound }) => outbound.all.length * maxStoredBytes > backlogBytes)
+  }
+
+  #judgeOverflow({ plan: { name } }: MqttClient): void {
+    this.judged.overflows++
+    for (const { id, core } of this.world.alive())
+      if (
+        core.status().losses?.some(({ kind, cause }) => kind === 'pending' && cause === 'backlog-bytes') !==
+        true
+      )
+        this.accuse('the operator sees every loss', `${name} lost its session, and ${id} reports no cause`)
   }
 
   #judgeSession({ plan: { name }, lostSessions, complaints, inbound, isAlive }: MqttClient): void {

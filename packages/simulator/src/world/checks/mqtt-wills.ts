@@ -1,6 +1,6 @@
 /**
  * A will is published once if its connection ends without DISCONNECT, and before anything that the client publishes
- * afterwards. It is not published while the connection lives. A partition that outlasts the grace excuses that only on
+ * afterwards. It is not published while the connection lives. A partition that outlasts three graces excuses that only on
  * the side that gives way in the merge, and never among several servers from which a single one was cut off.
  */
 import type { ServerEvent } from '@jwp/server/core'
@@ -8,7 +8,7 @@ import { partitionOf, partitionsOf } from '../faults/partitions.js'
 import type { Observer } from '../observers.js'
 import type { MqttClient, MqttConnection } from '../processes/mqtt/mqtt-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import { outnumberedGraces } from '../simulated-timing.js'
+import { outnumberedGraces, silentGraces } from '../simulated-timing.js'
 import { Checker } from './checker.js'
 import { countsOf, grantedQos } from './mqtt-delivery.js'
 
@@ -31,7 +31,7 @@ export class MqttWills extends Checker implements Observer {
     if (mqttClients.length === 0 || precondition.isFoundedApart) return
     const partitions = partitionsOf(plan.faults, new Set(servers.map(({ host }) => host)))
     const outlastsGrace = partitions.some(
-      ({ fromMs, toMs }) => toMs - fromMs > servers[0]!.options.timing.willGraceMs,
+      ({ fromMs, toMs }) => toMs - fromMs > silentGraces * servers[0]!.options.timing.willGraceMs,
     )
     const lone = this.#outnumbered()
     const isExcused = ({ server }: MqttConnection, sinceMs: number): boolean =>

@@ -23,8 +23,17 @@ export class NoCrash extends Checker implements Observer {
       (options.disk?.isFull === true && stop.exitCode === 1) ||
       // Judged in `foreign-versions.ts`.
       stop.code === 'version' ||
-      (options.newestLevel === oldLevel && stop.code === 'outdated')
+      (options.newestLevel === oldLevel && stop.code === 'outdated') ||
+      (stop.code === 'outdated' && this.#hasRisenApart(server))
     if (!isOwed) this.accuse('no server gives up', `${id} ${endInfo}`)
+  }
+
+  /** The level rose on its side of a partition, and its configured parent is on the side that has old servers. */
+  #hasRisenApart({ host }: ServerProcess): boolean {
+    return (
+      this.world.alive().some(({ options }) => options.newestLevel === oldLevel) &&
+      this.world.servers.some((each) => each.host === host && each.core.inspect().levels().now > oldLevel)
+    )
   }
 
   clientGotAgain(client: ClientProcess, key: string): void {

@@ -1,10 +1,10 @@
 /**
  * When one order for all clients is promised (docs/reference/guarantees.md): nothing lasting that separates living
  * servers, and of {the root, its in-sync children} at least one survives each burst of crashes. One more exception: a
- * further crash inside an election. What kind of run this was is decided here from the outside.
+ * further crash inside an election. A pause of one server may last any time. What kind of run this was is decided here from the outside.
  */
 import type { ServerEvent } from '@jwp/server/core'
-import { partitionsOf, type Partition } from '../faults/partitions.js'
+import { partitionOf, partitionsOf, type Partition } from '../faults/partitions.js'
 import { longLineMs } from '../plan/draw-lines.js'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -28,6 +28,7 @@ export class OrderPrecondition implements Observer {
   /** What is left of the cores of roots that were lost inside the election. */
   #briefInSync: ServerProcess[][] = []
   #inSyncDied = false
+  readonly #endsMs: number[] = []
   readonly #crashesInElectionMs: number[] = []
   /** Trees that began from nothing: servers that found no other for long enough. They have no order in common. */
   #founded = 0
@@ -53,6 +54,7 @@ export class OrderPrecondition implements Observer {
 
   serverEnded(server: ServerProcess): void {
     const alive = this.#world().alive()
+    this.#endsMs.push(this.#world().elapsedMs)
     // A new root may order, and die with all of its own in-sync children, before the last elector has come home.
     const newInSync = server.core.inspect().role === 'root' ? heirsOf(server, alive) : undefined
     this.#briefInSync = this.#briefInSync.map((inSync) => inSync.filter((heir) => heir !== server))
@@ -80,7 +82,7 @@ export class OrderPrecondition implements Observer {
 
   /** Of a root and its in-sync children none was left. */
   get hasCoreDied(): boolean {
-    return this.#inSyncDied
+    return this.#inSyncDied && this.#world().plan.minInSync === undefined
   }
 
   /** Some tree began from nothing beside another one. */
@@ -90,10 +92,11 @@ export class OrderPrecondition implements Observer {
 
   promise(): OrderPromise {
     const { plan, servers } = this.#world()
+    if (plan.minInSync !== undefined) return 'holds'
     const partitions = partitionsOf(plan.faults, new Set(servers.map((server) => server.host)))
     // What was under way when a cut ended takes as long again as the line is long.
     if (partitions.length > 0 && plan.network.latencyMs[1] > longLineMs) return 'partitioned too long'
-    if (partitions.some(({ fromMs, toMs }) => toMs - fromMs > longestPartitionMs))
+    if (partitions.some((each) => each.toMs - each.fromMs > longestPartitionMs && !this.#isLonePause(each)))
       return 'partitioned too long'
     if (this.isFoundedApart) return 'two trees founded'
     if (this.#inSyncDied) return 'in-sync children died'
@@ -102,6 +105,20 @@ export class OrderPrecondition implements Observer {
     return this.#crashesInElectionMs.some((atMs) => partitions.some((partition) => isNear(atMs, partition)))
       ? 'crash inside an election'
       : 'holds'
+  }
+
+  /** One server stands still, and nothing else happens to the servers from just before until just after. */
+  #isLonePause(partition: Partition): boolean {
+    const { plan, servers } = this.#world()
+    const hosts = new Set(servers.map((server) => server.host))
+    const near = plan.faults.filter((fault) => {
+      const { fromMs, toMs } = partitionOf(fault, hosts) ?? { fromMs: fault.atMs, toMs: fault.atMs }
+      const isOfServers =
+        partitionOf(fault, hosts) !== undefined || fault.kind === 'drain' || fault.kind === 'stall'
+      return isOfServers && fromMs < partition.toMs + electionMs && toMs > partition.fromMs - electionMs
+    })
+    const isPause = near.length === 1 && (near[0]!.kind === 'pause' || near[0]!.kind === 'calendar')
+    return isPause && !this.#endsMs.some((atMs) => isNear(atMs, partition))
   }
 
   #lostElector(server: ServerProcess): void {

@@ -1,6 +1,6 @@
 /** A greedy user stays within the limits and leaves room for others, and every server counts what users really hold. */
 import type { mqtt } from '@jwp/server/core'
-import { greedyUser } from '../processes/mqtt/greedy-client.js'
+import { greedyUser, isReserveUsed } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -20,19 +20,24 @@ export class Quotas extends Checker implements Observer {
   mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void {
     const reasons =
       packet.type === 'suback' ? packet.reasons : ['reason' in packet ? packet.reason : undefined]
-    if (this.world.greedyClients.length === 0 || !reasons.includes(quotaExceeded)) return
+    if (!reasons.includes(quotaExceeded)) return
+    if (this.world.greedyClients.length === 0 && packet.type !== 'connack') return
     const server = client.connections.at(-1)!.server
-    const { users = [] } = server.core.usage('anonymous').find(({ name }) => name === 'mqtt-sessions') ?? {}
-    if (packet.type !== 'connack' || users[0]?.used === 0)
+    if ((packet.type === 'puback' || packet.type === 'pubrec') && isReserveUsed(server, 0)) return
+    const { users, used, limit } = server.core
+      .usage('anonymous')
+      .find(({ name }) => name === 'mqtt-sessions')!
+    const own = users[0]!.used
+    if (packet.type !== 'connack' || own === 0 || own < 15 * (limit - used - 1))
       this.accuse('the heaviest user leaves a reserve', `${client.plan.name} is refused in ${packet.type}`)
   }
 
   judge(log: ShadowLog, hasOneHistory: boolean): void {
     const { greedyClients, plan } = this.world
     if (greedyClients.length === 0) return
-    for (const { visit, accepted, refused } of greedyClients) {
+    for (const { visit, accepted, refused, refusedBeyondReserve } of greedyClients) {
       this.judged += refused
-      if (visit.user !== greedyUser && refused > 0)
+      if (visit.user !== greedyUser && refused > refusedBeyondReserve)
         this.accuse('the heaviest user leaves a reserve', `${visit.name} of ${visit.user} is refused`)
       // Other visits may have cleared or shortened topics meanwhile, and a message needs no room if it replaces one.
       if (

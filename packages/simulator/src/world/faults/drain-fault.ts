@@ -11,7 +11,10 @@ export interface DrainFault {
   readonly forMs?: number
 }
 
-export function drawDrains(random: Random, { servers, fromMs, toMs }: FaultGround): DrainFault[] {
+export function drawDrains(
+  random: Random,
+  { servers, fromMs, toMs }: Pick<FaultGround, 'fromMs' | 'servers' | 'toMs'>,
+): DrainFault[] {
   const names = servers.map((server) => server.name)
   return Array.from({ length: 1 + random.below(3) }, (): DrainFault => {
     const atMs = Math.floor(random.between(fromMs, toMs))

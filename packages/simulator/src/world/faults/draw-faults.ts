@@ -45,6 +45,7 @@ const draws = {
   mqtt: () => [],
   quotas: () => [],
   groups: () => [],
+  strict: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],
 } satisfies Record<string, (random: Random, ground: FaultGround) => readonly Fault[]>

@@ -10,7 +10,7 @@ import {
   type FaultFamily,
 } from './draw-faults.js'
 
-export type FaultMix =
+type BasicMix =
   | 'none'
   | 'processes'
   | 'people'
@@ -24,7 +24,10 @@ export type FaultMix =
   | 'groups'
   | 'all'
 
-export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
+/** `strict-`: the same in a strict cluster, whose clock may also delay requests and lose answers. */
+export type FaultMix = BasicMix | `strict-${BasicMix}`
+
+const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
   none: [],
   /** Processes die, leave and come back; so does the clock. */
@@ -45,8 +48,17 @@ export const faultMixes: Readonly<Record<FaultMix, readonly FaultFamily[]>> = {
   mqtt: [...processFaults, 'partition', 'pause', 'mqtt'],
   /** As `mqtt`, with small quotas and a user that tries to fill them. */
   quotas: [...processFaults, 'partition', 'pause', 'mqtt', 'quotas'],
-  /** As `processes`, with partitions, pauses and power loss, while the workers of consumer groups come and go. */
+  /** As `processes`, with partitions, pauses, drains and power loss, while the workers of consumer groups come and go. */
   groups: [...processFaults, 'partition', 'pause', 'blackout', 'groups'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */
   all: allFaults,
 }
+
+const strictMixes = Object.entries(basicMixes).map(([name, faults]) => [
+  `strict-${name}`,
+  [...faults, 'strict'],
+])
+
+export const faultMixes = { ...basicMixes, ...Object.fromEntries(strictMixes) } as Readonly<
+  Record<FaultMix, readonly FaultFamily[]>
+>

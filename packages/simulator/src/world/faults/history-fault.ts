@@ -1,4 +1,4 @@
-/** An operator changes what the history keeps or who may read it, or a disk damages it. */
+/** An operator changes what the history keeps or who may read it, or a disk damages it or runs short of space. */
 import { Random } from '@jwp/protocol'
 import type { ServerInput } from '@jwp/server/core'
 import type { FaultGround, FaultScene } from './fault-scene.js'
@@ -11,6 +11,8 @@ export type HistoryFault = { readonly atMs: number; readonly target: Target } & 
   | { readonly kind: 'hide' }
   /** `isScrubbed`: the store reports the damage before a reader meets it. */
   | { readonly kind: 'damage'; readonly share: number; readonly isScrubbed: boolean }
+  /** A temporary file leaves only this much of the disk free. */
+  | { readonly kind: 'dip'; readonly freeBytes: number; readonly forMs: number }
 )
 
 /** The fault `hide` denies it to all readers. */
@@ -42,6 +44,22 @@ export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: Fau
   ]
 }
 
+/** Just below the floor of 512 MiB, far below it, and nothing. */
+const dips = [536_860_000, 536_860_000, 100_000_000, 0]
+
+export function drawDips(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {
+  return Array.from({ length: random.below(3) }, () => ({
+    kind: 'dip',
+    atMs: Math.floor(random.between(fromMs, toMs)),
+    target: drawTarget(
+      random,
+      servers.map(({ name }) => name),
+    ),
+    freeBytes: random.pick(dips),
+    forMs: random.pick([1_500, 5_000]),
+  }))
+}
+
 export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
   const server = scene.find(fault.target)
   if (fault.kind === 'retention')
@@ -49,6 +67,11 @@ export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
   else if (fault.kind === 'hide') {
     const change = { who: 'everyone', may: 'subscribe', filter: secretTopic, verdict: 'deny' } as const
     server?.receive({ type: 'change-access', request: 0, change })
+  } else if (fault.kind === 'dip') {
+    const history = server?.options.disk?.history
+    if (history === undefined) return
+    history.spareBytes = fault.freeBytes
+    scene.queue.after(fault.forMs, () => (history.spareBytes = Infinity))
   } else {
     const chunks = server?.options.disk?.history.damage(new Random(fault.atMs), fault.share) ?? []
     if (fault.isScrubbed) server?.receive({ type: 'history-damaged', chunks })
@@ -58,6 +81,7 @@ export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
 export function describeHistory(fault: HistoryFault): string {
   const at = wordsOf(fault.target)
   if (fault.kind === 'hide') return `deny reading ${secretTopic} at ${at}`
+  if (fault.kind === 'dip') return `leave ${fault.freeBytes} bytes free at ${at} for ${fault.forMs}ms`
   if (fault.kind === 'damage') return `damage ${100 * fault.share}% of the history of ${at}`
   const { change } = fault
   return `retention: ${change.does} ${change.filter} ${'limits' in change ? `${JSON.stringify(change.limits)} ` : ''}at ${at}`

@@ -75,6 +75,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   'link-reset': [strikeLinkReset, (f) => `the link from ${wordsOf(f.target)} to its parent breaks`],
   retention: [strikeHistory, describeHistory],
   hide: [strikeHistory, describeHistory],
+  dip: [strikeHistory, describeHistory],
   damage: [strikeHistory, describeHistory],
   mqtt: [strikeMqtt, describeMqtt],
   greed: [strikeGreed, describeGreed],

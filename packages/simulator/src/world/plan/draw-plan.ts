@@ -30,8 +30,9 @@ import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawMembers } from './draw-members.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
-import { withMqtt } from './with-mqtt.js'
+import { withMqtt, withSmallBacklogs } from './with-mqtt.js'
 import { withQuotas } from './with-quotas.js'
+import { withStrict } from './with-strict.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
@@ -50,6 +51,11 @@ const ackLevels: readonly AckLevel[] = ['held', 'logged', 'everywhere']
 const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
+  const plan = drawInAnyMode(seed, families)
+  return families.includes('strict') ? withStrict(plan) : plan
+}
+
+function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPlan {
   const random = new Random(Math.imul(seed, 0x9e3779b1) ^ 0x5eed)
   // Small worlds find most mistakes and run fastest; big ones find the rest.
   const isAboutHistory = families.includes('history')
@@ -74,7 +80,7 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   const calendars = families.includes('partition') && drawsCalendars(seed)
   const clients = drawClients(random, servers)
   const balanced = isAboutHistory ? [] : drawBusyServers(seed, servers)
-  const partitions = random.chance(isAboutHistory ? 0.5 : 0.7)
+  const partitions = random.chance(families.includes('strict') ? 0.2 : isAboutHistory ? 0.5 : 0.7)
     ? 'brief'
     : random.chance(isAboutHistory ? 0.7 : 0.9)
       ? 'any'
@@ -165,7 +171,8 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   }
   if (isAboutHistory) return withHistory(plan, ground)
   if (isAboutGroups) return withGroups(plan)
-  if (isAboutMqtt) return families.includes('quotas') ? withQuotas(withMqtt(plan)) : withMqtt(plan)
+  if (isAboutMqtt)
+    return families.includes('quotas') ? withQuotas(withMqtt(plan)) : withSmallBacklogs(withMqtt(plan))
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

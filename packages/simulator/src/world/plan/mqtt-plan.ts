@@ -7,6 +7,8 @@ export interface MqttClientPlan {
   readonly startAtMs: number
   readonly version: 4 | 5
   readonly subscriptions: readonly { readonly filter: string; readonly qos: 0 | 1 | 2 }[]
+  /** This often, and on each CONNACK, it replaces its filters with others that match the same. Default: never. */
+  readonly switchesEveryMs?: number
   /** Absent: it only listens. */
   readonly publishes?: {
     readonly topic: string
@@ -15,7 +17,11 @@ export interface MqttClientPlan {
     readonly qos: readonly (1 | 2)[]
     /** The payload of every message, so that only packet ids tell them apart. Default: each has its own. */
     readonly text?: string
+    /** Default false. */
+    readonly retains?: boolean
   }
+  /** It also publishes a QoS 0 reading to the same topic this often. Default: never. */
+  readonly readingEveryMs?: number
   /** When its program gets a QoS 2 message. */
   readonly deliversOn: 'publish' | 'pubrel'
   /** Each PUBACK takes a random time up to this, so they leave out of order. Default: at once. */

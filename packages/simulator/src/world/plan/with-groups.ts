@@ -1,5 +1,6 @@
 /** Turns a run into one about consumer groups: publishers of jobs, workers that come and go, and often a short log. */
 import { Random } from '@jwp/protocol'
+import { drawDrains } from '../faults/drain-fault.js'
 import type { Fault } from '../faults/fault.js'
 import { drawGroupRules } from '../faults/group-rule-fault.js'
 import { withBriefPartitions } from '../faults/partitions.js'
@@ -7,7 +8,7 @@ import { drawWorkerFaults } from '../faults/worker-fault.js'
 import { longestPartitionMs } from '../simulated-timing.js'
 import { faultsAmong, joinedEarly, maxHarmMs } from './feature-run.js'
 import type { GroupPlan, WorkerPlan } from './worker-plan.js'
-import type { ClientPlan, WorldPlan } from './world-plan.js'
+import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
 
 /** One worker with a concurrency of 1 needs this long for a whole run's jobs on slow disks. */
 const healWithinMs = 240_000
@@ -39,16 +40,22 @@ export function withGroups(plan: WorldPlan): WorldPlan {
       ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
       : plan.faults
   const faults = faultsAmong(drawn, [...workers, ...publishers], () => random.chance(0.4))
+  const moves = new Random(seed ^ 0xd7a1)
+  const drains = moves.chance(0.6)
+    ? drawDrains(moves, { servers: plan.servers, fromMs: 1_500, toMs: harmMs })
+    : []
   return {
-    ...{ seed, network, maxChildren, codec, timing, harmMs, healWithinMs, workers },
+    ...{ seed, network, maxChildren, codec, timing, harmMs, healWithinMs },
+    workers: workers.map((worker) => ({ ...worker, resumes: moves.chance(0.75) })),
     ...(diskPaceMs !== undefined && { diskPaceMs }),
-    servers: joinedEarly(plan.servers),
+    servers: withSmallHistories(new Random(seed ^ 0x5a11), joinedEarly(plan.servers)),
     clients: [
       ...plan.clients.slice(0, 1).map((client) => ({ ...client, publishEveryMs: 500 })),
       ...publishers,
     ],
     faults: [
       ...faults,
+      ...drains,
       ...drawWorkerFaults(random, workers, harmMs, !isCutOff),
       ...drawGroupRules(new Random(seed ^ 0xac1), harmMs),
     ].sort((a, b) => a.atMs - b.atMs),
@@ -58,6 +65,15 @@ export function withGroups(plan: WorldPlan): WorldPlan {
     },
     wholeChunks: random.chance(0.5),
   }
+}
+
+/** In some runs, only a few servers have room for the jobs that wait. */
+function withSmallHistories(random: Random, servers: readonly ServerPlan[]): readonly ServerPlan[] {
+  if (!random.chance(0.4)) return servers
+  const roomy = random.pick(servers)
+  return servers.map((each) =>
+    each === roomy || random.chance(0.2) ? each : { ...each, historyBytes: 2_000 },
+  )
 }
 
 /** Both sides have a root and dispatch jobs, and no server dies. */

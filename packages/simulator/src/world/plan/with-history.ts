@@ -1,7 +1,7 @@
 /** The same run with a short log, a flood beside quiet topics, a durable device, and a reader of the history. */
 import { Random } from '@jwp/protocol'
 import type { FaultGround } from '../faults/fault-scene.js'
-import { drawHistoryFaults, secretTopic } from '../faults/history-fault.js'
+import { drawDips, drawHistoryFaults, secretTopic } from '../faults/history-fault.js'
 import { withLongSplit } from './with-long-split.js'
 import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
 
@@ -11,6 +11,7 @@ export const quietTopic = 'quiet'
 export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
   const { seed, harmMs } = plan
   const random = new Random(seed ^ 0x415707)
+  const ofSpace = new Random(seed ^ 0x5face)
   const names = plan.servers.map(({ name }) => name)
   const anywhere = (): string[] => [...new Set([random.pick(names), ...names])]
   const publisher = (name: string, publishEveryMs: number, publishTo: string[]): ClientPlan => ({
@@ -42,7 +43,9 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
       publisher('quiet', harmMs / 6, [quietTopic]),
     ],
     users: [device],
-    faults: [...plan.faults, ...drawHistoryFaults(random, ground)].sort((a, b) => a.atMs - b.atMs),
+    faults: [...plan.faults, ...drawHistoryFaults(random, ground), ...drawDips(ofSpace, ground)].sort(
+      (a, b) => a.atMs - b.atMs,
+    ),
     limits: {
       ...plan.limits,
       level: 'newest',
@@ -51,6 +54,9 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
       retentionMs: random.pick([3_000, 600_000, 600_000]),
       retentionBytes: random.pick([32_000, 64_000]),
       historyBytes: random.pick([60_000, 1_000_000]),
+      ...(ofSpace.chance(0.3) && { backlogBytes: 4_000 }),
+      // The default floor never evicts a history as small as this one.
+      ...(ofSpace.chance(0.7) && { historyMinFreeBytes: 536_870_912 }),
     },
   }
   return random.chance(0.2) ? withLongSplit(history, random) : history

@@ -25,8 +25,13 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
   const faults = isCutOff
     ? [drawCutOff(random, names)]
     : faultsAmong(drawn, mqttClients, () => random.chance(0.3))
+  // A merge does not promise that a filter from one side continues one from the other.
+  const maySwitch = !isCutOff && drawn !== plan.faults
   return {
-    ...{ seed, network, maxChildren, codec, harmMs, healWithinMs, mqttClients },
+    ...{ seed, network, maxChildren, codec, harmMs, healWithinMs },
+    mqttClients: mqttClients.map((client, k) =>
+      maySwitch && (seed + k) % 2 === 0 ? { ...client, switchesEveryMs: 400 } : client,
+    ),
     ...(diskPaceMs !== undefined && { diskPaceMs }),
     servers: joinedEarly(plan.servers),
     clients: plan.clients.slice(0, 2).map((client) => ({ ...client, publishEveryMs: 300 })),
@@ -36,6 +41,41 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
     timing: { ...plan.timing, willGraceMs },
     limits: { backlogMs: 3_600_000 },
     wholeChunks: random.chance(0.5),
+  }
+}
+
+/**
+ * Some runs have small limits instead of failing servers. The first client stays away while its messages leave the log,
+ * among QoS 0 readings that exceed any quota.
+ */
+export function withSmallBacklogs(plan: WorldPlan): WorldPlan {
+  const random = new Random(plan.seed ^ 0xbac106)
+  if (!random.chance(0.2)) return plan
+  const harmMs = 8_000
+  const clients = plan.mqttClients!.map(({ willDelaySeconds: _will, ...client }, k) => ({
+    ...client,
+    ...(client.publishes && {
+      publishes: { topic: client.publishes.topic, everyMs: 200, qos: client.publishes.qos },
+    }),
+    ...(k === 1 && { readingEveryMs: 20 }),
+  }))
+  const faults: Fault[] = [
+    ...drawMqttFaults(random, clients.slice(1), harmMs, false),
+    {
+      kind: 'mqtt',
+      atMs: 2_000,
+      client: 'm0',
+      parts: random.pick(['disconnect', 'close'] as const),
+      awayMs: 4_000,
+    },
+  ]
+  return {
+    ...plan,
+    harmMs,
+    clients: [],
+    mqttClients: clients,
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    limits: { ...plan.limits, retentionBytes: 16_000, backlogBytes: random.pick([1_000, 50_000, 50_000]) },
   }
 }
 
@@ -58,6 +98,7 @@ function drawClient(random: Random, k: number, names: readonly string[]): MqttCl
     qos: random.pick([[1], [2], [2], [1, 2]] as const),
     ...(isConstant && { text: `${name} is on`, qos: [2] as const }),
   }
+  const retains = !isConstant && publishes.qos.length === 1 && publishes.everyMs > 25
   return {
     name,
     servers: [own, ...names.filter((other) => other !== own)],
@@ -65,7 +106,7 @@ function drawClient(random: Random, k: number, names: readonly string[]): MqttCl
     startAtMs: isConstant ? 1_700 : Math.floor(random.between(300, 1_400)),
     version,
     subscriptions: qos === 'none' ? [] : ['data/#', 'wills/#'].map((filter) => ({ filter, qos })),
-    ...((k === 1 || random.chance(0.4)) && { publishes }),
+    ...((k === 1 || random.chance(0.4)) && { publishes: { ...publishes, retains } }),
     deliversOn: random.pick(['publish', 'pubrel'] as const),
     ...(random.chance(0.4) && { acknowledgesWithinMs: random.pick([20, 300]) }),
     ...(version === 5 && random.chance(0.4) && { receiveMaximum: random.pick([16, 50]) }),

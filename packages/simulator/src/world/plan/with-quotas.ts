@@ -10,16 +10,20 @@ export function withQuotas(plan: WorldPlan): WorldPlan {
     plan.servers.map(({ name }) => name),
     plan.harmMs,
   )
+  const maxSessions = 8 + random.below(8)
+  // With none at all, every burst is read from the log again and again.
+  const mqttQueueBytes = random.pick([0, 5_000, 50_000])
   return {
     ...plan,
+    // A client past its quota works off its backlog with only eight messages in flight.
+    healWithinMs: (mqttQueueBytes <= 5_000 ? 2 : 1) * plan.healWithinMs,
     faults: [...plan.faults, ...greed].sort((a, b) => a.atMs - b.atMs),
     limits: {
       ...plan.limits,
       quotaMemoryBytes: 1_000_000_000,
       retainedBytes: 20_000,
-      maxSessions: 8 + random.below(8),
-      // With none at all, every burst is read from the log again and again.
-      mqttQueueBytes: random.pick([0, 5_000, 50_000]),
+      maxSessions,
+      mqttQueueBytes,
     },
   }
 }

@@ -9,6 +9,8 @@ export interface WorkerPlan {
   readonly group: GroupPlan
   readonly concurrency: number
   readonly leaseMs: number
+  /** It resumes its session and its jobs when it reconnects. Default: it is a client of an earlier release. */
+  readonly resumes?: boolean
   /** How long a job takes, from and to. */
   readonly jobMs: readonly [number, number]
 }

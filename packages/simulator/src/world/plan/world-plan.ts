@@ -23,6 +23,8 @@ export interface ServerPlan {
   readonly isGrown?: boolean
   /** The newest level that its software speaks at first. Default: the newest that there is. */
   readonly speaks?: number
+  /** Its own `--history-bytes`, which is too small for the backlogs. Default: the plan's. */
+  readonly historyBytes?: number
 }
 
 export interface ClientPlan {
@@ -154,6 +156,12 @@ export interface WorldPlan {
   readonly servers: readonly ServerPlan[]
   /** `--peers` of all servers, which then have no configured parent. Default: none. */
   readonly peers?: readonly string[]
+  /** All servers run in strict mode, and so need disks. Default: the default mode. */
+  readonly minInSync?: number
+  /** Until the harm ends, the clock delays some requests for the record and loses some answers. Default false. */
+  readonly hasErraticClock?: boolean
+  /** So many clients increment one counter by compare-and-set. Default: none. */
+  readonly counters?: number
   readonly clients: readonly ClientPlan[]
   /** Default: none. */
   readonly users?: readonly UserPlan[]

@@ -9,6 +9,8 @@ export interface Scene {
   readonly servers: number
   /** How many messages all people together publish in a second of the world's own time. */
   readonly messagesPerSecond: number
+  /** Default false. */
+  readonly isStrict?: boolean | undefined
   /** In the order of their times. */
   readonly acts: readonly Act[]
 }
@@ -27,7 +29,7 @@ export const serverNameAt = (i: number): string =>
   `${letters[i % letters.length]}${i < letters.length ? '' : 1 + Math.floor(i / letters.length)}`
 
 /** @param faults filled while the world runs: what was done to it, as far as promises depend on it */
-export function planOf({ seed, servers: count }: Scene, faults: readonly Fault[]): WorldPlan {
+export function planOf({ seed, servers: count, isStrict }: Scene, faults: readonly Fault[]): WorldPlan {
   const names = Array.from({ length: count }, (_, i) => serverNameAt(i))
   const servers = names.map((name, i): ServerPlan => {
     const remote = i === 0 ? undefined : names[(i - 1) >> 1]
@@ -49,6 +51,7 @@ export function planOf({ seed, servers: count }: Scene, faults: readonly Fault[]
   return {
     seed,
     servers,
+    ...(isStrict === true && { minInSync: Math.min(2, count) }),
     clients,
     faults,
     network: { latencyMs: [8, 14], jitter: 0.1 },

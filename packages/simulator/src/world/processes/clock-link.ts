@@ -1,8 +1,11 @@
 /** A root's connection to the clock, as its shell keeps it: dialled when needed, kept while it lasts and carries answers. */
 import type { ClockAddress, ClockMessage } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
+import type { RecordRequest, RecordResult } from '@jwp/protocol/internal'
 import type { Connection, ConnectionEnd, HostName } from '../network/connection.js'
 import type { Network } from '../network/network.js'
+
+type Question = ClockMessage | RecordRequest
 
 export class ClockLink {
   readonly #network: Network
@@ -14,7 +17,7 @@ export class ClockLink {
   /** The connection was open when the last question was asked, so the answer had the full time. */
   #hasCarried = false
   /** Questions asked before the connection was open. */
-  #waiting: ClockMessage[] = []
+  #waiting: Question[] = []
 
   constructor(network: Network, host: HostName, report: (input: ServerInput) => void) {
     this.#network = network
@@ -23,10 +26,17 @@ export class ClockLink {
   }
 
   ask({ clock, nonce, count, atLeast, anew }: ServerEffectOf<'ask-clock'>): void {
+    this.#send(clock, { type: 'TIME', nonce, count, atLeast }, anew === true)
+  }
+
+  askRecord({ clock, nonce, write, anew }: ServerEffectOf<'ask-record'>): void {
+    this.#send(clock, { type: 'RECORD', nonce, write }, anew)
+  }
+
+  #send(clock: ClockAddress, question: Question, anew: boolean): void {
     this.#useEndpoint(clock)
-    if (anew === true && this.#hasCarried) this.close()
+    if (anew && this.#hasCarried) this.close()
     this.#hasCarried = this.#connection !== undefined
-    const question: ClockMessage = { type: 'TIME', nonce, count, atLeast }
     if (this.#connection !== undefined) {
       this.#connection.send('dialler', question)
       return
@@ -57,7 +67,7 @@ export class ClockLink {
         for (const question of this.#waiting) connection.send('dialler', question)
         this.#waiting = []
         return {
-          arrived: (frame) => this.#answered(frame as ClockMessage),
+          arrived: (frame) => this.#answered(frame as ClockMessage | RecordResult),
           closed: (info) => this.#lost(connection, info),
         }
       },
@@ -68,9 +78,10 @@ export class ClockLink {
     })
   }
 
-  #answered(message: ClockMessage): void {
+  #answered(message: ClockMessage | RecordResult): void {
     const { nonce } = message
-    if (message.type === 'GRANT')
+    if (message.type === 'RECORD_RESULT') this.#report({ ...message, type: 'record-answered' })
+    else if (message.type === 'GRANT')
       this.#report({ type: 'clock-granted', nonce, start: message.start, count: message.count })
     else if (message.type === 'TIME_REFUSED')
       this.#report({ type: 'clock-refused', nonce, info: message.info })
@@ -85,6 +96,7 @@ export class ClockLink {
   #refuseWaiting(info: string): void {
     const waiting = this.#waiting
     this.#waiting = []
-    for (const { nonce } of waiting) this.#report({ type: 'clock-refused', nonce, info })
+    for (const { type, nonce } of waiting)
+      this.#report({ type: type === 'RECORD' ? 'record-answered' : 'clock-refused', nonce, info })
   }
 }

@@ -1,6 +1,7 @@
 /** The clock, run after run, around its real core. Its ceiling outlives a crash, as the file of the shell does. */
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { ticksPerMs, type ClockMessage, type Timestamp } from '@jwp/protocol'
+import { appliesTo, type ClusterRecord, type RecordRequest } from '@jwp/protocol/internal'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Listener } from '../network/network.js'
 import type { WorldParts } from '../world-parts.js'
@@ -23,12 +24,16 @@ export class ClockProcess implements Listener {
   #nextAsker = 1
   #skewMs = 0
   /** What came while it sleeps; undefined: it is awake. */
-  #unread: ClockInput[] | undefined
+  #unread: (() => void)[] | undefined
   #lie: Lie | undefined
   #grants = 0
   #before: Timestamp = 0
   /** What the disk holds. */
   #ceiling: Timestamp = 0
+  /** That of a strict cluster, on the disk. */
+  record: ClusterRecord | undefined
+  /** Whether it delays some requests for the record beyond their timeout, and loses some answers. */
+  isErratic = false
 
   constructor(parts: WorldParts) {
     this.#parts = parts
@@ -69,7 +74,7 @@ export class ClockProcess implements Listener {
   resume(): void {
     const unread = this.#unread ?? []
     this.#unread = undefined
-    for (const input of unread) this.#handle(input)
+    for (const read of unread) read()
   }
 
   /** From now on it gives wrong numbers; undefined: no more. Its core knows nothing of that. */
@@ -87,7 +92,8 @@ export class ClockProcess implements Listener {
     this.#connections.set(asker, connection)
     return {
       arrived: (frame) => {
-        const request = frame as ClockMessage
+        const request = frame as ClockMessage | RecordRequest
+        if (request.type === 'RECORD') this.#serveRecord(connection, request)
         if (request.type === 'TIME') this.#handle({ type: 'request', asker, request })
       },
       closed: () => {
@@ -97,11 +103,28 @@ export class ClockProcess implements Listener {
     }
   }
 
+  #serveRecord(connection: Connection, request: RecordRequest): void {
+    if (this.#unread !== undefined)
+      return void this.#unread.push(() => this.#serveRecord(connection, request))
+    const { queue, random, platform } = this.#parts
+    const [core, { nonce, write }] = [this.#core, request]
+    const isLate = this.isErratic && random.chance(0.2)
+    const isLost = this.isErratic && random.chance(0.2)
+    queue.after(isLate ? random.between(0, 2_500) : random.between(...diskMs), () => {
+      // A write that a crash interrupts may have reached the disk, or etcd.
+      if (core !== this.#core && random.chance(0.5)) return
+      if (write !== undefined && appliesTo(this.record, write, (text) => platform.sha256Hex(text)))
+        this.record = write.record
+      if (core === this.#core && !isLost && [...this.#connections.values()].includes(connection))
+        connection.send('acceptor', { type: 'RECORD_RESULT', nonce, record: this.record })
+    })
+  }
+
   #handle(input: ClockInput): void {
     const core = this.#core
     if (core === undefined) return
     if (this.#unread !== undefined) {
-      this.#unread.push(input)
+      this.#unread.push(() => this.#handle(input))
       return
     }
     for (const effect of core.handle(input, Math.floor(this.#parts.queue.nowMs) + this.#skewMs))

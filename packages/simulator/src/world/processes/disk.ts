@@ -157,6 +157,7 @@ class Content {
   #commit: LogIndex = 0
   #highestEpochNumber = 0
   #oldestLevel: number | undefined
+  #strict: StoredState['strict']
   readonly #queue = new RunTable()
   readonly #cursors = new Map<StoredState['cursors'][number][0], LogIndex>()
 
@@ -174,6 +175,7 @@ class Content {
       commit: this.#commit,
       highestEpochNumber: this.#highestEpochNumber,
       ...(this.#oldestLevel === undefined ? {} : { oldestLevel: this.#oldestLevel }),
+      ...(this.#strict && { strict: this.#strict }),
       queue: this.#queue.all(),
       cursors: [...this.#cursors],
     }
@@ -184,6 +186,7 @@ class Content {
     this.#applyToLog(change)
     this.#commit = change.commit ?? this.#commit
     this.#oldestLevel = change.oldestLevel ?? this.#oldestLevel
+    this.#strict = change.strict ?? this.#strict
     this.#highestEpochNumber = change.highestEpochNumber ?? this.#highestEpochNumber
     for (const range of change.unqueued ?? []) this.#queue.take(...range)
     for (const run of change.queued ?? []) this.#queue.add(run)

@@ -118,7 +118,7 @@ export class EventSourceClient {
   #read(socket: LineSocket, text: string): void {
     if (this.#socket !== socket) return
     for (const line of text.split('\n')) {
-      if (line === 'event: gap') this.hasGap = true
+      if (line === 'event: gap' || line === 'event: incomplete') this.hasGap = true
       if (line.startsWith('id: ')) this.#lastEventId = line.slice(4)
       const position = line.startsWith('data: ') ? positionAtEnd(line) : undefined
       if (position !== undefined) this.got.push(position)

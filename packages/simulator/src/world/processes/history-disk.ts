@@ -1,8 +1,9 @@
-/** The history store of a simulated disk. Its chunks can be damaged. */
+/** The history store of a simulated disk. Its chunks can be damaged, and other programs can take its space. */
 import type { Random } from '@jwp/protocol'
 import { MemoryHistoryStore, type Chunk, type HistoryWrite } from '@jwp/server/core'
 
 export class HistoryDisk extends MemoryHistoryStore {
+  override spareBytes = Infinity
   readonly #damaged = new Set<Chunk>()
 
   override read(chunk: Chunk): Uint8Array | 'damaged' | 'removed' {

@@ -174,6 +174,7 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'CONSUMING':
       case 'CONSUME_FAILED':
       case 'JOBS':
+      case 'JOBS_MISSED':
       case 'UNCONSUMED':
       case 'HISTORY_END':
       case 'HISTORY_FAILED':

@@ -5,8 +5,10 @@
 import type { ClientEffect, ClientEvent } from '@jwp/client/core'
 import { anonymous, type LogIndex, type ServerCommand } from '@jwp/protocol'
 import type { Surroundings } from '../surroundings.js'
+import type { Directory } from './directory.js'
 import { LateSubscriptions } from './late-subscriptions.js'
 import { LibraryShell } from './library-shell.js'
+import type { ServerProcess } from './server-process.js'
 
 export const roomCount = 3
 
@@ -24,6 +26,7 @@ export interface RoomDelivery {
   readonly key: string
   readonly epoch: string
   readonly index: LogIndex
+  readonly server: ServerProcess | undefined
 }
 
 export interface RoomClientOptions {
@@ -58,11 +61,15 @@ export class RoomClient {
   isPastCut = false
   /** One more each time that no server went on with its session. Its first inbox is its own no more then. */
   sessions = 1
+  /** Its server joined an older cluster, which discarded messages of it. That ends a connection for good. */
+  isScreenedOut = false
   readonly late: LateSubscriptions
   /** What no program should have to hear. */
   readonly complaints: string[] = []
   readonly #parts: Surroundings
   readonly #shell: LibraryShell
+  /** The process that accepted its connection. */
+  #server: ServerProcess | undefined
   #position: LogIndex = 0
   /** Rising: each position that it reached, and the end of the longest log at that moment. */
   readonly #progress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
@@ -75,12 +82,13 @@ export class RoomClient {
   #numbers = { publisher: '', logged: 0, withdrawn: new Set<number>() }
   #isPublishing = true
 
-  constructor(parts: Surroundings, options: RoomClientOptions) {
+  constructor(parts: Surroundings & Directory, options: RoomClientOptions) {
     this.options = options
     this.#parts = parts
     const { random } = parts
     this.#shell = new LibraryShell(parts, options.name, {
       execute: (effect) => this.#execute(effect),
+      connected: () => (this.#server = parts.serverAt(this.#shell.dialled)),
       read: (text) => this.#read(JSON.parse(text) as ServerCommand),
     })
     this.#shell.open(options.servers, {
@@ -112,6 +120,7 @@ export class RoomClient {
 
   /** @param last the place of the last activity with a topic */
   whyWaiting(last: LogIndex): string | undefined {
+    if (this.isScreenedOut) return undefined
     const waiting = this.#sent - this.#settled - this.refused.size - this.#doubtful
     if (waiting > 0) return `waits for ${waiting} acknowledgements`
     return this.#position < last ? `has got ${this.#position} of ${last}` : this.late.whyWaiting
@@ -161,7 +170,7 @@ export class RoomClient {
         if (typeof activity['text'] === 'string') this.heard.add(activity['text'])
         this.late.deliver(effect)
         if (effect.subscription !== undefined) return
-        this.got.push({ key: `${publisher}:${n}`, epoch, index })
+        this.got.push({ key: `${publisher}:${n}`, epoch, index, server: this.#server })
         return this.#shell.handle({ type: 'handled', epoch, index })
       }
       case 'settled':
@@ -180,7 +189,9 @@ export class RoomClient {
       case 'report':
         return this.#hear(effect.event)
       case 'stop':
-        this.complaints.push(`the library gave up: ${effect.error?.info ?? ''}`)
+        this.#isPublishing = false
+        if (effect.error?.info.includes('joined an older cluster, and discarded')) this.isScreenedOut = true
+        else this.complaints.push(`the library gave up: ${effect.error?.info ?? ''}`)
         return
       case 'began':
         return this.late.began(effect.subscription)

@@ -7,31 +7,23 @@ import type {
   ClientId,
   ClockAddress,
   LinkId,
+  LogIndex,
   Platform,
   ServerCommand,
   ServerId,
   ServerMessage,
   Timestamp,
 } from '@jwp/protocol'
-import {
-  anonymous,
-  asClientId,
-  asSessionToken,
-  jsonForOneLine,
-  MachineDriver,
-  readActivityLines,
-  readClientLine,
-  serverId,
-} from '@jwp/protocol'
+import { jsonForOneLine, MachineDriver, serverId } from '@jwp/protocol'
 import {
   encodeJsonLines,
   ServerCore,
   type GrowthOptions,
   type Limits,
-  type mqtt,
   type ServerEffect,
   type ServerEvent,
   type ServerInput,
+  type ServerOptions,
   type Timing,
   type TraceWord,
 } from '@jwp/server/core'
@@ -39,8 +31,8 @@ import { ClockLink } from './clock-link.js'
 import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
 import type { ConnectionKind, Listener } from '../network/network.js'
 import type { Disk } from './disk.js'
-import { LineSocket } from './line-socket.js'
-import { lineOf, packetsOf, sharedPackets } from './mqtt/wire.js'
+import { lineOf, sharedPackets } from './mqtt/wire.js'
+import { ServerClients } from './server-clients.js'
 import { ServerLinks } from './server-links.js'
 import { verifyToken } from './token-issuer.js'
 import type { SeenBy } from '../surroundings.js'
@@ -72,6 +64,7 @@ export interface ServerProcessOptions {
   readonly wholeChunks: boolean
   /** See `ServerOptions`. */
   readonly newestLevel?: number | undefined
+  readonly strict?: ServerOptions['strict']
   /** It accepts the tokens of `TokenIssuer`. */
   readonly outsideAccounts?: boolean | undefined
 }
@@ -86,6 +79,7 @@ export interface ServerWatch {
   serverTurnEnded(server: ServerProcess): void
   /** It begins to handle a grant of the clock. */
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void
+  serverGetsSnapshot(server: ServerProcess, index: LogIndex): void
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void
   serverAnswersOperator(server: ServerProcess, answer: OperatorAnswer): void
@@ -115,10 +109,9 @@ export class ServerProcess implements Listener {
   /** The run after this one, if it found the data of this one on its disk. */
   continuedBy: ServerProcess | undefined
   readonly #links: ServerLinks
-  readonly #clients = new Map<ClientId, LineSocket>()
-  readonly #usernames = new Map<ClientId, string>()
+  readonly #clients: ServerClients
   readonly #clock: ClockLink
-  #nextClient = 1
+  readonly #record: ClockLink
   #inbox: ServerInput[] = []
   #isInTurn = false
   #afterTurn: ServerInput[] = []
@@ -173,7 +166,14 @@ export class ServerProcess implements Listener {
       isRunning: () => this.state === 'running',
       receive: (inputs) => this.#receiveAll(inputs),
     })
+    this.#clients = new ServerClients(this.#platform, {
+      id: this.id,
+      wholeChunks: options.wholeChunks,
+      receive: (input) => this.receive(input),
+      receiveTogether: (read) => this.#receiveTogether(read),
+    })
     this.#clock = new ClockLink(parts.network, this.host, (input) => this.receive(input))
+    this.#record = new ClockLink(parts.network, this.host, (input) => this.receive(input))
   }
 
   get host(): string {
@@ -201,12 +201,12 @@ export class ServerProcess implements Listener {
   }
 
   peerOfClient(client: ClientId): string {
-    return this.#clients.get(client)?.connection.diallerHost ?? '?'
+    return this.#clients.open.get(client)?.connection.diallerHost ?? '?'
   }
 
   /** The name in that client's last LOGIN or REGISTER. */
   usernameOf(client: ClientId): string {
-    return this.#usernames.get(client) ?? anonymous
+    return this.#clients.usernameOf(client)
   }
 
   start(): void {
@@ -218,7 +218,7 @@ export class ServerProcess implements Listener {
 
   accept(connection: Connection, kind: ConnectionKind): ConnectionEnd {
     return kind === 'client' || kind === 'mqtt'
-      ? this.#acceptClient(connection, kind === 'mqtt')
+      ? this.#clients.accept(connection, kind === 'mqtt')
       : this.#links.accept(connection)
   }
 
@@ -297,11 +297,12 @@ export class ServerProcess implements Listener {
 
   /** The socket of the client on that host is full, until the returned function is called. */
   fillClient(host: string): () => void {
-    const [client] = [...this.#clients].find(([, socket]) => socket.connection.diallerHost === host) ?? []
+    const [client] =
+      [...this.#clients.open].find(([, socket]) => socket.connection.diallerHost === host) ?? []
     if (client === undefined) return () => undefined
     this.receive({ type: 'client-blocked', client })
     return () => {
-      if (this.#clients.has(client)) this.receive({ type: 'client-drained', client })
+      if (this.#clients.open.has(client)) this.receive({ type: 'client-drained', client })
     }
   }
 
@@ -331,6 +332,8 @@ export class ServerProcess implements Listener {
     this.#parts.observers.serverTurnBegins(this)
     for (const input of inputs)
       if (input.type === 'clock-granted') this.#parts.observers.serverGranted(this, input.start, input.count)
+      else if (input.type === 'link-message' && input.message.type === 'SNAPSHOT')
+        this.#parts.observers.serverGetsSnapshot(this, input.message.index)
     try {
       this.#driver.turn(inputs)
     } catch (error) {
@@ -374,31 +377,34 @@ export class ServerProcess implements Listener {
         const lines = encodeJsonLines(effect.events, this.#platform)
         for (const client of effect.clients) {
           observers.serverDelivers(this, client, lines)
-          this.#clients.get(client)?.writeChunks(lines)
+          this.#clients.open.get(client)?.writeChunks(lines)
         }
         return
       }
       case 'send-to-client':
         observers.serverTells(this, effect.client, effect.command)
-        this.#clients.get(effect.client)?.writeLine(jsonForOneLine(effect.command))
+        this.#clients.open.get(effect.client)?.writeLine(jsonForOneLine(effect.command))
         return
       case 'mqtt-send':
-        return this.#clients.get(effect.client)?.writeLine(lineOf(effect.packets, this.#platform))
+        return this.#clients.open.get(effect.client)?.writeLine(lineOf(effect.packets, this.#platform))
+      // No simulated client subscribes to statistics.
+      case 'mqtt-sample':
+        return
       case 'mqtt-deliver': {
         const line = lineOf(sharedPackets(effect, this.#platform), this.#platform)
-        for (const client of effect.clients) this.#clients.get(client)?.writeLine(line)
+        for (const client of effect.clients) this.#clients.open.get(client)?.writeLine(line)
         return
       }
       case 'close-client':
-        this.#clients.get(effect.client)?.close()
-        this.#clients.delete(effect.client)
-        return
+        return this.#clients.close(effect.client)
       case 'pause-client':
-        return this.#clients.get(effect.client)?.pause()
+        return this.#clients.open.get(effect.client)?.pause()
       case 'resume-client':
-        return this.#clients.get(effect.client)?.resume()
+        return this.#clients.open.get(effect.client)?.resume()
       case 'ask-clock':
         return this.#clock.ask(effect)
+      case 'ask-record':
+        return this.#record.askRecord(effect)
       case 'hash-secret':
       case 'check-secret':
         return this.#hash(effect)
@@ -432,7 +438,7 @@ export class ServerProcess implements Listener {
 
   #flush(): void {
     this.#links.flush()
-    for (const client of this.#clients.values()) client.flush()
+    this.#clients.flush()
   }
 
   #closeLink(link: LinkId): void {
@@ -442,61 +448,12 @@ export class ServerProcess implements Listener {
       this.#inbox = this.#inbox.filter((input) => !('link' in input) || input.link !== link)
   }
 
-  #acceptClient(connection: Connection, isMqtt: boolean): ConnectionEnd {
-    const client = asClientId(this.#nextClient++)
-    const socket = new LineSocket(connection, 'acceptor', this.#platform, {
-      lines: (text) => {
-        if (isMqtt) return text
-        const bytes = this.#platform.encodeUtf8(text)
-        const lines = readActivityLines(bytes)
-        if (lines === undefined) return text
-        this.receive({ type: 'client-activities', client, lines })
-        return this.#platform.decodeUtf8(bytes.subarray(lines.end))
-      },
-      line: (text) => {
-        if (isMqtt)
-          return this.receive({
-            type: 'mqtt-packets',
-            client,
-            packets: packetsOf<mqtt.ClientPacket>(text, this.#platform),
-          })
-        const read = readClientLine(this.#platform.encodeUtf8(text), this.#platform)
-        const { username } = (read.ok ? read.line.value : {}) as { username?: string }
-        if (username !== undefined) this.#usernames.set(client, username)
-        this.receive(
-          read.ok
-            ? { type: 'client-line', client, ...read.line }
-            : { type: 'client-garbled', client, info: read.info },
-        )
-      },
-      closed: (info) => {
-        if (this.#clients.delete(client)) this.#clientClosed(client, info)
-      },
-      over: (info) => {
-        this.#clientClosed(client, info)
-      },
-    })
-    this.#clients.set(client, socket)
-    const freshToken = asSessionToken(this.#platform.sha256Hex(`${this.id} ${client}`).slice(0, 32))
-    this.receive({ type: 'client-opened', client, freshToken, dialect: isMqtt ? 'mqtt' : 'lines' })
-    if (!this.options.wholeChunks) return socket
-    return {
-      arrived: (frame) => this.#receiveTogether(() => socket.arrived(frame)),
-      closed: (info) => socket.closed(info),
-      over: (info) => socket.over(info),
-    }
-  }
-
   #receiveTogether(read: () => void): void {
     const inputs: ServerInput[] = []
     this.#gathered = inputs
     read()
     this.#gathered = undefined
     this.#receiveAll(inputs)
-  }
-
-  #clientClosed(client: ClientId, info: string): void {
-    this.receive({ type: 'client-closed', client, isReset: info === 'connection reset' })
   }
 
   /** A stand-in for scrypt that costs time but no work. */
@@ -529,10 +486,10 @@ export class ServerProcess implements Listener {
     this.endInfo = how
     this.endedAtMs = this.#parts.queue.nowMs
     this.#links.endAll(endConnection)
-    for (const client of this.#clients.values()) endConnection(client.connection, 'acceptor')
+    this.#clients.endAll(endConnection)
     this.#clock.close()
+    this.#record.close()
     this.options.disk?.close({ inOrder: this.stop !== undefined })
-    this.#clients.clear()
     this.#inbox = []
     this.#parts.observers.serverEnded(this)
   }

@@ -26,6 +26,8 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
       return `moves ${event.count} clients to ${event.to}`
     case 'entries-cut':
       return `truncates ${event.count} entries from ${event.from} on`
+    case 'messages-lost':
+      return `gives up ${event.count} messages (${event.kind}, ${event.cause})`
     case 'history-lost':
       return `${event.count} entries of ${event.publishers} publishers are on this server only, and cannot reach the others`
     case 'messages-replaced':
@@ -34,6 +36,10 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
       return `continues without a clock: ${event.info}`
     case 'clock-back':
       return 'has a clock again'
+    case 'not-committing':
+      return `refuses clients: ${event.info}`
+    case 'committing':
+      return 'accepts clients'
     case 'calendar-jumped':
       return `its wall clock jumps ${event.byMs > 0 ? 'forward' : 'back'} by ${Math.round(Math.abs(event.byMs))}ms`
     case 'time-differs':

@@ -86,6 +86,8 @@ export function describeMessage(message: ServerMessage, nameOf: NameOf): string 
     case 'HISTORY_RANGES':
     case 'HISTORY_FETCH':
     case 'HISTORY_PART':
+    case 'HISTORY_READ':
+    case 'HISTORY_EXCERPT':
     case 'SNAPSHOT':
     case 'STATUS':
     case 'STATUS_RESULT':

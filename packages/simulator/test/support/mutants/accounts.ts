@@ -4,14 +4,14 @@ import type { Mutant } from './mutant.js'
 export const accountsMutants: readonly Mutant[] = [
   {
     title: 'whatever verifier is asked about, the name is let in',
-    file: 'server/dist/core/broker/accounts/login-flood.js',
+    file: 'server/dist/core/broker/logins/login-flood.js',
     from: 'question.salt === salt && isSameSecret',
     to: 'question.salt === salt',
     in: 'who-logs-in-where-the-log-lags.json',
   },
   {
     title: 'a user who is not known here is denied before any server is asked',
-    file: 'server/dist/core/broker/accounts/authentication.js',
+    file: 'server/dist/core/broker/logins/authentication.js',
     from: 'this.#checkProvisional(asked, cached);\n        else\n            this.#inquire(asked);',
     to: 'this.#checkProvisional(asked, cached);\n        else\n            asked.wrong("is not registered");',
     in: 'who-logs-in-where-the-log-lags.json',
@@ -25,22 +25,22 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'all holders of a session share its numbers',
-    file: 'server/dist/core/broker/accounts/numbered-sessions.js',
+    file: 'server/dist/core/broker/logins/numbered-sessions.js',
     from: ': publisherOf(id, mark)',
     to: ': publisherOf(id, undefined)',
     in: 'all',
   },
   {
     title: 'who holds a session is compared when the login begins, not when it goes on with it',
-    file: 'server/dist/core/broker/accounts/numbered-sessions.js',
+    file: 'server/dist/core/broker/logins/numbered-sessions.js',
     from: 'if (resume !== undefined)\n            this.takeOver(client, resume, request);\n        const token',
     to: 'const token',
     in: 'processes',
   },
   {
     title: 'who is banned, deleted or has another secret stays in',
-    file: 'server/dist/core/broker/accounts/dismissals.js',
-    from: 'if (whyNot === undefined || this.#hasNewSecret(client))',
+    file: 'server/dist/core/broker/logins/dismissals.js',
+    from: 'if (whyNot === undefined || (reason === undefined && this.#hasNewSecret(client)))',
     to: 'if (true)',
     in: 'people',
   },
@@ -53,14 +53,14 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'a ticket outlives a password change',
-    file: 'server/dist/core/broker/accounts/tickets.js',
+    file: 'server/dist/core/broker/logins/tickets.js',
     from: 'ticket, username, verifier, secret]',
     to: 'ticket, username, secret]',
     in: 'people',
   },
   {
     title: 'a renewal does not extend the login',
-    file: 'server/dist/core/broker/accounts/login-renewal.js',
+    file: 'server/dist/core/broker/logins/login-renewal.js',
     from: 'loginEnds.begin(client);',
     to: '',
     in: 'tokens',
@@ -89,7 +89,7 @@ export const accountsMutants: readonly Mutant[] = [
   {
     title: 'a change of an account outlives the cut of its entry',
     file: 'server/dist/core/broker/accounts/amendments.js',
-    from: 'this.#put(row, before);',
+    from: 'this.#table.truncateTo(end);',
     to: '{}',
     in: 'people',
   },
@@ -109,7 +109,7 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'a wrong secret is wrong at once, whatever the log may know by now',
-    file: 'server/dist/core/broker/accounts/authentication.js',
+    file: 'server/dist/core/broker/logins/authentication.js',
     from: 'if (!isRight && (isLast || !this.#maySecretsChange))',
     to: 'if (!isRight)',
     in: 'people',

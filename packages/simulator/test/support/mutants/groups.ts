@@ -3,6 +3,13 @@ import type { Mutant } from './mutant.js'
 
 export const groupsMutants: readonly Mutant[] = [
   {
+    title: 'jobs that this server has evicted are not read from the others',
+    file: 'server/dist/core/broker/history/reader.js',
+    from: "!remoteReads.isPossible(asks === 'known')",
+    to: 'true',
+    in: 'groups',
+  },
+  {
     title: 'the jobs of a lost member are dropped',
     file: 'server/dist/core/broker/groups/groups.js',
     from: "['l', key], waiting)",
@@ -31,6 +38,34 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'groups',
   },
   {
+    title: 'a planned move counts as a lost member',
+    file: 'server/dist/core/broker/groups/members.js',
+    from: 'isLost: !isPlanned',
+    to: 'isLost: true',
+    in: 'a-drain-moves-a-busy-worker.json',
+  },
+  {
+    title: 'a member that is moved gives up its jobs',
+    file: 'server/dist/core/broker/groups/groups.js',
+    from: 'row.consumer !== undefined && leases.length > 0',
+    to: 'false',
+    in: 'a-drain-moves-a-busy-worker.json',
+  },
+  {
+    title: 'suspects that run alone never give way to new jobs',
+    file: 'server/dist/core/broker/groups/dispatcher.js',
+    from: 'this.#owesTurn.add(group);',
+    to: '',
+    in: 'a-crash-leaves-many-suspects.json',
+  },
+  {
+    title: 'members are not told of missed jobs',
+    file: 'server/dist/core/broker/groups/members.js',
+    from: 'group.row.missed > membership.missed',
+    to: 'false',
+    in: 'a-backlog-of-jobs-overflows.json',
+  },
+  {
     title: 'a lease is handed to its member again',
     file: 'server/dist/core/broker/groups/members.js',
     from: 'handed.add(key);',
@@ -40,7 +75,7 @@ export const groupsMutants: readonly Mutant[] = [
   {
     title: 'a member that still runs lost jobs gets more than its concurrency',
     file: 'server/dist/core/broker/groups/members.js',
-    from: 'jobs.size + indexes.length > membership.capacity',
+    from: 'jobs.size + indexes.length > capacity',
     to: 'false',
     in: 'a-merge-gives-a-busy-member-more-jobs.json',
   },

@@ -12,8 +12,8 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'acknowledged before it is replicated',
     file: 'server/dist/core/replication/log/uplink.js',
-    from: 'this.#needs.calendar.published(run.publisher, run.firstN);',
-    to: 'this.#needs.calendar.published(run.publisher, run.firstN);\n        this.#needs.acknowledgements.held([run.publisher, run.firstN, run.count]);',
+    from: 'this.needs.wallClock.published(run.publisher, run.firstN);',
+    to: 'this.needs.wallClock.published(run.publisher, run.firstN);\n        this.needs.acknowledgements.held([run.publisher, run.firstN, run.count]);',
     in: 'last-words',
   },
   {
@@ -76,7 +76,7 @@ export const logMutants: readonly Mutant[] = [
     title: 'the calendar of a server decides how old its entries are',
     file: 'server/dist/core/replication/log/retention.js',
     from: 'const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? oldInBacklogUpTo : oldUpTo);',
-    to: 'const isOld = (run.firstTimestamp + k) / 4096 + 1577836800000 < this.#needs.time.nowMs - (at > backlogFrom ? backlogMs : retentionMs);',
+    to: 'const isOld = (run.firstTimestamp + k) / 4096 + 1577836800000 < this.needs.time.nowMs - (at > backlogFrom ? backlogMs : retentionMs);',
     in: 'people',
   },
   {
@@ -110,8 +110,8 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'a machine that slept goes on with timestamps from before',
     file: 'server/dist/core/replication/log/sequencer.js',
-    from: 'calendarMoved() {\n        this.#reserve.clear();',
-    to: 'calendarMoved() {',
+    from: 'wallClockMoved() {\n        this.#reserve.clear();',
+    to: 'wallClockMoved() {',
     in: 'a-machine-sleeps-on-a-reserve-of-timestamps.json',
   },
   {
@@ -124,8 +124,8 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'traffic does not move the deadline of a receipt',
     file: 'server/dist/core/replication/create-replication.js',
-    from: 'timedByTraffic: [sequencer, receipts,',
-    to: 'timedByTraffic: [sequencer,',
+    from: '...ofStrictMode,\n            sequencer,\n            receipts,\n            persistence,\n            commit,\n            downlink,',
+    to: '...ofStrictMode, sequencer, persistence, commit, downlink,',
     in: 'processes',
   },
 ]

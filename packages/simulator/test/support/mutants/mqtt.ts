@@ -9,14 +9,14 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: PUBACK and PUBREC do not wait for the log',
     file: receiving,
-    from: '[{ type, id }, ticket]',
+    from: '[{ type, id }, pending]',
     to: '[{ type, id }, noWait]',
     in: 'mqtt',
   },
   {
     title: 'MQTT: PUBCOMP does not wait for the committed release',
     file: receiving,
-    from: "[{ type: 'pubcomp', id }, ticket]",
+    from: "[{ type: 'pubcomp', id }, pending]",
     to: "[{ type: 'pubcomp', id }, noWait]",
     in: 'mqtt',
   },
@@ -37,23 +37,23 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: PUBLISH does not wait for its committed id',
     file: sending,
-    from: 'qos === 2 && !dup ? this.#needs.logProgress() : noWait',
-    to: '(this.#needs.logProgress(), noWait)',
+    from: 'qos === 2 && !dup ? this.needs.logProgress() : noWait',
+    to: '(this.needs.logProgress(), noWait)',
     in: 'mqtt',
   },
   {
     title: 'MQTT: PUBREL does not wait for the committed PUBREC',
     file: sending,
-    from: "{ type: 'pubrel', id }, this.#needs.logProgress()",
-    to: "{ type: 'pubrel', id }, (this.#needs.logProgress(), noWait)",
+    from: "{ type: 'pubrel', id }, this.needs.logProgress()",
+    to: "{ type: 'pubrel', id }, (this.needs.logProgress(), noWait)",
     in: 'mqtt',
   },
   {
     // Ids rotate through 65,535 values, so the mutant must also pick this one next.
     title: 'MQTT: an id is reused before the committed PUBCOMP',
     file: sending,
-    from: 'this.#retired.set(id, this.#needs.logProgress())',
-    to: 'this.#needs.logProgress(), (this.#lastId = id - 1)',
+    from: 'this.#retired.set(id, this.needs.logProgress())',
+    to: 'this.needs.logProgress(), (this.#lastId = id - 1)',
     in: 'mqtt',
   },
   {
@@ -68,6 +68,13 @@ export const mqttMutants: readonly Mutant[] = [
     file: 'server/dist/core/protocols/mqtt/connecting.js',
     from: 'will.dueAt !== undefined',
     to: 'false',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: a session forgets a subscription that still has a backlog',
+    file: sessions,
+    from: 'row === undefined || until <= row.after',
+    to: 'true',
     in: 'mqtt',
   },
   {

@@ -25,8 +25,8 @@ export const presenceMutants: readonly Mutant[] = [
   },
   {
     title: 'a place in a term that was cut is taken for one in another',
-    file: 'server/dist/core/broker/presence/presence.js',
-    from: 'const ours = this.#needs.log.lastOf(epoch, index);',
+    file: 'server/dist/core/broker/common/positions.js',
+    from: 'const ours = log.lastOf(epoch, within);',
     to: 'const ours = last;',
     in: 'people',
   },
@@ -40,8 +40,8 @@ export const presenceMutants: readonly Mutant[] = [
   {
     title: 'the table of presence is not cut with the log',
     file: 'server/dist/core/broker/presence/presence-state.js',
-    from: 'for (const step of this.#steps.truncateTo(end))',
-    to: 'for (const step of [])',
+    from: 'this.#users.truncateTo(end);',
+    to: '',
     in: 'people',
   },
   {
@@ -54,8 +54,8 @@ export const presenceMutants: readonly Mutant[] = [
   {
     title: 'a second connection to a server begins with what comes',
     file: 'server/dist/core/broker/presence/presence-tracker.js',
-    from: 'Math.max(connection[2], durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient))',
-    to: 'row.connections.length > 1 ? index : connection[2]',
+    from: 'Math.max(logged, durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient))',
+    to: 'row.connections.length > 1 ? index : logged',
     in: 'people',
   },
   {
@@ -67,15 +67,15 @@ export const presenceMutants: readonly Mutant[] = [
   },
   {
     title: 'the list of connected users names a later position than it was true at',
-    file: 'server/dist/core/broker/accounts/welcome.js',
+    file: 'server/dist/core/broker/logins/welcome.js',
     from: 'presence.at : undefined',
-    to: 'this.#needs.commit.applied : undefined',
+    to: 'this.needs.commit.applied : undefined',
     in: 'people',
   },
   {
     title: 'no membership sweep looks for users that a log from elsewhere brings',
     file: 'server/dist/core/broker/presence/membership-sweep.js',
-    from: 'if (!this.#present.has(home))',
+    from: 'if (!this.#present.has(server))',
     to: 'if (false)',
     in: 'people',
   },
@@ -116,7 +116,7 @@ export const presenceMutants: readonly Mutant[] = [
   },
   {
     title: 'what a device has subscribed to for good does not wait for it while it is away',
-    file: 'server/dist/core/broker/presence/backlog.js',
+    file: 'server/dist/core/broker/durable/backlog.js',
     from: 'if (durable === undefined)\n        return backlog;',
     to: 'return backlog;',
     in: 'people',
@@ -137,7 +137,7 @@ export const presenceMutants: readonly Mutant[] = [
   },
   {
     title: 'the loss of what is kept no longer is told once, heard or not',
-    file: 'server/dist/core/broker/accounts/welcome.js',
+    file: 'server/dist/core/broker/logins/welcome.js',
     from: 'missed > 0 ? start.lost.after : at',
     to: 'at',
     in: 'people',

@@ -34,21 +34,21 @@ export const treeMutants: readonly Mutant[] = [
     title: 'the first server that is attached says yes: no walk to the root',
     file: 'server/dist/core/replication/tree/join-requests.js',
     from: 'return role.isRoot ? this.#decide(message, addressOf(message)) : undefined;',
-    to: 'return role.isRoot ? this.#decide(message, addressOf(message)) : { ok: true, rootLineage: this.#needs.log.lineage };',
+    to: 'return role.isRoot ? this.#decide(message, addressOf(message)) : { ok: true, rootLineage: this.needs.log.lineage };',
     in: 'processes',
   },
   {
     title: 'the longer log is the junior',
     file: 'server/dist/core/replication/tree/merging.js',
-    from: 'return log.last < other.length;',
-    to: 'return log.last > other.length;',
+    from: 'return commit.rankedLength < other.length;',
+    to: 'return commit.rankedLength > other.length;',
     in: 'all',
   },
   {
     title: 'a new root opens its term without a marker',
     file: 'server/dist/core/replication/tree/founding.js',
-    from: 'listeners.becameRoot(how);',
-    to: 'log.truncateTo(log.last - 1); listeners.becameRoot(how);',
+    from: 'treeListeners.becameRoot(how);',
+    to: 'log.truncateTo(log.last - 1); treeListeners.becameRoot(how);',
     in: 'processes',
   },
   {
@@ -61,8 +61,8 @@ export const treeMutants: readonly Mutant[] = [
   {
     title: 'roots ask who speaks another version as often as all others',
     file: 'server/dist/core/replication/tree/merging.js',
-    from: '[foreign, otherNetworks].some(',
-    to: '[otherNetworks].some(',
+    from: '[foreign, otherClusters].some(',
+    to: '[otherClusters].some(',
     in: 'processes',
   },
   {

@@ -1,21 +1,9 @@
 /** Projection of the most recent operator changes: what, when and by whom. Outlives the retained log. */
-import {
-  auditRowShape,
-  list,
-  maxAuditRows,
-  type AuditRow,
-  type LogEntry,
-  type LogIndex,
-  type Platform,
-} from '@jwp/protocol'
-import { operatorDeedIn } from '../../replication/log/entry-words.js'
-import type { Restart } from '../../replication/log/log-projection.js'
-import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
-import type { DroppedEntries, StoredTable, TableProjection } from '../projection.js'
-
-export interface AuditTrailNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8'>
-}
+import { auditRowShape, list, maxAuditRows, type AuditRow, type LogEntry, type LogIndex } from '@jwp/protocol'
+import { operatorActionIn } from '../common/entry-summary.js'
+import type { Restart, TableChanges, Tables } from '../../replication/services.js'
+import type { DroppedEntries, StoredTable, TableProjection } from '../common/projection.js'
+import type { CommonParts } from '../common/parts.js'
 
 export const auditTable: StoredTable<readonly AuditRow[]> = {
   name: 'audit',
@@ -27,13 +15,10 @@ export const auditTable: StoredTable<readonly AuditRow[]> = {
 }
 
 export class AuditTrail implements TableProjection {
-  readonly #needs: AuditTrailNeeds
   /** In log order. May exceed the limit while rows can still be truncated. */
   #rows: readonly AuditRow[] = []
 
-  constructor(needs: AuditTrailNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: Pick<CommonParts, 'platform'>) {}
 
   /** As it was at `index`. */
   rowsAt(index: LogIndex): readonly AuditRow[] {
@@ -41,8 +26,8 @@ export class AuditTrail implements TableProjection {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const deed = operatorDeedIn(entry, this.#needs.platform)
-    if (deed !== undefined) this.#rows = [...this.#rows, { index, timestamp: entry.timestamp, ...deed }]
+    const action = operatorActionIn(entry, this.needs.platform)
+    if (action !== undefined) this.#rows = [...this.#rows, { index, timestamp: entry.timestamp, ...action }]
   }
 
   truncateTo(end: LogIndex): void {

@@ -12,8 +12,7 @@ import {
   type RegisterBody,
 } from '@jwp/protocol'
 import type { Amendments } from './amendments.js'
-import type { Restart } from '../../replication/log/log-projection.js'
-import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import {
   keyed,
   unlessEmpty,
@@ -21,7 +20,7 @@ import {
   type Republish,
   type StoredTable,
   type TableProjection,
-} from '../projection.js'
+} from '../common/projection.js'
 import { registrationIn } from './registration-in.js'
 
 /** `salt` and `verifier` belong to the current password. */
@@ -40,7 +39,7 @@ export interface RegisterOutcome {
 
 export interface DirectoryNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'saidAt'>
+  readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'changeAt'>
   readonly onRegistered: (outcome: RegisterOutcome) => void
 }
 
@@ -64,15 +63,12 @@ export const usersTable: StoredTable<RegisterBody> = {
 }
 
 export class Directory implements TableProjection {
-  readonly #needs: DirectoryNeeds
   readonly #users = new Map<string, Registered>()
   /** Accounts deleted within the retained log, oldest first. */
   #gone: { readonly index: LogIndex; readonly user: Registered }[] = []
   #freed: { readonly index: LogIndex; readonly username: string } | undefined
 
-  constructor(needs: DirectoryNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: DirectoryNeeds) {}
 
   get size(): number {
     return this.#users.size
@@ -85,19 +81,19 @@ export class Directory implements TableProjection {
   find(username: string): User | undefined {
     const user = this.#users.get(username)
     if (user === undefined) return undefined
-    const row = this.#needs.amendments.of(user)
+    const row = this.needs.amendments.of(user)
     const { salt, verifier } = secretWordOf(row) ?? user
     return { username, salt, verifier, index: user.index, account: accountOf(user), ban: banOf(row) }
   }
 
   /** The name's account was deleted, and it has no new owner. */
   isFree(username: string): boolean {
-    return !this.#users.has(username) && this.#needs.amendments.deletedOf(username).length > 0
+    return !this.#users.has(username) && this.needs.amendments.deletedOf(username).length > 0
   }
 
   /** Messages to this name up to the returned index were for a previous owner. */
   heldSince(username: string): LogIndex {
-    const { amendments } = this.#needs
+    const { amendments } = this.needs
     return amendments.deletedOf(username).length === 0 ? 0 : (this.#users.get(username)?.index ?? Infinity)
   }
 
@@ -107,10 +103,10 @@ export class Directory implements TableProjection {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const { amendments, platform, onRegistered } = this.#needs
+    const { amendments, platform, onRegistered } = this.needs
     if (entry.kind === 'account') {
-      const said = amendments.saidAt(index)
-      if (said?.does === 'delete') this.#freeIfDeleted(said.username, index)
+      const change = amendments.changeAt(index)
+      if (change?.does === 'delete') this.#freeIfDeleted(change.username, index)
       return
     }
     const body = entry.kind === 'register' ? registrationIn(entry, platform) : undefined
@@ -134,6 +130,8 @@ export class Directory implements TableProjection {
   }
 
   truncateTo(end: LogIndex): void {
+    // Another entry will get its index.
+    this.#freed = undefined
     for (const [name, user] of this.#users) if (user.index > end) this.#users.delete(name)
     for (const { index, user } of this.#gone.toReversed())
       if (index > end && user.index <= end) this.#users.set(user.username, user)
@@ -186,7 +184,7 @@ export class Directory implements TableProjection {
   beforeSnapshot({ registration }: Republish): () => void {
     const before = this.usersUpTo(Infinity)
     return () => {
-      const { amendments } = this.#needs
+      const { amendments } = this.needs
       const missing = before.filter((user) => !this.#users.has(user.username) && !amendments.isDeleted(user))
       for (const account of missing) registration.enterAgain(account)
     }
@@ -195,12 +193,13 @@ export class Directory implements TableProjection {
   restart({ base: { users, index } }: Restart): void {
     this.#users.clear()
     this.#gone = []
+    this.#freed = undefined
     for (const user of users) this.#users.set(user.username, registeredAt(index, user))
   }
 
   #freeIfDeleted(username: string, index: LogIndex): void {
     const user = this.#users.get(username)
-    if (user === undefined || !this.#needs.amendments.isDeleted(user)) return
+    if (user === undefined || !this.needs.amendments.isDeleted(user)) return
     this.#users.delete(username)
     this.#gone.push({ index, user })
     this.#freed = { index, username }

@@ -1,6 +1,6 @@
 /** Checks that a logged-in user is still valid, since the account may have changed on any server. */
 import { anonymous, refusal, type Refusal } from '@jwp/protocol'
-import type { Member } from '../sessions/client-state.js'
+import type { Member } from '../common/client-state.js'
 import type { Amendments } from './amendments.js'
 import type { Directory, User } from './directory.js'
 import { outsideAccount, outsideUser } from './outside-user.js'
@@ -11,16 +11,12 @@ export interface MemberRightsNeeds {
 }
 
 export class MemberRights {
-  readonly #needs: MemberRightsNeeds
-
-  constructor(needs: MemberRightsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MemberRightsNeeds) {}
 
   /** The reason shown to the user; undefined: still valid. */
   whyNot({ username, account, verifier }: Member): Refusal | undefined {
     if (username === anonymous || account === undefined) return undefined
-    const { directory, amendments } = this.#needs
+    const { directory, amendments } = this.needs
     const owner = directory.find(username)
     if (account === outsideAccount && (owner === undefined || owner.account === account)) {
       const user = outsideUser(username, amendments)

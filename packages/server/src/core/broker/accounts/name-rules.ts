@@ -26,11 +26,10 @@ const alikeScripts = [
 
 /** @returns the error, phrased to follow the name; undefined if valid */
 export function whyNoName(username: string): string | undefined {
-  if (invisible.test(username)) return 'cannot be registered: it has characters that cannot be seen'
+  if (invisible.test(username)) return 'cannot be registered: it contains invisible characters'
   if (otherSpace.test(username) || username.trim() !== username)
-    return 'cannot be registered: spaces may only stand inside, and must be ordinary ones'
-  if (leadingMark.test(username))
-    return 'cannot be registered: it begins with an accent that belongs to nothing'
+    return 'cannot be registered: it has leading, trailing or non-ASCII spaces'
+  if (leadingMark.test(username)) return 'cannot be registered: it begins with a combining mark'
   if (username.normalize('NFKC') !== username)
     return `cannot be registered: its characters have a simpler form (Unicode NFKC), ${JSON.stringify(username.normalize('NFKC'))}`
   if (alikeScripts.filter((script) => script.test(username)).length > 1)
@@ -41,5 +40,5 @@ export function whyNoName(username: string): string | undefined {
 
 /** @returns the error; undefined if valid */
 export function whyNoSecret(secret: string): string | undefined {
-  return /[\p{Cc}\p{Cs}]/u.test(secret) ? 'a secret has no control characters' : undefined
+  return /[\p{Cc}\p{Cs}]/u.test(secret) ? 'a secret must not contain control characters' : undefined
 }

@@ -1,14 +1,14 @@
 /** An externally authenticated user as the log knows it: not registered, but possibly banned. */
 import { banOf } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
 import type { Amendments } from './amendments.js'
 import type { User } from './directory.js'
+import type { CoreOptions } from '../../base/options.js'
 
 /** The account id of all external users: "outside" in hex. Other accounts use their salts, which are longer. */
 export const outsideAccount = '6f757473696465'
 
 /** Whether users can log in without an account in the log: through a provider, or by certificate. */
-export const hasOutsideUsers = (options: Pick<ServerOptions, 'limits' | 'outsideAccounts'>): boolean =>
+export const hasOutsideUsers = (options: Pick<CoreOptions, 'limits' | 'outsideAccounts'>): boolean =>
   options.outsideAccounts === true || options.limits.clientCa !== undefined
 
 export type AccountOwner = Pick<User, 'account' | 'ban' | 'username'>

@@ -5,36 +5,27 @@ import {
   type AccessBody,
   type AccessKey,
   type AccessRow,
-  type Platform,
   type Verdict,
 } from '@jwp/protocol'
-import type { LevelGate } from '../../replication/log/level-gate.js'
-import type { OwnEntries, WhenApplied } from '../../replication/log/own-entries.js'
-import type { Outbox } from '../../outbox.js'
+import type { WhenApplied } from '../../replication/services.js'
 import { forgottenPerEntry, isKnown, keptResets, type ForgetBody } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
-import { entryKindFor, storedKeyOf, type ShownRule } from '../../replication/log/stored-rules.js'
+import { entryKindFor, storedKeyOf, type ShownRule } from '../common/stored-rules.js'
+import type { CommonParts } from '../common/parts.js'
 
 export interface AccessChange extends ShownRule {
   /** The operator's self-declared name. */
   readonly by?: string | undefined
 }
 
-export interface AccessChangesNeeds {
+export interface AccessChangesNeeds extends CommonParts {
   readonly permissions: Pick<Permissions, 'forgottenUpTo' | 'resets' | 'rowOf' | 'size'>
-  readonly levelGate: Pick<LevelGate, 'open' | 'whyNot'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-  readonly outbox: Pick<Outbox, 'push'>
 }
 
 export class AccessChanges {
-  readonly #needs: AccessChangesNeeds
   #isForgetting = false
 
-  constructor(needs: AccessChangesNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: AccessChangesNeeds) {}
 
   /**
    * Republishes changes that a snapshot has replaced. Otherwise a denial made on our side of a partition, in entries
@@ -43,7 +34,7 @@ export class AccessChanges {
   keep(before: readonly AccessRow[]): void {
     if (!before.some((row) => this.#isMissing(row))) return
     // The log after the snapshot may contain them, or changes that supersede them.
-    this.#needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
+    this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (const row of before.filter((each) => this.#isMissing(each))) {
         const { who, may, filter, hasPlaceholders, knows } = row
         const by = 'a server that was cut off'
@@ -53,14 +44,14 @@ export class AccessChanges {
   }
 
   #isMissing(row: AccessRow): boolean {
-    const { permissions } = this.#needs
+    const { permissions } = this.needs
     const knows = [...(permissions.rowOf(row)?.knows ?? []), ...permissions.forgottenUpTo]
     return row.heads.some((head) => !isKnown(head, knows))
   }
 
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: AccessChange): void {
-    const { permissions, levelGate, outbox } = this.#needs
+    const { permissions, levelGate, outbox } = this.needs
     const { verdict, by } = change
     const key = this.#keyOf(change)
     const whyNot = this.#whyNoRoom(key, verdict) ?? levelGate.open(entryKindFor(key))
@@ -82,12 +73,12 @@ export class AccessChanges {
   }
 
   #verdictOf(key: AccessKey): Verdict {
-    const row = this.#needs.permissions.rowOf(key)
+    const row = this.needs.permissions.rowOf(key)
     return row === undefined ? 'default' : verdictOf(row)
   }
 
   #whyNoRoom(key: AccessKey, verdict: Verdict): string | undefined {
-    const { permissions, levelGate } = this.#needs
+    const { permissions, levelGate } = this.needs
     if (verdict !== 'default' && this.#verdictOf(key) === 'default' && permissions.size >= maxAccessRules)
       return `the limit of ${maxAccessRules} ACL rules is reached: reset some, or combine them with wildcards or {user}`
     if (permissions.rowOf(key) !== undefined || permissions.resets.length < 2 * keptResets) return undefined
@@ -96,20 +87,19 @@ export class AccessChanges {
   }
 
   #forgetOldResets(): void {
-    const { permissions, levelGate, ownEntries, platform } = this.#needs
+    const { permissions, levelGate, ownEntries } = this.needs
     const { resets } = permissions
     if (this.#isForgetting || resets.length < keptResets + forgottenPerEntry) return
     if (levelGate.open('rule') !== undefined) return
     this.#isForgetting = true
     const body: ForgetBody = { forget: resets.slice(0, forgottenPerEntry) }
-    ownEntries.publish('rule', platform.encodeUtf8(JSON.stringify(body)), () => {
+    ownEntries.publishJson('rule', body, () => {
       this.#isForgetting = false
       this.#forgetOldResets()
     })
   }
 
   #publish(body: AccessBody, whenApplied?: WhenApplied): void {
-    const { ownEntries, platform } = this.#needs
-    ownEntries.publish(entryKindFor(body), platform.encodeUtf8(JSON.stringify(body)), whenApplied)
+    this.needs.ownEntries.publishJson(entryKindFor(body), body, whenApplied)
   }
 }

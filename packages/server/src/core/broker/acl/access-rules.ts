@@ -16,7 +16,7 @@ import {
 } from '@jwp/protocol'
 import { RuleIndex } from './rule-index.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
-import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../../replication/log/stored-rules.js'
+import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
 
 /** A name stands for that user without a client id or rules of its own. */
 type Who = Subject | string
@@ -27,7 +27,6 @@ interface Filters {
 }
 
 export class AccessRules {
-  readonly #isOpen: boolean
   readonly #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
   readonly #restricted = new Set<AccessKind>()
   /** The group names that allow rules mention, which only their subjects may use. */
@@ -37,8 +36,10 @@ export class AccessRules {
   readonly opensEvents: boolean
 
   /** @param isOpen allow when no rule matches */
-  constructor(rows: Iterable<AccessRow>, isOpen: boolean) {
-    this.#isOpen = isOpen
+  constructor(
+    rows: Iterable<AccessRow>,
+    private readonly isOpen: boolean,
+  ) {
     let opensEvents = false
     for (const row of rows) {
       const { who, may, filter, hasPlaceholders = false } = row
@@ -57,7 +58,7 @@ export class AccessRules {
 
   /** Whether any access of this kind may be denied. @param own the rules of a login */
   restricts(may: AccessKind, own?: readonly SessionRule[]): boolean {
-    return !this.#isOpen || this.#restricted.has(may) || ownRules(own, may).some(isDenying)
+    return !this.isOpen || this.#restricted.has(may) || ownRules(own, may).some(isDenying)
   }
 
   /** @param topic undefined for a broadcast */
@@ -82,7 +83,7 @@ export class AccessRules {
    * Undefined: any client might.
    */
   readerNamesOf(topic: string): readonly string[] | undefined {
-    if (this.#isOpen || isReservedTopic(topic)) return undefined
+    if (this.isOpen || isReservedTopic(topic)) return undefined
     return this.#rules.subscribe.usersOf(topic)?.concat(topic.split('/'))
   }
 
@@ -108,7 +109,7 @@ export class AccessRules {
 
   allowsPresence(subject: Subject): boolean {
     const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
-    return !denied.includes(storedPresenceFilter) && (this.#isOpen || allowed.includes(storedPresenceFilter))
+    return !denied.includes(storedPresenceFilter) && (this.isOpen || allowed.includes(storedPresenceFilter))
   }
 
   /** A name that no allow rule of the cluster mentions is free, also in a closed cluster. */
@@ -121,7 +122,7 @@ export class AccessRules {
 
   /** The default when no rule matches. */
   #isOpenFor(name: string): boolean {
-    return this.#isOpen && name !== eventsTopic
+    return this.isOpen && name !== eventsTopic
   }
 
   #filtersFor(subject: Subject, may: AccessKind): Filters {

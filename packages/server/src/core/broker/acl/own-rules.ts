@@ -1,15 +1,11 @@
 /** Indexes the local sessions by what ACLs depend on: their names, and rules of their own. */
-import { whyNoRule, type ClientId, type SessionRule } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { ClientState } from '../sessions/client-state.js'
-import type { SessionListener } from '../sessions/session-listener.js'
-
-export interface OwnRulesNeeds {
-  readonly outbox: Pick<Outbox, 'report'>
-}
+import type { ClientId, SessionRule } from '@jwp/protocol'
+import { whyNoRule } from '@jwp/protocol/internal'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { CommonParts } from '../common/parts.js'
 
 export class OwnRules implements SessionListener {
-  readonly #needs: OwnRulesNeeds
   /** Called when a login is renewed. */
   readonly listeners: ((client: ClientState) => void)[] = []
   readonly #clients = new Set<ClientId>()
@@ -18,9 +14,7 @@ export class OwnRules implements SessionListener {
   readonly #names = new Map<ClientId, readonly string[]>()
   #hasWarned = false
 
-  constructor(needs: OwnRulesNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: Pick<CommonParts, 'outbox'>) {}
 
   /** Without any, subscribers of an unrestricted cluster need no individual checks. */
   get exist(): boolean {
@@ -61,7 +55,7 @@ export class OwnRules implements SessionListener {
       const hint = this.#hasWarned ? undefined : whyNoRule({ who: 'everyone', ...rule }, false)
       if (hint === undefined) continue
       this.#hasWarned = true
-      this.#needs.outbox.report({ event: 'warning', info: `in the permissions of a login, ${hint}` })
+      this.needs.outbox.report({ event: 'warning', info: `in the permissions of a login, ${hint}` })
     }
   }
 }

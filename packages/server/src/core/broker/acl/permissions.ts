@@ -19,10 +19,9 @@ import {
 } from '@jwp/protocol'
 import { AccessRules } from './access-rules.js'
 import { afterForgetting, forgetBodyShape, forgottenKey, isKnown, isReset } from './forgotten-rules.js'
-import type { Restart } from '../../replication/log/log-projection.js'
-import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
-import { bodyOf } from '../keyed-table.js'
-import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../projection.js'
+import type { Restart, TableChanges, Tables } from '../../replication/services.js'
+import { bodyOf } from '../common/keyed-table.js'
+import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../common/projection.js'
 
 export interface PermissionsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
@@ -51,7 +50,6 @@ export const accessTable: StoredTable<readonly AccessRow[]> = {
 }
 
 export class Permissions implements TableProjection {
-  readonly #needs: PermissionsNeeds
   /** The oldest known rules. */
   readonly #base = new Map<string, AccessRow>()
   /** Later changes, in log order. */
@@ -64,12 +62,10 @@ export class Permissions implements TableProjection {
   /** Cache of earlier rule sets, by number of steps applied. */
   readonly #past = new Map<number, AccessRules>()
 
-  constructor(needs: PermissionsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: PermissionsNeeds) {}
 
   get now(): AccessRules {
-    return (this.#now ??= new AccessRules(this.#table.values(), this.#needs.isOpen))
+    return (this.#now ??= new AccessRules(this.#table.values(), this.needs.isOpen))
   }
 
   /** The number of rules in force. */
@@ -106,7 +102,7 @@ export class Permissions implements TableProjection {
     const before = this.#steps.findIndex((step) => step.index > index)
     let rules = this.#past.get(before)
     if (rules !== undefined) return rules
-    rules = new AccessRules(this.#tableAfter(before).values(), this.#needs.isOpen)
+    rules = new AccessRules(this.#tableAfter(before).values(), this.needs.isOpen)
     // Enough for a few lagging subscribers; the rest is rebuilt on demand.
     if (this.#past.size >= 4) this.#past.clear()
     this.#past.set(before, rules)
@@ -125,7 +121,7 @@ export class Permissions implements TableProjection {
 
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind !== 'access' && entry.kind !== 'rule') return
-    const { platform } = this.#needs
+    const { platform } = this.needs
     const change = bodyOf(entry, accessBodyShape, platform)
     const forget = entry.kind === 'rule' ? bodyOf(entry, forgetBodyShape, platform) : undefined
     if (change !== undefined) this.#add({ index, row: this.#changedBy(change, [entry.publisher, entry.n]) })

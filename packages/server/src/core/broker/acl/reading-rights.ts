@@ -8,9 +8,9 @@ import type { Permissions } from './permissions.js'
 import type { OwnRules } from './own-rules.js'
 import type { Subject } from './rule.js'
 import type { Directory } from '../accounts/directory.js'
-import type { ClientState } from '../sessions/client-state.js'
+import type { ClientState } from '../common/client-state.js'
 import type { Sessions } from '../sessions/sessions.js'
-import type { Readers } from '../delivery/topic-readers.js'
+import type { Readers } from '../sessions/topic-readers.js'
 
 export interface ReadingRightsNeeds {
   readonly permissions: Pick<Permissions, 'forMessageAt' | 'mayForbidReading' | 'now'>
@@ -25,19 +25,27 @@ const fewSubscribers = 16
 const notLoggedIn: Subject = { username: anonymous }
 
 export class ReadingRights {
-  readonly #needs: ReadingRightsNeeds
   /** Per-topic cache for the current stream, valid while its subscribers and rules are unchanged. */
   readonly #cache = new Map<string, 'all' | readonly Readers[]>()
   #rules: AccessRules | undefined
   #isBehind = false
+  #revision = 0
+  #revised: AccessRules | undefined
 
-  constructor(needs: ReadingRightsNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: ReadingRightsNeeds) {
+    this.onRenewal(() => this.#revision++)
+  }
+
+  /** Changes whenever a client's current rights may have. */
+  get revision(): number {
+    if (this.#revised !== this.needs.permissions.now) this.#revision++
+    this.#revised = this.needs.permissions.now
+    return this.#revision
   }
 
   /** @param listener called when a client's login is renewed, possibly with other rules */
   onRenewal(listener: (client: ClientState) => void): void {
-    this.#needs.ownRules.listeners.push(listener)
+    this.needs.ownRules.listeners.push(listener)
   }
 
   /** Call when the stream or its subscribers change. */
@@ -53,7 +61,7 @@ export class ReadingRights {
     index: LogIndex,
     clients: Readers,
   ): 'all' | readonly Readers[] {
-    const { permissions, ownRules } = this.#needs
+    const { permissions, ownRules } = this.needs
     const isChecked = ownRules.exist || topic === eventsTopic
     if (subscribers.length === 0 || !(permissions.mayForbidReading || isChecked)) return subscribers
     const rules = permissions.forMessageAt(index)
@@ -73,18 +81,26 @@ export class ReadingRights {
 
   /** The current ACLs decide, whatever was allowed when the message was published. */
   mayReadPast(client: ClientId, topic: string | undefined, index: LogIndex): boolean {
-    const { permissions, sessions, directory } = this.#needs
+    const { permissions, sessions, directory } = this.needs
     const username = sessions.get(client)?.member?.username ?? anonymous
     const isToFormerOwner =
       topic !== undefined && inboxKindOf(topic) === 'user' && index <= directory.heldSince(username)
     return !isToFormerOwner && this.#mayRead(client, topic, permissions.now)
   }
 
+  /** As `among`, for one client that is behind. */
+  mayReadBacklog(client: ClientId, topic: string | undefined, index: LogIndex): boolean {
+    const { permissions } = this.needs
+    return [permissions.now, permissions.forMessageAt(index)].every((rules) =>
+      this.#mayRead(client, topic, rules),
+    )
+  }
+
   /** False: the client may read nothing that this filter matches. Another client's inbox is always denied. */
   mayUseFilter({ member, session }: ClientState, filter: string): boolean {
     const subject = member ?? notLoggedIn
     return (
-      isOwnInbox(filter, subject.username, session?.id) && !this.#needs.permissions.now.shuts(subject, filter)
+      isOwnInbox(filter, subject.username, session?.id) && !this.needs.permissions.now.shuts(subject, filter)
     )
   }
 
@@ -115,11 +131,11 @@ export class ReadingRights {
     const names =
       subscribers.size > fewSubscribers && topic !== undefined ? rules.readerNamesOf(topic) : undefined
     if (names === undefined) return [subscribers]
-    const named = this.#needs.ownRules.namedOrOwning(names)
+    const named = this.needs.ownRules.namedOrOwning(names)
     return named.reduce((sum, { size }) => sum + size, 0) < subscribers.size ? named : [subscribers]
   }
 
   #mayRead(client: ClientId, topic: string | undefined, rules: AccessRules): boolean {
-    return rules.allows(this.#needs.sessions.get(client)?.member ?? notLoggedIn, 'subscribe', topic)
+    return rules.allows(this.needs.sessions.get(client)?.member ?? notLoggedIn, 'subscribe', topic)
   }
 }

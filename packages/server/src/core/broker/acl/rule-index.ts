@@ -1,6 +1,6 @@
 /** The cluster's rules for one action, by subject and by filter. A lookup does not grow with the number of subjects. */
 import { anonymous } from '@jwp/protocol'
-import { TopicTree } from '../topic-tree.js'
+import { TopicTree } from '../common/topic-tree.js'
 import type { Rule } from './rule.js'
 
 const none: readonly Rule[] = []

@@ -1,6 +1,6 @@
 /** One ACL rule, and the filters that it stands for once its placeholders are filled in. */
 import { anonymous, inboxOf, type SessionRule } from '@jwp/protocol'
-import { isPlaceholder } from '../../replication/log/stored-rules.js'
+import { isPlaceholder, withoutSysPrefix } from '../common/stored-rules.js'
 
 /** Whose access is decided. */
 export interface Subject {
@@ -20,7 +20,8 @@ export interface Rule {
   readonly levels: readonly string[] | undefined
 }
 
-export function ruleOf(filter: string, verdict: SessionRule['verdict'], hasPlaceholders: boolean): Rule {
+export function ruleOf(stored: string, verdict: SessionRule['verdict'], hasPlaceholders: boolean): Rule {
+  const filter = withoutSysPrefix(stored)
   return { filter, isDenying: verdict === 'deny', levels: hasPlaceholders ? filter.split('/') : undefined }
 }
 

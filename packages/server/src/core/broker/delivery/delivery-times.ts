@@ -3,9 +3,8 @@
  * read the data or stopped reading altogether.
  */
 import type { LogIndex } from '@jwp/protocol'
+import { settledAfterMs } from '../common/stream-event.js'
 
-/** Age at which a write counts as delivered. */
-const settledAfterMs = 1_000
 /** Writes closer together than this are merged into the latest. */
 const spacingMs = 100
 
@@ -16,7 +15,6 @@ interface Moment {
 }
 
 export class DeliveryTimes {
-  static readonly settledAfterMs = settledAfterMs
   /** Ascending; the first is the start of delivery or the settled index. */
   #moments: Moment[]
 

@@ -1,37 +1,37 @@
 /** The events of one stream in one turn. Clients that get the same events share one delivery, and so one buffer. */
 import type { ClientId } from '@jwp/protocol'
-import type { StreamEvent } from './stream-event.js'
-import type { Readers } from './topic-readers.js'
+import type { StreamItem } from '../common/stream-event.js'
+import type { Readers } from '../sessions/topic-readers.js'
 
 export interface Delivery {
   readonly clients: readonly ClientId[]
-  readonly events: readonly StreamEvent[]
+  readonly events: readonly StreamItem[]
 }
 
 /** An event for the subscribers of some filters. */
 interface Chosen {
   /** Sort key: log order. */
-  readonly place: number
+  readonly order: number
   /** Number of common events that precede it. */
   readonly after: number
-  readonly event: StreamEvent
+  readonly event: StreamItem
 }
 
 export class EventBuffer {
-  readonly #common: StreamEvent[] = []
+  readonly #common: StreamItem[] = []
   readonly #chosen = new Map<Readers, Chosen[]>()
-  #places = 0
+  #count = 0
   /** Total number of messages. */
   activities = 0
 
-  addForAll(event: StreamEvent): void {
+  addForAll(event: StreamItem): void {
     this.#common.push(event)
     this.activities += event.run?.count ?? 0
   }
 
   /** @param readers a client in several of these sets gets the event once */
-  addFor(readers: readonly Readers[], event: StreamEvent): void {
-    const chosen: Chosen = { place: this.#places++, after: this.#common.length, event }
+  addFor(readers: readonly Readers[], event: StreamItem): void {
+    const chosen: Chosen = { order: this.#count++, after: this.#common.length, event }
     this.activities += event.run?.count ?? 0
     for (const each of readers) {
       const before = this.#chosen.get(each)
@@ -72,8 +72,8 @@ export class EventBuffer {
     return takers
   }
 
-  #eventsOf(chosen: readonly Chosen[]): StreamEvent[] {
-    const events: StreamEvent[] = []
+  #eventsOf(chosen: readonly Chosen[]): StreamItem[] {
+    const events: StreamItem[] = []
     let at = 0
     for (const { after, event } of chosen) {
       while (at < after) events.push(this.#common[at++]!)
@@ -104,5 +104,5 @@ function chosenFor(group: Group): readonly Chosen[] {
   if (group.before!.chosen === undefined) return group.chosen!
   const all: Chosen[] = []
   for (let at = group; at.chosen !== undefined; at = at.before!) for (const one of at.chosen) all.push(one)
-  return all.sort((a, b) => a.place - b.place).filter((one, k) => k === 0 || one !== all[k - 1])
+  return all.sort((a, b) => a.order - b.order).filter((one, k) => k === 0 || one !== all[k - 1])
 }

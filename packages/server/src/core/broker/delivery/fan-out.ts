@@ -2,40 +2,25 @@
  * Delivers the applied log at the end of each turn. Up-to-date subscribers share one buffer. Slow ones read from the
  * log at their own pace, so nothing is dropped or queued in memory for them.
  */
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
-import { earliest } from '../../earliest.js'
-import type { ServerOptions } from '../../options.js'
-import type { TurnTime } from '../../turn-time.js'
+import { earliest } from '../../base/earliest.js'
 import type { ControlEvents } from './control-events.js'
 import type { Replays } from './replays.js'
 import type { StreamReader } from './stream-reader.js'
-import type { Streams } from './streams.js'
+import type { DeliveryParts } from './parts.js'
 
-export interface FanOutNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly log: Pick<Log, 'base'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly streams: Pick<
-    Streams,
-    'all' | 'forgetSettledTimes' | 'isStuck' | 'partThoseBehind' | 'partThoseWithLittleRoom' | 'unite'
-  >
+export interface FanOutNeeds extends DeliveryParts {
   readonly reader: Pick<StreamReader, 'read'>
   readonly replays: Pick<Replays, 'count' | 'flush' | 'nextStepMs'>
   readonly control: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
 
 export class FanOut {
-  readonly #needs: FanOutNeeds
   #hasMore = false
   #nextDeliveryMs = 0
   /** At the previous delivery. */
   #appliedBefore = 0
 
-  constructor(needs: FanOutNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: FanOutNeeds) {}
 
   /** A writable stream is still behind: schedule another turn at once. */
   get hasMore(): boolean {
@@ -43,7 +28,7 @@ export class FanOut {
   }
 
   flush(): void {
-    const { log, commit, time, options, streams, replays, reader, control } = this.#needs
+    const { log, commit, time, options, streams, replays, reader, control } = this.needs
     this.#hasMore = false
     streams.forgetSettledTimes()
     if (options.timing.deliverEveryMs > 0) {
@@ -71,7 +56,7 @@ export class FanOut {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { commit, options, streams, replays } = this.#needs
+    const { commit, options, streams, replays } = this.needs
     const isPaced = options.timing.deliverEveryMs > 0
     if (isPaced && replays.count > 0) return this.#nextDeliveryMs
     let nextMs = replays.nextStepMs

@@ -1,25 +1,14 @@
 /** Skips log ranges for a stream, and notifies its clients. */
 import type { LogIndex } from '@jwp/protocol'
-import type { Sessions } from '../sessions/sessions.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Outbox } from '../../outbox.js'
 import type { Stream } from './stream.js'
-
-export interface GapsNeeds {
-  readonly log: Pick<Log, 'lineageUpTo' | 'skippedAt'>
-  readonly sessions: Pick<Sessions, 'get' | 'close'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
-}
+import type { SessionParts } from '../sessions/parts.js'
 
 export class Gaps {
-  readonly #needs: GapsNeeds
   /** Gaps reported to clients, and the total of messages that they missed. */
   sentCount = 0
   activitiesMissed = 0
 
-  constructor(needs: GapsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: Pick<SessionParts, 'log' | 'outbox' | 'sessions'>) {}
 
   /** Skips messages published while the user was offline that are not kept for it. */
   jump(stream: Stream, to: LogIndex): void {
@@ -28,9 +17,9 @@ export class Gaps {
     if (to <= stream.cursor) return
     stream.cursor = to
     if (stream.format === 'plain') return
-    const lineage = this.#needs.log.lineageUpTo(to)
+    const lineage = this.needs.log.lineageUpTo(to)
     for (const client of stream.clients)
-      this.#needs.outbox.sendToClient(client, { command: 'GAP', from, to, missed: 0, lineage })
+      this.needs.outbox.sendToClient(client, { type: 'gap', from, to, missed: 0, lineage })
   }
 
   /** Moves the cursor over dropped entries that the history does not have for this stream. */
@@ -43,14 +32,14 @@ export class Gaps {
   /** The entry at the cursor is a placeholder for messages that no server retains. */
   tellSkipped(stream: Stream): void {
     let missed = 0
-    for (const [publisher, from, to] of this.#needs.log.skippedAt(stream.cursor))
+    for (const [publisher, from, to] of this.needs.log.skippedAt(stream.cursor))
       missed += Math.max(0, to - Math.max(from - 1, stream.had?.get(publisher) ?? 0))
     if (missed > 0) this.#tellMissed(stream, stream.cursor, missed)
   }
 
   /** From this position to the stream's cursor. */
   #tellMissed(stream: Stream, from: LogIndex, missed: number): void {
-    const { outbox, sessions, log } = this.#needs
+    const { outbox, sessions, log } = this.needs
     const to = stream.cursor
     // The gap may span whole epochs, whose boundaries the client cannot know.
     const lineage = stream.format === 'positioned' ? log.lineageUpTo(to) : []
@@ -58,12 +47,13 @@ export class Gaps {
     this.activitiesMissed += missed * stream.clients.size
     for (const client of [...stream.clients]) {
       if (stream.format === 'positioned' || sessions.get(client)?.features.acceptsGaps === true) {
-        outbox.sendToClient(client, { command: 'GAP', from, to, missed, lineage })
+        outbox.sendToClient(client, { type: 'gap', from, to, missed, lineage })
         continue
       }
       if (missed === 0) continue
       outbox.sendToClient(client, {
-        command: 'INVALID_MESSAGE',
+        type: 'refused',
+        request: 'connection',
         info: `missed ${missed} activities`,
         code: 'messages-missed',
       })

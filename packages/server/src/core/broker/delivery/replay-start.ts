@@ -2,31 +2,22 @@
 import {
   timestampAtUnixMs,
   unixMsOfTimestamp,
-  type Platform,
   type Epoch,
   type LogIndex,
   type ReplayStart,
   type Timestamp,
 } from '@jwp/protocol'
-import type { Log } from '../../replication/log/log.js'
-import type { History, Wanted } from '../history/history.js'
-import { countIn, type Losses } from '../history/losses.js'
+import { parseCursor } from '@jwp/protocol/internal'
+import type { ReadRequest } from '../history/reader.js'
+import type { ReplayRequest } from './replay.js'
+import type { HistoryParts } from '../history/parts.js'
 
-export interface ReplayStartNeeds {
-  readonly log: Pick<Log, 'activitiesBetween' | 'at' | 'base' | 'lastOf'>
-  readonly platform: Pick<Platform, 'isoTime'>
-  readonly history: Pick<History, 'indexBefore' | 'select'>
-  readonly losses: Pick<Losses, 'after' | 'goneUpTo' | 'holes'>
-}
+export type ReplayStartNeeds = Pick<HistoryParts, 'log' | 'openReader' | 'platform'>
 
-export interface ReplayBeginning {
-  /** Replay the entries after this index, and the last N matches before it. */
-  readonly after?: LogIndex
-  readonly last?: number
-  /** Leave out messages before this timestamp. */
-  readonly since?: Timestamp
-  /** Losses up to this index need no further report. */
-  readonly reportedUpTo?: LogIndex
+export interface ReplayBeginning extends Pick<
+  ReplayRequest,
+  'after' | 'last' | 'policiesUpTo' | 'reportedUpTo' | 'since'
+> {
   /** Fields for the reply. */
   readonly answer: {
     /** Messages past retention, of all topics. */
@@ -36,7 +27,7 @@ export interface ReplayBeginning {
   }
 }
 
-type Filters = Pick<Wanted, 'broadcasts' | 'filters'>
+type Filters = Pick<ReadRequest, 'broadcasts' | 'client' | 'filters'>
 
 /** @param end the last index to replay */
 export function beginningOf(
@@ -46,16 +37,30 @@ export function beginningOf(
   wanted: Filters,
 ): ReplayBeginning {
   const { epoch, index } = from
-  const place = epoch === undefined || index === undefined ? undefined : { epoch, index }
-  const atPlace = place && beginningAfter(needs, place, end, wanted)
-  if ('last' in from) return { last: from.last, ...(atPlace ?? { answer: {} }) }
-  if (!('time' in from)) return atPlace!
-  const atTime = beginningAt(needs, timestampAtUnixMs(from.time), end, wanted)
-  if (atPlace === undefined) return atTime
+  const atPosition =
+    epoch === undefined || index === undefined ? undefined : beginningAfter(needs, epoch, index, end, wanted)
+  if ('last' in from) return { last: from.last, ...(atPosition ?? { answer: {} }) }
+  if (!('time' in from)) return atPosition!
+  const cursor = from.cursor === undefined ? undefined : parseCursor(from.cursor)
+  const since = cursor === undefined ? timestampAtUnixMs(from.time) : cursor.timestamp + 1
+  const atTime = beginningAt(needs, since, end, wanted, cursor?.goneUpTo)
+  if (atPosition === undefined) return { ...atTime, policiesUpTo: Infinity }
+  const policiesUpTo = atPosition.after
   // Within the archive, a time resolves only to the start of its batch.
-  return atTime.after <= atPlace.after && atPlace.after >= needs.log.base
-    ? atTime
-    : { ...atTime, ...atPlace, since: 0, after: Math.min(atTime.after, atPlace.after) }
+  return atTime.after <= atPosition.after && atPosition.after >= needs.log.base
+    ? { ...atTime, policiesUpTo }
+    : { ...atTime, ...atPosition, policiesUpTo, since: 0, after: Math.min(atTime.after, atPosition.after) }
+}
+
+/** Whether other servers are being asked for messages of this replay, which its confirmation would report as missed. */
+export function isAskingFor(
+  needs: ReplayStartNeeds,
+  { epoch, index }: ReplayStart,
+  wanted: Filters,
+): boolean {
+  const { log, openReader } = needs
+  const start = epoch === undefined || index === undefined ? log.base : (log.lastOf(epoch, index) ?? 0)
+  return start < log.base && openReader({ ...wanted, start, end: log.base }).lossesAre === 'asked'
 }
 
 interface BeginningAt extends ReplayBeginning {
@@ -63,41 +68,46 @@ interface BeginningAt extends ReplayBeginning {
 }
 
 function beginningAfter(
-  { log, history, losses }: ReplayStartNeeds,
-  { epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex },
+  needs: ReplayStartNeeds,
+  epoch: Epoch,
+  index: LogIndex,
   end: LogIndex,
   wanted: Filters,
 ): BeginningAt {
   // A truncated position maps to the end of its epoch in this log.
-  const place = index === 0 ? 0 : log.lastOf(epoch, index)
-  const after = Math.min(place ?? 0, end)
-  const lost = losses.after(after, history.select({ ...wanted, obeysPolicies: false }))
-  const reportedUpTo = lost.at(-1)?.[1] ?? 0
-  if (place === undefined)
-    return { after, reportedUpTo, answer: { info: 'this place is not in the log: all that is kept comes' } }
-  const missed = countIn(lost, [after, end], (from, to) => log.activitiesBetween(from, to))
+  const known = index === 0 ? 0 : needs.log.lastOf(epoch, index)
+  const after = Math.min(known ?? 0, end)
+  const reader = needs.openReader({ ...wanted, start: after, end })
+  const reportedUpTo = reader.lostUpTo
+  if (known === undefined)
+    return {
+      after,
+      reportedUpTo,
+      answer: { info: 'this position is not in the log: replaying all stored messages' },
+    }
+  const missed = reader.lostIn(after, end)
   return { after, reportedUpTo, answer: missed === 0 ? {} : { missed } }
 }
 
-function beginningAt(needs: ReplayStartNeeds, since: Timestamp, end: LogIndex, wanted: Filters): BeginningAt {
-  const { log, history, losses } = needs
-  const inLog = lastBefore(since, end, log)
-  if (inLog > log.base || log.base === 0) return { after: inLog, answer: {} }
-  const selection = history.select({ ...wanted, obeysPolicies: true })
-  const after = history.indexBefore(since, losses.holes)
-  const reportedUpTo = losses.after(after, selection).at(-1)?.[1] ?? 0
-  const gone = losses.goneUpTo(selection)
-  const info = `what was said up to ${needs.platform.isoTime(unixMsOfTimestamp(gone))} is kept no longer`
-  return { after, since, reportedUpTo, answer: gone >= since && gone > 0 ? { info } : {} }
-}
-
-/** Timestamps rise along the log. */
-function lastBefore(timestamp: Timestamp, end: LogIndex, log: ReplayStartNeeds['log']): LogIndex {
-  let [low, high] = [log.base, Math.max(log.base, end)]
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2)
-    if (log.at(middle)!.timestamp < timestamp) low = middle
-    else high = middle - 1
-  }
-  return low
+/** @param knownGoneUpTo of a cursor. Its reader expects every successor, so the end of a policy is reported too. */
+function beginningAt(
+  needs: ReplayStartNeeds,
+  since: Timestamp,
+  end: LogIndex,
+  wanted: Filters,
+  knownGoneUpTo?: Timestamp,
+): BeginningAt {
+  const { log, platform } = needs
+  const reader = needs.openReader({ ...wanted, start: 0, end, since, policiesUpTo: Infinity })
+  reader.seek()
+  const after = reader.position
+  const isInLog = after > log.base || log.base === 0
+  const gone = Math.max(isInLog ? 0 : reader.goneUpTo, reader.expiredUpTo)
+  const info = `messages up to ${platform.isoTime(unixMsOfTimestamp(gone))} are past retention`
+  const isCut =
+    knownGoneUpTo === undefined
+      ? gone >= since && gone > 0 && !reader.endsWithPolicies(since - 1)
+      : gone > knownGoneUpTo
+  const answer = isCut ? { info } : {}
+  return isInLog ? { after, answer } : { after, since, reportedUpTo: reader.lostUpTo, answer }
 }

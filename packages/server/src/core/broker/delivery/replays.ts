@@ -1,18 +1,17 @@
 /**
- * Schedules replays after SUBSCRIBE. A client's stream is paused meanwhile, so live messages follow the history. All
+ * Schedules replays for new subscriptions. A client's stream is paused meanwhile, so live messages follow the history. All
  * replays share one budget per turn, so they cannot starve other work.
  */
 import { maxFilters, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
-import type { ConnectionUsage } from '../quotas/connection-usage.js'
+import { earliest } from '../../base/earliest.js'
+import type { Budget } from '../history/reader.js'
 import { heapCosts } from '../quotas/heap-costs.js'
-import type { ClientState } from '../sessions/client-state.js'
-import { InvalidCommand } from '../invalid-command.js'
-import type { SessionListener } from '../sessions/session-listener.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
-import { Replay, type ReplayNeeds, type ReplayRequest } from './replay.js'
-import type { LiveTraffic } from '../../replication/log/live-traffic.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Streams } from './streams.js'
+import type { ClientState } from '../common/client-state.js'
+import { InvalidCommand } from '../common/invalid-command.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { LogProjection, Restart } from '../../replication/services.js'
+import { Replay, type ReplayRequest } from './replay.js'
+import type { DeliveryParts } from './parts.js'
 
 /** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
 const turnBytes = 1_048_576
@@ -24,35 +23,21 @@ const paces = {
 /** Most replays are short, and end before their first pause. */
 const stepsWithoutPause = 24
 
-export interface ReplaysNeeds extends ReplayNeeds {
-  readonly time: TurnTime
-  readonly connectionUsage: Pick<ConnectionUsage, 'add'>
-  readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
-  readonly streams: Pick<Streams, 'hold' | 'isBlocked' | 'position' | 'release'>
-}
-
 export interface BegunReplay {
   without(filters: readonly string[]): void
-  /** Call once SUBSCRIBED has been sent. */
+  /** Call once the subscription has been confirmed. */
   start(): void
 }
 
 export class Replays implements LogProjection, SessionListener {
-  readonly #needs: ReplaysNeeds
   /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
   /** What each counts against its user's quota. */
   readonly #costs = new WeakMap<Replay, number>()
-  #nextStepMs = Infinity
-
-  constructor(needs: ReplaysNeeds) {
-    this.#needs = needs
-  }
-
   /** When a client can take more; undefined: none can. */
-  get nextStepMs(): number | undefined {
-    return this.#nextStepMs === Infinity ? undefined : this.#nextStepMs
-  }
+  nextStepMs: number | undefined
+
+  constructor(private readonly needs: DeliveryParts) {}
 
   /** Clients with a replay in progress. */
   get count(): number {
@@ -69,15 +54,15 @@ export class Replays implements LogProjection, SessionListener {
     const sum = waiting.reduce((count, replay) => count + Math.max(1, replay.filters.length), filters)
     if (sum > maxFilters)
       throw new InvalidCommand(
-        `at most ${maxFilters} filters may await REPLAYED: read the pending replays first`,
+        `at most ${maxFilters} filters may await a replay: read the pending replays first`,
       )
   }
 
   /** Pauses live delivery until this replay is complete. The replay begins with `start`. */
   begin({ id, features }: ClientState, request: ReplayRequest): BegunReplay {
-    const { streams, connectionUsage } = this.#needs
+    const { streams, connectionUsage } = this.needs
     const format = features.confirmsDelivery ? 'positioned' : 'plain'
-    const replay = new Replay(this.#needs, id, format, request, streams.position(id) ?? 0)
+    const replay = new Replay(this.needs, id, format, request, streams.position(id) ?? 0)
     const waiting = this.#waiting.get(id) ?? []
     this.#costs.set(replay, heapCosts.request(request.filters))
     connectionUsage.add(id, this.#costs.get(replay)!)
@@ -98,8 +83,8 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   flush(): void {
-    const { time, liveTraffic } = this.#needs
-    this.#nextStepMs = Infinity
+    const { time, liveTraffic } = this.needs
+    this.nextStepMs = undefined
     if (this.#waiting.size === 0) return
     const { clientBytes, restMs } = liveTraffic.isRecent ? paces.besideLive : paces.alone
     let left = turnBytes
@@ -107,27 +92,28 @@ export class Replays implements LogProjection, SessionListener {
       if (!this.#canTake(client, replays)) continue
       const { pace } = replays[0]!
       if (left > 0 && time.nowMs >= pace.nextMs) {
-        const room = { bytes: Math.min(clientBytes, left) }
-        left -= room.bytes
-        this.#advance(client, replays, room)
-        left += room.bytes
-        if (!this.#canTake(client, replays) || replays[0]!.isWaiting) continue
+        const budget = { bytes: Math.min(clientBytes, left) }
+        left -= budget.bytes
+        this.#advance(client, replays, budget)
+        left += budget.bytes
+        if (!this.#canTake(client, replays) || replays[0]!.reader.isWaiting) continue
         if (++pace.steps > stepsWithoutPause) pace.nextMs = time.nowMs + restMs
       }
-      this.#nextStepMs = Math.min(this.#nextStepMs, Math.max(time.nowMs, pace.nextMs))
+      this.nextStepMs = earliest(this.nextStepMs, Math.max(time.nowMs, pace.nextMs))
     }
   }
 
-  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
+  truncateTo(end: LogIndex, runs: readonly LogRun[]): void {
     for (const replays of this.#waiting.values())
-      for (const replay of replays) replay.past.truncateTo(end, cut)
+      for (const replay of replays) replay.reader.truncateTo(end, runs)
   }
 
   restart({ common }: Restart): void {
-    for (const replays of this.#waiting.values()) for (const replay of replays) replay.past.restartAt(common)
+    for (const replays of this.#waiting.values())
+      for (const replay of replays) replay.reader.restartAt(common)
   }
 
-  /** Replays run in the order of their SUBSCRIBED replies. */
+  /** Replays run in the order in which their subscriptions were confirmed. */
   #start(client: ClientId, replay: Replay): void {
     const waiting = this.#waiting.get(client)
     if (waiting?.includes(replay) !== true) return
@@ -139,19 +125,19 @@ export class Replays implements LogProjection, SessionListener {
 
   #canTake(client: ClientId, replays: readonly Replay[]): boolean {
     if (replays[0]?.isStarted !== true) return false
-    return !this.#needs.streams.isBlocked(client) && this.#needs.clientWindows.roomOf(client) > 0
+    return !this.needs.streams.isBlocked(client) && this.needs.clientWindows.roomOf(client) > 0
   }
 
-  #advance(client: ClientId, replays: Replay[], room: { bytes: number }): void {
-    const { streams } = this.#needs
+  #advance(client: ClientId, replays: Replay[], budget: Budget): void {
+    const { streams } = this.needs
     // Round robin across turns.
     this.#waiting.delete(client)
     while (replays.length > 0) {
-      if (!replays[0]!.isStarted || !replays[0]!.advance(room, streams.position(client) ?? 0)) {
+      if (!replays[0]!.isStarted || !replays[0]!.advance(budget, streams.position(client) ?? 0)) {
         this.#waiting.set(client, replays)
         return
       }
-      this.#needs.connectionUsage.add(client, -this.#costs.get(replays.shift()!)!)
+      this.needs.connectionUsage.add(client, -this.#costs.get(replays.shift()!)!)
     }
     streams.release(client)
   }

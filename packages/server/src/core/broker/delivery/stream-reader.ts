@@ -1,33 +1,27 @@
 /** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
-import type { Sessions } from '../sessions/sessions.js'
-import type { Log } from '../../replication/log/log.js'
-import type { PolicyTable } from '../history/rules.js'
-import { ArchivedBacklog, type ArchivedBacklogNeeds } from './archived-backlog.js'
+import { firstStretchOf } from '../history/message-expiry.js'
+import type { Reader } from '../history/reader.js'
+import { onlyReliable, openBacklog, searchBytes } from './archived-backlog.js'
 import type { Gaps } from './gaps.js'
 import type { ControlEvents } from './control-events.js'
-import { owedSectionAfter, type OwedSection } from './owed-section.js'
+import { sectionAfter, type BacklogSection } from '../durable/backlog-section.js'
 import { EventBuffer } from './event-buffer.js'
-import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Stream } from './stream.js'
 import type { StreamWriter } from './stream-writer.js'
-import type { Streams } from './streams.js'
-import type { Readers, TopicReaders } from './topic-readers.js'
+import type { Readers } from '../sessions/topic-readers.js'
+import type { DeliveryParts } from './parts.js'
+import type { LogProjection } from '../../replication/services.js'
 
-export interface StreamReaderNeeds extends ArchivedBacklogNeeds {
-  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'epochAt' | 'runFrom'>
-  readonly persistent: { readonly voids: ReadonlySet<LogIndex> }
-  readonly policies: Pick<PolicyTable, 'purgedUpTo'>
-  readonly streams: Pick<Streams, 'roomIn'>
+export interface StreamReaderNeeds extends DeliveryParts {
   readonly writer: Pick<StreamWriter, 'write'>
   readonly control: Pick<ControlEvents, 'add' | 'schedulePosition' | 'sendOnline'>
   readonly gaps: Pick<Gaps, 'jump' | 'pass' | 'tellSkipped'>
-  readonly sessions: Pick<Sessions, 'appliedNumber'>
-  readonly topicReaders: Pick<TopicReaders, 'filtersOf' | 'of'>
-  readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
   /** These clients have reached an ACL change at this index. */
   readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
 }
+
+type Recipients = 'all' | readonly Readers[]
 
 /**
  * Cost in bytes of skipping a run without subscribers, so that a lagging client cannot use a whole turn for scanning.
@@ -36,15 +30,16 @@ const passedRunBytes = 64
 /** Read from the history per stream and turn. Higher: faster backlogs, and slower live delivery beside them. */
 const archiveBytes = 65_536
 
-export class StreamReader {
-  readonly #needs: StreamReaderNeeds
-
-  readonly #backlogs = new WeakMap<Stream, ArchivedBacklog>()
+export class StreamReader implements LogProjection {
+  #backlogs = new WeakMap<Stream, Reader>()
   /** The backlog section at the cursor; undefined: the current filters apply. */
-  #section: OwedSection | undefined
+  #section: BacklogSection | undefined
 
-  constructor(needs: StreamReaderNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: StreamReaderNeeds) {}
+
+  /** A reader ends where the log began, and a snapshot may begin earlier. */
+  restart(): void {
+    this.#backlogs = new WeakMap()
   }
 
   /**
@@ -53,7 +48,7 @@ export class StreamReader {
    * @returns false if it waits for history that is being copied
    */
   read(stream: Stream, applied: LogIndex, isBehind: boolean): boolean {
-    const { log, streams, writer, control, gaps, readingRights } = this.#needs
+    const { log, streams, writer, control, gaps, history, readingRights } = this.needs
     stream.before = stream.cursor
     this.#section = undefined
     if (stream.cursor < log.base) {
@@ -67,6 +62,7 @@ export class StreamReader {
     let buffer = new EventBuffer()
     let bytes = 0
     const maxBytes = takeStep(stream)
+    const skipsExpired = isBehind && !this.#isAdapters(stream)
     while (stream.cursor < applied && bytes < maxBytes && stream.clients.size > 0) {
       const room = streams.roomIn(stream) - buffer.activities
       if (room === 0) break
@@ -79,10 +75,21 @@ export class StreamReader {
       }
       const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd(stream))
       const run = log.runFrom(stream.cursor + 1, to)
-      if (run.kind === 'activity') bytes += this.#addActivities(buffer, stream, run, maxBytes - bytes, room)
-      else if (run.kind === 'skip') {
+      if (run.kind === 'activity') {
+        const first = stream.cursor + 1
+        const recipients = readingRights.among(
+          this.#subscribersOf(run, stream),
+          run.topic,
+          first,
+          stream.clients,
+        )
+        const stretch = skipsExpired && recipients.length > 0 ? firstStretchOf(this.needs, run) : undefined
+        const part = stretch === undefined || stretch.count === run.count ? run : run.slice(0, stretch.count)
+        const hidden = stretch?.isExpired === true ? part.count : history.hiddenIn(part, first, isBehind)
+        bytes += this.#add(buffer, stream, part, recipients, hidden, maxBytes - bytes, room)
+      } else if (run.kind === 'skip') {
         stream.cursor++
-        // Flush first, to keep GAP in order with the messages.
+        // Flush first, to keep the gap in order with the messages.
         writer.write(stream, buffer)
         buffer = new EventBuffer()
         gaps.tellSkipped(stream)
@@ -90,7 +97,7 @@ export class StreamReader {
         stream.cursor++
         writer.write(stream, buffer)
         buffer = new EventBuffer()
-        this.#needs.onAccessChanged([...stream.clients], stream.cursor)
+        this.needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
         readingRights.begin(isBehind)
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
@@ -102,39 +109,50 @@ export class StreamReader {
       }
     }
     writer.write(stream, buffer)
-    if (stream.cursor >= (stream.owed?.upTo ?? Infinity)) stream.owed = undefined
+    if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
     return true
   }
 
   /** Reads what has left the log, for a stream with one client. @returns false if it must wait */
   #readArchive(stream: Stream): boolean {
-    const { log, streams, writer, gaps, readingRights, topicReaders } = this.#needs
-    const { clients, taken, owed } = stream
+    const { log, streams, writer, gaps, topicReaders } = this.needs
+    const { clients, taken, durableBacklog } = stream
     const [only] = clients
+    const reliable = this.needs.outbox.adapter?.reliableFiltersOf(only!)
     const subscriber = {
+      client: only!,
       filters: taken === 'broadcasts' ? [] : [...topicReaders.filtersOf(only!)],
       broadcasts: taken !== 'topics',
-      durable: owed?.durable.map(([filter]) => filter) ?? [],
-      away: owed?.awayRanges ?? stream.skippedRanges,
+      durable: durableBacklog?.durable.map(([filter]) => filter) ?? [],
+      away: durableBacklog?.awayRanges ?? stream.skippedRanges,
+      includesExpired: this.#isAdapters(stream),
+      ...(reliable && onlyReliable(reliable)),
     }
     let backlog = this.#backlogs.get(stream)
-    if (backlog?.isValid(subscriber.filters, stream.cursor) !== true)
-      this.#backlogs.set(stream, (backlog = new ArchivedBacklog(this.#needs, subscriber, stream.cursor)))
-    readingRights.begin(true)
+    if (
+      backlog?.position !== stream.cursor ||
+      backlog.isDone ||
+      [backlog.filters, backlog.durable].join('\n') !== [subscriber.filters, subscriber.durable].join('\n')
+    )
+      this.#backlogs.set(stream, (backlog = openBacklog(this.needs, subscriber, stream.cursor)))
+    backlog.resume()
     let buffer = new EventBuffer()
     let bytes = 0
     const maxBytes = Math.min(archiveBytes, takeStep(stream))
-    for (let next = backlog.next(stream.cursor); next !== undefined; next = backlog.next(stream.cursor)) {
-      const { run, index } = next
+    const budget = { bytes: 0 }
+    while (bytes < maxBytes) {
       const room = streams.roomIn(stream) - buffer.activities
       if (room === 0) break
-      const hole = stream.skippedRanges.find(([, to]) => to >= index)
-      const isSkipped = run !== undefined && hole !== undefined && hole[0] < index
-      const passed = isSkipped ? Math.min(hole[1], backlog.end) : index - 1
+      budget.bytes = searchBytes
+      const run = backlog.peek(budget)?.run
+      const hole = stream.skippedRanges.find(([, to]) => to > backlog.position)
+      const isSkipped = run !== undefined && hole !== undefined && hole[0] <= backlog.position
+      if (isSkipped) backlog.skipTo(hole[1])
+      const passed = backlog.position
       if (passed > stream.cursor) {
-        const missed = backlog.missedIn(stream.cursor, passed)
-        // A client learns of new epochs from the lineage in GAP.
+        const missed = backlog.takeGap()
+        // A client learns of new epochs from the lineage in the gap notice.
         if (missed > 0 || passed === log.base || log.epochAt(passed) !== log.epochAt(stream.cursor)) {
           writer.write(stream, buffer)
           buffer = new EventBuffer()
@@ -145,29 +163,48 @@ export class StreamReader {
       if (run === undefined || clients.size === 0) break
       if (isSkipped) continue
       const count = Math.min(run.count, Math.min(hole?.[0] ?? Infinity, this.#sectionEnd(stream)) - passed)
-      bytes += this.#addActivities(buffer, stream, run.slice(0, count), maxBytes - bytes, room)
-      if (bytes >= maxBytes) break
+      const recipients = this.#subscribersOf(run, stream)
+      bytes += this.#add(buffer, stream, run.slice(0, count), recipients, 0, maxBytes - bytes, room)
+      backlog.take(stream.cursor - passed)
     }
     writer.write(stream, buffer)
-    return stream.cursor < backlog.end || !backlog.endsAtHole
+    return !backlog.isWaiting
+  }
+
+  /** An adapter applies expiry itself, since it must resend what was in flight. */
+  #isAdapters({ clients }: Stream): boolean {
+    const [only] = clients
+    return clients.size === 1 && this.needs.outbox.adapter?.owns(only!) === true
   }
 
   /** Enters the backlog section at the cursor. @returns its last index */
-  #sectionEnd({ owed, cursor, clients }: Stream): LogIndex {
-    if (owed !== undefined && cursor >= (this.#section?.upTo ?? 0)) {
+  #sectionEnd({ durableBacklog, cursor, clients }: Stream): LogIndex {
+    if (durableBacklog !== undefined && cursor >= (this.#section?.upTo ?? 0)) {
       const [only] = clients
-      const { topicReaders } = this.#needs
+      const { topicReaders } = this.needs
       this.#section =
-        cursor < owed.upTo ? owedSectionAfter(owed, cursor, topicReaders.filtersOf(only!)) : undefined
+        cursor < durableBacklog.upTo
+          ? sectionAfter(durableBacklog, cursor, topicReaders.filtersOf(only!))
+          : undefined
     }
     return this.#section?.upTo ?? Infinity
   }
 
-  /** Adds at least one message, and at most `room` messages or `maxBytes`. @returns their size in bytes */
-  #addActivities(buffer: EventBuffer, stream: Stream, run: LogRun, maxBytes: number, room: number): number {
-    const { readingRights, control, policies } = this.#needs
+  /**
+   * Passes at least one message, and at most `room` messages or `maxBytes`. It adds all but the first `hidden`.
+   * @returns their size in bytes
+   */
+  #add(
+    buffer: EventBuffer,
+    stream: Stream,
+    run: LogRun,
+    recipients: Recipients,
+    hidden: number,
+    maxBytes: number,
+    room: number,
+  ): number {
+    const { control } = this.needs
     const first = stream.cursor + 1
-    const recipients = readingRights.among(this.#subscribersOf(run, stream), run.topic, first, stream.clients)
     if (recipients !== 'all' && recipients.length === 0) {
       stream.cursor += run.count
       control.schedulePosition(stream)
@@ -175,12 +212,7 @@ export class StreamReader {
     }
     const count = Math.min(run.endWithin(0, maxBytes), room)
     const had = stream.had?.get(run.publisher) ?? 0
-    const isVoid = this.#needs.persistent.voids.has(first)
-    const purged = first > stream.joinedAt ? 0 : policies.purgedUpTo(run.topic, stream.joinedAt)
-    const from = Math.min(
-      count,
-      Math.max(run.countUpTo(had), purged + 1 - run.firstTimestamp, isVoid ? 1 : 0),
-    )
+    const from = Math.min(count, Math.max(run.countUpTo(had), hidden))
     stream.cursor += count
     if (from === count) return 0
     const part = run.slice(from, count)
@@ -194,18 +226,18 @@ export class StreamReader {
   }
 
   /** The subscribers of this run, before ACLs. The sets may include clients of other streams. */
-  #subscribersOf({ topic }: LogRun, { taken, clients }: Stream): 'all' | readonly Readers[] {
+  #subscribersOf({ topic }: LogRun, { taken, clients }: Stream): Recipients {
     if (topic === undefined) return taken === 'topics' || this.#section?.isAway === true ? [] : 'all'
     if (taken === 'broadcasts') return []
     if (this.#section !== undefined) return this.#section.takes(topic) ? 'all' : []
-    const readers = this.#needs.topicReaders.of(topic)
+    const readers = this.needs.topicReaders.of(topic)
     if (clients.size > 1) return readers
     const [only] = clients
     return readers.some((each) => each.has(only!)) ? 'all' : []
   }
 
   #forgetHad(stream: Stream): void {
-    for (const [publisher, n] of stream.had!) if (this.#needs.sessions.appliedNumber(publisher) < n) return
+    for (const [publisher, n] of stream.had!) if (this.needs.sessions.appliedNumber(publisher) < n) return
     stream.had = undefined
   }
 }

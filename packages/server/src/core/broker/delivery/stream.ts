@@ -1,10 +1,8 @@
 /** A cursor into the log, shared by clients with the same position and format. */
 import { maxBatchBytes, type ClientId, type LogIndex, type PublisherId } from '@jwp/protocol'
 import { DeliveryTimes } from './delivery-times.js'
-import type { DurableBacklog } from './owed-section.js'
-
-/** `positioned`: each message carries its log position (`confirmsDelivery`). */
-export type StreamFormat = 'plain' | 'positioned'
+import type { DurableBacklog } from '../durable/backlog-section.js'
+import type { StreamFormat } from '../common/stream-event.js'
 
 /** Clients without `usesTopics` get only broadcasts. */
 export type Taken = 'broadcasts' | 'topics' | 'both'
@@ -13,16 +11,14 @@ export interface Subscription {
   readonly format: StreamFormat
   /** Default: broadcasts. */
   readonly taken?: Taken
-  /** PRESENCE is sent for changes after this position; undefined: it is not sent. */
+  /** Presence is sent for changes after this position; undefined: it is not sent. */
   readonly presenceAfter?: LogIndex | undefined
   /** Delivery begins after this log index. */
   readonly after: LogIndex
-  /** The applied index at login. Purges up to here apply to the backlog. */
-  readonly joinedAt?: LogIndex
   /** Ranges (from, to] that are not delivered. */
   readonly skippedRanges?: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** The backlog of a device with durable subscriptions; replaces `skippedRanges`. */
-  readonly owed?: DurableBacklog | undefined
+  readonly durableBacklog?: DurableBacklog | undefined
 }
 
 export interface Stream {
@@ -30,15 +26,14 @@ export interface Stream {
   readonly taken: Taken
   /** The clients use flow control. They have separate streams, so that others need no counting. */
   readonly isWindowed: boolean
-  /** When to send AT because entries were filtered out; undefined: not due. */
+  /** When to send the position because entries were filtered out; undefined: not due. */
   positionDueMs: number | undefined
   /**
-   * PRESENCE is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
+   * Presence is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
    */
   presenceAfter: LogIndex | undefined
   /** Presence sent to these clients may be stale; send the list again. */
   isListDue: boolean
-  readonly joinedAt: LogIndex
   /** Everything up to here was delivered. */
   cursor: LogIndex
   /** The cursor before the last write, which may still be buffered if the socket is full. */
@@ -48,7 +43,7 @@ export interface Stream {
   /** Ascending ranges (from, to] that are not delivered. */
   skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** The pending backlog of the stream's only client. */
-  owed: DurableBacklog | undefined
+  durableBacklog: DurableBacklog | undefined
   /**
    * Each publisher's highest sequence number delivered before a truncation, for deduplication. Clients with `resume`
    * deduplicate themselves.
@@ -65,19 +60,11 @@ export interface Stream {
 
 export function streamOf(
   client: ClientId,
-  {
-    format,
-    taken = 'broadcasts',
-    presenceAfter,
-    after,
-    joinedAt = 0,
-    skippedRanges = [],
-    owed,
-  }: Subscription,
+  { format, taken = 'broadcasts', presenceAfter, after, skippedRanges = [], durableBacklog }: Subscription,
   isWindowed: boolean,
 ): Stream {
   return {
-    ...{ format, taken, isWindowed, presenceAfter, joinedAt, skippedRanges, owed },
+    ...{ format, taken, isWindowed, presenceAfter, skippedRanges, durableBacklog },
     positionDueMs: undefined,
     isListDue: false,
     cursor: after,

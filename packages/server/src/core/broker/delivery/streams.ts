@@ -3,11 +3,11 @@
  * is full, gets its own, and rejoins the shared stream when it has caught up.
  */
 import type { ClientId, LogIndex } from '@jwp/protocol'
-import type { ClientState } from '../sessions/client-state.js'
-import type { ClientWindows } from '../subscriptions/client-windows.js'
-import type { SessionListener } from '../sessions/session-listener.js'
-import { earliest } from '../../earliest.js'
-import type { TurnTime } from '../../turn-time.js'
+import type { ClientState } from '../common/client-state.js'
+import type { ClientWindows } from './client-windows.js'
+import type { SessionListener } from '../common/session-listener.js'
+import { earliest } from '../../base/earliest.js'
+import type { TurnTime } from '../../base/turn-time.js'
 import { streamOf, type Stream, type Subscription } from './stream.js'
 import { TimesBefore } from './times-before.js'
 
@@ -19,13 +19,11 @@ export interface StreamsNeeds {
 const rewoundStepBytes = 2_048
 
 export class Streams implements SessionListener {
-  readonly #needs: StreamsNeeds
   #all: Stream[] = []
   readonly #byClient = new Map<ClientId, Stream>()
   readonly #timesBefore: TimesBefore
 
-  constructor(needs: StreamsNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: StreamsNeeds) {
     this.#timesBefore = new TimesBefore(needs.time)
   }
 
@@ -43,7 +41,7 @@ export class Streams implements SessionListener {
 
   join(client: ClientId, subscription: Subscription): void {
     this.leave(client)
-    this.#add(streamOf(client, subscription, this.#needs.clientWindows.has(client)))
+    this.#add(streamOf(client, subscription, this.needs.clientWindows.has(client)))
   }
 
   clientLeft({ id }: ClientState): void {
@@ -70,7 +68,7 @@ export class Streams implements SessionListener {
     if (stream === undefined) return
     // The buffered data counts as written now.
     stream.times.truncateTo(stream.before)
-    stream.times.wrote(stream.cursor, this.#needs.time.nowMs)
+    stream.times.wrote(stream.cursor, this.needs.time.nowMs)
     stream.blocked = false
     stream.before = stream.cursor
   }
@@ -90,15 +88,15 @@ export class Streams implements SessionListener {
     if (stream === undefined) return
     const { cursor, skippedRanges } = stream
     const upTo = skippedRanges.at(-1)?.[1]
-    const owed =
-      stream.owed ??
+    const durableBacklog =
+      stream.durableBacklog ??
       (upTo === undefined
         ? undefined
         : { durable: [], asked: new Set<string>(), awayRanges: skippedRanges, upTo })
-    if (owed === undefined) return
-    const known = new Set(owed.durable.map(([filter]) => filter))
+    if (durableBacklog === undefined) return
+    const known = new Set(durableBacklog.durable.map(([filter]) => filter))
     const begun = filters.filter((filter) => !known.has(filter)).map((filter) => [filter, cursor] as const)
-    stream.owed = { ...owed, durable: [...owed.durable, ...begun] }
+    stream.durableBacklog = { ...durableBacklog, durable: [...durableBacklog.durable, ...begun] }
     stream.skippedRanges = []
   }
 
@@ -118,7 +116,7 @@ export class Streams implements SessionListener {
   settledUpTo(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return 0
-    const settled = this.#timesBefore.of(client, stream).settledAt(this.#needs.time.nowMs)
+    const settled = this.#timesBefore.of(client, stream).settledAt(this.needs.time.nowMs)
     return Math.min(settled, this.writtenUpTo(client))
   }
 
@@ -170,7 +168,7 @@ export class Streams implements SessionListener {
   roomIn({ isWindowed, clients }: Stream): number {
     if (!isWindowed || clients.size !== 1) return Infinity
     const [only] = clients
-    return this.#needs.clientWindows.roomOf(only!)
+    return this.needs.clientWindows.roomOf(only!)
   }
 
   /** Splits off the clients whose windows may be too small for all entries up to `applied`. */
@@ -179,7 +177,7 @@ export class Streams implements SessionListener {
       if (!stream.isWindowed || stream.cursor >= applied) continue
       for (const client of [...stream.clients]) {
         if (stream.clients.size === 1) break
-        if (this.#needs.clientWindows.roomOf(client) < applied - stream.cursor) this.#part(client, stream)
+        if (this.needs.clientWindows.roomOf(client) < applied - stream.cursor) this.#part(client, stream)
       }
     }
   }
@@ -197,7 +195,7 @@ export class Streams implements SessionListener {
     this.#all = this.#all.filter((stream) => {
       if (this.isStuck(stream) || stream.had !== undefined || stream.skippedRanges.length > 0) return true
       if (
-        stream.owed !== undefined ||
+        stream.durableBacklog !== undefined ||
         stream.isListDue ||
         stream.cursor < base ||
         (stream.presenceAfter ?? 0) > stream.cursor
@@ -216,7 +214,7 @@ export class Streams implements SessionListener {
   }
 
   /** Discards write times beyond a truncation. */
-  cutTimesTo(end: LogIndex): void {
+  truncateTimesTo(end: LogIndex): void {
     this.#timesBefore.truncateTo(end)
     for (const { times } of this.#all) times.truncateTo(end)
   }

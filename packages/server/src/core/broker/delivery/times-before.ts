@@ -1,16 +1,14 @@
 /** The write times of clients that recently moved from their own stream to a shared one. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
-import type { TurnTime } from '../../turn-time.js'
+import type { TurnTime } from '../../base/turn-time.js'
 import { DeliveryTimes } from './delivery-times.js'
 import type { Stream } from './stream.js'
+import { settledAfterMs } from '../common/stream-event.js'
 
 export class TimesBefore {
-  readonly #time: TurnTime
   readonly #byClient = new Map<ClientId, { readonly untilMs: number; readonly times: DeliveryTimes }>()
 
-  constructor(time: TurnTime) {
-    this.#time = time
-  }
+  constructor(private readonly time: TurnTime) {}
 
   /** The client's write times across both streams. */
   of(client: ClientId, { times }: Stream): DeliveryTimes {
@@ -23,7 +21,7 @@ export class TimesBefore {
     const times = this.of(client, stream).copy()
     // Keep the map in expiry order.
     this.#byClient.delete(client)
-    this.#byClient.set(client, { untilMs: this.#time.nowMs, times })
+    this.#byClient.set(client, { untilMs: this.time.nowMs, times })
   }
 
   forget(client: ClientId): void {
@@ -34,7 +32,7 @@ export class TimesBefore {
   forgetSettled(): void {
     if (this.#byClient.size === 0) return
     for (const [client, { untilMs }] of this.#byClient) {
-      if (untilMs > this.#time.nowMs - DeliveryTimes.settledAfterMs) return
+      if (untilMs > this.time.nowMs - settledAfterMs) return
       this.#byClient.delete(client)
     }
   }

@@ -1,36 +1,29 @@
 /** Builds what works on the projection of consumer groups. */
-import { Journal, type JournalNeeds } from '../persistent/journal.js'
-import { Consumers, type ConsumersNeeds } from './consumers.js'
-import { Dispatcher, type DispatcherNeeds } from './dispatcher.js'
-import { GroupDeletions, type GroupDeletionsNeeds } from './group-deletions.js'
-import { GroupReports, type GroupReportsNeeds } from './group-reports.js'
-import { JobsReader, type JobsReaderNeeds } from './jobs-reader.js'
-import { Members, type MembersNeeds } from './members.js'
-import type { Operation } from './rows.js'
-import type { SettledAheadNeeds } from './settled-ahead.js'
+import { OperationBatcher } from '../persistent/operation-batcher.js'
+import { Consumers } from './consumers.js'
+import { Dispatcher } from './dispatcher.js'
+import { GroupChanges } from './group-changes.js'
+import { GroupReports } from './group-reports.js'
+import { Members } from './members.js'
+import type { GroupParts } from './parts.js'
+import { operationsShape, type Operation } from './rows.js'
 
-type Needs = Omit<
-  ConsumersNeeds &
-    DispatcherNeeds &
-    GroupDeletionsNeeds &
-    GroupReportsNeeds &
-    JobsReaderNeeds &
-    JournalNeeds &
-    MembersNeeds &
-    SettledAheadNeeds,
-  'groupJournal' | 'jobsReader' | 'members'
->
-
-export function createGroups(needs: Needs) {
-  const groupJournal = new Journal<Operation>(needs, 'group')
-  const base = { ...needs, groupJournal, jobsReader: new JobsReader(needs) }
+export function createGroups(
+  needs: Omit<GroupParts, 'groupOperations'> & {
+    readonly sessionOperations: Pick<OperationBatcher<object>, 'follows'>
+  },
+) {
+  const groupOperations = new OperationBatcher<Operation>(needs, 'group', operationsShape)
+  // A stored shared subscription would keep an unused group, with its old jobs, for the member that joins.
+  needs.sessionOperations.follows = groupOperations
+  const base = { ...needs, groupOperations }
   const members = new Members(base)
   return {
-    groupJournal,
+    groupOperations,
     members,
     dispatcher: new Dispatcher(base),
     consumers: new Consumers({ ...base, members }),
-    groupDeletions: new GroupDeletions(base),
+    groupChanges: new GroupChanges(base),
     groupReports: new GroupReports(base),
   }
 }

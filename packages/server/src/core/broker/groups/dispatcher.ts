@@ -1,47 +1,26 @@
 /** The root gives jobs to members with free capacity, retries them, and publishes dead letters. */
-import { deadLetterTopicOf, isDeadLetterTopic, unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { WallClock } from '../../replication/log/wall-clock.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { TurnTime } from '../../turn-time.js'
+import { deadLetterTopicOf, isDeadLetterTopic, type Timestamp } from '@jwp/protocol'
 import type { AccessRules } from '../acl/access-rules.js'
-import type { Permissions } from '../acl/permissions.js'
-import type { MessageCodec } from '../message-codec.js'
-import { noWait, type Journal } from '../persistent/journal.js'
-import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import { noWait } from '../persistent/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
-import type { Quotas } from '../quotas/quotas.js'
+import { LogDeadlines } from '../common/log-deadlines.js'
 import { Credit, Shares, type Job } from './credit.js'
 import type { Group } from './group-rows.js'
-import type { Groups } from './groups.js'
-import { indexesOf, type JobsReader } from './jobs-reader.js'
-import type { GroupRow, LeaseRow, Operation } from './rows.js'
-import { SettledAhead, type SettledAheadNeeds } from './settled-ahead.js'
-
-export interface DispatcherNeeds {
-  readonly time: TurnTime
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly log: Pick<Log, 'activitiesBetween' | 'epochAt' | 'lastEpoch' | 'lastTimestamp'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly calendar: Pick<WallClock, 'hybridMs'>
-  readonly permissions: Pick<Permissions, 'now'>
-  readonly codec: Pick<MessageCodec, 'forRepublishing'>
-  readonly ownEntries: Pick<OwnEntries, 'publishActivity'>
-  readonly outbox: Pick<Outbox, 'report'>
-  readonly groups: Pick<Groups, 'all' | 'isUnused' | 'listeners'>
-  readonly persistent: Pick<PersistentSessions, 'hasShare'>
-  readonly groupJournal: Pick<Journal<Operation>, 'add' | 'committed'>
-  readonly quotas: Pick<Quotas, 'groupMemory'>
-  readonly jobsReader: Pick<JobsReader, 'next' | 'read'>
-}
+import { lossesAhead, nextJobs, readJobs } from './jobs-reader.js'
+import { LateDeadLetters } from './late-dead-letters.js'
+import { type Absence, type GroupRow, type LeaseRow, type MemberRow, type Operation } from './rows.js'
+import { SettledAhead } from './settled-ahead.js'
+import type { GroupParts } from './parts.js'
+import { levelFourKind } from '../common/level-four.js'
 
 /** How long a transient group waits for a member, so that it survives a failover. */
 const lingerMs = 10_000
 /** How often idle groups are visited: their cursors follow the log, and unused ones end. */
 const sweepEveryMs = 30_000
+/** How often a group whose jobs have left the log is checked for losses while no member takes them. */
+const lossesEveryMs = 1_000
+/** How long an absent member keeps its jobs, as a part of the time that a redirected client has to arrive. */
+const graceOf: Readonly<Record<Absence, number>> = { moved: 1, 'server-lost': 0.5, disconnected: 0.2 }
 /** How soon to look again for messages that are being copied. */
 const pollMs = 200
 /** A group takes no new jobs while this many wait for a retry or for a permitted member. */
@@ -54,22 +33,32 @@ const leastJobs = 8
 const leasedJobBytes = heapCosts.groupLease + heapCosts.groupJob
 
 export class Dispatcher {
-  readonly #needs: DispatcherNeeds
   readonly #settledAhead: SettledAhead
+  readonly #deadlines: LogDeadlines
   readonly #changed = new Set<string>()
   /** When each group needs another look without a change. */
   readonly #timers = new Map<string, number>()
+  readonly #lateDeadLetters: LateDeadLetters
+  /** When this root first saw each absent member. Time without a root does not count, since none could resume then. */
+  #absentMs = new WeakMap<MemberRow, number>()
+  /** Each group's count of missed jobs, as far as the operator has been told. */
+  #recorded = new WeakMap<Group, number>()
+  /** Groups in which a suspect has just had a member to itself, so that the other jobs come first. */
+  readonly #owesTurn = new WeakSet<Group>()
   #dueMs = Infinity
+  #lossesMs = 0
   #sweepMs = 0
   #term: string | undefined
   #rules: AccessRules | undefined
   #rotation = 0
+  #remoteRevision = 0
   /** What it logged last. Until that is committed, the table shows those jobs as unassigned. */
-  #ticket = noWait
+  #pending = noWait
 
-  constructor(needs: DispatcherNeeds & SettledAheadNeeds) {
+  constructor(private readonly needs: GroupParts) {
     this.#settledAhead = new SettledAhead(needs)
-    this.#needs = needs
+    this.#lateDeadLetters = new LateDeadLetters(needs)
+    this.#deadlines = new LogDeadlines(needs)
     needs.groups.listeners.push((id) => {
       if (needs.role.isRoot) this.#changed.add(id)
     })
@@ -77,14 +66,25 @@ export class Dispatcher {
 
   /** After each turn's entries have been applied. */
   flush(): void {
-    const { groups, time, log, permissions } = this.#needs
+    const { groups, time, log, permissions } = this.needs
     if (groups.all.size + this.#timers.size + this.#changed.size === 0 || !this.#isReady) return
     const isSweep = time.nowMs >= this.#sweepMs
     if (isSweep) this.#sweepMs = time.nowMs + sweepEveryMs
     if (isSweep || this.#term !== log.lastEpoch || this.#rules !== permissions.now)
       for (const id of groups.all.keys()) this.#changed.add(id)
+    if (this.#term !== log.lastEpoch) [this.#absentMs, this.#recorded] = [new WeakMap(), new WeakMap()]
+    this.#lateDeadLetters.purge()
+    const checksLosses = time.nowMs >= this.#lossesMs
+    if (checksLosses) {
+      this.#lossesMs = time.nowMs + lossesEveryMs
+      for (const { id, row } of groups.all.values()) if (this.#mayHaveLosses(row)) this.#changed.add(id)
+    }
     this.#term = log.lastEpoch
     this.#rules = permissions.now
+    // A group that waits for a remote read has a timer.
+    const { revision } = this.needs.remoteReads
+    if (this.#remoteRevision !== revision) for (const id of this.#timers.keys()) this.#changed.add(id)
+    this.#remoteRevision = revision
     if (time.nowMs >= this.#dueMs)
       for (const [id, atMs] of this.#timers) if (atMs <= time.nowMs) this.#changed.add(id)
     this.#settledAhead.read(this.#changed)
@@ -92,7 +92,7 @@ export class Dispatcher {
     for (const id of this.#changed) {
       this.#timers.delete(id)
       const group = groups.all.get(id)
-      if (group !== undefined) this.#dispatch(group, isSweep)
+      if (group !== undefined) this.#dispatch(group, isSweep, checksLosses)
     }
     this.#changed.clear()
     this.#dueMs = Math.min(...this.#timers.values())
@@ -104,75 +104,129 @@ export class Dispatcher {
 
   /** It is the root, and has applied the start of its term and all its own operations. */
   get #isReady(): boolean {
-    const { groups, role, log, commit, groupJournal } = this.#needs
+    const { groups, role, log, commit, groupOperations } = this.needs
     if (groups.all.size === 0 || !role.isRoot) return false
-    return this.#ticket.n <= groupJournal.committed && log.epochAt(commit.applied) === log.lastEpoch
+    return this.#pending.n <= groupOperations.committed && log.epochAt(commit.applied) === log.lastEpoch
   }
 
-  #dispatch(group: Group, isSweep: boolean): void {
-    const { groups, permissions } = this.#needs
+  #dispatch(group: Group, isSweep: boolean, checksLosses: boolean): void {
+    const { groups, permissions, lossLedger } = this.needs
     const { id, row } = group
-    const term = this.#term!
+    const count = row.missed - (this.#recorded.get(group) ?? row.missed)
+    lossLedger.record({ kind: 'jobs', cause: 'not-found', count, name: row.name })
+    this.#recorded.set(group, row.missed)
     const isOver = row.lifetime !== 'durable' && groups.isUnused(group)
-    if (isOver && (row.lifetime === 'shared' || this.#isDue(id, row.leftAt, lingerMs)))
-      return this.#log({ does: 'expire', group: id, term })
+    if (isOver && (row.lifetime === 'shared' || this.#isDue(id, row, row.leftAt, lingerMs)))
+      return this.#log({ does: 'expire', group: id, term: this.#term! })
+    this.#releaseAbsent(group)
     const credit = new Credit(group, permissions.now, this.#rotation++, this.#settledAhead.of(group))
+    const waiting = [...group.leasesOf(undefined)]
+    const othersFirst = credit.free > 0 && this.#owesTurn.delete(group)
+    const isDeferred = ([, lease]: (typeof waiting)[number]): boolean =>
+      othersFirst && credit.runsAlone(lease)
+    if (
+      !this.#retryAll(
+        group,
+        credit,
+        waiting.filter((each) => !isDeferred(each)),
+      )
+    )
+      return
+    let room = group.jobsOf(undefined) < maxWaiting ? this.#roomOf(group) : 0
+    if ((row.deadCursor ?? 0) < (row.deadUpTo ?? 0) && Math.min(credit.free, room) > 0)
+      room -= this.#assign(group, credit, Math.min(credit.free, room), { isRevived: true })
+    const limit = Math.min(credit.free, room)
+    const isBehind = this.#mayHaveLosses(row)
+    if (limit > 0 || isSweep || (isBehind && checksLosses)) this.#assign(group, credit, limit, { isSweep })
+    if (isBehind && checksLosses) this.#survey(group)
+    if (isBehind) this.#lookAgain(id, this.#lossesMs)
+    this.#retryAll(group, credit, waiting.filter(isDeferred))
+  }
+
+  #mayHaveLosses({ cursor, missedAhead = 0 }: GroupRow): boolean {
+    return cursor < this.needs.log.base || missedAhead > 0
+  }
+
+  /** The cursor stops at the first job that is left, but jobs of other topics may be gone after it. */
+  #survey({ id, row }: Group): void {
+    const { levelGate } = this.needs
+    const missed = lossesAhead(this.needs, row)
+    if (missed === undefined || missed === (row.missedAhead ?? 0)) return
+    if (levelGate.open(levelFourKind) === undefined)
+      this.#log({ does: 'survey', group: id, term: this.#term!, from: row.cursor, missed })
+  }
+
+  #releaseAbsent({ id, members }: Group): void {
+    const { time, options } = this.needs
+    for (const [key, member] of members) {
+      if (member.away === undefined) continue
+      if (!this.#absentMs.has(member)) this.#absentMs.set(member, time.nowMs)
+      const dueMs =
+        this.#absentMs.get(member)! + Math.ceil(graceOf[member.away] * options.timing.movedWithinMs)
+      if (dueMs > time.nowMs) this.#lookAgain(id, dueMs)
+      else this.#log({ does: 'release', group: id, term: this.#term!, key })
+    }
+  }
+
+  /** @returns false: there are more than one turn reads */
+  #retryAll(group: Group, credit: Credit, waiting: readonly (readonly [string, LeaseRow])[]): boolean {
+    const { id, row } = group
     let retries = 0
-    for (const [key, lease] of group.leasesOf(undefined)) {
+    for (const [key, lease] of waiting) {
       const isDead = row.maxAttempts > 0 && lease.attempt > row.maxAttempts
       const isMissed = !isDead && group.isOutOfReach(lease)
       const needsMember = !isDead && !isMissed
-      const { indexes, topic, lackedBy } = lease
-      if (needsMember && (credit.free === 0 || !this.#isDue(id, lease.dueAt ?? 0))) continue
-      if (needsMember && topic !== undefined && !credit.hasTakerFor({ topic, lackedBy })) continue
-      if (++retries > maxRetries) return this.#lookAgain(id, this.#needs.time.nowMs + pollMs)
+      if (needsMember && (credit.free === 0 || !this.#isDue(id, lease, lease.dueAt ?? 0))) continue
+      if (needsMember && !credit.hasTakerFor(lease)) continue
+      if (++retries > maxRetries) {
+        this.#lookAgain(id, this.needs.time.nowMs + pollMs)
+        return false
+      }
       const shares = isMissed
-        ? [{ indexes, end: 'missed' } as const]
+        ? [{ indexes: lease.indexes, end: 'missed' } as const]
         : this.#retry(group, lease, isDead ? undefined : credit).all
-      if (shares.length > 0) this.#log({ does: 'retry', group: id, term, lease: key, shares })
+      if (shares.length > 0) this.#log({ does: 'retry', group: id, term: this.#term!, lease: key, shares })
     }
-    const limit = group.jobsOf(undefined) < maxWaiting ? Math.min(credit.free, this.#roomOf(group)) : 0
-    if (limit > 0 || isSweep) this.#assign(group, credit, limit, isSweep)
+    return true
   }
 
   /** How many more jobs fit its owner's quota. The others wait in the backlog. */
   #roomOf({ owner, leaseBytes }: Group): number {
-    const room = this.#needs.quotas.groupMemory.roomOf(owner)
+    const room = this.needs.quotas.groupMemory.roomOf(owner)
     return Math.floor(Math.max(room / leasedJobBytes, leastJobs - leaseBytes / leasedJobBytes, 0))
   }
 
-  #assign(group: Group, credit: Credit, limit: number, isSweep: boolean): void {
-    const { jobsReader, log, commit, time, outbox, quotas } = this.#needs
+  /** @returns the number of jobs that it has taken */
+  #assign(group: Group, credit: Credit, limit: number, { isSweep = false, isRevived = false }): number {
+    const { log, time, quotas } = this.needs
     const { id, row } = group
-    const { slices, to, missed } = jobsReader.next(row, limit)
+    const { jobs, skipped, from, to, hasMore, missed } = nextJobs(this.needs, row, limit, isRevived)
     const shares = new Shares()
-    for (const { run, index } of slices)
-      for (let k = 0; k < run.count; k++) this.#give(group, credit, shares, index + k, { topic: run.topic! })
-    const isCutShort = limit > 0 && slices.length === 0 && to < commit.applied
+    for (const { index, topic } of jobs) this.#give(group, credit, shares, index, { topic, attempt: 1 })
+    for (const index of skipped) shares.add(index, { end: 'skipped' })
+    const isCutShort = limit > 0 && jobs.length === 0 && hasMore
     if (isCutShort) this.#lookAgain(id, time.nowMs + pollMs)
-    const hasMoved = (isSweep || isCutShort) && log.activitiesBetween(row.cursor, to) > 0
-    if (slices.length === 0 && missed === 0 && !hasMoved) return
-    const jobs = slices.reduce((sum, { run }) => sum + run.count, 0)
+    const hasMoved = isRevived ? to > from : (isSweep || isCutShort) && log.activitiesBetween(from, to) > 0
+    if (shares.all.length === 0 && missed === 0 && !hasMoved) return 0
     quotas.groupMemory.claim(
       `${id}/g`,
       group.owner,
-      shares.all.length * heapCosts.groupLease + jobs * heapCosts.groupJob,
+      shares.all.length * heapCosts.groupLease + jobs.length * heapCosts.groupJob,
     )
     this.#log({
       does: 'assign',
       group: id,
       term: this.#term!,
-      from: row.cursor,
+      from,
       to,
       missed,
+      ...(isRevived && { isRevived }),
       shares: shares.all,
     })
-    if (missed === 0) return
-    const info = `up to ${missed} jobs of the group ${JSON.stringify(row.name)} are past their retention`
-    outbox.report({ event: 'warning', info })
+    return jobs.length
   }
 
-  #give({ row }: Group, credit: Credit, shares: Shares, index: number, job: Job): void {
+  #give({ row }: Group, credit: Credit, shares: Shares, index: number, job: Job & { topic: string }): void {
     const { topic } = job
     const member = credit.take(job)
     if (member !== undefined) shares.add(index, { member })
@@ -182,50 +236,58 @@ export class Dispatcher {
 
   /**
    * As any MQTT subscription, a shared one leaves out what its sessions may not read. But while a denied member leaves,
-   * an offline session may still be owed the job.
+   * an offline session may still be waiting for the job.
    */
   #skipsUnreadable({ lifetime, name, filter }: GroupRow): boolean {
     if (lifetime !== 'shared') return false
-    return isDeadLetterTopic(filter) || !this.#needs.persistent.hasShare(`$share/${name}/${filter}`)
+    return isDeadLetterTopic(filter) || !this.needs.persistent.hasShare(`$share/${name}/${filter}`)
   }
 
   /** @param credit undefined: its attempts are used up */
   #retry(group: Group, lease: LeaseRow, credit: Credit | undefined): Shares {
-    const { jobsReader, codec, ownEntries, time } = this.#needs
-    const { name, filter } = group.row
+    const { codec, levelGate, ownEntries, time } = this.needs
+    const { attempt, isSuspect, lackedBy, isRevived, reason = 'unknown', error } = lease
     const shares = new Shares()
     const indexes = lease.indexes.slice(0, credit?.free)
-    const slices = jobsReader.read(filter, indexes)
-    if (slices === undefined) {
+    const found = readJobs(this.needs, group.row, { indexes, isRevived })
+    if (found === undefined) {
       this.#lookAgain(group.id, time.nowMs + pollMs)
       return shares
     }
-    const found = indexesOf(slices)
-    for (const index of indexes) if (!found.has(index)) shares.add(index, { end: 'missed' })
-    for (const { run, index } of slices) {
+    for (const [index, why] of found.missing) {
+      const isPurged = why === 'purged' && levelGate.open(levelFourKind) === undefined
+      shares.add(index, { end: isPurged ? 'skipped' : 'missed' })
+    }
+    for (const { run, index } of found.slices) {
       const topic = run.topic!
-      const job = { topic, lackedBy: lease.lackedBy }
+      const job = { topic, attempt, isSuspect, lackedBy }
       if (credit === undefined) {
         // Before the operation that ends the job, so that a crash between them only repeats the dead letter.
-        const body = codec.forRepublishing(run.bodyAt(0))
-        ownEntries.publishActivity({ body, topic: deadLetterTopicOf(name, topic), retain: undefined })
+        const original = { topic, publisher: run.publisher, n: run.firstN, timestamp: run.firstTimestamp }
+        const why = { reason, ...(error !== undefined && { error }), attempts: attempt - 1 }
+        const body = codec.forRepublishing(run.bodyAt(0), { ...why, ...original })
+        ownEntries.publishActivity({
+          body,
+          topic: deadLetterTopicOf(group.row.name, topic),
+          retain: undefined,
+        })
         shares.add(index, { end: 'dead' })
-      } else if (group.runsAlone(lease) && credit.hasTakerFor(job)) {
+      } else if (credit.runsAlone(job) && credit.hasTakerFor(job)) {
         const member = credit.takeAlone(job)
-        if (member !== undefined) shares.add(index, { member })
-      } else if (credit.hasTakerFor(job) || (credit.free > 0 && lease.topic === undefined))
+        if (member === undefined) continue
+        shares.add(index, { member })
+        this.#owesTurn.add(group)
+      } else if (credit.hasTakerFor(job) || (lease.topic === undefined && credit.hasTakerFor(lease)))
         this.#give(group, credit, shares, index, job)
     }
     return shares
   }
 
   /** Sets the group's timer if that time has not come. */
-  #isDue(id: string, since: Timestamp, delayMs = 0): boolean {
-    const { time, calendar, log } = this.#needs
-    const nowMs = Math.max(calendar.hybridMs, unixMsOfTimestamp(log.lastTimestamp))
-    const leftMs = since === 0 ? 0 : Math.ceil(unixMsOfTimestamp(since) + delayMs - nowMs)
-    if (leftMs > 0) this.#lookAgain(id, time.nowMs + leftMs)
-    return leftMs <= 0
+  #isDue(id: string, row: object, since: Timestamp, delayMs = 0): boolean {
+    const dueMs = since === 0 ? 0 : this.#deadlines.of(row, since, delayMs)
+    if (dueMs > this.needs.time.nowMs) this.#lookAgain(id, dueMs)
+    return dueMs <= this.needs.time.nowMs
   }
 
   #lookAgain(id: string, atMs: number): void {
@@ -233,6 +295,6 @@ export class Dispatcher {
   }
 
   #log(operation: Operation): void {
-    this.#ticket = this.#needs.groupJournal.add(operation)
+    this.#pending = this.needs.groupOperations.add(operation)
   }
 }

@@ -1,25 +1,20 @@
-/** What operators and metrics see of the groups. */
-import type { GroupReport, LogIndex } from '@jwp/protocol'
-import type { Log } from '../../replication/log/log.js'
-import type { Archive } from '../history/archive.js'
-import { decodeSlices, lastOf } from '../history/chunks.js'
-import type { History } from '../history/history.js'
-import type { LogTopics } from '../history/log-topics.js'
-import type { Selection } from '../history/selection.js'
+/** What operators, metrics and returning MQTT sessions see of the groups. */
+import type { GroupReport } from '@jwp/protocol'
 import type { Group } from './group-rows.js'
-import type { Groups } from './groups.js'
-
-export interface GroupReportsNeeds {
-  readonly log: Pick<Log, 'base' | 'epochAt'>
-  readonly groups: Pick<Groups, 'all' | 'unassigned'>
-  readonly history: Pick<History, 'select'>
-  readonly logTopics: Pick<LogTopics, 'countAfter'>
-  readonly archive: Pick<Archive, 'store' | 'topics'>
-  readonly losses: { readonly holes: readonly unknown[] }
-}
+import { deadLettersOf, lossesAhead, openJobs } from './jobs-reader.js'
+import type { GroupParts } from './parts.js'
+import { isShared } from '../persistent/rows.js'
 
 export class GroupReports {
-  constructor(private readonly needs: GroupReportsNeeds) {}
+  constructor(private readonly needs: GroupParts) {}
+
+  /** Counts a new group's jobs while the log has them all. Later, only another server's history might. */
+  tick(): void {
+    const { groups, log } = this.needs
+    for (const group of groups.uncounted)
+      if (groups.all.get(group.id) === group && group.row.cursor >= log.base) this.#unassigned(group)
+    groups.uncounted.clear()
+  }
 
   all(): GroupReport[] {
     return [...this.needs.groups.all.values()]
@@ -27,48 +22,77 @@ export class GroupReports {
       .sort((a, b) => (`${a.name} ${a.filter}` < `${b.name} ${b.filter}` ? -1 : 1))
   }
 
+  /**
+   * Whether a group has missed jobs of this session's shared subscriptions since the session's last progress.
+   * @returns undefined while other servers are being asked
+   */
+  hasMissedFor(session: string): boolean | undefined {
+    const { persistent, groups } = this.needs
+    const mark = persistent.get(session, 'p')?.mark ?? Infinity
+    let isKnown = true
+    for (const [shared, { qos, after }] of persistent.all(session, 's')) {
+      if (qos === 0 || !isShared(shared)) continue
+      const [, name = '', ...levels] = shared.split('/')
+      const group = groups.all.get(groups.idOf({ name, filter: levels.join('/') }))
+      if (group === undefined) continue
+      const { missedAt = 0, missedUpTo = 0 } = group.row
+      if (missedAt > mark && missedUpTo > after) return true
+      const lost = lossesAhead(this.needs, group.row, after)
+      if (lost === undefined) isKnown = false
+      else if (lost > 0) return true
+    }
+    return isKnown ? false : undefined
+  }
+
   #of(group: Group): GroupReport {
-    const { name, filter, lifetime, deadLetters, missed } = group.row
+    const { name, filter, lifetime, deadLetters } = group.row
+    const lost = this.#missedAhead(group)
+    const missed = group.row.missed + lost
     const members = [...group.members].map(([key, { username, home, capacity }]) => ({
       username,
       server: home.replace(/#[^#]*$/, ''),
       concurrency: capacity,
       inFlight: group.jobsOf(key),
     }))
-    const lag = this.#unassigned(group) + group.jobsOf(undefined)
+    const lag = this.#unassigned(group, lost) + this.#revived(group) + group.jobsOf(undefined)
     const inFlight = members.reduce((sum, member) => sum + member.inFlight, 0)
     return { name, filter, isDurable: lifetime === 'durable', members, lag, inFlight, deadLetters, missed }
   }
 
-  /** Counted once from the indexes; the projection keeps the count current. */
-  #unassigned(group: Group): number {
-    const { groups, history, logTopics, log, losses } = this.needs
-    const counted = groups.unassigned.get(group) ?? -1
-    if (counted >= 0) return counted
-    const { filter, cursor } = group.row
-    const selection = history.select({ filters: [filter], broadcasts: false, obeysPolicies: false })
-    const isArchived = cursor < log.base
-    const count =
-      logTopics.countAfter(cursor, selection) + (isArchived ? this.#archived(cursor, selection) : 0)
-    // A history that is still being copied will have more.
-    if (!isArchived || losses.holes.length === 0) groups.unassigned.set(group, count)
-    return count
+  /** Losses join `missed` only when the cursor passes them. */
+  #missedAhead(group: Group): number {
+    const { remoteReads, log } = this.needs
+    // The root's count is an upper bound, which it corrects only once a second.
+    if (group.row.cursor >= log.base) return 0
+    // Only other servers could tell, and a report does not wait: the root has asked them.
+    const lost = remoteReads.isPossible(true) ? group.row.missedAhead : lossesAhead(this.needs, group.row)
+    return lost ?? 0
   }
 
-  #archived(cursor: LogIndex, selection: Selection): number {
-    const { archive, log } = this.needs
-    let count = 0
-    for (const { topic, newestTimestamp } of archive.topics.matching(selection))
-      for (const chunk of archive.store.ofTopic(topic, newestTimestamp, true)) {
-        if (chunk.batch.epoch !== log.epochAt(chunk.last) || chunk.first > log.base) continue
-        if (chunk.last <= cursor || chunk.lastTimestamp <= selection.floorOf(topic)) break
-        const isWhole = chunk.first > cursor && chunk.last <= log.base
-        const content = isWhole ? 'whole' : archive.store.read(chunk)
-        if (typeof content === 'string') count += chunk.count
-        else
-          for (const slice of decodeSlices(content))
-            count += Math.max(0, Math.min(log.base, lastOf(slice)) - Math.max(cursor, slice.index - 1))
-      }
+  /** The dead letters that wait to run again. */
+  #revived({ row }: Group): number {
+    const { deadCursor = 0, deadUpTo = 0 } = row
+    const countAfter = (index: number): number =>
+      openJobs(this.needs, deadLettersOf(row), index, Infinity).count().count
+    return deadCursor < deadUpTo ? countAfter(deadCursor) - countAfter(deadUpTo) : 0
+  }
+
+  /**
+   * Counted once from the indexes; the projection keeps the count current.
+   * @param lost an upper bound of those that no server has
+   */
+  #unassigned(group: Group, lost = 0): number {
+    const { groups, openReader, log } = this.needs
+    const { filter, cursor, lifetime } = group.row
+    const counted = groups.unassigned.get(group) ?? -1
+    // The history drops the QoS 0 messages of MQTT sessions without a trace.
+    const isCounted = counted >= 0 && (lifetime !== 'shared' || cursor >= log.base)
+    if (isCounted && lost === 0) return counted
+    const reader = openReader({ filters: [filter], broadcasts: false, start: cursor, end: Infinity })
+    const { count, isFinal } = reader.count()
+    // Other servers may have jobs that this one has evicted.
+    if (isCounted) return Math.max(count, counted - lost)
+    if (isFinal) groups.unassigned.set(group, count)
     return count
   }
 }

@@ -1,10 +1,10 @@
 /** The storage of consumer groups: small rows under `GROUP/PART`, and an index of them by group. */
 import { count, type Check, type LogIndex, type PublisherId } from '@jwp/protocol'
-import { defined, KeyedTable, keyedTable } from '../keyed-table.js'
-import type { StoredTable } from '../projection.js'
+import { defined, KeyedTable, keyedTable } from '../common/keyed-table.js'
+import type { StoredTable } from '../common/projection.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
-import { TopicTree } from '../topic-tree.js'
+import { TopicTree } from '../common/topic-tree.js'
 import * as rows from './rows.js'
 
 /** A part's name is one of these letters and a key. */
@@ -30,13 +30,15 @@ export const memberKey = (home: PublisherId, serial: number): string => `${seria
 const none: ReadonlyMap<string, rows.LeaseRow> = new Map()
 
 const bytesOfLease = (lease: rows.LeaseRow | undefined): number =>
-  lease === undefined ? 0 : heapCosts.groupLease + heapCosts.groupJob * lease.indexes.length
+  lease === undefined
+    ? 0
+    : heapCosts.groupLease + heapCosts.groupJob * lease.indexes.length + 2 * (lease.error?.length ?? 0)
 
 export class Group {
   /** Undefined only while its rows are being restored or deleted. */
   stored: rows.GroupRow | undefined
   readonly members = new Map<string, rows.MemberRow>()
-  /** The number of members at each server that has any. */
+  /** The number of connected members at each server that has any. */
   readonly homes = new Map<PublisherId, number>()
   readonly leases = new Map<string, rows.LeaseRow>()
   /** Leases by member; the empty key has those that wait. */
@@ -66,10 +68,11 @@ export class Group {
     return jobs
   }
 
-  /** Its late attempts run with no other job, so that a message that kills workers takes no other along. */
-  runsAlone({ isSuspect, attempt }: rows.LeaseRow): boolean {
-    const { maxAttempts } = this.row
-    return isSuspect === true && maxAttempts > 0 && attempt >= Math.min(3, maxAttempts)
+  /** The key and row of the member that holds this consumer's jobs. */
+  holderOf(consumer: string | undefined): readonly [string, rows.MemberRow] | undefined {
+    if (consumer === undefined) return undefined
+    for (const member of this.members) if (member[1].consumer === consumer) return member
+    return undefined
   }
 
   /** It has members, and none of their servers has these jobs. */
@@ -86,7 +89,7 @@ export class Group {
   }
 
   #countMember(member: rows.MemberRow | undefined, more: number): void {
-    if (member === undefined) return
+    if (member === undefined || member.away !== undefined) return
     const members = (this.homes.get(member.home) ?? 0) + more
     if (members === 0) this.homes.delete(member.home)
     else this.homes.set(member.home, members)

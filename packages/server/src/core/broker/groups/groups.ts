@@ -5,29 +5,37 @@
 import {
   consumeLimits,
   goneBodyShape,
+  isDeadLetterTopic,
   maxGroupMembers,
   maxGroups,
   refusal,
   ticksPerMs,
+  type DeadLetter,
   type LogEntry,
   type LogIndex,
   type LogRun,
-  type Platform,
   type PublisherId,
   type Refusal,
+  type Timestamp,
 } from '@jwp/protocol'
-import type { Log } from '../../replication/log/log.js'
-import { bodyOf } from '../keyed-table.js'
-import type { PersistentSessions } from '../persistent/persistent-sessions.js'
-import { commonIndex } from '../persistent/positions.js'
+import { bodyOf } from '../common/keyed-table.js'
+import { commonIndex } from '../common/positions.js'
 import { GroupRows, memberKey, type Group } from './group-rows.js'
-import { lifetimes, operationsShape } from './rows.js'
-import type { GroupRow, LeaseRow, Operation, OperationOf, Share } from './rows.js'
+import {
+  deadFilterOf,
+  lifetimes,
+  operationsShape,
+  type GroupRow,
+  type LeaseRow,
+  type Leaving,
+  type Operation,
+  type OperationOf,
+  type Share,
+} from './rows.js'
+import type { PendingFilter } from '../persistent/rows.js'
+import type { TableParts } from '../persistent/parts.js'
 
-export interface GroupsNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8' | 'sha256Hex'>
-  readonly log: Pick<Log, 'lastOf' | 'skippedAt'>
-  readonly persistent: Pick<PersistentSessions, 'hasShare' | 'voids'>
+export interface GroupsNeeds extends Pick<TableParts, 'log' | 'persistent' | 'platform'> {
   /** A member at this server was logged. */
   readonly onJoined: (home: PublisherId) => void
 }
@@ -47,36 +55,38 @@ const sharedBackoffMs = 50
 const deniedBackoffMs = 1_000
 
 export class Groups extends GroupRows {
-  readonly #needs: GroupsNeeds
   /** The number of jobs after each group's cursor, where `GroupReports` has counted them. */
   readonly unassigned = new WeakMap<Group, number>()
+  /** Those that `GroupReports` has yet to look at. */
+  readonly uncounted = new Set<Group>()
   /** A running total of the leases that undo steps hold. */
   copiedBytes = 0
+  /** Rises whenever dead letters are applied. */
+  deadRevision = 0
   /** Called before an operator's deletion takes effect. */
   onDeleting: (group: Group) => void = () => undefined
 
-  constructor(needs: GroupsNeeds) {
+  constructor(private readonly needs: GroupsNeeds) {
     super()
-    this.#needs = needs
   }
 
   /** As in MQTT, a name with another filter is another group. */
   idOf({ name, filter }: Pick<GroupRow, 'filter' | 'name'>): string {
-    return this.#needs.platform.sha256Hex(`${name}/${filter}`).slice(-16).replaceAll('/', '_')
+    return this.needs.platform.sha256Hex(`${name}/${filter}`).slice(-16).replaceAll('/', '_')
   }
 
   whyNotJoin(
-    wish: Pick<GroupRow, 'filter' | 'lifetime' | 'name'>,
+    request: Pick<GroupRow, 'filter' | 'lifetime' | 'name'>,
     mayShow: (filter: string) => boolean = () => true,
   ): Refusal | undefined {
-    const { name, filter, lifetime } = wish
+    const { name, filter, lifetime } = request
     for (const { row } of lifetime === 'shared' ? [] : this.all.values())
       if (row.name === name && row.filter !== filter && row.lifetime !== 'shared')
         return refusal(
           'group-conflict',
           `the group ${JSON.stringify(name)} has ${mayShow(row.filter) ? `the filter ${JSON.stringify(row.filter)}` : 'another filter'}: use that filter, another name, or delete the group`,
         )
-    const group = this.all.get(this.idOf(wish))
+    const group = this.all.get(this.idOf(request))
     if (group === undefined && this.all.size >= maxGroups)
       return refusal('no-room', `a cluster has at most ${maxGroups} groups: delete some with "jwp groups"`)
     return (group?.members.size ?? 0) < maxGroupMembers
@@ -86,32 +96,33 @@ export class Groups extends GroupRows {
 
   /** It has neither a member nor an offline MQTT session. */
   isUnused({ members, row }: Group): boolean {
-    return members.size === 0 && !this.#needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
+    return members.size === 0 && !this.needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
   }
 
   /** The servers that have members. */
-  homes(): Set<PublisherId> {
+  ownerServers(): Set<PublisherId> {
     return new Set([...this.all.values()].flatMap(({ homes }) => [...homes.keys()]))
   }
 
-  isHome(server: PublisherId): boolean {
+  isOwnerServer(server: PublisherId): boolean {
     for (const { homes } of this.all.values()) if (homes.has(server)) return true
     return false
   }
 
-  /** The filters that wait for messages up to this index, each with its cursor. Dead letters wait for an operator. */
-  *pending(upTo: LogIndex): Generator<readonly [filter: string, cursor: LogIndex]> {
+  /** As `PersistentSessions.pending`. Dead letters wait for an operator. */
+  *pending(upTo: LogIndex): Generator<PendingFilter> {
     for (const { row, leases } of this.all.values()) {
       let { cursor } = row
       for (const { indexes } of leases.values()) cursor = Math.min(cursor, indexes[0]! - 1)
-      if (cursor < upTo) yield [row.filter, cursor]
-      if (row.deadLetters > 0) yield [`$dead/${row.name}/#`, 0]
+      if (cursor < upTo) yield [row.filter, cursor, row.lifetime === 'shared' ? 'reliable' : 'all']
+      if (row.deadLetters > 0) yield [deadFilterOf(row), 0, 'all']
     }
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (this.all.size === 0 || run.topic === undefined) return
-    const jobs = run.count - (this.#needs.persistent.voids.has(first) ? 1 : 0)
+    if (isDeadLetterTopic(run.topic)) this.deadRevision++
+    const jobs = run.count - (this.needs.persistent.voids.has(first) ? 1 : 0)
     for (const group of this.matching(run.topic)) {
       this.#count(group, jobs)
       for (const listener of this.listeners) listener(group.id)
@@ -119,7 +130,7 @@ export class Groups extends GroupRows {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const { platform } = this.#needs
+    const { platform } = this.needs
     const at = { index, entry, leases: 0 }
     if (entry.kind === 'group')
       for (const operation of bodyOf(entry, operationsShape, platform) ?? []) this.#run(operation, at)
@@ -131,7 +142,7 @@ export class Groups extends GroupRows {
       if (term !== entry.epoch) return
       for (const group of [...this.all.values()])
         for (const [member, { home }] of [...group.members])
-          if (home === server) this.#leave(group, member, true, at)
+          if (home === server) this.#leave(group, member, { isLost: true, away: 'server-lost' }, at)
     }
   }
 
@@ -142,11 +153,16 @@ export class Groups extends GroupRows {
 
   /** A merge has lost these messages. Their topics are unknown, so each may have been a job of any group. */
   #skipped(index: LogIndex): void {
-    const lost = this.#needs.log
+    const lost = this.needs.log
       .skippedAt(index)
       .reduce((sum, [, from, to]) => sum + Math.max(0, to - from + 1), 0)
-    for (const { id, row } of lost === 0 ? [] : [...this.all.values()])
-      this.set(index, id, ['g'], { ...row, missed: row.missed + lost })
+    for (const group of [...this.all.values()]) this.#miss(group, lost, index, index)
+  }
+
+  #miss({ id, row }: Group, count: number, upTo: LogIndex, index: LogIndex): void {
+    if (count === 0) return
+    const missedUpTo = Math.max(upTo, row.missedUpTo ?? 0)
+    this.set(index, id, ['g'], { ...row, missed: row.missed + count, missedAt: index, missedUpTo })
   }
 
   #run(operation: Operation, at: At): void {
@@ -161,7 +177,17 @@ export class Groups extends GroupRows {
         return row && this.set(index, group.id, ['m', member], { ...row, capacity: operation.capacity })
       }
       case 'leave':
-        return group.members.has(member) ? this.#leave(group, member, operation.isLost, at) : undefined
+        return group.members.has(member) ? this.#leave(group, member, operation, at) : undefined
+      case 'release': {
+        const away = group.members.get(operation.key)?.away
+        return away && this.#leave(group, operation.key, { isLost: away !== 'moved' }, at)
+      }
+      case 'survey':
+        if (operation.from === group.row.cursor)
+          this.set(index, group.id, ['g'], { ...group.row, missedAhead: operation.missed })
+        return
+      case 'revive':
+        return this.set(index, group.id, ['g'], { ...group.row, deadUpTo: index })
       case 'settle':
         return this.#settle(group, member, operation, at)
       case 'assign':
@@ -179,15 +205,18 @@ export class Groups extends GroupRows {
   }
 
   #join(join: OperationOf<'join'>, { index, entry }: At): void {
-    const { group: id, name, filter, username, rules, capacity } = join
+    const { group: id, name, filter, username, rules, capacity, consumer, generation } = join
     const old = this.all.get(id)
+    const [previous, held] = old?.holderOf(consumer) ?? []
+    // A merge appends old joins again.
+    if ((held?.generation ?? 0) > (generation ?? 0)) return
     if (old?.row.lifetime === 'shared' && this.isUnused(old)) this.#delete(old, index)
     if (this.whyNotJoin(join) !== undefined) return
     const row: GroupRow = this.all.get(id)?.row ?? {
       name,
       filter,
       lifetime: 'shared',
-      cursor: commonIndex(this.#needs.log, join.at, index),
+      cursor: commonIndex(this.needs.log, join.at, index),
       maxAttempts: 0,
       backoffMs: sharedBackoffMs,
       deadLetters: 0,
@@ -202,26 +231,46 @@ export class Groups extends GroupRows {
       maxAttempts: join.maxAttempts ?? (getsDefaults ? consumeLimits.maxAttempts.default : row.maxAttempts),
       backoffMs: join.backoffMs ?? (getsDefaults ? consumeLimits.backoffMs.default : row.backoffMs),
     })
+    if (!this.unassigned.has(this.all.get(id)!)) this.uncounted.add(this.all.get(id)!)
     const home = entry.publisher
-    this.set(index, id, ['m', memberKey(home, join.member)], { home, username, rules, capacity })
-    this.#needs.onJoined(home)
+    const member = memberKey(home, join.member)
+    this.set(index, id, ['m', member], { home, username, rules, capacity, consumer, generation })
+    if (previous !== undefined && previous !== member) {
+      for (const [key, lease] of [...old!.leasesOf(previous)])
+        this.set(index, id, ['l', key], { ...lease, member })
+      this.set(index, id, ['m', previous], undefined)
+    }
+    this.needs.onJoined(home)
   }
 
-  #leave(group: Group, member: string, isLost: boolean, { index, entry }: At): void {
+  #leave(group: Group, member: string, { isLost, isExpired, away }: Leaving, { index, entry }: At): void {
+    const row = group.members.get(member)!
+    const leases = [...group.leasesOf(member)]
+    if (away !== undefined && row.consumer !== undefined && leases.length > 0) {
+      const absent = { ...row, capacity: 0, away, awayAt: entry.timestamp }
+      // The loss of its server does not turn a planned move into a failure.
+      if (row.away === undefined || away === 'moved') this.set(index, group.id, ['m', member], absent)
+      return
+    }
+    const reason = isExpired === true ? 'lease-expired' : 'member-lost'
     // A lease keeps its key, so that an acknowledgement that is still on its way counts.
-    for (const [key, lease] of [...group.leasesOf(member)]) {
-      const waiting = isLost ? { ...failed(group.row, lease, entry), isSuspect: true } : returned(lease)
+    for (const [key, lease] of leases) {
+      const waiting = isLost
+        ? { ...failed(group.row, lease, row.awayAt ?? entry.timestamp, reason), isSuspect: true }
+        : returned(lease)
       this.set(index, group.id, ['l', key], waiting)
     }
     this.set(index, group.id, ['m', member], undefined)
-    this.set(index, group.id, ['g'], { ...group.row, leftAt: entry.timestamp })
+    const { missed, told } = group.row
+    const isTold = !isLost && row.away === undefined && missed > 0
+    this.set(index, group.id, ['g'], { ...group.row, leftAt: entry.timestamp, told: isTold ? missed : told })
     if (group.row.lifetime === 'shared' && this.isUnused(group)) this.#delete(group, index)
   }
 
   #settle(
     group: Group,
     member: string,
-    { lease: key, outcome, indexes }: OperationOf<'settle'>,
+    { lease: key, outcome, error, indexes }: OperationOf<'settle'>,
     at: At,
   ): void {
     const lease = group.leases.get(key)
@@ -229,7 +278,8 @@ export class Groups extends GroupRows {
     const taken = { ...lease, indexes: this.#take(group, key, indexes, at) }
     if (outcome === 'done') return
     const { entry } = at
-    let waiting = outcome === 'failed' ? failed(group.row, taken, entry) : returned(taken)
+    let waiting =
+      outcome === 'failed' ? failed(group.row, taken, entry.timestamp, 'failed', error) : returned(taken)
     if (outcome === 'denied') waiting = { ...waiting, dueAt: entry.timestamp + deniedBackoffMs * ticksPerMs }
     if (outcome === 'lacked') {
       const others = (lease.lackedBy ?? []).filter(
@@ -240,14 +290,18 @@ export class Groups extends GroupRows {
     this.#add(group, waiting, at)
   }
 
-  #assign(group: Group, { from, to, missed, shares }: OperationOf<'assign'>, at: At): void {
-    if (from !== group.row.cursor) return
-    this.set(at.index, group.id, ['g'], { ...group.row, cursor: to, missed: group.row.missed + missed })
+  #assign(group: Group, { from, to, missed, isRevived, shares }: OperationOf<'assign'>, at: At): void {
+    const cursor = isRevived === true ? 'deadCursor' : 'cursor'
+    if (from !== (group.row[cursor] ?? 0)) return
+    const missedAhead = group.row.missedAhead && Math.max(0, group.row.missedAhead - missed)
+    this.set(at.index, group.id, ['g'], { ...group.row, [cursor]: to, missedAhead })
+    this.#miss(group, missed, to, at.index)
     for (const share of shares) {
-      this.#count(group, -share.indexes.length)
-      this.#share(group, share, { attempt: 1 }, at)
+      if (isRevived !== true) this.#count(group, -share.indexes.length)
+      this.#share(group, share, { attempt: 1, isRevived }, at)
     }
-    if (missed > 0) this.unassigned.delete(group)
+    if (missed > 0 || (group.row.lifetime === 'shared' && from < this.needs.log.base))
+      this.unassigned.delete(group)
   }
 
   #retry(group: Group, { lease: key, shares }: OperationOf<'retry'>, at: At): void {
@@ -260,18 +314,19 @@ export class Groups extends GroupRows {
   #share(
     group: Group,
     share: Share,
-    { attempt, isSuspect, lackedBy }: Omit<LeaseRow, 'indexes'>,
+    { attempt, isSuspect, lackedBy, isRevived }: Omit<LeaseRow, 'indexes'>,
     at: At,
   ): void {
     const { indexes, topic, end } = share
     const { row } = group
     if (end === 'dead')
       this.set(at.index, group.id, ['g'], { ...row, deadLetters: row.deadLetters + indexes.length })
-    if (end === 'missed') this.set(at.index, group.id, ['g'], { ...row, missed: row.missed + indexes.length })
+    if (end === 'missed') this.#miss(group, indexes.length, indexes.at(-1) ?? 0, at.index)
     if (end !== undefined) return
     // The member may have left since the root chose it.
-    const member = group.members.has(share.member ?? '') ? share.member : undefined
-    this.#add(group, { indexes, attempt, isSuspect, lackedBy, member, topic }, at)
+    const chosen = group.members.get(share.member ?? '')
+    const member = chosen !== undefined && chosen.away === undefined ? share.member : undefined
+    this.#add(group, { indexes, attempt, isSuspect, lackedBy, isRevived, member, topic }, at)
   }
 
   /** Removes jobs from a lease. @returns those that it had */
@@ -303,21 +358,32 @@ export class Groups extends GroupRows {
   }
 
   #forgetCounts(): void {
-    for (const group of this.all.values()) this.unassigned.delete(group)
+    for (const group of this.all.values()) {
+      this.unassigned.delete(group)
+      this.uncounted.add(group)
+    }
   }
 }
 
-const returned = ({ indexes, attempt, isSuspect, lackedBy }: LeaseRow): LeaseRow => ({
+const returned = ({ indexes, attempt, isSuspect, lackedBy, isRevived }: LeaseRow): LeaseRow => ({
   indexes,
   attempt,
   isSuspect,
   lackedBy,
+  isRevived,
 })
 
-function failed({ backoffMs }: GroupRow, lease: LeaseRow, { timestamp }: LogEntry): LeaseRow {
+function failed(
+  { backoffMs, maxAttempts }: GroupRow,
+  lease: LeaseRow,
+  timestamp: Timestamp,
+  reason: DeadLetter['reason'],
+  error?: string,
+): LeaseRow {
   const delayMs = Math.min(
     backoffMs * 2 ** Math.min(lease.attempt - 1, 30),
     Math.max(backoffMs, maxBackoffMs),
   )
-  return { ...returned(lease), attempt: lease.attempt + 1, dueAt: timestamp + delayMs * ticksPerMs }
+  const why = maxAttempts > 0 && { reason, error }
+  return { ...returned(lease), ...why, attempt: lease.attempt + 1, dueAt: timestamp + delayMs * ticksPerMs }
 }

@@ -1,106 +1,139 @@
 /** Finds and reads a group's messages, in the log or in the history. */
-import type { LogIndex } from '@jwp/protocol'
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
-import { cut, type Slice } from '../history/chunks.js'
-import type { History } from '../history/history.js'
-import { countIn, type Losses } from '../history/losses.js'
-import { timestampOf, unbounded, type Query } from '../history/scan.js'
-import type { Policies } from '../retention/policies.js'
-import type { GroupRow } from './rows.js'
-
-export interface JobsReaderNeeds {
-  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runFrom'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly history: Pick<History, 'inLogOrder' | 'select'>
-  readonly losses: Pick<Losses, 'after' | 'readable'>
-  readonly policies: Pick<Policies, 'purgedUpTo'>
-}
+import {
+  asPublisherId,
+  filterMatches,
+  LogRun,
+  originOfDeadLetter,
+  ticksPerMs,
+  type ClientId,
+  type LogIndex,
+} from '@jwp/protocol'
+import { onlyReliable } from '../delivery/archived-backlog.js'
+import { isPastExpiry } from '../history/message-expiry.js'
+import type { Picked, Reader } from '../history/reader.js'
+import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'
+import type { HistoryParts } from '../history/parts.js'
+import { levelFour } from '../common/level-four.js'
 
 export interface NextJobs {
-  readonly slices: readonly Slice[]
-  /** There is no other job up to this index. */
+  readonly jobs: readonly { readonly index: LogIndex; readonly topic: string }[]
+  /** Expired messages and requests, and the dead letters of another group of this name. */
+  readonly skipped: readonly LogIndex[]
+  /** There is no other job after `from` and up to `to`. */
+  readonly from: LogIndex
   readonly to: LogIndex
+  /** The search has stopped before its end. */
+  readonly hasMore: boolean
   /** An upper bound of the jobs that are gone from that range. */
   readonly missed: number
 }
 
-/** Bounds of one search, which keep turns short. */
-const maxSteps = 1_024
-const maxBytes = 1_048_576
+/** The budget of one search, which keeps turns short. */
+const searchBytes = 1_048_576
 
-/** @param slices one message each */
-export const indexesOf = (slices: readonly Slice[]): Set<LogIndex> =>
-  new Set(slices.map(({ index }) => index))
-
-export class JobsReader {
-  constructor(private readonly needs: JobsReaderNeeds) {}
-
-  /** Up to `limit` jobs after the cursor. */
-  next({ filter, cursor }: GroupRow, limit: number): NextJobs {
-    const { log, commit, history, losses } = this.needs
-    const [, end] = losses.readable([cursor, commit.applied])
-    const query = this.#query(filter, cursor, end)
-    const slices: Slice[] = []
-    let [to, left, steps, bytes] = [cursor, limit, 0, 0]
-    for (const { run, index } of history.inLogOrder(query)) {
-      to = Math.max(to, Math.min(end, index - 1))
-      if (run === undefined) {
-        if (++steps > maxSteps && to > cursor) break
-        continue
-      }
-      if (left === 0 || bytes >= maxBytes) break
-      const slice = cut({ run, index }, 0, Math.min(left, run.endWithin(0, maxBytes - bytes)))
-      slices.push(slice)
-      to += slice.run.count
-      left -= slice.run.count
-      bytes += slice.run.byteLength
-      if (slice.run.count < run.count) break
+/** Up to `limit` jobs after the cursor. @param isRevived among the dead letters that are to run again */
+export function nextJobs(needs: HistoryParts, row: GroupRow, limit: number, isRevived: boolean): NextJobs {
+  const { filter, cursor, deadCursor = 0, deadUpTo = 0 } = row
+  const [from, end] = isRevived ? [deadCursor, deadUpTo] : [cursor, needs.commit.applied]
+  const reader = openJobs(needs, isRevived ? deadLettersOf(row) : row, from, end)
+  const budget = { bytes: searchBytes }
+  const jobs: NextJobs['jobs'][number][] = []
+  const skipped: LogIndex[] = []
+  // Older servers cannot apply a skipped job. Below level 4, its member's server skips it.
+  const mayExpire = needs.clusterLevel.now >= levelFour
+  for (let slice; (slice = reader.next(budget, limit - jobs.length));) {
+    const { run, index } = slice
+    for (let k = 0; k < run.count; k++) {
+      const topic = isRevived ? originalTopicOf(needs, run, k) : run.topic!
+      const isOver = isRevived
+        ? topic === '' || !filterMatches(filter, topic)
+        : mayExpire && hasExpired(needs, row, run, k)
+      if (isOver) skipped.push(index + k)
+      else jobs.push({ index: index + k, topic })
     }
-    const missed = countIn(losses.after(cursor, query.selection), [cursor, to], (after, upTo) =>
-      log.activitiesBetween(after, upTo),
-    )
-    return { slices, to, missed }
   }
+  const to = reader.position
+  return { jobs, skipped, from, to, hasMore: to < end, missed: isRevived ? 0 : reader.takeGap() }
+}
 
-  /**
-   * One message per slice, without those that this server no longer has.
-   * @param indexes ascending
-   * @returns undefined while they are being copied from another server
-   */
-  read(filter: string, indexes: readonly LogIndex[]): Slice[] | undefined {
-    const { log, losses, policies } = this.needs
-    const archived = indexes.filter((index) => index <= log.base)
-    const [first = 1, last = 0] = [archived[0], archived.at(-1)]
-    if (archived.length > 0 && losses.readable([first - 1, last])[1] < last) return undefined
-    const slices =
-      archived.length === 0 ? [] : this.#readArchived(this.#query(filter, first - 1, last), archived)
-    for (const index of slices === undefined ? [] : indexes.slice(archived.length)) {
-      const run = log.runFrom(index, index)
-      if (run.firstTimestamp > policies.purgedUpTo(run.topic)) slices!.push({ run, index })
-    }
-    return slices
-  }
+/**
+ * An upper bound of the jobs that are gone after the cursor and this index. Those that an absent server may have are not.
+ * @returns undefined while other servers are being asked
+ */
+export function lossesAhead(needs: HistoryParts, row: GroupRow, after = 0): number | undefined {
+  const [start, end] = [Math.max(row.cursor, after), needs.log.base]
+  if (start >= end) return 0
+  const reader = openJobs(needs, row, start, end)
+  if (reader.lossesAre === 'asked') return undefined
+  return reader.lossesAre === 'final' ? reader.lostIn(start, end) : 0
+}
 
-  /** Undefined: a damaged chunk has ended the scan, and will be copied. */
-  #readArchived(query: Query, indexes: readonly LogIndex[]): Slice[] | undefined {
-    const wanted = new Set(indexes)
-    const slices: Slice[] = []
-    for (const found of this.needs.history.inLogOrder(query)) {
-      if (timestampOf(found) === Infinity) return slices
-      const { run, index } = found
-      for (let k = 0; k < (run?.count ?? 0); k++)
-        if (wanted.has(index + k)) slices.push(cut({ run: run!, index }, k, k + 1))
-    }
-    return undefined
+/** As `Reader.pick`. Revived dead letters come as their originals. */
+export function readJobs(
+  needs: HistoryParts,
+  row: GroupRow,
+  { indexes, isRevived = false }: Pick<LeaseRow, 'indexes' | 'isRevived'>,
+  client?: ClientId,
+): Picked | undefined {
+  const end = Math.min(needs.log.base, indexes.at(-1) ?? 0)
+  const reader = openJobs(needs, isRevived ? deadLettersOf(row) : row, (indexes[0] ?? 1) - 1, end)
+  if (!isRevived) return reader.pick(indexes, client)
+  // A worker needs permission for the original, not for its dead letter.
+  const found = reader.pick(indexes)
+  if (found === undefined) return undefined
+  const picked: Picked = { slices: [], missing: found.missing }
+  for (const { run: dead, index } of found.slices) {
+    const run = originalOf(needs, dead)
+    if (client === undefined || needs.readingRights.mayReadPast(client, run.topic, index))
+      picked.slices.push({ run, index })
+    else picked.missing.set(index, 'denied')
   }
+  return picked
+}
 
-  #query(filter: string, afterIndex: LogIndex, upTo: LogIndex): Query {
-    const selection = this.needs.history.select({
-      filters: [filter],
-      broadcasts: false,
-      obeysPolicies: false,
-    })
-    return { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: upTo + 1 }
-  }
+/**
+ * True for an expired message, and for a request that has timed out. A request's timeout is measured against the
+ * log's timestamps, so no wall clock matters. The last one is recent whenever a job moves, since an assignment or a
+ * settlement has just been logged.
+ */
+export function hasExpired(
+  needs: HistoryParts,
+  { lifetime }: Pick<GroupRow, 'lifetime'>,
+  run: LogRun,
+  k = 0,
+): boolean {
+  if (isPastExpiry(needs, run, k)) return true
+  const timeoutMs = (lifetime === 'transient' ? needs.codec.timeoutOf(run.bodyAt(k)) : undefined) ?? Infinity
+  return needs.log.lastTimestamp > run.firstTimestamp + k + timeoutMs * ticksPerMs
+}
+
+type Source = Pick<GroupRow, 'filter' | 'lifetime'>
+
+export const deadLettersOf = (row: Pick<GroupRow, 'name'>): Source => ({
+  filter: deadFilterOf(row),
+  lifetime: 'durable',
+})
+
+/** `Groups` counts each `skip` entry when it is applied. A group of MQTT sessions may lose QoS 0 messages. */
+export const openJobs = (
+  { openReader }: HistoryParts,
+  { filter, lifetime }: Source,
+  start: LogIndex,
+  end: LogIndex,
+): Reader =>
+  openReader({
+    ...{ filters: [filter], broadcasts: false, start, end, ignoresSkips: true, includesExpired: true },
+    ...(lifetime === 'shared' && onlyReliable([filter])),
+    asks: 'known',
+  })
+
+const originalTopicOf = ({ codec }: HistoryParts, run: LogRun, k: number): string =>
+  codec.deadLetterOf(run.bodyAt(k))?.topic ?? originOfDeadLetter(run.topic!)
+
+/** A dead letter of an earlier release has only the original's topic and user. */
+function originalOf(needs: HistoryParts, run: LogRun): LogRun {
+  const entry = run.entryAt(0)
+  const { publisher, n, timestamp } = needs.codec.deadLetterOf(entry.body) ?? entry
+  const [topic, body] = [originalTopicOf(needs, run, 0), needs.codec.forRepublishing(entry.body)]
+  return LogRun.of({ ...entry, publisher: asPublisherId(publisher), n, timestamp, topic, body })
 }

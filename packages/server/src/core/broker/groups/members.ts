@@ -8,50 +8,28 @@ import {
   type ClientId,
   type Refusal,
 } from '@jwp/protocol'
-import type { Commit } from '../../replication/log/commit.js'
-import type { LevelGate } from '../../replication/log/level-gate.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
 import { expandedRules, type AccessRules } from '../acl/access-rules.js'
-import type { Permissions } from '../acl/permissions.js'
-import type { ReadingRights } from '../acl/reading-rights.js'
-import type { Streams } from '../delivery/streams.js'
-import type { Journal, Ticket } from '../persistent/journal.js'
+import type { PendingEntry } from '../persistent/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { fairRoom, takeAll } from '../quotas/quota.js'
-import type { Quotas } from '../quotas/quotas.js'
-import type { ClientState, Member } from '../sessions/client-state.js'
-import type { ReadFlow } from '../sessions/read-flow.js'
-import type { SessionListener } from '../sessions/session-listener.js'
+import type { ClientState, Member } from '../common/client-state.js'
+import type { Departure, SessionListener } from '../common/session-listener.js'
 import { memberKey, type Group } from './group-rows.js'
 import { whyNoMember } from './group-rights.js'
-import type { Groups } from './groups.js'
-import { indexesOf, type JobsReader } from './jobs-reader.js'
-import { Membership, type Wish, type Worker } from './membership.js'
-import type { Operation } from './rows.js'
-
-export interface MembersNeeds {
-  readonly self: Pick<Self, 'publisher'>
-  readonly time: TurnTime
-  readonly commit: Pick<Commit, 'applied'>
-  readonly levelGate: Pick<LevelGate, 'needsOperator' | 'open'>
-  readonly permissions: Pick<Permissions, 'now'>
-  readonly readingRights: Pick<ReadingRights, 'mayReadPast' | 'mayUseFilter' | 'onRenewal'>
-  readonly streams: Pick<Streams, 'isBlocked'>
-  readonly readFlow: Pick<ReadFlow, 'isPausedByServer'>
-  readonly groups: Pick<Groups, 'all' | 'idOf' | 'listeners' | 'onDeleting' | 'whyNotJoin'>
-  readonly groupJournal: Pick<Journal<Operation>, 'add' | 'committed' | 'positionAt'>
-  readonly quotas: Pick<Quotas, 'groupMemory' | 'groups'>
-  readonly jobsReader: Pick<JobsReader, 'read'>
-}
+import { hasExpired, readJobs } from './jobs-reader.js'
+import { Membership, type Worker } from './membership.js'
+import type { ConsumeRequest } from '../common/commands.js'
+import type { GroupParts } from './parts.js'
+import { deadFilterOf, type Leaving } from './rows.js'
+import { levelFourKind } from '../common/level-four.js'
 
 const maxPerClient = 256
 /** A timer that is later than this follows a stall, after which renewals may be unread in the sockets. */
 const stallMs = 500
+const superseded = refusal('unavailable', 'this consumer has joined again with a higher id')
 const forbidden = refusal('forbidden', 'no permission to read this filter')
 
 export class Members implements SessionListener {
-  readonly #needs: MembersNeeds
   readonly #byGroup = new Map<string, Set<Membership>>()
   readonly #byClient = new Map<ClientId, Set<Membership>>()
   /** Those that may have something to be told. */
@@ -65,8 +43,7 @@ export class Members implements SessionListener {
   #serial = 0
   #timeoutMs = Infinity
 
-  constructor(needs: MembersNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: GroupParts) {
     needs.groups.listeners.push((id) => {
       if (this.#byGroup.has(id)) this.#changed.add(id)
     })
@@ -83,40 +60,54 @@ export class Members implements SessionListener {
   }
 
   /** @returns a refusal if it is known at once; a later one goes to `worker.ended` */
-  join(client: ClientState, wish: Wish, worker: Worker): Membership | Refusal {
-    const { groups, groupJournal, levelGate, readingRights } = this.#needs
-    if (!readingRights.mayUseFilter(client, wish.filter)) return forbidden
+  join(client: ClientState, request: ConsumeRequest, worker: Worker): Membership | Refusal {
+    const { groups, groupOperations, levelGate, readingRights } = this.needs
+    if (!readingRights.mayUseFilter(client, request.filter)) return forbidden
     // Their dead letters would be public.
-    if (isReservedTopic(wish.filter) && !isDeadLetterTopic(wish.filter))
+    if (isReservedTopic(request.filter) && !isDeadLetterTopic(request.filter))
       return refusal('malformed', 'a group cannot consume an inbox or $sys/events')
-    if (filtersOverlap(wish.filter, `$dead/${wish.name}/#`))
+    if (filtersOverlap(request.filter, deadFilterOf(request)))
       return refusal('malformed', 'a group cannot consume its own dead letters')
-    const denied = this.#whyDenied(client, wish)
+    const denied = this.#whyDenied(client, request)
     if (denied !== undefined) return denied
     if ((this.#byClient.get(client.id)?.size ?? 0) >= maxPerClient)
       return refusal('no-room', `a connection joins at most ${maxPerClient} groups`)
-    const whyNot = this.#whyNotJoin(client, wish)
+    const whyNot = this.#whyNotJoin(client, request)
     if (whyNot !== undefined) return whyNot
     const info = levelGate.open('group')
     if (info !== undefined)
       return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
-    const noRoom = this.#takeRoom(client.member!, groups.idOf(wish), this.#serial + 1)
+    const noRoom = this.#takeRoom(client.member!, groups.idOf(request), this.#serial + 1)
     if (noRoom !== undefined) return refusal('no-room', noRoom)
-    const membership = new Membership(groupJournal, client, wish, worker, groups.idOf(wish), ++this.#serial)
+    const membership = new Membership(
+      groupOperations,
+      client,
+      request,
+      worker,
+      groups.idOf(request),
+      ++this.#serial,
+    )
+    membership.before = groups.all.get(membership.group)?.row
+    const { session } = client
+    if (
+      request.consumer !== undefined &&
+      session !== undefined &&
+      levelGate.open(levelFourKind) === undefined
+    )
+      membership.consumer = `${request.consumer.number} ${session.publisher}`
     add(this.#byGroup, membership.group, membership)
     add(this.#byClient, client.id, membership)
     this.#logJoin(membership)
     return membership
   }
 
-  /** @param isLost its jobs count as failed; otherwise they are returned */
-  leave(membership: Membership, isLost: boolean): Ticket {
+  leave(membership: Membership, how: Leaving): PendingEntry {
     const { group, serial: member, client } = membership
     remove(this.#byGroup, group, membership)
     remove(this.#byClient, client.id, membership)
     this.#due.delete(membership)
     membership.jobs.clear()
-    return this.#needs.groupJournal.add({ does: 'leave', group, member, isLost })
+    return this.needs.groupOperations.add({ does: 'leave', group, member, ...how })
   }
 
   /** Calls `retry` once, after the next change of the ACLs. */
@@ -124,9 +115,14 @@ export class Members implements SessionListener {
     this.#waiting.set(client, retry)
   }
 
-  clientLeft({ id }: ClientState): void {
+  clientLeft({ id }: ClientState, { isMoving, isEnding, isReset }: Departure): void {
     this.#waiting.delete(id)
-    for (const membership of this.#byClient.get(id) ?? []) this.leave(membership, true)
+    const isPlanned =
+      isMoving === true || (isEnding === true && isReset !== true && this.needs.role.isLeaving)
+    const hasLoggedOut = isEnding === false
+    const absence = isPlanned ? 'moved' : hasLoggedOut ? undefined : 'disconnected'
+    for (const each of this.#byClient.get(id) ?? [])
+      this.leave(each, { isLost: !isPlanned, away: each.consumer === undefined ? undefined : absence })
   }
 
   /** After each turn's entries have been applied. */
@@ -139,16 +135,20 @@ export class Members implements SessionListener {
   }
 
   tick(): void {
-    const { time, readFlow } = this.#needs
+    const { time, readFlow } = this.needs
     if (time.nowMs < this.#timeoutMs) return
     const hasStalled = time.nowMs - this.#timeoutMs > stallMs
     this.#timeoutMs = Infinity
     for (const each of this.#all()) {
-      const { leaseMs = Infinity } = each.wish
+      const { leaseMs = Infinity } = each.request
       if (each.jobs.size === 0) continue
       if (hasStalled || readFlow.isPausedByServer(each.client)) each.renewedMs = time.nowMs
       if (time.nowMs < each.renewedMs + leaseMs) this.#watch(each)
-      else this.#end(each, refusal('unavailable', `the lease was not renewed within ${leaseMs} ms`), true)
+      else
+        this.#end(each, refusal('unavailable', `the lease was not renewed within ${leaseMs} ms`), {
+          isLost: true,
+          isExpired: true,
+        })
     }
   }
 
@@ -158,7 +158,7 @@ export class Members implements SessionListener {
 
   /** A member that has lost its permission leaves, and returns its jobs. */
   #followRules(): void {
-    const { now } = this.#needs.permissions
+    const { now } = this.needs.permissions
     const hasChanged = this.#rules !== now
     if (!hasChanged && this.#renewed.size === 0) return
     this.#rules = now
@@ -167,8 +167,8 @@ export class Members implements SessionListener {
     for (const each of hasChanged ? this.#all() : renewed) {
       // Ending one membership may close its connection.
       if (this.#byClient.get(each.client.id)?.has(each) !== true) continue
-      const denied = this.#whyDenied(each.client, each.wish)
-      if (denied !== undefined) this.#end(each, denied, false)
+      const denied = this.#whyDenied(each.client, each.request)
+      if (denied !== undefined) this.#end(each, denied)
     }
     for (const [id, retry] of hasChanged ? [...this.#waiting] : []) {
       this.#waiting.delete(id)
@@ -176,19 +176,19 @@ export class Members implements SessionListener {
     }
   }
 
-  #whyDenied({ member }: ClientState, wish: Wish): Refusal | undefined {
-    return whyNoMember(this.#needs.permissions.now, this.#needs.groups, member!, wish)
+  #whyDenied({ member }: ClientState, request: ConsumeRequest): Refusal | undefined {
+    return whyNoMember(this.needs.permissions.now, this.needs.groups, member!, request)
   }
 
   /** A conflict names the group's filter only to a client that may read it. */
-  #whyNotJoin({ member }: ClientState, wish: Wish): Refusal | undefined {
-    const { groups, permissions } = this.#needs
-    return groups.whyNotJoin(wish, (filter) => permissions.now.opens(member!, filter))
+  #whyNotJoin({ member }: ClientState, request: ConsumeRequest): Refusal | undefined {
+    const { groups, permissions } = this.needs
+    return groups.whyNotJoin(request, (filter) => permissions.now.opens(member!, filter))
   }
 
   /** @returns why the user has no room for this membership, or for a new group */
   #takeRoom({ username, rules }: Member, id: string, serial: number): string | undefined {
-    const { groups, quotas, self } = this.#needs
+    const { groups, quotas, self } = this.needs
     const members = groups.all.get(id)?.members
     if (members !== undefined && members.size > maxGroupMembers / 2) {
       const own = [...members.values()].filter((each) => each.username === username).length
@@ -198,69 +198,84 @@ export class Members implements SessionListener {
     return takeAll(username, [
       [quotas.groups, `${id}/g`, members === undefined ? 1 : 0],
       [quotas.groupMemory, `${id}/m${memberKey(self.publisher, serial)}`, heapCosts.groupMember(rules)],
-    ])
+    ])?.whyNot
   }
 
   /** @returns false: call again after the next turn */
   #advance(membership: Membership): boolean {
-    const { groups, groupJournal } = this.#needs
+    const { groups, groupOperations } = this.needs
     if (membership.isDeleted) {
-      this.#end(membership, refusal('group-deleted', 'an operator has deleted the group'), false)
+      this.#end(membership, refusal('group-deleted', 'an operator has deleted the group'))
       return true
     }
-    if (membership.ticket.n > groupJournal.committed) return false
+    if (membership.pending.n > groupOperations.committed) return false
     const group = groups.all.get(membership.group)
-    if (group?.members.has(this.#keyOf(membership)) !== true) {
-      const whyNot = this.#whyNotJoin(membership.client, membership.wish)
+    const row = group?.members.get(this.#keyOf(membership))
+    const { client, request, worker, consumer } = membership
+    if (group === undefined || row === undefined || row.away !== undefined) {
+      const isSuperseded =
+        (group?.holderOf(consumer)?.[1].generation ?? 0) > (request.consumer?.generation ?? 0)
+      const whyNot = isSuperseded ? superseded : this.#whyNotJoin(client, request)
       // Without a reason, this server was wrongly declared gone, or a snapshot has replaced the table.
       if (whyNot === undefined) this.#logJoin(membership)
-      else this.#end(membership, whyNot, false)
+      else this.#end(membership, whyNot)
       return false
     }
-    if (!membership.isConfirmed) membership.worker.joined()
-    membership.isConfirmed = true
-    return this.#hand(membership, group)
+    if (!membership.isConfirmed) {
+      // The confirmation tells a member that resumes that it has no other jobs left to settle.
+      const { resumes } = request
+      if (resumes !== undefined && this.#hand(membership, group, resumes) === 'waiting') return false
+      membership.isConfirmed = true
+      worker.joined()
+    }
+    const isComplete = this.#hand(membership, group, membership.capacity) === 'all'
+    if (group.row.missed > membership.missed) worker.missed(group.row, membership.before)
+    membership.missed = group.row.missed
+    return isComplete
   }
 
-  /** @returns whether the worker has all its leases */
-  #hand(membership: Membership, group: Group): boolean {
-    const { streams, jobsReader, readingRights, time } = this.#needs
-    const { client, handed, jobs } = membership
+  /** Gives the worker its leases, until it holds `capacity` jobs. */
+  #hand(membership: Membership, group: Group, capacity: number): 'all' | 'full' | 'waiting' {
+    const { streams, time } = this.needs
+    const { client, handed, jobs, request } = membership
     const leases = group.leasesOf(this.#keyOf(membership))
     for (const key of handed) if (!leases.has(key)) handed.delete(key)
-    for (const [key, { indexes, attempt }] of leases) {
+    for (const [key, lease] of leases) {
       if (handed.has(key)) continue
+      const { indexes, attempt } = lease
       // It may still run jobs whose leases a merge or a wrong `gone` has taken from it.
-      if (jobs.size > 0 && jobs.size + indexes.length > membership.capacity) return false
-      const found = streams.isBlocked(client.id) ? undefined : jobsReader.read(group.row.filter, indexes)
-      if (found === undefined) return false
+      if (jobs.size > 0 && jobs.size + indexes.length > capacity) return 'full'
+      if (streams.isBlocked(client.id)) return 'waiting'
+      const found = readJobs(this.needs, group.row, lease, client.id)
+      if (found === undefined) return 'waiting'
       handed.add(key)
-      const slices = found.filter(({ run, index }) => readingRights.mayReadPast(client.id, run.topic, index))
-      if (slices.length < indexes.length) {
-        // A renewed token has other ACLs than those by which the root chooses.
-        if (membership.rules !== client.member!.rules) this.#logJoin(membership)
-        const [here, kept] = [indexesOf(found), indexesOf(slices)]
-        for (const index of indexes)
-          if (!kept.has(index)) membership.report(key, index, here.has(index) ? 'denied' : 'lacked')
-      }
+      // A renewed token has other ACLs than those by which the root chooses.
+      if (found.missing.size > 0 && membership.rules !== client.member!.rules) this.#logJoin(membership)
+      for (const [index, why] of found.missing) membership.report(key, index, why === 'purged' ? 'done' : why)
+      const slices = found.slices.filter(({ run, index }) => {
+        const isOver = hasExpired(this.needs, request, run)
+        if (isOver) membership.report(key, index, 'done')
+        return !isOver
+      })
       if (slices.length === 0) continue
       if (jobs.size === 0) membership.renewedMs = time.nowMs
       const first = membership.lastJob + 1
-      for (const { index } of slices) jobs.set(++membership.lastJob, { lease: key, index })
+      const isLast = group.row.maxAttempts > 0 && attempt >= group.row.maxAttempts
+      for (const { index } of slices) jobs.set(++membership.lastJob, { lease: key, index, isLast })
       this.#watch(membership)
-      membership.worker.take(slices, first, attempt)
+      membership.worker.take(slices, first, attempt, key)
     }
-    return true
+    return 'all'
   }
 
   #logJoin(membership: Membership): void {
-    const { groupJournal, commit } = this.#needs
-    const { group, serial: member, capacity, client, wish } = membership
-    const { name, filter, lifetime, maxAttempts, backoffMs } = wish
+    const { groupOperations, commit } = this.needs
+    const { group, serial: member, capacity, client, request, consumer } = membership
+    const { name, filter, lifetime, maxAttempts, backoffMs } = request
     const { username, rules } = client.member!
-    const at = groupJournal.positionAt(commit.applied)
+    const at = groupOperations.positionAt(commit.applied)
     membership.rules = rules
-    membership.ticket = groupJournal.add({
+    membership.pending = groupOperations.add({
       does: 'join',
       group,
       member,
@@ -272,22 +287,23 @@ export class Members implements SessionListener {
       username,
       rules: expandedRules(client.member!),
       capacity,
+      ...(consumer !== undefined && { consumer, generation: request.consumer!.generation }),
       at,
     })
     this.#due.add(membership)
   }
 
-  #end(membership: Membership, why: Refusal, isLost: boolean): void {
-    this.leave(membership, isLost)
+  #end(membership: Membership, why: Refusal, how: Leaving = { isLost: false }): void {
+    this.leave(membership, how)
     membership.worker.ended(why)
   }
 
-  #watch({ renewedMs, wish: { leaseMs = Infinity } }: Membership): void {
+  #watch({ renewedMs, request: { leaseMs = Infinity } }: Membership): void {
     this.#timeoutMs = Math.min(this.#timeoutMs, renewedMs + leaseMs)
   }
 
   #keyOf({ serial }: Membership): string {
-    return memberKey(this.#needs.self.publisher, serial)
+    return memberKey(this.needs.self.publisher, serial)
   }
 
   #all(): Membership[] {

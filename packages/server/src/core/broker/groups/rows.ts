@@ -14,13 +14,16 @@ import {
   sessionRuleShape,
   text,
   type Check,
+  type DeadLetter,
   type LogIndex,
   type LogPosition,
   type PublisherId,
   type SessionRule,
   type Timestamp,
 } from '@jwp/protocol'
-import { operationList } from '../keyed-table.js'
+import { deadReasons, maxErrorLength } from '@jwp/protocol/internal'
+import { operationList } from '../common/keyed-table.js'
+import { type Outcome, outcomes } from '../common/commands.js'
 
 /** By how long a group outlives its members: not beyond its last MQTT session, briefly, or until it is deleted. */
 export const lifetimes = ['shared', 'transient', 'durable'] as const
@@ -42,7 +45,25 @@ export interface GroupRow {
   readonly leftAt: Timestamp
   /** The user that created it. Absent: an earlier release did. */
   readonly owner?: string | undefined
+  /** The dead letters after `deadCursor` and up to `deadUpTo` are to run again. Feature level 4. */
+  readonly deadCursor?: LogIndex | undefined
+  readonly deadUpTo?: LogIndex | undefined
+  /** The jobs after the cursor that the root has found on no server, for reports. Feature level 4. */
+  readonly missedAhead?: number | undefined
+  /**
+   * Where `missed` last rose, an index that no missed job follows, and how many a member has been told of. No rule of the
+   * table reads these three, so an earlier release may drop them.
+   */
+  readonly missedAt?: LogIndex | undefined
+  readonly missedUpTo?: LogIndex | undefined
+  readonly told?: number | undefined
 }
+
+export const deadFilterOf = ({ name }: Pick<GroupRow, 'name'>): string => `$dead/${name}/#`
+
+/** Why a member has no connection: its server has sent it away, its server is gone, or the connection has ended. */
+const absences = ['moved', 'server-lost', 'disconnected'] as const
+export type Absence = (typeof absences)[number]
 
 export interface MemberRow {
   readonly home: PublisherId
@@ -50,6 +71,12 @@ export interface MemberRow {
   /** The ACLs of its login. */
   readonly rules?: readonly SessionRule[] | undefined
   readonly capacity: number
+  /** Names it across connections; its membership of the highest generation holds the jobs. Feature level 4. */
+  readonly consumer?: string | undefined
+  readonly generation?: number | undefined
+  /** It keeps its leases until it resumes or the root releases it, and gets no others. */
+  readonly away?: Absence | undefined
+  readonly awayAt?: Timestamp | undefined
 }
 
 /** Jobs that a member holds, or that wait for one. */
@@ -67,6 +94,11 @@ export interface LeaseRow {
   readonly topic?: string | undefined
   /** The members' servers that no longer have them. */
   readonly lackedBy?: readonly PublisherId[] | undefined
+  /** The indexes are those of dead letters, which run again as their originals. */
+  readonly isRevived?: boolean | undefined
+  /** For their dead letters: how the last attempt ended. An earlier release may drop these two. */
+  readonly reason?: DeadLetter['reason'] | undefined
+  readonly error?: string | undefined
 }
 
 /** Where the root sends jobs. Without a member they wait; with `end` they are over. */
@@ -77,11 +109,17 @@ export interface Share {
   readonly end?: 'dead' | 'missed' | 'skipped' | undefined
 }
 
-export const outcomes = ['done', 'failed', 'returned'] as const
-export type Outcome = (typeof outcomes)[number]
 /** Why a server could not hand a job to its member: it no longer has the message, or the ACLs forbid it. */
 const obstacles = ['lacked', 'denied'] as const
 export type Settlement = Outcome | (typeof obstacles)[number]
+
+export interface Leaving {
+  /** Its jobs count as failed; otherwise they are returned. */
+  readonly isLost: boolean
+  readonly isExpired?: boolean | undefined
+  /** A member that can resume keeps its jobs for now. */
+  readonly away?: Absence | undefined
+}
 
 /** `member` is a serial number of the server that publishes the operation. */
 export type Operation = { readonly group: string } & (
@@ -93,14 +131,15 @@ export type Operation = { readonly group: string } & (
       readonly maxAttempts?: number | undefined
       readonly backoffMs?: number | undefined
     } & Pick<GroupRow, 'filter' | 'lifetime' | 'name'> &
-      Omit<MemberRow, 'home'>)
+      Omit<MemberRow, 'away' | 'awayAt' | 'home'>)
   | { readonly does: 'resize'; readonly member: number; readonly capacity: number }
-  | { readonly does: 'leave'; readonly member: number; readonly isLost: boolean }
+  | ({ readonly does: 'leave'; readonly member: number } & Leaving)
   | {
       readonly does: 'settle'
       readonly member: number
       readonly lease: string
       readonly outcome: Settlement
+      readonly error?: string | undefined
       readonly indexes: readonly LogIndex[]
     }
   /** The root's operations name log indexes, so they are void in any other term. */
@@ -110,6 +149,8 @@ export type Operation = { readonly group: string } & (
       readonly from: LogIndex
       readonly to: LogIndex
       readonly missed: number
+      /** It moves `deadCursor`. */
+      readonly isRevived?: boolean | undefined
       readonly shares: readonly Share[]
     }
   | {
@@ -120,6 +161,12 @@ export type Operation = { readonly group: string } & (
     }
   /** From the root, for a group whose lifetime is over. */
   | { readonly does: 'expire'; readonly term: string }
+  /** From the root, for a member that has not resumed in time. Feature level 4. */
+  | { readonly does: 'release'; readonly term: string; readonly key: string }
+  /** From the root: sets `missedAhead`, unless the cursor has moved. Feature level 4. */
+  | { readonly does: 'survey'; readonly term: string; readonly from: LogIndex; readonly missed: number }
+  /** An operator has the dead letters so far run again. Feature level 4. */
+  | { readonly does: 'revive' }
   | { readonly does: 'delete' }
 )
 
@@ -133,7 +180,12 @@ const login = {
   username: text(1_024),
   rules: maybe(list(sessionRuleShape, maxSessionRules)),
   capacity: count,
+  consumer: maybe(key),
+  generation: maybe(count),
 }
+const away = maybe(oneOf(absences))
+/** A character may take two code units. */
+const error = maybe(text(2 * maxErrorLength))
 const end = maybe(oneOf<NonNullable<Share['end']>>(['dead', 'missed', 'skipped']))
 const shares = list(record({ indexes, member: maybe(key), topic: maybe(topic), end }), 1_000_000)
 
@@ -146,8 +198,19 @@ export const groupRowShape: Check<GroupRow> = record({
   missed: count,
   leftAt: count,
   owner: maybe(text(1_024)),
+  deadCursor: maybe(count),
+  deadUpTo: maybe(count),
+  missedAhead: maybe(count),
+  missedAt: maybe(count),
+  missedUpTo: maybe(count),
+  told: maybe(count),
 })
-export const memberRowShape: Check<MemberRow> = record({ ...login, home: publisherShape })
+export const memberRowShape: Check<MemberRow> = record({
+  ...login,
+  home: publisherShape,
+  away,
+  awayAt: maybe(count),
+})
 export const leaseRowShape: Check<LeaseRow> = record({
   indexes,
   attempt: count,
@@ -156,6 +219,9 @@ export const leaseRowShape: Check<LeaseRow> = record({
   isSuspect: maybe(flag),
   lackedBy: maybe(list(publisherShape, maxGroupMembers)),
   topic: maybe(topic),
+  isRevived: maybe(flag),
+  reason: maybe(oneOf(deadReasons)),
+  error,
 })
 
 const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
@@ -168,11 +234,14 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
     backoffMs: maybe(count),
   }),
   resize: record({ member: count, capacity: count }),
-  leave: record({ member: count, isLost: flag }),
-  settle: record({ member: count, lease: key, outcome: oneOf([...outcomes, ...obstacles]), indexes }),
-  assign: record({ term: key, from: count, to: count, missed: count, shares }),
+  leave: record({ member: count, isLost: flag, isExpired: maybe(flag), away }),
+  settle: record({ member: count, lease: key, outcome: oneOf([...outcomes, ...obstacles]), error, indexes }),
+  assign: record({ term: key, from: count, to: count, missed: count, isRevived: maybe(flag), shares }),
   retry: record({ term: key, lease: key, shares }),
   expire: record({ term: key }),
+  release: record({ term: key, key }),
+  survey: record({ term: key, from: count, missed: count }),
+  revive: record({}),
   delete: record({}),
 }
 

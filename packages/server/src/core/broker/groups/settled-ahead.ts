@@ -2,18 +2,13 @@
  * Jobs whose acknowledgement the root has ordered, but not yet applied. An assignment follows them in the log, so it may
  * use their capacity without waiting for their commit.
  */
-import type { LogIndex, Platform } from '@jwp/protocol'
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
-import { bodyOf } from '../keyed-table.js'
+import type { LogIndex } from '@jwp/protocol'
+import { bodyOf } from '../common/keyed-table.js'
 import type { Group } from './group-rows.js'
 import { operationsShape, type OperationOf } from './rows.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface SettledAheadNeeds {
-  readonly log: Pick<Log, 'last' | 'lastEpoch' | 'runFrom'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly platform: Pick<Platform, 'decodeUtf8'>
-}
+export type SettledAheadNeeds = Pick<CommonParts, 'commit' | 'log' | 'platform'>
 
 export class SettledAhead {
   #found: (readonly [LogIndex, OperationOf<'settle'>])[] = []

@@ -72,13 +72,13 @@ function* chunksOf(store: HistoryStore, topic: string, epoch: Epoch, query: Quer
   // Chunks are keyed by their end, so the newest one may reach beyond the query.
   for (const chunk of store.ofTopic(topic, isBackward ? beforeTimestamp : after + 1)) {
     const isOurs = chunk.batch.epoch === epoch
-    if (isOurs) yield chunk
+    if (isOurs && isAskedFor(chunk, query)) yield chunk
     if (chunk.lastTimestamp >= beforeTimestamp && (isOurs || !mayFollow(store, epoch, chunk))) break
   }
   if (!isBackward) return
   for (const chunk of store.ofTopic(topic, beforeTimestamp - 1, true)) {
     if (chunk.lastTimestamp <= after) return
-    if (chunk.batch.epoch === epoch) yield chunk
+    if (chunk.batch.epoch === epoch && isAskedFor(chunk, query)) yield chunk
   }
 }
 
@@ -116,9 +116,8 @@ function* scanBatches(archive: Archive, epoch: Epoch, query: Query, first?: Batc
     yield isBackward
       ? { index: to, timestamp: lastTimestamp }
       : { index: from + 1, timestamp: firstTimestamp }
-    const asked = chunks.filter((chunk) => isAskedFor(chunk, query))
     yield* merge(
-      asked.map((chunk) => scanChunks(archive, [chunk], query)),
+      chunks.filter((chunk) => isAskedFor(chunk, query)).map((chunk) => scanChunks(archive, [chunk], query)),
       isBackward,
     )
   }
@@ -127,7 +126,6 @@ function* scanBatches(archive: Archive, epoch: Epoch, query: Query, first?: Batc
 /** Announces each chunk before reading it, so that a merge reads only those that it reaches. */
 function* scanChunks(archive: Archive, chunks: Iterable<Chunk>, query: Query): Generator<Found> {
   for (const chunk of chunks) {
-    if (!isAskedFor(chunk, query)) continue
     yield query.isBackward
       ? { index: chunk.last, timestamp: chunk.lastTimestamp }
       : { index: chunk.first, timestamp: chunk.firstTimestamp }

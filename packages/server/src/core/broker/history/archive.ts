@@ -1,9 +1,11 @@
 /** The messages that have left the log. Changes are staged here, and go to the store as one write. */
-import type { Epoch, LogIndex, PublisherId, Timestamp } from '@jwp/protocol'
+import type { Epoch, LogIndex, LossStatus, PublisherId, Timestamp } from '@jwp/protocol'
+import type { LogView } from '../../replication/services.js'
 import { decodeSlices, type LooseChunk, type Slice } from './chunks.js'
-import { Forgotten, type ForgottenRows } from './forgotten.js'
+import { Damage, type DamageRow } from './damage.js'
+import { Forgotten, type ForgottenRows, type NamedLosses } from './forgotten.js'
 import { MessageAges, type AgeMark } from './message-ages.js'
-import { union, without, type Range } from './ranges.js'
+import { union, within, without, type Range } from './ranges.js'
 import type { PolicyTable } from './rules.js'
 import type { Batch, Chunk, HistoryStore, HistoryWrite } from './store.js'
 import { TopicRows } from './topic-rows.js'
@@ -17,6 +19,10 @@ export interface ArchiveState {
   readonly forgotten: ForgottenRows
   /** Absent in what older releases wrote. */
   readonly tracked?: ForgottenRows
+  readonly byName?: NamedLosses
+  readonly damage?: readonly DamageRow[]
+  /** For the operator, who should see them after a restart too. */
+  readonly losses?: readonly LossStatus[]
   readonly untracked: Timestamp
   readonly ages: readonly AgeMark[]
 }
@@ -30,10 +36,17 @@ export class Archive {
   readonly topics: TopicRows
   readonly forgotten: Forgotten
   readonly ages = new MessageAges()
+  readonly damage = new Damage()
   /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
   untracked: Timestamp = 0
   /** Changes whenever the chunks or the coverage do, except by appending to the end. */
   revision = 0
+  /** The write in progress removes messages that a merge has rejected. Until it ends, the store still has them. */
+  isScreening = false
+  /** The ranges that this run has found damaged. */
+  damagedRanges: readonly Range[] = []
+  /** What the previous run has stored of its ledger. */
+  readonly earlierLosses: readonly LossStatus[] = []
   /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
   #coverage: readonly Range[] = []
   #skips: readonly Skip[] = []
@@ -55,7 +68,9 @@ export class Archive {
     this.#coverage = state.coverage
     this.#skips = state.skips
     this.untracked = state.untracked
-    this.forgotten.merge(state.forgotten, state.tracked)
+    this.earlierLosses = state.losses ?? []
+    this.damage.rows = state.damage ?? []
+    this.forgotten.merge(state.forgotten, state.tracked, undefined, state.byName)
     this.ages.add(state.ages, store.downtimeMs)
   }
 
@@ -63,9 +78,15 @@ export class Archive {
     return this.#coverage
   }
 
-  /** Their messages count in `topics` already. */
-  get rangesInWrite(): readonly Range[] {
-    return this.#writing ?? []
+  /**
+   * The last index of this log whose messages count in `topics`. On a disk the log drops messages only after they are
+   * archived. Until then they are in both, and must count once.
+   */
+  endIn(log: Pick<LogView, 'base' | 'epochAt'>): LogIndex {
+    let end = log.base
+    for (const { epoch, to } of this.#coverage.concat(this.#writing ?? []))
+      if (to > end && log.epochAt(to) === epoch) end = to
+    return end
   }
 
   get skips(): readonly Skip[] {
@@ -83,8 +104,17 @@ export class Archive {
 
   get state(): ArchiveState {
     const { coverage, skips, untracked } = this
-    const { rows: forgotten, tracked } = this.forgotten
-    return { coverage, skips, untracked, forgotten, tracked, ages: this.ages.marks }
+    const { rows: forgotten, tracked, byName } = this.forgotten
+    return {
+      coverage,
+      skips,
+      untracked,
+      forgotten,
+      tracked,
+      byName,
+      damage: this.damage.rows,
+      ages: this.ages.marks,
+    }
   }
 
   /**
@@ -93,6 +123,7 @@ export class Archive {
    */
   add(range: Range, chunks: readonly LooseChunk[]): void {
     const { epoch, from, to } = range
+    this.damage.forget(range)
     for (const chunk of this.store.ofEpoch(epoch, from + 1)) {
       if (chunk.batch.from >= to) break
       if (!this.#stage.ranges.some((other) => overlaps(chunk.batch, other))) this.delete(chunk)
@@ -103,10 +134,11 @@ export class Archive {
       lastTimestamp = Math.max(lastTimestamp, chunk.lastTimestamp)
     }
     const batch: Batch = { epoch, from, to, firstTimestamp, lastTimestamp }
-    for (const [loose, content] of chunks) {
+    for (const [loose, content, reliability] of chunks) {
       const chunk = { ...loose, batch }
       this.#stage.add.push([chunk, content])
       this.topics.added(chunk)
+      this.topics.classify(chunk, reliability)
     }
     this.#stage.ranges.push(range)
   }
@@ -143,21 +175,26 @@ export class Archive {
   }
 
   /** Uncovers the chunk's batch, so that it is fetched again. @returns whether that is news */
-  damaged({ batch }: Chunk): boolean {
-    if (!this.#coverage.some((range) => overlaps(batch, range))) return false
-    const { epoch, from, to, firstTimestamp, lastTimestamp } = batch
+  damaged(chunk: Chunk): boolean {
+    const { epoch, from, to, firstTimestamp, lastTimestamp } = chunk.batch
     const range = { epoch, from, to, fromTimestamp: firstTimestamp - 1, toTimestamp: lastTimestamp }
-    this.#coverage = without(this.#coverage, [range])
+    const covered = within([range], this.#coverage)
+    if (!this.damage.add(chunk, covered)) return false
     this.#staged ??= this.#stage
     this.revision++
+    if (covered.length === 0) return true
+    this.#coverage = without(this.#coverage, [range])
+    this.damagedRanges = union(without(this.damagedRanges, this.#coverage), [range])
     this.onDamaged(range)
     return true
   }
 
-  /** The store has been replaced by an empty one. Nothing is covered, so everything is fetched again. */
+  /** The store has been replaced by a repaired or an empty one. What it does not cover is fetched again. */
   emptied(): void {
     this.topics.clear()
-    this.#coverage = []
+    this.topics.load(this.store.topics())
+    this.#coverage = (this.store.state() as ArchiveState | undefined)?.coverage ?? []
+    this.damage.rows = []
     this.#staged = { add: [], remove: [], ranges: [] }
     this.#writing = undefined
     this.revision++
@@ -169,14 +206,14 @@ export class Archive {
   }
 
   /** Begins a write, which `written` ends. */
-  takeWrite(): HistoryWrite {
+  takeWrite(losses: readonly LossStatus[] = []): HistoryWrite {
     const { add, remove, ranges } = this.#stage
     this.#staged = undefined
     this.#writing = ranges
     this.#isRewriting =
       remove.length > 0 || ranges.some(({ from }) => this.#coverage.some(({ to }) => to > from))
     if (this.#isRewriting) this.revision++
-    const state = { ...this.state, coverage: union(this.#coverage, ranges) }
+    const state = { ...this.state, coverage: union(this.#coverage, ranges), losses }
     return { remove, add, topics: this.topics.takeChanges(), state }
   }
 
@@ -185,6 +222,7 @@ export class Archive {
     // A scan that was opened during the write may have lost its place in the store.
     if (this.#isRewriting) this.revision++
     this.#writing = undefined
+    this.isScreening = false
   }
 
   get #stage(): { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } {

@@ -1,23 +1,17 @@
 /** Moves messages from the log to the archive, schedules eviction, and hands each write to the store. */
-import { maxBatchBytes, type LogEntry, type LogIndex } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
+import { maxBatchBytes, type LogEntry, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { OldEntries } from '../../replication/host.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
-import { entryOverheadBytes, type Log } from '../../replication/log/log.js'
-import type { TurnTime } from '../../turn-time.js'
-import { chunkOf, inChunks, lastOf, type Slice } from './chunks.js'
-import { Eviction, type EvictionNeeds } from './eviction.js'
+import { type LogProjection, type Restart, entryOverheadBytes } from '../../replication/services.js'
+import type { LossCause } from '../common/loss-ledger.js'
+import type { RetentionPolicy } from '../retention/policies.js'
+import { chunkOf, inChunks, lastOf, slicesAfter, type LooseChunk, type Slice } from './chunks.js'
+import { Eviction } from './eviction.js'
+import { Expiry, type ExpiryNeeds } from './expiry.js'
+import type { Losses } from './losses.js'
 import { MemoryHistoryStore } from './memory-store.js'
-import { rangesOf, without, type Range } from './ranges.js'
-import { Rules, type PolicyTable, type RulesNeeds } from './rules.js'
-
-export interface ArchiverNeeds extends EvictionNeeds, RulesNeeds {
-  readonly time: TurnTime
-  readonly options: EvictionNeeds['options']
-  readonly log: Pick<Log, 'base' | 'epochAt' | 'lastTimestamp' | 'lineageUpTo' | 'runsBetween' | 'skippedAt'>
-  readonly policies: PolicyTable
-  readonly outbox: Pick<Outbox, 'push'>
-}
+import { rangesOf, within, without, type Range } from './ranges.js'
+import { amountOf, Removals } from './removals.js'
+import { Rules, type Span } from './rules.js'
 
 /** A reader of many topics sorts one batch at a time. */
 const maxBatchRuns = 1_024
@@ -29,79 +23,96 @@ const storeAgesEveryMs = 5_000
 
 type Totals = { count: number; bytes: number }
 
+export interface ArchiverNeeds extends ExpiryNeeds {
+  readonly losses: Pick<Losses, 'unfilled'>
+}
+
 export class Archiver implements LogProjection {
-  readonly #needs: ArchiverNeeds
+  readonly #removals: Removals
   readonly #eviction: Eviction
+  readonly #expiry: Expiry
+  /** The holes that the operator has been told of. */
+  #reported: readonly Range[] = []
+  #nextHolesMs = 0
   #nextExpiryMs = 0
   #pausedUntilMs = 0
   #nextAgesMs = 0
   #storedAge = 0
+  /** The ledger's revision in the last write. Undefined until the stored losses are read. */
+  #storedLosses: number | undefined
   /** The policies that the last complete round of expiry has enforced, and those of the current round. */
   #enforced = -1
   #enforcing = -1
-  /** Policy limits and expiry take turns, since a write evicts from each topic at most once. */
-  #areLimitsDue = false
 
-  constructor(needs: ArchiverNeeds) {
-    this.#needs = needs
-    this.#eviction = new Eviction(needs)
+  constructor(private readonly needs: ArchiverNeeds) {
+    this.#removals = new Removals(needs)
+    this.#eviction = new Eviction(needs, this.#removals)
+    this.#expiry = new Expiry(needs, this.#removals)
   }
 
   /** Nothing may be added: a write is in progress, or room must be made first. */
   get isBusy(): boolean {
-    return this.#needs.archive.isWriting || this.#eviction.isOverCapacity
+    return this.needs.archive.isWriting || this.#eviction.isOverCapacity
   }
 
   get capacity(): number {
     return this.#eviction.capacity
   }
 
+  /** Undefined without a disk, or if its size is unknown. */
+  get disk(): { free: number; floor: number; reserve: number } | undefined {
+    const { spareBytes: free } = this.needs.archive.store
+    const { floorBytes: floor, reserveBytes } = this.#eviction.floor
+    return free === Infinity ? undefined : { free, floor, reserve: Math.floor(reserveBytes) }
+  }
+
   /** Archives the oldest entries of the log. @returns up to where the log may drop them now */
   archive(upTo: LogIndex, old: OldEntries): LogIndex {
-    const { log, archive } = this.#needs
+    const { log, archive } = this.needs
     if (upTo <= log.base) return upTo
     const missing = without(rangesOf(log.lineageUpTo(upTo), log.base, upTo), archive.coverage)
     const covered = missing[0]?.from ?? upTo
-    if (covered > log.base || this.isBusy) return covered
+    if (covered > log.base || archive.isWriting) return covered
+    this.#eviction.watchDisk(() => this.#rules())
+    if (this.isBusy) return covered
     const rules = this.#rules(upTo, old)
     const newer = new Map<string, Totals>()
     for (const range of missing)
       for (const [batch, slices] of this.#batchesOf(range))
-        archive.add(
-          batch,
-          this.#keep(slices, rules, newer).map((chunk) => chunkOf(chunk)),
-        )
+        archive.add(batch, this.#keep(slices, rules, newer))
     this.write()
     return archive.isWriting ? covered : upTo
   }
 
   tick(): void {
-    const { archive, time, log, policies, options } = this.#needs
+    const { archive, time, log, policies, options, lossLedger } = this.needs
+    this.#resumeLosses()
     archive.ages.look(log.lastTimestamp, time.nowMs)
     if (archive.isWriting) return
+    this.#eviction.watchDisk(() => this.#rules())
+    if (time.nowMs >= this.#nextHolesMs) this.#reportHoles()
     if (this.#eviction.isOverCapacity) this.#eviction.makeRoom(this.#rules())
     else if (archive.topics.all.size === 0) this.#enforced = policies.version
     else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
-    else if (this.#areLimitsDue) {
-      this.#areLimitsDue = false
-      this.#eviction.limitPolicies(this.#rules())
-    } else if (this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs) this.#expire()
+    else if (this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs) this.#expire()
     const areAgesDue = archive.ages.newest !== this.#storedAge && time.nowMs >= this.#nextAgesMs
-    if (archive.hasChanged || (areAgesDue && options.disk?.history !== undefined)) this.write()
+    const isDue = areAgesDue || lossLedger.revision !== this.#storedLosses
+    if (archive.hasChanged || (isDue && options.disk?.history !== undefined)) this.write()
   }
 
   nextDeadlineMs(): number | undefined {
-    const { archive, time, policies } = this.#needs
+    const { archive, time, policies } = this.needs
     if (archive.isWriting || archive.topics.all.size === 0) return undefined
-    const isChanged =
-      time.nowMs >= this.#pausedUntilMs && (this.#areLimitsDue || this.#enforced !== policies.version)
+    const isChanged = time.nowMs >= this.#pausedUntilMs && this.#enforced !== policies.version
     return isChanged || this.#eviction.isOverCapacity ? time.nowMs : this.#nextExpiryMs
   }
 
   /** Stores what is staged in the archive. On a disk, the input `history-stored` follows. */
   write(): void {
-    const { archive, outbox, options, time } = this.#needs
-    const write = archive.takeWrite()
+    const { archive, outbox, options, time, lossLedger } = this.needs
+    this.#resumeLosses()
+    const write = archive.takeWrite(lossLedger.status)
+    this.#storedLosses = lossLedger.revision
     this.#storedAge = archive.ages.newest
     this.#nextAgesMs = time.nowMs + storeAgesEveryMs
     if (options.disk?.history !== undefined) return outbox.push({ type: 'store-history', write })
@@ -110,17 +121,17 @@ export class Archiver implements LogProjection {
   }
 
   apply({ kind, epoch }: LogEntry, index: LogIndex): void {
-    const { archive, log } = this.#needs
+    const { archive, log } = this.needs
     if (kind === 'skip') archive.addSkips(log.skippedAt(index).map((skip) => [epoch, index, ...skip]))
   }
 
   truncateTo(): void {
-    this.#needs.archive.ages.truncateTo(this.#needs.log.lastTimestamp)
+    this.needs.archive.ages.truncateTo(this.needs.log.lastTimestamp)
   }
 
   /** A snapshot replaces a log whose archived part may be from the other side of a partition. */
   restart({ common, commonWithRoot = common, base }: Restart): void {
-    const { archive, log, time } = this.#needs
+    const { archive, log, time } = this.needs
     this.#pausedUntilMs = time.nowMs + catchUpMs
     archive.revision++
     if (common >= log.base) return
@@ -130,21 +141,55 @@ export class Archiver implements LogProjection {
     archive.ages.truncateTo(base.lastTimestamp)
   }
 
+  /** Not in the constructor, which has no time yet. */
+  #resumeLosses(): void {
+    if (this.#storedLosses !== undefined) return
+    const { archive, lossLedger } = this.needs
+    this.#storedLosses = 0
+    lossLedger.resume(archive.earlierLosses, archive.store.downtimeMs)
+  }
+
   #expire(): void {
-    const { time, policies, archive } = this.#needs
-    if (this.#enforcing !== policies.version) this.#eviction.restartRound()
+    const { time, policies } = this.needs
+    if (this.#enforcing !== policies.version) this.#expiry.restart()
     this.#enforcing = policies.version
     this.#nextExpiryMs = time.nowMs + expireEveryMs
-    this.#areLimitsDue = policies.all().some(({ bytes }) => bytes < archive.topics.bytes)
-    if (this.#eviction.expire(this.#rules())) this.#enforced = policies.version
+    this.#eviction.recount()
+    if (this.#expiry.advance(this.#rules())) this.#enforced = policies.version
+  }
+
+  /** A server that joins may lack ranges that nothing needs, so without damage only pending work counts. */
+  #reportHoles(): void {
+    const { archive, log, losses, lossLedger, time } = this.needs
+    this.#nextHolesMs = time.nowMs + expireEveryMs
+    this.#reported = without(this.#reported, archive.coverage)
+    const holes = without(losses.unfilled, this.#reported)
+    if (holes.length === 0) return
+    this.#reported = [...this.#reported, ...holes]
+    let cursor = Infinity
+    for (const { all, reliable } of this.#rules().durable.values()) cursor = Math.min(cursor, all, reliable)
+    for (const hole of holes) {
+      const isDamaged = within([hole], archive.damagedRanges).length > 0
+      const kind = cursor < hole.to ? 'pending' : 'history'
+      if (kind === 'history' && !isDamaged) continue
+      const count = log.activitiesBetween(
+        kind === 'pending' ? Math.max(cursor, hole.from) : hole.from,
+        hole.to,
+      )
+      lossLedger.record({ kind, cause: isDamaged ? 'damage' : 'not-found', count })
+    }
   }
 
   /** On a disk the archive is ahead of the log's base, and eviction must know who waits for that part too. */
-  #rules(upTo = this.#needs.log.base, old?: OldEntries): Rules {
-    const { archive } = this.#needs
+  #rules(upTo = this.needs.log.base, old?: OldEntries): Rules {
+    const { archive } = this.needs
+    const { policyEnds } = this.needs.history
     archive.forgotten.addPolicies()
     const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    const rules = new Rules(this.#needs, archive.ages, end, old)
+    // Messages that are being archived would count twice.
+    const endOf = (policy: RetentionPolicy): Timestamp =>
+      old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
+    const rules = new Rules(this.needs, archive.ages, endOf, end, old)
     archive.forgotten.trackOnly(rules.durable)
     return rules
   }
@@ -153,9 +198,9 @@ export class Archiver implements LogProjection {
     let [start, index, bytes] = [from, from, 0]
     let slices: Slice[] = []
     let fromTimestamp: number | undefined
-    for (const run of this.#needs.log.runsBetween(from + 1, to)) {
+    for (const run of this.needs.log.runsBetween(from + 1, to)) {
       fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
-      const voided = this.#needs.persistent.voids.has(index + 1) ? 1 : 0
+      const voided = this.needs.persistent.voids.has(index + 1) ? 1 : 0
       if (run.kind === 'activity' && run.count > voided)
         slices.push({ run: run.slice(voided), index: index + 1 + voided })
       index += run.count
@@ -167,27 +212,51 @@ export class Archiver implements LogProjection {
   }
 
   /** The chunks that the rules keep. @param newer each topic's messages in the log after those seen so far */
-  #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): Slice[][] {
-    const admits = this.#eviction.admission(rules)
-    const admitted = slices.filter((slice) => {
-      const { topic = '', lastTimestamp: timestamp } = slice.run
-      if (admits(topic)) return true
-      this.#eviction.removed(topic, { index: lastOf(slice), timestamp }, rules)
-      return false
-    })
-    return [...inChunks(admitted)].flatMap(([topic, chunks]) => {
-      const left =
-        newer.get(topic) ?? newer.set(topic, { ...this.#needs.logTopics.totalsOf(topic) }).get(topic)!
-      return chunks.filter((chunk) => {
-        for (const { run } of chunk) {
+  #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): LooseChunk[] {
+    const { logTopics, policies } = this.needs
+    const whyNot = this.#eviction.admission(rules)
+    const kept: LooseChunk[] = []
+    for (const [topic, chunks] of inChunks(slices)) {
+      const left = newer.get(topic) ?? newer.set(topic, { ...logTopics.totalsOf(topic) }).get(topic)!
+      const purgedUpTo = policies.purgedUpTo(topic || undefined)
+      for (const whole of chunks) {
+        for (const { run } of whole) {
           left.count -= run.count
           left.bytes -= run.byteLength + run.count * entryOverheadBytes
         }
-        const end = { index: lastOf(chunk.at(-1)!), timestamp: chunk.at(-1)!.run.lastTimestamp }
-        const isKept = rules.keeps(topic, end, left)
-        if (!isKept) this.#eviction.removed(topic, end, rules)
-        return isKept
-      })
-    })
+        const chunk = purgedUpTo < whole[0]!.run.firstTimestamp ? whole : slicesAfter(whole, purgedUpTo)
+        const part = chunk.length === 0 ? undefined : this.#keepOf(topic, chunk, left, rules, whyNot)
+        if (part !== undefined) kept.push(part)
+      }
+    }
+    return kept
+  }
+
+  #keepOf(
+    topic: string,
+    slices: readonly Slice[],
+    newer: Totals,
+    rules: Rules,
+    whyNot: (topic: string, isReliable: boolean) => LossCause | undefined,
+  ): LooseChunk | undefined {
+    const last = slices.at(-1)!
+    const span: Span = { first: slices[0]!.index, index: lastOf(last), timestamp: last.run.lastTimestamp }
+    const reliable = rules.reliableOf(slices)
+    const [all, some] = [amountOf(slices), amountOf(reliable)]
+    const kept = { all: slices, reliable, none: [] }[rules.keeps(topic, span, newer)]
+    const cause = kept.length === 0 ? undefined : whyNot(topic, some.count > 0)
+    if (kept.length === 0 || cause !== undefined) {
+      this.#removals.removed(topic, span, all.count, some, rules, cause)
+      return undefined
+    }
+    const isMixed = some.count < all.count
+    if (isMixed && kept === reliable)
+      this.#removals.removed(topic, span, all.count - some.count, amountOf([]), rules)
+    const [chunk, content] = chunkOf(kept)
+    return [
+      chunk,
+      content,
+      !isMixed || kept === reliable ? 'reliable' : some.count === 0 ? 'unreliable' : undefined,
+    ]
   }
 }

@@ -1,5 +1,5 @@
 /** Messages with their log indexes, and their encoding: a count, each message's index, and a block of log entries. */
-import { countOf, packLog, unpackLog, type LogIndex, type LogRun } from '@jwp/protocol'
+import { countOf, packLog, unpackLog, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import type { Chunk } from './store.js'
 
 /** A run of messages, the first of them at `index`. */
@@ -21,6 +21,12 @@ export const lastOf = ({ run, index }: Slice): LogIndex => index + run.count - 1
 export function cut({ run, index }: Slice, from: number, to = run.count): Slice {
   return { run: run.slice(from, to), index: index + from }
 }
+
+/** The messages with later timestamps. */
+export const slicesAfter = (slices: readonly Slice[], timestamp: Timestamp): Slice[] =>
+  slices
+    .filter(({ run }) => run.lastTimestamp > timestamp)
+    .map((slice) => cut(slice, Math.max(0, timestamp + 1 - slice.run.firstTimestamp)))
 
 /** @param slices in log order, at least one */
 export function encodeSlices(slices: readonly Slice[]): Uint8Array {
@@ -79,8 +85,11 @@ export function inChunks(slices: readonly Slice[]): Map<string, Slice[][]> {
   return topics
 }
 
+/** Whether an MQTT session would get all of a chunk's messages, or none. Undefined: some, or unknown. */
+export type Reliability = 'reliable' | 'unreliable' | undefined
+
 /** A chunk that has no batch yet, with its content. */
-export type LooseChunk = readonly [Omit<Chunk, 'batch'>, content: Uint8Array]
+export type LooseChunk = readonly [Omit<Chunk, 'batch'>, content: Uint8Array, reliability?: Reliability]
 
 /** @param slices of one topic, in log order; at least one */
 export function chunkOf(slices: readonly Slice[], content = encodeSlices(slices)): LooseChunk {

@@ -1,25 +1,14 @@
-/** Removes archived messages that no rule keeps, and the heaviest topics' oldest ones when space runs out. */
-import type { ServerOptions } from '../../options.js'
-import type { Log } from '../../replication/log/log.js'
+/** Decides what the archive takes, and evicts the heaviest topics' oldest messages when space runs out. */
+import type { LossCause } from '../common/loss-ledger.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { heapFor } from '../quotas/quotas.js'
-import type { Archive } from './archive.js'
 import { sizeOf } from './chunks.js'
+import { DiskFloor } from './disk-floor.js'
 import { bytesIn, overShare } from './fair-shares.js'
-import { later, type Position } from './forgotten.js'
-import type { LogTopics } from './log-topics.js'
-import type { PolicyTable, Rules } from './rules.js'
-import type { Chunk } from './store.js'
+import type { Removals } from './removals.js'
+import type { Rules } from './rules.js'
 import type { TopicRow } from './topic-rows.js'
-import { unarchivedOf } from './unarchived.js'
-
-export interface EvictionNeeds {
-  readonly options: Pick<ServerOptions, 'disk' | 'limits'>
-  readonly log: Pick<Log, 'base' | 'epochAt'>
-  readonly archive: Archive
-  readonly logTopics: Pick<LogTopics, 'totalsAfter' | 'totalsOf'>
-  readonly policies: Pick<PolicyTable, 'all' | 'of'>
-}
+import type { ArchiveParts } from './archive-parts.js'
 
 /** Defaults of `--history-bytes`. */
 const memoryBytes = 67_108_864
@@ -27,76 +16,101 @@ const diskBytes = 10_737_418_240
 /** Eviction goes this far below a limit, since choosing victims visits every topic. */
 const lowWater = 0.95
 const lowWaterOfManyTopics = 0.7
-/** Per step, to keep turns short. */
-const maxChunks = 4_096
-const maxRows = 1_000
-/** Beyond this many topics, losses are tracked by policy and by durable filter. */
-const maxRemovalMarks = 8_192
+/** What pending work leaves to other history, so that one greedy subscription cannot erase it. */
+const plainShare = 1 / 4
+/** A topic with more pending chunks counts as pending as a whole. */
+const maxWalked = 4_096
 /** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
 const topicBytes = 8_192
 const freeTopics = 1_024
 /** As with quotas, a filter's topics take at most this many times the heap that stays free. */
 const reserveRatio = 15
 
+/** The older part of a topic that nothing waits for, or the rest. */
+interface Portion {
+  readonly row: TopicRow
+  readonly topic: string
+  readonly bytes: number
+  /** The size of the topic's messages after this portion. */
+  readonly newer: number
+}
+
+/** What they count against the limit on their own. Many topics thus cost only those that have them. */
+const costOf = (portions: readonly Portion[]): number =>
+  bytesIn(portions) + topicBytes * Math.max(0, portions.length - freeTopics)
+
 export class Eviction {
-  readonly #needs: EvictionNeeds
-  /** The position of the round through all topics. */
-  #round: Iterator<TopicRow> | undefined
-  #chunksLeft = 0
-  /** The rules whose durable filters are tracked. */
-  #trackedFor: Rules | undefined
+  readonly floor: DiskFloor
   /** By filter: the heap that its topics and all topics took when they were counted. */
   readonly #counted = new Map<string, { bytes: number; total: number }>()
 
-  constructor(needs: EvictionNeeds) {
-    this.#needs = needs
+  constructor(
+    private readonly needs: ArchiveParts,
+    private readonly removals: Removals,
+  ) {
+    this.floor = new DiskFloor(needs)
   }
 
-  /** The most that the archive may hold now. */
+  /** The most that the archive may hold now, unless pending work needs more. */
   get capacity(): number {
-    const { archive, options } = this.#needs
-    const byDefault =
-      options.disk === undefined ? Math.min(memoryBytes, Math.floor(heapFor('history', options))) : diskBytes
-    const { historyBytes = byDefault, historyMinFreeBytes } = options.limits
-    return Math.max(
-      0,
-      Math.min(historyBytes, archive.topics.bytes + archive.store.spareBytes - historyMinFreeBytes),
-    )
+    const { plain, all, floorBytes } = this.floor
+    const toFloor = this.#used + this.needs.archive.store.spareBytes - floorBytes
+    return Math.min(this.#limit, all.bytes, plain.bytes === Infinity ? Math.max(0, toFloor) : plain.bytes)
   }
 
   get isOverCapacity(): boolean {
-    return this.#used > this.capacity
+    return this.#used > Math.min(this.#limit, this.floor.all.bytes, this.floor.plain.bytes)
+  }
+
+  /** `--history-bytes` */
+  get #limit(): number {
+    const { options } = this.needs
+    const byDefault =
+      options.disk === undefined ? Math.min(memoryBytes, Math.floor(heapFor('history', options))) : diskBytes
+    return options.limits.historyBytes ?? byDefault
+  }
+
+  watchDisk(rules: () => Rules): void {
+    this.floor.look(this.#used, () => bytesIn(this.#portions(rules()).plain))
+  }
+
+  /** The heap of each filter is counted again. */
+  recount(): void {
+    this.#counted.clear()
   }
 
   /**
    * Decides which topics of one batch the archive takes. A branch with so many topics that they would soon be evicted
    * gets no further ones, unless a rule names them. Those that a rule names also have half of the heap for topics to
    * themselves, of which the heaviest filter leaves a reserve.
+   * @returns for a topic, and whether a session would get its messages, the cause of a refusal
    */
-  admission(rules: Rules): (topic: string) => boolean {
-    const { archive, options } = this.#needs
+  admission(rules: Rules): (topic: string, isReliable: boolean) => LossCause | undefined {
+    const { archive, options } = this.needs
     const { topics } = archive
     const heap = heapFor('history', options)
     const fresh = new Set<string>()
     let used = topics.heapBytes
-    return (topic) => {
-      if (this.capacity === 0) return false
-      if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return true
-      const hasRoom =
-        used < heap / 2 && topicBytes * (topics.filledBeside(topic) - freeTopics) < this.capacity / 2
+    const limit = this.#limit
+    return (topic, isReliable) => {
+      if (limit === 0) return 'history-full'
+      if (this.floor.all.bytes === 0) return 'disk-low'
+      if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
+      const hasRoom = used < heap / 2 && topicBytes * (topics.filledBeside(topic) - freeTopics) < limit / 2
       const share = reserveRatio * (heap - used)
       const isWithinShare = (filter: string): boolean =>
         used < share || this.#heapOf(filter) + used - topics.heapBytes < share
-      if (!hasRoom && !(used < heap && rules.filtersFor(topic).some(isWithinShare))) return false
+      if (!hasRoom && !(used < heap && rules.filtersFor(topic, isReliable).some(isWithinShare)))
+        return 'history-full'
       fresh.add(topic)
       used += heapCosts.historyTopic(topic)
-      return true
+      return undefined
     }
   }
 
   /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */
   #heapOf(filter: string): number {
-    const { topics } = this.#needs.archive
+    const { topics } = this.needs.archive
     let counted = this.#counted.get(filter)
     if (counted === undefined) {
       counted = { bytes: 0, total: topics.heapBytes }
@@ -108,136 +122,98 @@ export class Eviction {
   }
 
   get #used(): number {
-    const { bytes, filled } = this.#needs.archive.topics
+    const { bytes, filled } = this.needs.archive.topics
     return bytes + topicBytes * Math.max(0, filled - freeTopics)
   }
 
-  /** Durable subscriptions within their quota share at least half of the capacity, apart from all other topics. */
+  /** Plain history goes first, then large backlogs. Those that fit half of the room share at least that half. */
   makeRoom(rules: Rules): void {
-    const { archive, options } = this.#needs
-    const share = archive.topics.filled > freeTopics ? lowWaterOfManyTopics : lowWater
-    const budget = (this.capacity * share * archive.topics.bytes) / this.#used
-    const pending = this.#pendingRows(rules, Math.min(options.limits.backlogBytes, budget / 2))
-    const others = [...archive.topics.all.values()].filter((row) => row.count > 0 && !pending.has(row))
-    const forOthers = Math.min(bytesIn(others), Math.max(budget / 2, budget - bytesIn([...pending])))
-    this.#chunksLeft = maxChunks
-    this.#shrink(others, forOthers, rules)
-    this.#shrink([...pending], budget - forOthers, rules)
+    const { archive, options } = this.needs
+    const { floor, removals } = this
+    const { topics } = archive
+    const used = this.#used
+    const isFull = used > this.#limit
+    const sparesPending = !isFull && used <= floor.all.bytes
+    const ceiling = sparesPending ? floor.plain.bytes : floor.all.bytes
+    const target = isFull
+      ? this.#limit * (topics.filled > freeTopics ? lowWaterOfManyTopics : lowWater)
+      : Math.max(ceiling * lowWater, ceiling - floor.reserveBytes / 2)
+    const { plain, pending } = this.#portions(rules)
+    const pendingCost = costOf(pending)
+    const plainCost = used - pendingCost
+    const forPlain = Math.min(plainCost, Math.max(isFull ? target * plainShare : 0, target - pendingCost))
+    const cause = isFull ? 'history-full' : 'disk-low'
+    const shrink = (portions: readonly Portion[], cost: number, room: number): Set<TopicRow> =>
+      this.#shrink(portions, bytesIn(portions) * (room < cost ? room / cost : 1), rules, cause)
+    removals.beginStep()
+    const shrunk = shrink(plain, plainCost, forPlain)
+    if (sparesPending && !removals.isSpent) floor.plain.bytes = Math.max(ceiling, this.#used)
+    // A write evicts from each topic at most once.
+    if (sparesPending || pending.some(({ row }) => shrunk.has(row))) return
+    const rest = target - forPlain
+    const small = this.#smallBacklogs(pending, rules, Math.min(options.limits.backlogBytes, target / 2))
+    const smallCost = costOf([...small])
+    const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
+    shrink(
+      pending.filter((portion) => !small.has(portion)),
+      pendingCost - smallCost,
+      forLarge,
+    )
+    shrink([...small], smallCost, rest - forLarge)
   }
 
-  /** Enforces each policy's byte limit on what no durable subscription waits for. */
-  limitPolicies(rules: Rules): void {
-    const { archive, policies, options } = this.#needs
-    this.#chunksLeft = maxChunks
-    for (const { filter, bytes } of policies.all()) {
-      if (bytes >= archive.topics.bytes) continue
-      const rows = [...archive.topics.matching({ filters: [filter], broadcasts: true })].filter(
-        ({ topic }) => policies.of(topic || undefined)?.filter === filter,
-      )
-      if (bytesIn(rows) <= bytes) continue
-      const pending = this.#pendingRows(rules, options.limits.backlogBytes)
-      this.#shrink(
-        rows.filter((row) => !pending.has(row)),
-        bytes * lowWater,
-        rules,
-      )
-    }
-  }
-
-  /** Continues the round through all topics. @returns whether it has ended */
-  expire(rules: Rules): boolean {
-    const { topics } = this.#needs.archive
-    this.#chunksLeft = maxChunks
-    this.#counted.clear()
-    this.#round ??= topics.all.values()
-    for (let k = 0; k < maxRows; k++) {
-      const row = this.#round.next().value as TopicRow | undefined
-      if (row !== undefined) this.#expire(row, rules)
-      if (row !== undefined && this.#chunksLeft > 0) continue
-      this.#round = undefined
-      return row === undefined
-    }
-    return false
-  }
-
-  restartRound(): void {
-    this.#round = undefined
-  }
-
-  /** Records that the topic's messages up to this one are gone. */
-  removed(topic: string, message: Position, rules: Rules): void {
-    const { archive } = this.#needs
-    const { topics, forgotten } = archive
-    if (rules.isPurged(topic, message)) return
-    if (!rules.isMissed(topic, message)) return forgotten.add(topic, message)
-    const row = topics.all.get(topic)
-    const isMarked = row !== undefined && row.removedTimestamp > 0
-    if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
-      return topics.markRemoved(topic, message)
-    // Before any mark is given up, here or in a copy.
-    if (this.#trackedFor !== rules) forgotten.track(rules.durable.keys())
-    this.#trackedFor = rules
-    if (row !== undefined && row.count > 0) return topics.markRemoved(topic, message)
-    const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
-    if (isMarked) topics.clearRemoved(row)
-    archive.untracked = Math.max(archive.untracked, last.timestamp)
-    forgotten.add(topic, last)
-  }
-
-  #expire(row: TopicRow, rules: Rules): void {
-    const { archive } = this.#needs
-    const { topic } = row
-    const inLog = unarchivedOf(this.#needs, topic)
-    const keeps = (message: Position, count: number, bytes: number): boolean =>
-      rules.keeps(topic, message, {
-        count: inLog.count + row.count - count,
-        bytes: inLog.bytes + row.bytes - bytes,
-      })
-    if (row.count > 0 && !keeps({ index: row.oldestIndex, timestamp: row.oldestTimestamp }, 1, 0))
-      this.#evict(row, rules, (chunk) => !keeps(this.#endOf(chunk), chunk.count, sizeOf(chunk)))
-    const removed = { index: row.removedIndex, timestamp: row.removedTimestamp }
-    if (removed.timestamp === 0 || rules.isMissed(topic, removed)) return
-    archive.topics.clearRemoved(row)
-    this.removed(topic, removed, rules)
-  }
-
-  #shrink(rows: readonly TopicRow[], budget: number, rules: Rules): void {
-    const { topics } = this.#needs.archive
-    const goal = topics.bytes - (bytesIn(rows) - budget)
-    for (const [row, share] of overShare(rows, budget).sort(
-      ([a], [b]) => a.oldestTimestamp - b.oldestTimestamp,
+  /** @returns the rows that it has evicted from */
+  #shrink(portions: readonly Portion[], budget: number, rules: Rules, cause: LossCause): Set<TopicRow> {
+    const { topics } = this.needs.archive
+    const goal = topics.bytes - (bytesIn(portions) - budget)
+    const shrunk = new Set<TopicRow>()
+    for (const [{ row, newer }, share] of overShare(portions, budget).sort(
+      ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp,
     )) {
-      if (topics.bytes <= goal || this.#chunksLeft <= 0) return
-      this.#evict(row, rules, () => row.bytes > share && topics.bytes > goal)
+      if (topics.bytes <= goal || this.removals.isSpent) break
+      const before = row.bytes
+      this.removals.evict(row, rules, () => row.bytes - newer > share && topics.bytes > goal, cause)
+      if (row.bytes < before) shrunk.add(row)
     }
+    return shrunk
   }
 
-  /** Removes the topic's oldest chunks while the condition holds. At most once per topic and write. */
-  #evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean): void {
-    const { archive } = this.#needs
-    for (const chunk of archive.store.ofTopic(row.topic, 0)) {
-      const end = this.#endOf(chunk)
-      row.oldestIndex = end.index
-      row.oldestTimestamp = end.timestamp
-      if (this.#chunksLeft <= 0 || !goes(chunk)) return
-      this.#chunksLeft--
-      archive.delete(chunk)
-      this.removed(row.topic, end, rules)
+  #portions(rules: Rules): { plain: Portion[]; pending: Portion[] } {
+    const [plain, pending]: [Portion[], Portion[]] = [[], []]
+    for (const row of this.needs.archive.topics.all.values()) {
+      const { topic } = row
+      const bytes = row.count === 0 ? 0 : this.#pendingBytes(row, rules)
+      if (bytes > 0) pending.push({ row, topic, bytes, newer: 0 })
+      if (row.bytes > bytes) plain.push({ row, topic, bytes: row.bytes - bytes, newer: bytes })
     }
+    return { plain, pending }
   }
 
-  /** Messages from the other side of a partition have no index in this log. */
-  #endOf({ batch, first, last, lastTimestamp }: Chunk): Position {
-    return { index: this.#needs.log.epochAt(first) === batch.epoch ? last : 0, timestamp: lastTimestamp }
+  #pendingBytes(row: TopicRow, rules: Rules): number {
+    if (row.topic === '') return rules.hasAbsentUsers ? Math.min(row.bytes, rules.shareBytes) : 0
+    const { all, reliable } = rules.cursorsOf(row.topic)
+    const cursor = row.reliableUpTo < row.oldestTimestamp ? all : Math.min(all, reliable)
+    if (cursor === Infinity) return 0
+    if (cursor < row.oldestIndex) return row.bytes
+    let [bytes, walked] = [0, 0]
+    for (const chunk of this.needs.archive.store.ofTopic(row.topic, row.newestTimestamp, true)) {
+      const { index } = this.removals.spanOf(chunk)
+      if (index > 0 && index <= cursor) break
+      if (++walked > maxWalked) return row.bytes
+      bytes += sizeOf(chunk)
+    }
+    return Math.min(bytes, row.bytes)
   }
 
-  /** The topics of the durable filters that have messages pending, and hold no more than the quota. */
-  #pendingRows(rules: Rules, quota: number): Set<TopicRow> {
-    const pending = new Set<TopicRow>()
+  /** The portions of the durable filters for which at most this much is pending. */
+  #smallBacklogs(pending: readonly Portion[], rules: Rules, maxBytes: number): Set<Portion> {
+    const byRow = new Map(pending.map((portion) => [portion.row, portion]))
+    const small = new Set<Portion>()
     for (const filter of rules.durable.keys()) {
-      const rows = [...this.#needs.archive.topics.matching({ filters: [filter], broadcasts: false })]
-      if (bytesIn(rows) <= quota) for (const row of rows) pending.add(row)
+      const rows = this.needs.archive.topics.matching({ filters: [filter], broadcasts: false })
+      const portions = [...rows].flatMap((row) => byRow.get(row) ?? [])
+      if (costOf(portions) <= maxBytes) for (const portion of portions) small.add(portion)
     }
-    return pending
+    return small
   }
 }

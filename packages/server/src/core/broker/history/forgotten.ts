@@ -1,11 +1,12 @@
 /**
  * Up to where messages have expired without a trace in their topic's row, per retention policy. A reader from before
  * that position may have missed something. While too many topics lose messages to mark each, the filters of backlogs
- * have positions of their own, which only their topics advance.
+ * have positions of their own, which only their topics advance. `LostTopics` narrows the answer for all other filters.
  */
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../retention/policies.js'
-import { TopicTree } from '../topic-tree.js'
+import { TopicTree } from '../common/topic-tree.js'
+import { clipped, LostTopics, type LostRange } from './lost-topics.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -22,6 +23,13 @@ export const later = (a: Position, b: Position): Position => ({
 /** By the filter of a policy or of a backlog. */
 export type ForgottenRows = readonly (readonly [filter: string, Position])[]
 
+/** The same losses by topic name. `unnamed` covers those whose topics are not known. */
+export interface NamedLosses {
+  readonly ranges: readonly LostRange[]
+  readonly unnamed: Position
+}
+
+const everything: Position = { index: Infinity, timestamp: Infinity }
 const byDefault = ''
 /** In place of a filter or topic. */
 const broadcasts = ''
@@ -36,6 +44,8 @@ export class Forgotten {
   /** The policies' positions include these losses too, so a tracked filter can be dropped at any time. */
   readonly #tracked = new Map<string, Position>()
   readonly #trackedTree = new TopicTree<string>()
+  readonly #named = new LostTopics()
+  #unnamed = origin
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
 
@@ -47,9 +57,19 @@ export class Forgotten {
     return [...this.#tracked]
   }
 
-  /** For the topics that match this filter; undefined: for broadcasts. */
-  of(filter: string | undefined): Position {
-    return this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter)
+  get byName(): NamedLosses {
+    return { ranges: this.#named.ranges, unnamed: this.#unnamed }
+  }
+
+  /**
+   * For the topics that match this filter; undefined: for broadcasts.
+   * @param reliableOnly the index is that of a message that an MQTT session would get
+   */
+  of(filter: string | undefined, reliableOnly = false): Position {
+    let named = this.#unnamed
+    for (const { index, timestamp, reliableIndex } of this.#named.matching(filter ?? broadcasts))
+      named = later(named, { index: reliableOnly ? reliableIndex : index, timestamp })
+    return earlier(named, this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter))
   }
 
   /** From here on, losses of other topics do not count for these filters, nor for broadcasts. */
@@ -67,7 +87,14 @@ export class Forgotten {
   }
 
   /** The topic's messages up to this position are gone. */
-  add(topic: string, position: Position): void {
+  add(topic: string, position: Position, reliableIndex = position.index): void {
+    this.#named.add({
+      low: topic,
+      high: topic,
+      index: position.index,
+      timestamp: position.timestamp,
+      reliableIndex,
+    })
     this.#advance(this.policies.of(topic || undefined)?.filter, position)
     if (this.#tracked.size === 0) return
     for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
@@ -103,9 +130,14 @@ export class Forgotten {
   merge(
     rows: ForgottenRows,
     tracked: ForgottenRows = [],
-    upTo: Position = { index: Infinity, timestamp: Infinity },
+    upTo = everything,
+    byName: NamedLosses = {
+      ranges: [],
+      unnamed: [...rows, ...tracked].map(([, at]) => at).reduce(later, origin),
+    },
   ): void {
     const other = new Forgotten(this.policies)
+    other.#unnamed = everything
     for (const [policy, position] of rows) other.#positions.set(policy, position)
     for (const [filter, position] of tracked) other.#tracked.set(filter, position)
     for (const key of new Set([...this.#tracked.keys(), ...other.#tracked.keys()])) {
@@ -116,15 +148,19 @@ export class Forgotten {
       (policy) => [policy, later(this.#get(policy), earlier(other.#get(policy), upTo))] as const,
     )
     for (const [policy, position] of merged) this.#positions.set(policy, position)
+    this.#unnamed = later(this.#unnamed, earlier(byName.unnamed, upTo))
+    for (const range of byName.ranges) this.#named.add(clipped(range, upTo.index, upTo.timestamp))
   }
 
   copy(): Forgotten {
     const copy = new Forgotten(this.policies)
-    copy.merge(this.rows, this.tracked)
+    copy.merge(this.rows, this.tracked, everything, this.byName)
     return copy
   }
 
   truncateTo(end: LogIndex): void {
+    this.#named.truncateTo(end)
+    this.#unnamed = earlier(this.#unnamed, { index: end, timestamp: Infinity })
     for (const positions of [this.#positions, this.#tracked])
       for (const [filter, { index, timestamp }] of positions)
         positions.set(filter, { index: Math.min(index, end), timestamp })

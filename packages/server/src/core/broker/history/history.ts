@@ -1,66 +1,100 @@
-/** Reads past messages from the archive and the log as one sequence. */
-import { ticksPerMs, type Epoch, type LogIndex, type Timestamp } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Log } from '../../replication/log/log.js'
+/** Scans the archive and the log as one sequence, for `Reader`. */
+import {
+  isDeadLetterTopic,
+  ticksPerMs,
+  type Epoch,
+  type LogIndex,
+  type LogRun,
+  type Timestamp,
+} from '@jwp/protocol'
 import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
 import { DamagedChunk, type Archive } from './archive.js'
 import { cut, decodeSlices } from './chunks.js'
-import type { LogTopics } from './log-topics.js'
+import { PolicyEnds } from './policy-ends.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
-import type { PolicyTable } from './rules.js'
-import { merge, timestampOf, type Found, type Query } from './scan.js'
-import { Selection } from './selection.js'
+import { clip, merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
 import type { Chunk } from './store.js'
-import { unarchivedOf } from './unarchived.js'
+import type { ArchiveParts } from './archive-parts.js'
 
-export interface HistoryNeeds {
-  readonly options: Pick<ServerOptions, 'limits'>
-  readonly log: Pick<Log, 'base' | 'epochAt' | 'lineage' | 'lineageUpTo'>
-  readonly archive: Archive
-  readonly logTopics: Pick<
-    LogTopics,
-    'all' | 'revision' | 'scan' | 'timestampBehind' | 'totalsAfter' | 'totalsOf'
-  >
-  readonly policies: Pick<PolicyTable, 'of' | 'purgedUpTo' | 'version'>
-}
+/** The newest timestamp that a topic's policy excludes, although the log or a backlog may still hold it. */
+export type PolicyFloors = (topic: string) => Timestamp
 
 export interface Wanted {
   readonly filters: readonly string[]
   readonly broadcasts: boolean
-  /** False for a backlog, which outlasts its topics' policies. */
-  readonly obeysPolicies: boolean
-  readonly mayRead?: (topic: string | undefined) => boolean
+  /** From `policyFloors`. Absent for a backlog, which outlasts its topics' policies. */
+  readonly floors?: PolicyFloors | undefined
+  /** Losses of QoS 0 messages do not count. */
+  readonly reliableOnly?: boolean
 }
 
 /** Bounds the cost of `hiddenUpTo`, per source of topics. */
 const maxVisited = 10_000
 const maxSelected = 1_024
+/** Bounds the cost of `newestExpired`. */
+const maxSearchSteps = 512
+
+type MayRead = (topic: string | undefined) => boolean
 
 export class History {
-  readonly #needs: HistoryNeeds
+  readonly policyEnds: PolicyEnds
 
-  constructor(needs: HistoryNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: ArchiveParts) {
+    this.policyEnds = new PolicyEnds({
+      ...needs,
+      scan: (query) => this.inTimeOrder(query),
+      hiddenUpTo: (topic) =>
+        Math.max(needs.policies.purgedUpTo(topic || undefined), this.beyondAgeOrCount(topic)),
+    })
   }
 
   /** A forward scan that ends at this index stays valid as long as the result is unchanged. */
   revisionUpTo(end: LogIndex): string {
-    const { archive, logTopics, policies, log } = this.#needs
+    const { archive, logTopics, policies, log } = this.needs
     const ofArchive = `${archive.revision} ${policies.version}`
     return end <= log.base ? ofArchive : `${ofArchive} ${logTopics.revision} ${log.base}`
   }
 
-  select({ filters, broadcasts, obeysPolicies, mayRead }: Wanted): Selection {
-    return new Selection(filters, broadcasts, (topic) => {
+  /** Floors that do not rise while a reader uses them, so that it gets each later message or reports it as missed. */
+  policyFloors(): PolicyFloors {
+    const { archive, options, policies } = this.needs
+    const expired = archive.ages.olderThan(options.limits.retentionMs)
+    const known = new Map<string, Timestamp>()
+    return (topic) => {
+      if (known.has(topic)) return known.get(topic)!
+      const policy = policies.of(topic || undefined)
+      if (policy === undefined && !isDeadLetterTopic(topic)) return expired
+      const floor = Math.max(
+        this.beyondAgeOrCount(topic),
+        policy === undefined ? 0 : this.policyEnds.of(policy),
+      )
+      known.set(topic, floor)
+      return floor
+    }
+  }
+
+  select({ filters, broadcasts, floors, reliableOnly }: Wanted, mayRead?: MayRead): Selection {
+    const hiddenUpTo = (topic: string): Timestamp => {
       if (mayRead?.(topic || undefined) === false) return Infinity
-      const purged = this.#needs.policies.purgedUpTo(topic || undefined)
-      return obeysPolicies ? Math.max(purged, this.#beyondPolicy(topic)) : purged
-    })
+      const purged = this.needs.policies.purgedUpTo(topic || undefined)
+      return Math.max(purged, floors?.(topic) ?? 0)
+    }
+    return new Selection(filters, broadcasts, hiddenUpTo, reliableOnly)
+  }
+
+  /**
+   * How many of a run's first messages a stream must leave out, as a scan would.
+   * @param isBehind a stream that is up to date gets every message, even one whose purge is applied in the same turn
+   */
+  hiddenIn(run: LogRun, first: LogIndex, isBehind: boolean): number {
+    const { policies, persistent } = this.needs
+    const purged = isBehind ? policies.purgedUpTo(run.topic) : 0
+    return Math.max(purged + 1 - run.firstTimestamp, persistent.voids.has(first) ? 1 : 0)
   }
 
   /** The highest floor of the selected topics, including those that a scan has not reached. A lower bound. */
   hiddenUpTo(selection: Selection): Timestamp {
-    const { archive, logTopics } = this.#needs
+    const { archive, logTopics } = this.needs
     for (const topics of [logTopics.all, archive.topics.matching(selection)]) {
       let [visited, selected] = [0, 0]
       for (const { topic } of topics) {
@@ -71,9 +105,29 @@ export class History {
     return selection.highestFloor
   }
 
+  /**
+   * The newest selected message from this timestamp on that is still stored, but hidden by the default age; 0: none.
+   * A long search ends with an upper bound.
+   */
+  newestExpired({ filters, broadcasts }: Selection, since: Timestamp, mayRead: MayRead): Timestamp {
+    const { archive, options, policies } = this.needs
+    const upTo = archive.ages.olderThan(options.limits.retentionMs)
+    if (upTo < since || upTo === 0) return 0
+    const selection = new Selection(filters, broadcasts, (name) => {
+      const topic = name || undefined
+      const hasDefaultAge = policies.of(topic) === undefined && this.beyondAgeOrCount(name) === upTo
+      return hasDefaultAge && mayRead(topic) ? policies.purgedUpTo(topic) : Infinity
+    })
+    const bounds = { afterTimestamp: Math.max(0, since - 1), beforeTimestamp: upTo + 1 }
+    let steps = 0
+    for (const { run } of this.inTimeOrder({ ...unbounded, ...bounds, selection, isBackward: true }))
+      if (run !== undefined || ++steps === maxSearchSteps) return run?.lastTimestamp ?? upTo
+    return 0
+  }
+
   /** The messages of this log, by index. The last result is at the query's bound, unless damage ends the scan. */
   *inLogOrder(query: Query): Generator<Found> {
-    const { log, archive, logTopics } = this.#needs
+    const { log, archive, logTopics } = this.needs
     const { isBackward, afterIndex, beforeIndex } = query
     const ranges =
       afterIndex >= log.base ? [] : rangesOf(log.lineageUpTo(log.base), afterIndex, beforeIndex - 1)
@@ -94,7 +148,7 @@ export class History {
 
   /** The same by timestamp, with the messages that only the other side of a partition has ordered. */
   *inTimeOrder(query: Query): Generator<Found> {
-    const { log, archive, logTopics } = this.#needs
+    const { log, archive, logTopics } = this.needs
     const { isBackward, afterTimestamp, beforeTimestamp } = query
     const topics = fewTopicsOf(archive, query)
     const scanOf = function* (range: Range): Generator<Found> {
@@ -103,7 +157,11 @@ export class History {
     }
     const isInTime = (range: Range): boolean =>
       topics?.length !== 0 && range.toTimestamp > afterTimestamp && range.fromTimestamp < beforeTimestamp
-    const ours = within(archive.coverage, rangesOf(log.lineage, 0, log.base)).filter(isInTime)
+    const dropped = rangesOf(log.lineage, 0, log.base)
+    // A damaged batch is not covered, but its other chunks are intact.
+    const ours = [...within(archive.coverage, dropped), ...without(dropped, archive.coverage)].filter(
+      isInTime,
+    )
     const theirs = without(archive.coverage, rangesOf(log.lineage, 0, Infinity)).filter(isInTime)
     const scans = [
       logTopics.scan(query),
@@ -119,9 +177,40 @@ export class History {
     }
   }
 
-  /** An index of this log's archived part that precedes all kept messages from this timestamp on. */
-  indexBefore(timestamp: Timestamp, holes: readonly Range[]): LogIndex {
-    const { log, archive } = this.#needs
+  /** The number of selected messages after this index. It reads only the chunks that count in part. */
+  countAfter(afterIndex: LogIndex, selection: Selection): number {
+    const { archive, log, logTopics } = this.needs
+    const query = { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: log.base + 1 }
+    let count = logTopics.countAfter(afterIndex, selection)
+    for (const { topic, newestTimestamp } of afterIndex < log.base ? archive.topics.matching(selection) : [])
+      for (const chunk of archive.store.ofTopic(topic, newestTimestamp, true)) {
+        if (!this.#isOurs(chunk.batch.epoch, chunk.last) || chunk.first > log.base) continue
+        const floor = selection.floorOf(topic)
+        if (chunk.last <= afterIndex || chunk.lastTimestamp <= floor) break
+        const isWhole = chunk.first > afterIndex && chunk.last <= log.base && chunk.firstTimestamp > floor
+        const content = isWhole ? 'whole' : archive.store.read(chunk)
+        if (typeof content === 'string') count += chunk.count
+        else for (const slice of decodeSlices(content)) count += clip(slice, query)?.run.count ?? 0
+      }
+    return count
+  }
+
+  /** Whether the archive reaches this timestamp. That of a side whose clock was ahead reaches beyond this log. */
+  reaches(timestamp: Timestamp): boolean {
+    return this.needs.archive.coverage.some(({ toTimestamp }) => timestamp <= toTimestamp + 1)
+  }
+
+  /** An index that precedes all kept messages from this timestamp on: the last one, if it is still in the log. */
+  indexBefore(timestamp: Timestamp, end: LogIndex, holes: readonly Range[]): LogIndex {
+    const { log, archive } = this.needs
+    let [low, high] = [log.base, Math.max(log.base, end)]
+    // Timestamps rise along the log.
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2)
+      if (log.at(middle)!.timestamp < timestamp) low = middle
+      else high = middle - 1
+    }
+    if (low > log.base || log.base === 0) return low
     const hole = holes.find(({ toTimestamp }) => toTimestamp >= timestamp)?.from ?? log.base
     try {
       for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
@@ -139,7 +228,7 @@ export class History {
    * archive, the skipped numbers are the ones that this log lacks. Expired publishers have no skip.
    */
   *#unique(scan: Iterable<Found>, { toTimestamp }: Range): Generator<Found> {
-    const { archive, options } = this.#needs
+    const { archive, options } = this.needs
     const skips = archive.skips.filter(([epoch, index]) => this.#isOurs(epoch, index))
     const expiredUpTo = toTimestamp - options.limits.sessionLifetimeMs * ticksPerMs
     for (const item of scan) {
@@ -154,33 +243,39 @@ export class History {
   }
 
   #isOurs(epoch: Epoch, index: LogIndex): boolean {
-    return this.#needs.log.epochAt(index) === epoch
+    return this.needs.log.epochAt(index) === epoch
   }
 
-  /** The newest timestamp that the topic's policy excludes, although the log or a backlog may still hold it. */
-  #beyondPolicy(topic: string): Timestamp {
-    const { archive, logTopics, policies } = this.#needs
+  /** The newest timestamp that the topic's age or count excludes. */
+  beyondAgeOrCount(topic: string): Timestamp {
+    const { archive, log, logTopics, options, policies } = this.needs
     const policy = policies.of(topic || undefined)
-    if (policy === undefined) return 0
+    const { retentionMs, backlogMs } = options.limits
+    // Dead letters are read from the history, and kept like a backlog.
+    if (policy === undefined)
+      return archive.ages.olderThan(isDeadLetterTopic(topic) ? Math.max(retentionMs, backlogMs) : retentionMs)
     const expired = archive.ages.olderThan(policy.ageMs)
     const inLog = logTopics.totalsOf(topic).count
     if (inLog > policy.messages) return Math.max(expired, logTopics.timestampBehind(topic, policy.messages))
     const row = archive.topics.all.get(topic)
-    let excess = unarchivedOf(this.#needs, topic).count + (row?.count ?? 0) - policy.messages
+    let excess = logTopics.totalsAfter(topic, archive.endIn(log)).count + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
-    for (const chunk of excess === 0 ? [] : archive.store.ofTopic(topic, 0)) {
-      // The store has evicted chunks until the next write, but the row no longer counts them.
-      if (chunk.lastTimestamp < row!.oldestTimestamp) continue
+    // The removals before a full count are no gap. But a copy's mark is an upper bound, and may follow kept messages.
+    const removedBefore = (first: Timestamp): Timestamp =>
+      Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
+    for (const chunk of archive.store.ofTopic(topic, 0)) {
+      if (!archive.topics.counts(chunk)) continue
+      if (excess === 0) return removedBefore(chunk.firstTimestamp)
       if (excess === chunk.count) return Math.max(expired, chunk.lastTimestamp)
       if (excess > chunk.count) excess -= chunk.count
       else return Math.max(expired, this.#timestampIn(chunk, excess))
     }
-    return Math.max(expired, row?.removedTimestamp ?? 0)
+    return removedBefore(inLog === 0 ? Infinity : logTopics.timestampBehind(topic, inLog - 1))
   }
 
   /** Of the chunk's message with this ordinal, from 1 on. */
   #timestampIn(chunk: Chunk, ordinal: number): Timestamp {
-    const content = this.#needs.archive.store.read(chunk)
+    const content = this.needs.archive.store.read(chunk)
     let left = ordinal
     for (const { run } of typeof content === 'string' ? [] : decodeSlices(content)) {
       if (left <= run.count) return run.firstTimestamp + left - 1

@@ -1,10 +1,9 @@
 /** An index of the applied log by topic, so that a reader skips other topics without reading the log. */
 import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
-import type { LogProjection } from '../../replication/log/log-projection.js'
-import { entryOverheadBytes, type Log } from '../../replication/log/log.js'
+import { type LogProjection, entryOverheadBytes, type LogView } from '../../replication/services.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { cut, type Slice } from './chunks.js'
-import { firstWhere } from './first-where.js'
+import { firstWhere } from '../common/first-where.js'
 import { clip, type Found, type Query } from './scan.js'
 
 export interface TopicTotals {
@@ -37,7 +36,7 @@ export class LogTopics implements LogProjection {
   readonly #totals = new Map<string, TopicTotals>()
 
   constructor(
-    private readonly log: Pick<Log, 'runFrom' | 'runUpTo'>,
+    private readonly log: Pick<LogView, 'runFrom' | 'runUpTo'>,
     private readonly voids: ReadonlySet<LogIndex> = new Set(),
   ) {}
 
@@ -134,6 +133,28 @@ export class LogTopics implements LogProjection {
       }
     }
     return 0
+  }
+
+  /**
+   * Goes back over the selected messages after an index, until they exceed these bytes.
+   * @returns the bytes left; if negative, also about the newest timestamp that does not fit; and the runs visited
+   */
+  newestWithin(
+    bytes: number,
+    selection: Query['selection'],
+    afterIndex: LogIndex,
+  ): { left: number; upTo: Timestamp; runs: number } {
+    let [left, runs] = [bytes, 0]
+    for (const { topics, start, indexes, timestamps, counts, sizes } of this.#pages.toReversed())
+      for (let k = topics.length - 1; k >= start; k--, runs++) {
+        const last = timestamps[k]! + counts[k]! - 1
+        if (last <= selection.floorOf(topics[k]!.topic)) continue
+        const count = Math.max(0, Math.min(counts[k]!, indexes[k]! + counts[k]! - 1 - afterIndex))
+        const each = sizes[k]! / counts[k]! - entryOverheadBytes
+        if (count * each > left) return { left: -1, upTo: last - Math.floor(left / each), runs }
+        left -= count * each
+      }
+    return { left, upTo: 0, runs }
   }
 
   /** The number of selected messages after this index. */

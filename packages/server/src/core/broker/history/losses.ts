@@ -1,16 +1,16 @@
 /** What a reader of the history cannot get from this server, so that no result is silently short. */
-import type { LogIndex, Timestamp } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Log } from '../../replication/log/log.js'
+import { filtersOverlap, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Archive } from './archive.js'
-import { rangesOf, within, without, type Range } from './ranges.js'
+import { rangesOf, union, within, without, type Range } from './ranges.js'
 import type { PolicyTable } from './rules.js'
-import type { Selection } from './selection.js'
+import type { Selection } from './scan.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface LossesNeeds {
-  readonly options: Pick<ServerOptions, 'limits'>
-  readonly log: Pick<Log, 'at' | 'base' | 'epochAt' | 'lastTimestamp' | 'lineage'>
-  readonly archive: Pick<Archive, 'ages' | 'coverage' | 'forgotten' | 'skips' | 'topics' | 'untracked'>
+export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
+  readonly archive: Pick<
+    Archive,
+    'ages' | 'coverage' | 'damage' | 'forgotten' | 'skips' | 'topics' | 'untracked'
+  >
   readonly policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>
   /** Those of these missing ranges, and any others, that are expected from other servers. */
   readonly expected: (holes: readonly Range[]) => readonly Range[]
@@ -18,16 +18,18 @@ export interface LossesNeeds {
 
 export type Interval = readonly [from: LogIndex, to: LogIndex]
 
-export class Losses {
-  readonly #needs: LossesNeeds
+/** Where a reader's messages may be gone, and those of its durable filters. */
+export interface Lost {
+  readonly lost: readonly Interval[]
+  readonly lostDurable: readonly Interval[]
+}
 
-  constructor(needs: LossesNeeds) {
-    this.#needs = needs
-  }
+export class Losses {
+  constructor(private readonly needs: LossesNeeds) {}
 
   /** The dropped ranges of this log that the archive does not cover, in order. */
   get holes(): Range[] {
-    const { log, archive } = this.#needs
+    const { log, archive } = this.needs
     const dropped = rangesOf(log.lineage, 0, log.base)
     const holes = without(dropped, archive.coverage)
     if (holes.length === 0) return holes
@@ -40,15 +42,20 @@ export class Losses {
     }))
   }
 
-  /** The holes that no copy will fill, and that a policy would still keep. */
-  get missing(): Range[] {
+  /** The holes that no copy will fill. */
+  get unfilled(): Range[] {
     const { holes } = this
-    return without(holes, this.#needs.expected(holes)).filter((hole) => hole.toTimestamp > this.#oldestKept)
+    return holes.length === 0 ? holes : without(holes, this.needs.expected(holes))
+  }
+
+  /** Those that a policy would still keep. */
+  get missing(): Range[] {
+    return this.unfilled.filter((hole) => hole.toTimestamp > this.#oldestKept)
   }
 
   /** The largest part of (`from`, `to`] that can be read without waiting for a copy, from its start or its end. */
   readable([from, to]: Interval, isBackward = false): Interval {
-    const { log, expected } = this.#needs
+    const { log, expected } = this.needs
     if (from >= log.base) return [from, to]
     const { holes } = this
     const awaited = within(holes, expected(holes)).filter((hole) => hole.to > from && hole.from < to)
@@ -57,27 +64,34 @@ export class Losses {
       : [from, Math.max(from, awaited[0]?.from ?? to)]
   }
 
-  /** The disjoint intervals after this index in which selected messages may be gone for good, in order. */
-  after(index: LogIndex, selection: Selection): Interval[] {
-    const { log, archive, expected } = this.#needs
+  /**
+   * The disjoint intervals after this index in which selected messages may be gone, in order.
+   * @param includesExpected also those that are being copied
+   */
+  after(index: LogIndex, selection: Selection, includesExpected = false): Interval[] {
+    const { log, archive, expected } = this.needs
     if (index >= log.base) return []
+    const { reliableOnly } = selection
     let lostUpTo = Math.max(
       index,
-      ...filtersOf(selection).map((filter) => archive.forgotten.of(filter).index),
+      ...filtersOf(selection).map((filter) => archive.forgotten.of(filter, reliableOnly).index),
     )
-    for (const { topic, removedIndex, removedTimestamp } of archive.topics.withRemovals)
-      if (removedIndex > lostUpTo && removedTimestamp > selection.floorOf(topic)) lostUpTo = removedIndex
+    for (const row of archive.topics.withRemovals) {
+      const removed = reliableOnly ? row.removedReliableIndex : row.removedIndex
+      if (removed > lostUpTo && row.removedTimestamp > selection.floorOf(row.topic)) lostUpTo = removed
+    }
     lostUpTo = Math.min(lostUpTo, log.base)
     const { holes } = this
-    const lost = without(holes, expected(holes)).map(
+    const open = without(holes, includesExpected ? [] : expected(holes))
+    const lost = union(archive.damage.narrowed(open, selection)).map(
       ({ from, to }) => [Math.max(from, lostUpTo), to] as const,
     )
     return [[index, lostUpTo] as const, ...lost].filter(([from, to]) => from < to)
   }
 
-  /** The number of messages that `skip` entries in this dropped interval stand for. */
+  /** The number of messages that `skip` entries in this interval stand for. */
   skippedIn([after, upTo]: Interval): number {
-    const { archive, log } = this.#needs
+    const { archive, log } = this.needs
     return archive.skips
       .filter(([epoch, index]) => index > after && index <= upTo && log.epochAt(index) === epoch)
       .reduce((sum, [, , , from, to]) => sum + Math.max(0, to - from + 1), 0)
@@ -85,28 +99,40 @@ export class Losses {
 
   /** Whether a copy is expected of messages between these timestamps. */
   isAwaited(after: Timestamp, before: Timestamp): boolean {
-    return this.#needs.expected(this.holes).some((range) => overlaps(range, after, before))
+    return this.needs.expected(this.holes).some((range) => overlaps(range, after, before))
   }
 
   /** Whether selected messages between these timestamps may be missing, although their policy's age allows them. */
   isIncomplete(selection: Selection, after: Timestamp, before: Timestamp): boolean {
-    const { archive, policies, expected } = this.#needs
+    const { archive, policies, expected } = this.needs
     for (const { topic, removedTimestamp } of archive.topics.withRemovals) {
       if (removedTimestamp <= after || removedTimestamp <= selection.floorOf(topic)) continue
       if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs)) return true
     }
-    const from = Math.max(after, this.#oldestKept)
     const { holes } = this
-    return (
-      archive.untracked > from ||
-      [...holes, ...expected(holes)].some((range) => overlaps(range, from, before))
-    )
+    const lacking = [...archive.damage.narrowed(holes, selection), ...expected(holes)]
+    if (lacking.length === 0 && archive.untracked <= after) return false
+    return filtersOf(selection).some((filter) => {
+      const from = Math.max(after, this.#oldestKeptOf(filter))
+      return (
+        Math.min(archive.untracked, archive.forgotten.of(filter).timestamp) > from ||
+        lacking.some((range) => overlaps(range, from, before))
+      )
+    })
+  }
+
+  /** Whether policies cover all selected topics, and nothing is missing after this timestamp that they would keep. */
+  endsWithPolicies(selection: Selection, after: Timestamp): boolean {
+    const { policies } = this.needs
+    const isCovered = (filter: string | undefined): boolean =>
+      (filter === undefined ? policies.of(undefined) : policies.covering(filter)) !== undefined
+    return filtersOf(selection).every(isCovered) && !this.isIncomplete(selection, after, Infinity)
   }
 
   /** Selected messages up to this timestamp may be gone, for whatever reason. */
   goneUpTo(selection: Selection): Timestamp {
-    const { archive } = this.#needs
-    let gone = this.holes.at(-1)?.toTimestamp ?? 0
+    const { archive } = this.needs
+    let gone = Math.max(0, ...archive.damage.narrowed(this.holes, selection).map((hole) => hole.toTimestamp))
     for (const filter of filtersOf(selection)) gone = Math.max(gone, archive.forgotten.of(filter).timestamp)
     for (const { topic, removedTimestamp } of archive.topics.withRemovals)
       if (removedTimestamp > gone && selection.floorOf(topic) < Infinity) gone = removedTimestamp
@@ -116,12 +142,22 @@ export class Losses {
   get #oldestKept(): Timestamp {
     return Math.min(
       this.#expiredUpTo(),
-      ...this.#needs.policies.all().map(({ ageMs }) => this.#expiredUpTo(ageMs)),
+      ...this.needs.policies.all().map(({ ageMs }) => this.#expiredUpTo(ageMs)),
     )
   }
 
-  #expiredUpTo(ageMs = this.#needs.options.limits.retentionMs): Timestamp {
-    return this.#needs.archive.ages.olderThan(ageMs)
+  /** The same among the policies of this filter's topics; undefined: of broadcasts. */
+  #oldestKeptOf(filter: string | undefined): Timestamp {
+    const { policies } = this.needs
+    if (filter === undefined || isExactFilter(filter)) return this.#expiredUpTo(policies.of(filter)?.ageMs)
+    const others = policies.all().filter((policy) => filtersOverlap(filter, policy.filter))
+    return Math.min(
+      ...[policies.covering(filter), ...others].map((policy) => this.#expiredUpTo(policy?.ageMs)),
+    )
+  }
+
+  #expiredUpTo(ageMs = this.needs.options.limits.retentionMs): Timestamp {
+    return this.needs.archive.ages.olderThan(ageMs)
   }
 }
 
@@ -130,15 +166,3 @@ const filtersOf = ({ filters, broadcasts }: Selection): readonly (string | undef
 
 const overlaps = ({ fromTimestamp, toTimestamp }: Range, after: Timestamp, before: Timestamp): boolean =>
   toTimestamp > after && fromTimestamp + 1 < before
-
-/** Counts within the parts of (`from`, `to`] that lie in these intervals. */
-export function countIn(
-  intervals: readonly Interval[],
-  [from, to]: Interval,
-  between: (after: LogIndex, upTo: LogIndex) => number,
-): number {
-  return intervals.reduce((sum, [start, end]) => {
-    const [after, upTo] = [Math.max(from, start), Math.min(to, end)]
-    return after < upTo ? sum + between(after, upTo) : sum
-  }, 0)
-}

@@ -1,6 +1,6 @@
 /** The history of a server without `--data`, and the simulator's disk. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
-import { firstWhere } from './first-where.js'
+import { firstWhere } from '../common/first-where.js'
 import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from './store.js'
 
 interface StoredBatch {

@@ -3,7 +3,7 @@
  * messages here, so a wall clock that jumps ahead expires nothing early.
  */
 import type { Timestamp } from '@jwp/protocol'
-import { firstWhere } from './first-where.js'
+import { firstWhere } from '../common/first-where.js'
 
 /** Messages up to this timestamp are at least this old. */
 export type AgeMark = readonly [upTo: Timestamp, ageMs: number]

@@ -64,6 +64,12 @@ export interface HistoryStore {
   readonly isLost?: boolean
   /** Free space, including what compaction can reclaim. Infinity in memory. */
   readonly spareBytes: number
+  /** The size of the disk. Undefined in memory, or if the file system reports none. */
+  readonly diskBytes?: number | undefined
   /** A lower bound for the time between the last write of the previous run and the opening of the store. */
   readonly downtimeMs: number
 }
+
+export type HistoryEffect =
+  /** One at a time. Answered by `history-stored`, `history-replaced` or `store-failed`. */
+  { readonly type: 'store-history'; readonly write: HistoryWrite }

@@ -1,10 +1,10 @@
 /** What the history holds and has removed of each topic. The table is in memory; its changes go to the store. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { heapCosts } from '../quotas/heap-costs.js'
-import { TopicTree } from '../topic-tree.js'
-import { sizeOf } from './chunks.js'
+import { TopicTree } from '../common/topic-tree.js'
+import { sizeOf, type Reliability } from './chunks.js'
 import type { Position } from './forgotten.js'
-import type { Selection } from './selection.js'
+import type { Selection } from './scan.js'
 import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
 
 export interface TopicRow {
@@ -19,12 +19,24 @@ export interface TopicRow {
   /** The newest message that was removed although a reader may still ask for it; 0: none. */
   removedIndex: LogIndex
   removedTimestamp: Timestamp
+  /** The same among the messages that an MQTT session would get. */
+  removedReliableIndex: LogIndex
+  /** The ends of the newest chunks that may hold such messages, and others. */
+  reliableUpTo: Timestamp
+  unreliableUpTo: Timestamp
+  /** The oldest chunks, as far as they are known to hold no others. Not stored. */
+  readonly thinned: { upTo: Timestamp; count: number; bytes: number }
+  /** No chunk holds messages from both sides of this timestamp. Not stored. */
+  trimmedUpTo: Timestamp
+  /** When its policy may next cut a chunk. Not stored. */
+  nextCutMs: number
 }
 
 /** The layout of a `TopicRecord`. */
 const fields = [
   ...(['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp'] as const),
   ...(['removedIndex', 'removedTimestamp'] as const),
+  ...(['removedReliableIndex', 'reliableUpTo', 'unreliableUpTo'] as const),
 ]
 
 function branchOf(topic: string): string {
@@ -47,9 +59,19 @@ export class TopicRows {
   readonly #changed = new Set<TopicRow>()
 
   constructor(records: Iterable<readonly [string, TopicRecord]>) {
+    this.load(records)
+  }
+
+  /** The table must be empty. */
+  load(records: Iterable<readonly [string, TopicRecord]>): void {
     for (const [topic, record] of records) {
       const row = this.#open(topic)
       for (const [k, field] of fields.entries()) row[field] = record[k] ?? 0
+      if (record.length < fields.length) {
+        // Older releases did not tell messages apart.
+        row.removedReliableIndex = row.removedIndex
+        row.reliableUpTo = row.unreliableUpTo = row.newestTimestamp
+      }
       if (row.removedTimestamp > 0) this.withRemovals.add(row)
       this.bytes += row.bytes
       this.count += row.count
@@ -72,6 +94,12 @@ export class TopicRows {
     for (const filter of filters) yield* this.#tree.matching(filter)
   }
 
+  /** False for an evicted chunk, which a disk still has until its next write ends. */
+  counts({ topic, lastTimestamp }: Chunk): boolean {
+    const row = this.all.get(topic)
+    return row !== undefined && row.count > 0 && lastTimestamp >= row.oldestTimestamp
+  }
+
   added(chunk: Chunk): void {
     const row = this.#edit(chunk.topic)
     const isFirst = row.count === 0
@@ -81,12 +109,22 @@ export class TopicRows {
     this.#count(row, chunk, 1)
   }
 
+  /** Call after `added`, unless the chunk replaces another. */
+  classify({ topic, firstTimestamp, lastTimestamp }: Chunk, reliability: Reliability): void {
+    const row = this.#edit(topic)
+    if (reliability !== 'unreliable') row.reliableUpTo = Math.max(row.reliableUpTo, lastTimestamp)
+    if (reliability !== 'reliable') row.unreliableUpTo = Math.max(row.unreliableUpTo, lastTimestamp)
+    if (firstTimestamp <= row.trimmedUpTo) row.trimmedUpTo = 0
+    if (firstTimestamp <= row.thinned.upTo) Object.assign(row.thinned, { upTo: 0, count: 0, bytes: 0 })
+  }
+
   deleted(chunk: Chunk): void {
     this.#count(this.#edit(chunk.topic), chunk, -1)
   }
 
-  markRemoved(topic: string, { index, timestamp }: Position): void {
+  markRemoved(topic: string, { index, timestamp }: Position, reliableIndex = index): void {
     const row = this.#edit(topic)
+    row.removedReliableIndex = Math.max(row.removedReliableIndex, reliableIndex)
     row.removedIndex = Math.max(row.removedIndex, index)
     row.removedTimestamp = Math.max(row.removedTimestamp, timestamp)
     this.withRemovals.add(row)
@@ -94,7 +132,7 @@ export class TopicRows {
 
   clearRemoved(row: TopicRow): void {
     this.#changed.add(row)
-    row.removedIndex = row.removedTimestamp = 0
+    row.removedIndex = row.removedTimestamp = row.removedReliableIndex = 0
     this.withRemovals.delete(row)
   }
 
@@ -107,7 +145,10 @@ export class TopicRows {
 
   /** Later indexes belong to another log. */
   truncateTo(end: LogIndex): void {
-    for (const row of this.withRemovals) if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end
+    for (const row of this.withRemovals) {
+      if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end
+      row.removedReliableIndex = Math.min(row.removedReliableIndex, end)
+    }
   }
 
   takeChanges(): HistoryWrite['topics'] {
@@ -124,7 +165,7 @@ export class TopicRows {
 
   #count(row: TopicRow, chunk: Chunk, sign: 1 | -1): void {
     if (row.count === 0) this.#fill(row, 1)
-    for (const totals of [row, this]) {
+    for (const totals of chunk.lastTimestamp <= row.thinned.upTo ? [row, this, row.thinned] : [row, this]) {
       totals.count += sign * chunk.count
       totals.bytes += sign * sizeOf(chunk)
     }
@@ -155,6 +196,12 @@ export class TopicRows {
       newestTimestamp: 0,
       removedIndex: 0,
       removedTimestamp: 0,
+      removedReliableIndex: 0,
+      reliableUpTo: 0,
+      unreliableUpTo: 0,
+      thinned: { upTo: 0, count: 0, bytes: 0 },
+      trimmedUpTo: 0,
+      nextCutMs: 0,
     }
     this.all.set(topic, row)
     if (topic !== '') this.#tree.set(topic, row)

@@ -1,15 +1,10 @@
 /** Counts a message's local subscribers by delivery state. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
-import type { ReadingRights } from '../acl/reading-rights.js'
 import type { Stream } from '../delivery/stream.js'
-import type { Streams } from '../delivery/streams.js'
-import type { Readers, TopicReaders } from '../delivery/topic-readers.js'
+import type { Readers } from '../sessions/topic-readers.js'
+import type { DeliveryParts } from '../delivery/parts.js'
 
-export interface AudienceNeeds {
-  readonly streams: Pick<Streams, 'all' | 'isStuck'>
-  readonly topicReaders: Pick<TopicReaders, 'of'>
-  readonly readingRights: Pick<ReadingRights, 'among' | 'begin'>
-}
+export type AudienceNeeds = Pick<DeliveryParts, 'readingRights' | 'streams' | 'topicReaders'>
 
 export interface Reach {
   readonly reached: number

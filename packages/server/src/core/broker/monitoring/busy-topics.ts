@@ -1,9 +1,6 @@
 /** The busiest topics among recent messages. Computed from the log on demand, so publishing pays nothing. */
 import { inboxKindOf, type ClientId, type LogIndex } from '@jwp/protocol'
-import type { Streams } from '../delivery/streams.js'
-import type { TopicReaders } from '../delivery/topic-readers.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
+import type { DeliveryParts } from '../delivery/parts.js'
 
 /** Runs scanned per query, newest first; the scan blocks other work. */
 const maxRuns = 8_192
@@ -11,12 +8,7 @@ const maxTopics = 50
 /** Subscribers compared to deduplicate those with several matching filters. */
 const maxCompared = 1_000
 
-export interface BusyTopicsNeeds {
-  readonly log: Pick<Log, 'activitiesBetween' | 'base' | 'runUpTo'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly topicReaders: Pick<TopicReaders, 'of'>
-  readonly streams: Pick<Streams, 'all'>
-}
+export type BusyTopicsNeeds = Pick<DeliveryParts, 'commit' | 'log' | 'streams' | 'topicReaders'>
 
 export interface BusyTopics {
   /** The log range (`after`, `upTo`]. */

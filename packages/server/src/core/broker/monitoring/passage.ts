@@ -43,3 +43,7 @@ export interface Passage {
 export type TraceWord =
   /** Sent first. From this timestamp on, servers with the same trace sample the same messages. */
   { readonly says: 'begins'; readonly from: Timestamp } | ({ readonly says: 'passage' } & Passage)
+
+export type TraceEffect =
+  /** What the trace of an operator has seen. */
+  { readonly type: 'traced'; readonly trace: number; readonly word: TraceWord }

@@ -12,7 +12,7 @@ import {
   type LogRun,
   type Timestamp,
 } from '@jwp/protocol'
-import type { MessageCodec } from '../message-codec.js'
+import type { MessageCodec } from '../common/message-codec.js'
 import type { Arrivals } from './arrivals.js'
 import type { Reach } from './audience.js'
 import type { Passage, TraceWish } from './passage.js'
@@ -29,8 +29,6 @@ export interface TraceNeeds {
 }
 
 export class Trace {
-  readonly #needs: TraceNeeds
-  readonly #options: TraceWish
   readonly #intervalTicks: number
   /** The earliest timestamp of the next sample. */
   #from: Timestamp
@@ -40,9 +38,11 @@ export class Trace {
   readonly #matching = new Map<string, boolean>()
 
   /** @param last the log's last timestamp; sampling starts with the next interval */
-  constructor(needs: TraceNeeds, options: TraceWish, last: Timestamp) {
-    this.#needs = needs
-    this.#options = options
+  constructor(
+    private readonly needs: TraceNeeds,
+    private readonly options: TraceWish,
+    last: Timestamp,
+  ) {
     this.#intervalTicks = Math.ceil((1_000 * ticksPerMs) / options.perSecond)
     this.#from = this.#intervalAfter(last)
   }
@@ -52,7 +52,7 @@ export class Trace {
   }
 
   matches(topic: string | undefined): boolean {
-    const { filter } = this.#options
+    const { filter } = this.options
     if (filter === undefined) return true
     if (topic === undefined || filter === broadcastFilter)
       return topic === undefined && filter === broadcastFilter
@@ -102,7 +102,7 @@ export class Trace {
   }
 
   #follow(run: LogRun, k: number, index: LogIndex, here: Pick<Passage, 'isPlacedHere' | 'loggedMs'>): void {
-    const { arrivals, codec } = this.#needs
+    const { arrivals, codec } = this.needs
     const { epoch, publisher, topic } = run
     const body = run.bodyAt(k)
     const n = run.firstN + k
@@ -110,7 +110,7 @@ export class Trace {
     this.#followed.push({
       ...{ epoch, index, timestamp, publisher, n, topic, bytes: body.length },
       username: codec.userOf(body),
-      activity: this.#options.withActivities ? codec.payloadOf(body, maxActivityBytes) : undefined,
+      activity: this.options.withActivities ? codec.payloadOf(body, maxActivityBytes) : undefined,
       passedOver: this.#passedOver,
       arrived: arrivals.of(publisher, n),
       ...here,

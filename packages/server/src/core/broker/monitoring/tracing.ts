@@ -3,40 +3,29 @@
  * server. Without an active trace, nothing is recorded or scanned.
  */
 import type { EntryRun, LogIndex } from '@jwp/protocol'
-import type { Commit } from '../../replication/log/commit.js'
-import type { LogFollower } from '../../replication/log/log-follower.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Outbox } from '../../outbox.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { MessageCodec } from '../message-codec.js'
+import type { LogFollower } from '../../replication/services.js'
 import { Arrivals, type Arrival } from './arrivals.js'
 import { reachOf, type AudienceNeeds } from './audience.js'
-import type { TraceWish } from './passage.js'
+import type { TraceWish, TraceEffect } from './passage.js'
 import { Trace } from './trace.js'
+import type { Effects } from '../../base/outbox.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface TracingNeeds extends AudienceNeeds {
-  readonly time: TurnTime
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly log: Pick<Log, 'base' | 'last' | 'lastTimestamp' | 'runsBetween'>
-  readonly commit: Pick<Commit, 'applied' | 'index'>
-  readonly codec: Pick<MessageCodec, 'payloadOf' | 'userOf'>
-  readonly outbox: Pick<Outbox, 'push'>
+export interface TracingNeeds
+  extends AudienceNeeds, Pick<CommonParts, 'codec' | 'commit' | 'log' | 'role' | 'time'> {
+  readonly outbox: Effects<TraceEffect>
 }
 
 export class Tracing implements LogFollower {
-  readonly #needs: TracingNeeds
   readonly #traces = new Map<number, Trace>()
   readonly #arrivals = new Arrivals()
   /** The last log index scanned. */
   #seen: LogIndex = 0
 
-  constructor(needs: TracingNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: TracingNeeds) {}
 
   begin(id: number, options: TraceWish): void {
-    const { log, codec, outbox } = this.#needs
+    const { log, codec, outbox } = this.needs
     if (this.#traces.size === 0) this.#seen = log.last
     const trace = new Trace({ arrivals: this.#arrivals, codec }, options, log.lastTimestamp)
     this.#traces.set(id, trace)
@@ -52,7 +41,7 @@ export class Tracing implements LogFollower {
   arrived(run: EntryRun, from: Arrival['from']): void {
     if (this.#traces.size === 0 || run.kind !== 'activity') return
     for (const trace of this.#traces.values())
-      if (trace.matches(run.topic)) return this.#arrivals.came(run, { atMs: this.#needs.time.nowMs, from })
+      if (trace.matches(run.topic)) return this.#arrivals.came(run, { atMs: this.needs.time.nowMs, from })
   }
 
   truncateTo(end: LogIndex): void {
@@ -69,19 +58,19 @@ export class Tracing implements LogFollower {
   /** Called at the end of a turn, after delivery to clients. */
   look(): void {
     if (this.#traces.size === 0) return
-    const { commit, time, outbox } = this.#needs
+    const { commit, time, outbox } = this.needs
     this.#scanLog()
     for (const [id, trace] of this.#traces) {
       if (trace.isIdle) continue
       const reach = ({ topic, index }: { topic: string | undefined; index: LogIndex }) =>
-        reachOf(this.#needs, topic, index)
+        reachOf(this.needs, topic, index)
       for (const passage of trace.advance(commit.index, commit.applied, time.nowMs, reach))
         outbox.push({ type: 'traced', trace: id, word: { says: 'passage', ...passage } })
     }
   }
 
   #scanLog(): void {
-    const { log, role, time } = this.#needs
+    const { log, role, time } = this.needs
     if (log.last === this.#seen) return
     const here = { isPlacedHere: role.isRoot, loggedMs: time.nowMs }
     let index = Math.max(this.#seen, log.base) + 1

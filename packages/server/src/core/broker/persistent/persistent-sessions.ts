@@ -11,30 +11,36 @@ import {
   ticksPerMs,
   type LogEntry,
   type LogIndex,
+  type LogPosition,
   type LogRun,
-  type Platform,
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
-import type { Restart } from '../../replication/log/log-projection.js'
-import type { Log } from '../../replication/log/log.js'
-import type { TurnTime } from '../../turn-time.js'
-import { bodyOf, defined } from '../keyed-table.js'
-import { commonIndex } from './positions.js'
-import { isShared, operationsShape, type Operation, type OperationOf, type SessionRow } from './rows.js'
+import type { Restart } from '../../replication/services.js'
+import { bodyOf, defined } from '../common/keyed-table.js'
+import { commonIndex } from '../common/positions.js'
+import {
+  formerName,
+  isShared,
+  operationsShape,
+  type Operation,
+  type OperationOf,
+  type PendingFilter,
+  type SessionRow,
+} from './rows.js'
 import { SessionRows } from './session-rows.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface PersistentSessionsNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly time: TurnTime
-  readonly log: Pick<Log, 'lastOf'>
+export interface PersistentSessionsNeeds extends Pick<CommonParts, 'log' | 'platform' | 'time'> {
   /** A connection at this server was logged. */
-  readonly onConnected: (home: PublisherId) => void
+  readonly onConnected: (server: PublisherId) => void
 }
 
 /** A client resends what was in flight right after it reconnects. */
 const resendTicks = 10_000 * ticksPerMs
 const maxResends = 8_192
+/** A crashed server may return from its disk with the originals for this long. */
+const keepResendsTicks = 86_400_000 * ticksPerMs
 
 interface At {
   readonly index: LogIndex
@@ -42,25 +48,25 @@ interface At {
 }
 
 export class PersistentSessions extends SessionRows {
-  readonly #needs: PersistentSessionsNeeds
-  /** Indexes of messages that nobody gets. Each would be the first of its run. */
+  /** Indexes of messages that no subscriber gets. Each would be the first of its run. */
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   /** Called when a session changes hands or ends; without a key after a snapshot. */
   onChanged: (key?: string) => void = () => undefined
+  /** Called when the root ends a connection of a server that is gone. */
+  onLost: (key: string, stamp: number) => void = () => undefined
 
-  constructor(needs: PersistentSessionsNeeds) {
+  constructor(private readonly needs: PersistentSessionsNeeds) {
     super()
-    this.#needs = needs
   }
 
   /** The servers that hold sessions and have not been declared gone. */
-  *homes(): Generator<PublisherId> {
-    for (const home of this.connectedAt.keys()) if (this.isHome(home)) yield asPublisherId(home)
+  *ownerServers(): Generator<PublisherId> {
+    for (const server of this.connectedAt.keys()) if (this.isOwnerServer(server)) yield asPublisherId(server)
   }
 
-  isHome(server: string): boolean {
+  isOwnerServer(server: string): boolean {
     return this.connectedAt.has(server) && this.get('', 'g', server) === undefined
   }
 
@@ -69,21 +75,28 @@ export class PersistentSessions extends SessionRows {
     return this.#endedMs.get(key)
   }
 
-  /** The filters that wait for messages up to this index, each with its cursor. */
-  *pending(upTo: LogIndex): Generator<readonly [filter: string, cursor: LogIndex]> {
-    for (const key of this.sessions.keys()) {
-      const mark = this.get(key, 'p')?.mark ?? Infinity
-      if (mark >= upTo) continue
-      for (const [filter, { qos, after }] of this.all(key, 's'))
-        if (qos > 0 && !isShared(filter)) yield [filter, Math.max(mark, after)]
-    }
+  /** The filters that wait for messages up to this index. */
+  *pending(upTo: LogIndex): Generator<PendingFilter> {
+    for (const key of this.sessions.keys())
+      if ((this.get(key, 'p')?.mark ?? Infinity) < upTo) yield* this.pendingOf(key)
+  }
+
+  *pendingOf(key: string): Generator<PendingFilter> {
+    const mark = this.get(key, 'p')?.mark ?? Infinity
+    for (const [filter, { qos, after }] of this.all(key, 's'))
+      if (qos > 0 && !isShared(filter)) yield [filter, Math.max(mark, after), 'reliable']
+    for (const { filter, qos, after } of this.formerOf(key))
+      if (qos > 0) yield [filter, Math.max(mark, after), 'reliable']
   }
 
   /** A message that names its connection is published after another kind of entry, so it begins a run. */
   applyActivities(run: LogRun, index: LogIndex): void {
     if (!hasMeta(run.bytes, run.start)) return
-    const { session, stamp, receipt } = metaOf(run.bodyAt(0), this.#needs.platform)
-    if (session === undefined || stamp === undefined) return
+    const { session, stamp, receipt, origin } = metaOf(run.bodyAt(0), this.needs.platform)
+    if (session === undefined) return
+    if (origin?.length === 3 && !this.#receiveResendable(index, session, origin, run.firstTimestamp))
+      this.voids.add(index)
+    if (stamp === undefined) return
     const counts =
       receipt === undefined
         ? this.#takeWill(index, session, stamp, run.publisher)
@@ -92,17 +105,17 @@ export class PersistentSessions extends SessionRows {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const { platform } = this.#needs
+    const { platform } = this.needs
     if (entry.kind === 'session')
       for (const operation of bodyOf(entry, operationsShape, platform) ?? [])
         this.#run(operation, { index, entry })
     else if (entry.kind === 'gone') {
       const { server, connections } = bodyOf(entry, goneBodyShape, platform) ?? {}
-      if (server !== undefined && connections === undefined && this.isHome(server))
+      if (server !== undefined && connections === undefined && this.isOwnerServer(server))
         this.set(index, '', ['g', server], index)
     } else if (entry.kind === 'marker' && isRestoredTerm(entry.epoch))
       // Clients have acknowledged things that the backup does not know of.
-      for (const key of [...this.keys()]) this.deleteAll(index, key, 'h', 'p', 's', 'i', 'r', 'w', 'g')
+      for (const key of [...this.keys()]) this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r', 'w', 'g')
   }
 
   override truncateTo(end: LogIndex): void {
@@ -129,7 +142,8 @@ export class PersistentSessions extends SessionRows {
     const { index, entry } = at
     const { key, stamp } = operation
     if (operation.does === 'alive') return this.set(index, '', ['g', entry.publisher], undefined)
-    if (operation.does === 'connect') return this.#connect(operation, at)
+    if (operation.does === 'connect')
+      return operation.isAgain === true ? this.#rejoin(operation, at) : this.#connect(operation, at)
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['w', stamp], undefined)
     const row = this.sessions.get(key)
     if (row === undefined) return
@@ -137,12 +151,15 @@ export class PersistentSessions extends SessionRows {
     switch (operation.does) {
       case 'subscribe': {
         const { filter, qos, noLocal, retainAsPublished, identifier } = operation
-        const after = this.get(key, 's', filter)?.after ?? commonIndex(this.#needs.log, operation.at, index)
+        if (isHolder && operation.keepsFormer === true) this.#keepFormer(index, key, filter, operation.at)
+        const after = this.get(key, 's', filter)?.after ?? commonIndex(this.needs.log, operation.at, index)
         if (isHolder)
           this.set(index, key, ['s', filter], defined({ qos, noLocal, retainAsPublished, identifier, after }))
         return
       }
       case 'unsubscribe':
+        if (isHolder && operation.at !== undefined)
+          this.#keepFormer(index, key, operation.filter, operation.at)
         return isHolder ? this.set(index, key, ['s', operation.filter], undefined) : undefined
       case 'release':
         // An old holder's release must not close an id that its successor uses.
@@ -158,9 +175,9 @@ export class PersistentSessions extends SessionRows {
         else if (row.previous === stamp) this.#forgetPrevious(index, key, row)
         return
       case 'lose':
-        if (isHolder && row.endedAt === undefined && operation.term === entry.epoch)
-          this.#end(at, key, { ...row, previous: stamp })
-        return
+        if (!(isHolder && row.endedAt === undefined && operation.term === entry.epoch)) return
+        this.onLost(key, stamp)
+        return this.#end(at, key, { ...row, previous: stamp })
       case 'expire':
         if (isHolder && row.endedAt !== undefined) this.#delete(index, key)
     }
@@ -179,10 +196,11 @@ export class PersistentSessions extends SessionRows {
       const isDue = resumed === undefined || row.delayMs === 0 || (row.dueAt ?? Infinity) <= entry.timestamp
       this.set(index, key, ['w', its], isDue ? { ...row, dueAt: entry.timestamp } : undefined)
     }
-    if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'i', 'r')
+    if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'f', 'i', 'r')
     const mayBeLate = resumed !== undefined && (wasConnected || resumed.previous !== undefined)
-    // Resends stay recorded through a series of failovers, and until a connection has ended in order.
-    if (!mayBeLate || this.all(key, 'r').length > maxResends) this.deleteAll(index, key, 'r')
+    const resendsUntil = mayBeLate ? entry.timestamp + resendTicks : resumed?.resendsUntil
+    const keepsResends = resendsUntil !== undefined && entry.timestamp < resendsUntil + keepResendsTicks
+    if (!keepsResends || this.all(key, 'r').length > maxResends) this.deleteAll(index, key, 'r')
     this.set(index, key, ['h'], {
       ...{
         username,
@@ -193,23 +211,48 @@ export class PersistentSessions extends SessionRows {
         createdBy: resumed?.createdBy ?? stamp,
       },
       ...(wasConnected && resumed !== undefined && { previous: before.stamp }),
-      ...(mayBeLate && { resendsUntil: entry.timestamp + resendTicks }),
+      ...(keepsResends && { resendsUntil }),
     })
     if (will !== undefined) this.set(index, key, ['w', stamp], will)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['p'], { mark: index, acknowledged: [], assigned: [] })
     this.#forgetIfIdle(index, before?.home)
-    this.#needs.onConnected(entry.publisher)
+    this.needs.onConnected(entry.publisher)
+    this.onChanged(key)
+  }
+
+  /** Undoes `lose`, unless another connection has come since, or the session has expired. */
+  #rejoin({ key, stamp, username, clientId, expiryMs }: OperationOf<'connect'>, { index, entry }: At): void {
+    const before = this.sessions.get(key)
+    if (before === undefined ? expiryMs > 0 : before.stamp !== stamp || before.previous !== stamp) return
+    const row = before ?? { username, clientId, expiryMs, stamp, home: entry.publisher, createdBy: stamp }
+    this.set(index, key, ['h'], defined({ ...row, endedAt: undefined, previous: undefined }))
+    const will = this.get(key, 'w', stamp)
+    if (will !== undefined) this.set(index, key, ['w', stamp], defined({ ...will, dueAt: undefined }))
+    this.#endedMs.delete(key)
+    this.needs.onConnected(entry.publisher)
     this.onChanged(key)
   }
 
   #progress({ key, at, mark, acknowledged, assigned }: OperationOf<'progress'>, index: LogIndex): void {
-    const common = commonIndex(this.#needs.log, at, index)
+    const common = commonIndex(this.needs.log, at, index)
     this.set(index, key, ['p'], {
       mark: Math.min(mark, common),
       acknowledged: acknowledged.filter((each) => each <= common),
       assigned: assigned.map((each) => (each.index <= common ? each : { ...each, index: 0 })),
     })
+    for (const row of this.formerOf(key))
+      if (row.until <= Math.min(mark, common)) this.set(index, key, ['f', formerName(row)], undefined)
+  }
+
+  /** Ends a subscription at this position. */
+  #keepFormer(index: LogIndex, key: string, filter: string, at: LogPosition): void {
+    const row = this.get(key, 's', filter)
+    const until = commonIndex(this.needs.log, at, index)
+    if (row === undefined || until <= row.after) return
+    const former = { ...row, filter, until }
+    this.set(index, key, ['f', formerName(former)], former)
+    this.set(index, key, ['s', filter], undefined)
   }
 
   #forgetPrevious(index: LogIndex, key: string, { previous, ...row }: SessionRow): void {
@@ -222,7 +265,7 @@ export class PersistentSessions extends SessionRows {
     const will = this.get(key, 'w', row.stamp)
     const dueAt = timestamp + Math.min(will?.delayMs ?? 0, row.expiryMs) * ticksPerMs
     if (will !== undefined) this.set(index, key, ['w', row.stamp], { ...will, dueAt })
-    this.#endedMs.set(key, this.#needs.time.nowMs)
+    this.#endedMs.set(key, this.needs.time.nowMs)
     if (row.expiryMs === 0) this.#delete(index, key)
     else this.set(index, key, ['h'], { ...row, endedAt: timestamp })
     this.#forgetIfIdle(index, row.home)
@@ -232,11 +275,11 @@ export class PersistentSessions extends SessionRows {
   /** Its wills stay until they are published. */
   #delete(index: LogIndex, key: string): void {
     this.#endedMs.delete(key)
-    this.deleteAll(index, key, 'h', 'p', 's', 'i', 'r')
+    this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r')
   }
 
-  #forgetIfIdle(index: LogIndex, home: PublisherId | undefined): void {
-    if (home !== undefined && !this.connectedAt.has(home)) this.set(index, '', ['g', home], undefined)
+  #forgetIfIdle(index: LogIndex, server: PublisherId | undefined): void {
+    if (server !== undefined && !this.connectedAt.has(server)) this.set(index, '', ['g', server], undefined)
   }
 
   /** Only the first counts, and before it is due only one from its connection's server. */
@@ -246,6 +289,24 @@ export class PersistentSessions extends SessionRows {
       return false
     this.set(index, key, ['w', stamp], undefined)
     return true
+  }
+
+  /** For QoS 1. @returns false if it comes late from an earlier connection, and the client has resent it since */
+  #receiveResendable(
+    index: LogIndex,
+    key: string,
+    [stamp, id, hash]: readonly [number, number, number],
+    timestamp: Timestamp,
+  ): boolean {
+    const row = this.sessions.get(key)
+    if (row === undefined || stamp < row.createdBy) return true
+    const name = `${id}.${hash}.1`
+    const isResent = (this.get(key, 'r', name) ?? 0) > stamp
+    // One resend stands for one message, although an earlier one may have had the same id and payload.
+    if (isResent) this.set(index, key, ['r', name], undefined)
+    else if (stamp === row.stamp && timestamp < (row.resendsUntil ?? 0) && this.sizeOf(key) < maxResends)
+      this.set(index, key, ['r', name], stamp)
+    return !isResent
   }
 
   /** @returns false for a repeat */

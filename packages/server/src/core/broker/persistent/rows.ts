@@ -17,11 +17,11 @@ import {
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
-import { operationList } from '../keyed-table.js'
+import { operationList } from '../common/keyed-table.js'
 
 export interface SessionRow {
   readonly username: string
-  /** For operators; cut if long. */
+  /** For operators; truncated if long. */
   readonly clientId: string
   /** Identifies the latest connection. The highest stamp holds the session. */
   readonly stamp: number
@@ -49,19 +49,36 @@ export interface SubscriptionOptions {
 /** A consumer group keeps the messages of such a subscription, not the session. */
 export const isShared = (filter: string): boolean => filter.startsWith('$share/')
 
+/** A filter that waits for the messages after its cursor: for all, or for those above QoS 0. */
+export type PendingFilter = readonly [filter: string, cursor: LogIndex, wants: 'all' | 'reliable']
+
 export interface SubscriptionRow extends SubscriptionOptions {
   /** It matches messages after this index. */
   readonly after: LogIndex
 }
 
+/** A subscription that was replaced or ended before its messages had been delivered. Feature level 4. */
+export interface FormerRow extends SubscriptionRow {
+  readonly filter: string
+  /** It matches messages up to this index. */
+  readonly until: LogIndex
+}
+
+export const formerName = ({ until, filter }: FormerRow): string => `${until}/${filter}`
+
 /** A message that has a packet id. */
 export interface Assignment {
+  /** 0: a retained message that has not been sent yet. Feature level 4. */
   readonly id: number
   readonly index: LogIndex
   /** `received`: the client has it, and only the id remains to be released. */
   readonly state: 'qos-1' | 'qos-2' | 'received'
   /** The topic, if it was sent as a retained message. */
   readonly retained?: string | undefined
+  /** Of the subscription that has brought a retained message. Feature level 4. */
+  readonly identifier?: number | undefined
+  /** With id 0: it follows the stream up to this index. */
+  readonly after?: LogIndex | undefined
 }
 
 /** Delivery to a session: a mark, and the exceptions beyond it. */
@@ -99,17 +116,28 @@ export interface WillAuthor {
 
 /** Each names a session, and the connection that it comes from or is about. */
 export type Operation = { readonly key: string; readonly stamp: number } & (
-  | ({ readonly does: 'connect'; readonly isClean: boolean; readonly will?: WillRow | undefined } & Pick<
-      SessionRow,
-      'clientId' | 'expiryMs' | 'username'
-    >)
-  | ({ readonly does: 'subscribe'; readonly filter: string; readonly at: LogPosition } & SubscriptionOptions)
-  | { readonly does: 'unsubscribe'; readonly filter: string }
+  | ({
+      readonly does: 'connect'
+      readonly isClean: boolean
+      readonly will?: WillRow | undefined
+      /** The root has ended this connection, but it lives. Feature level 4. */
+      readonly isAgain?: boolean | undefined
+    } & Pick<SessionRow, 'clientId' | 'expiryMs' | 'username'>)
+  | ({
+      readonly does: 'subscribe'
+      readonly filter: string
+      readonly at: LogPosition
+    } & SubscriptionOptions & {
+        /** The subscription that it replaces still applies up to `at`. Feature level 4. */
+        readonly keepsFormer?: boolean | undefined
+      })
+  /** With `at`, the subscription still applies up to there. Feature level 4. */
+  | { readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined }
   | { readonly does: 'release'; readonly id: number }
   /** Its indexes are those of the log that ends at `at`. */
   | ({ readonly does: 'progress'; readonly at: LogPosition } & ProgressRow)
   | { readonly does: 'end'; readonly expiryMs: number; readonly keepsWill: boolean }
-  /** From the root: its server is gone. Void in any other term, since a server that was cut off thinks so of all. */
+  /** From the root: its server is gone. Void in any other term, since a server that is partitioned thinks so of all. */
   | { readonly does: 'lose'; readonly term: string }
   | { readonly does: 'expire' }
   /** The publishing server was declared gone, but lives. `key` is empty. */
@@ -127,6 +155,8 @@ const assignment = record({
   index: count,
   state: oneOf<Assignment['state']>(['qos-1', 'qos-2', 'received']),
   retained: maybe(topic),
+  identifier: maybe(count),
+  after: maybe(count),
 })
 const progress = {
   mark: count,
@@ -144,6 +174,12 @@ export const sessionRowShape: Check<SessionRow> = record({
   resendsUntil: maybe(count),
 })
 export const subscriptionRowShape: Check<SubscriptionRow> = record({ ...options, after: count })
+export const formerRowShape: Check<FormerRow> = record({
+  ...options,
+  after: count,
+  filter: topic,
+  until: count,
+})
 export const progressRowShape: Check<ProgressRow> = record(progress)
 export const receiptRowShape: Check<ReceiptRow> = record({ hash: count, stamp: count })
 export const willRowShape: Check<WillRow> = record({
@@ -156,9 +192,9 @@ export const willRowShape: Check<WillRow> = record({
 })
 
 const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
-  connect: record({ ...identity, isClean: flag, will: maybe(willRowShape) }),
-  subscribe: record({ ...options, filter: topic, at: logPositionShape }),
-  unsubscribe: record({ filter: topic }),
+  connect: record({ ...identity, isClean: flag, isAgain: maybe(flag), will: maybe(willRowShape) }),
+  subscribe: record({ ...options, filter: topic, at: logPositionShape, keepsFormer: maybe(flag) }),
+  unsubscribe: record({ filter: topic, at: maybe(logPositionShape) }),
   release: record({ id: count }),
   progress: record({ ...progress, at: logPositionShape }),
   end: record({ expiryMs: count, keepsWill: flag }),

@@ -1,119 +1,150 @@
 /** The root ends the sessions of gone servers, expires offline ones, and publishes wills that are due. */
-import { unixMsOfTimestamp } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Log } from '../../replication/log/log.js'
-import type { WallClock } from '../../replication/log/wall-clock.js'
-import type { Children } from '../../replication/tree/children.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
+import { asPublisherId } from '@jwp/protocol'
+import type { Isolation } from './isolation.js'
 import type { PersistentSessions } from './persistent-sessions.js'
-import { noWait } from './journal.js'
-import type { SessionJournal } from './session-journal.js'
+import { noWait, type OperationBatcher, type PendingEntry } from './operation-batcher.js'
+import type { Operation, WillRow } from './rows.js'
+import { LogDeadlines } from '../common/log-deadlines.js'
+import type { BacklogEnds } from '../common/loss-ledger.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface SessionDeadlinesNeeds {
-  readonly self: Pick<Self, 'publisher'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly children: Pick<Children, 'treeSize'>
-  readonly log: Pick<Log, 'lastEpoch'>
-  readonly calendar: Pick<WallClock, 'hybridMs'>
+export interface SessionDeadlinesNeeds extends CommonParts {
   readonly persistent: PersistentSessions
-  readonly sessionJournal: Pick<SessionJournal, 'add' | 'committed' | 'flush' | 'publishWill'>
+  readonly sessionOperations: OperationBatcher<Operation>
+  readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
+  readonly isolation: Pick<Isolation, 'isSilent'>
+  readonly publishing: { publishWill(will: WillRow): PendingEntry }
 }
 
 /** A check visits every session, so changes are looked at no more often than this. */
 const checkEveryMs = 200
 /**
- * A root that has lost more servers than it has left is probably the one that is cut off. The wills that it publishes
+ * A root that has lost more servers than it has left is probably the one that is partitioned. The wills that it publishes
  * lengthen its log, so it could win the merge and make them count everywhere. It therefore waits this many graces.
  */
 const outnumberedGraces = 30
+/** For a server that does not refuse connections. It may be partitioned, with all its clients alive. */
+const silentGraces = 3
+/** One that has rejoined the tree must catch up with the log before it says that it lives. */
+const returnsWithinMs = 5_000
+/** Sessions that expire per check with their waiting messages counted. */
+const maxCounted = 256
 
 export class SessionDeadlines {
-  readonly #needs: SessionDeadlinesNeeds
   /** When this root first saw each declaration that a server is gone, by its log index. */
   #goneSinceMs = new Map<number, number>()
+  /** When each of them was last seen to be silent. */
+  readonly #silentMs = new Map<number, number>()
   #wasOutnumbered = false
   #checked = -1
   #checkedMs = -Infinity
   #dueMs = Infinity
   /** What this server logged last. Until it is committed, the table still shows those things as due. */
-  #ticket = noWait
+  #pending = noWait
 
-  constructor(needs: SessionDeadlinesNeeds) {
-    this.#needs = needs
+  readonly #deadlines: LogDeadlines
+
+  constructor(private readonly needs: SessionDeadlinesNeeds) {
+    this.#deadlines = new LogDeadlines(needs)
   }
 
   tick(): void {
-    const { time, role, persistent, sessionJournal, self } = this.#needs
+    const { time, role, persistent, sessionOperations, self } = this.needs
     if (!role.isRoot) {
       this.#goneSinceMs.clear()
       this.#wasOutnumbered = false
       this.#checked = -1
     }
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
-    if (this.#isDeclaredGone) this.#ticket = sessionJournal.add({ does: 'alive', key: '', stamp: 0 })
+    if (this.#isDeclaredGone) this.#pending = sessionOperations.add({ does: 'alive', key: '', stamp: 0 })
     else this.#check(self.publisher)
     this.#checked = persistent.lifecycleRevision
     this.#checkedMs = time.nowMs
-    sessionJournal.flush()
+    sessionOperations.flush()
   }
 
   nextDeadlineMs(): number | undefined {
-    const { role, persistent, sessionJournal } = this.#needs
-    if (persistent.rows.size === 0 || this.#ticket.n > sessionJournal.committed) return undefined
+    const { role, persistent, sessionOperations } = this.needs
+    if (persistent.rows.size === 0 || this.#pending.n > sessionOperations.committed) return undefined
     const isChanged = this.#isDeclaredGone || (role.isRoot && this.#checked !== persistent.lifecycleRevision)
     const dueMs = isChanged ? 0 : role.isRoot ? this.#dueMs : Infinity
     return dueMs === Infinity
       ? undefined
-      : Math.max(dueMs, this.#checkedMs + checkEveryMs, this.#needs.time.nowMs)
+      : Math.max(dueMs, this.#checkedMs + checkEveryMs, this.needs.time.nowMs)
   }
 
   get #isDeclaredGone(): boolean {
-    return this.#needs.persistent.get('', 'g', this.#needs.self.publisher) !== undefined
+    return this.needs.persistent.get('', 'g', this.needs.self.publisher) !== undefined
   }
 
   #check(self: string): void {
-    const { time, options, children, log, calendar, persistent, sessionJournal } = this.#needs
-    const { nowMs } = time
+    const { time, options, log, persistent, sessionOperations, droppedBacklogs } = this.needs
     this.#dueMs = Infinity
-    const isDue = (atMs: number): boolean => {
-      if (atMs > nowMs) this.#dueMs = Math.min(this.#dueMs, atMs)
-      return atMs <= nowMs
-    }
-    const localMs = (timestamp: number): number =>
-      Math.ceil(nowMs + unixMsOfTimestamp(timestamp) - calendar.hybridMs)
-    const gone = persistent.all('', 'g').filter(([home]) => home !== self)
-    const { willGraceMs } = options.timing
-    const isOutnumbered = gone.length > children.treeSize()
-    // Servers that have just merged with this one need time to say that they live.
-    if (this.#wasOutnumbered && !isOutnumbered) this.#goneSinceMs.clear()
-    this.#wasOutnumbered = isOutnumbered
-    // The tree grows without a change to the sessions.
-    if (isOutnumbered) this.#dueMs = nowMs + willGraceMs
-    const graceMs = isOutnumbered ? outnumberedGraces * willGraceMs : willGraceMs
-    this.#goneSinceMs = new Map(gone.map(([, index]) => [index, this.#goneSinceMs.get(index) ?? nowMs]))
-    const lost = new Set(
-      gone.filter(([, index]) => isDue(this.#goneSinceMs.get(index)! + graceMs)).map(([home]) => home),
-    )
+    const lost = this.#lostServers(self)
+    let counted = 0
     for (const key of persistent.keys()) {
       const row = persistent.sessions.get(key)
       const isConnected = row !== undefined && row.endedAt === undefined
       if (isConnected && lost.has(row.home))
-        this.#ticket = sessionJournal.add({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
+        this.#pending = sessionOperations.add({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
       // Log time can jump ahead, which must expire nothing early.
       const endedMs = persistent.endedMs(key) ?? -Infinity
-      if (row?.endedAt !== undefined && isDue(Math.max(localMs(row.endedAt), endedMs) + row.expiryMs))
-        this.#ticket = sessionJournal.add({ does: 'expire', key, stamp: row.stamp })
+      if (
+        row?.endedAt !== undefined &&
+        this.#isDue(Math.max(this.#deadlines.of(row, row.endedAt), endedMs) + row.expiryMs)
+      ) {
+        // A shorter expiry is the client's own wish.
+        const isCapped = row.expiryMs >= options.limits.backlogMs
+        if (isCapped && counted++ >= maxCounted) this.#dueMs = time.nowMs
+        else {
+          if (isCapped) droppedBacklogs.expire(persistent.pendingOf(key))
+          this.#pending = sessionOperations.add({ does: 'expire', key, stamp: row.stamp })
+        }
+      }
       // A new connection publishes the will of the one before.
       if (isConnected) continue
       for (const [, will] of persistent.all(key, 'w')) {
-        if (will.dueAt === undefined || !isDue(localMs(will.dueAt))) continue
-        const published = sessionJournal.publishWill(will)
-        if (this.#ticket.n !== Infinity) this.#ticket = published
+        if (will.dueAt === undefined || !this.#isDue(this.#deadlines.of(will, will.dueAt))) continue
+        const published = this.needs.publishing.publishWill(will)
+        if (this.#pending.n !== Infinity) this.#pending = published
       }
     }
+  }
+
+  /** Sets the next check if that time has not come. */
+  #isDue(atMs: number): boolean {
+    if (atMs > this.needs.time.nowMs) this.#dueMs = Math.min(this.#dueMs, atMs)
+    return atMs <= this.needs.time.nowMs
+  }
+
+  /** The gone servers whose grace is over. */
+  #lostServers(self: string): Set<string> {
+    const { time, options, children, persistent } = this.needs
+    const { nowMs } = time
+    const gone = persistent.all('', 'g').filter(([server]) => server !== self)
+    const { willGraceMs } = options.timing
+    const isOutnumbered = gone.length > children.treeSize()
+    // Servers that have just merged with this one need time to say that they live.
+    if (this.#wasOutnumbered && !isOutnumbered) this.#goneSinceMs.clear()
+    // The tree grows without a change to the sessions.
+    if (isOutnumbered) this.#dueMs = nowMs + willGraceMs
+    const graceMs = isOutnumbered ? outnumberedGraces * willGraceMs : willGraceMs
+    this.#goneSinceMs = new Map(gone.map(([, index]) => [index, this.#goneSinceMs.get(index) ?? nowMs]))
+    for (const index of this.#silentMs.keys()) if (!this.#goneSinceMs.has(index)) this.#silentMs.delete(index)
+    const isLost = ([server, index]: (typeof gone)[number]): boolean => {
+      const sinceMs = this.#goneSinceMs.get(index)!
+      const returnMs = Math.min(willGraceMs, returnsWithinMs)
+      if (!this.#isDue(sinceMs + graceMs - returnMs)) return false
+      if (this.#isDue(sinceMs + Math.max(graceMs, silentGraces * willGraceMs))) return true
+      if (!this.needs.isolation.isSilent(asPublisherId(server)))
+        return this.#isDue(Math.max(sinceMs + graceMs, (this.#silentMs.get(index) ?? -Infinity) + returnMs))
+      this.#silentMs.set(index, nowMs)
+      // The next probe may be refused.
+      return this.#isDue(nowMs + 2 * checkEveryMs)
+    }
+    const lost = new Set(gone.filter(isLost).map(([server]) => server))
+    // Ending the sessions of one server lowers the count too, but is no merge.
+    this.#wasOutnumbered = isOutnumbered && lost.size === 0
+    return lost
   }
 }

@@ -1,7 +1,7 @@
 /** The storage of persistent sessions: small rows under `SESSION/PART`, so that a change copies little. */
 import { count, type Check, type LogIndex } from '@jwp/protocol'
-import { KeyedTable, keyedTable } from '../keyed-table.js'
-import type { StoredTable } from '../projection.js'
+import { KeyedTable, keyedTable } from '../common/keyed-table.js'
+import type { StoredTable } from '../common/projection.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
 import * as rows from './rows.js'
@@ -13,6 +13,8 @@ interface Parts {
   readonly p: rows.ProgressRow
   /** By filter. */
   readonly s: rows.SubscriptionRow
+  /** By its last index and its filter. Feature level 4. */
+  readonly f: rows.FormerRow
   /** By packet id: received, and not yet released. */
   readonly i: rows.ReceiptRow
   /** By packet id and hash: received right after a takeover. The value is the connection's stamp. */
@@ -27,6 +29,7 @@ const shapes: { readonly [Part in keyof Parts]: Check<Parts[Part]> } = {
   h: rows.sessionRowShape,
   p: rows.progressRowShape,
   s: rows.subscriptionRowShape,
+  f: rows.formerRowShape,
   i: rows.receiptRowShape,
   r: count,
   w: rows.willRowShape,
@@ -38,13 +41,13 @@ export const sessionsTable: StoredTable = {
   check: (value, key) => (shapes[key[key.indexOf('/') + 1] as keyof Parts] ?? count)(value, 'sessions'),
 }
 
-/** What one session's rows take of each quota, and their number of packet ids. */
-type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts', number>
+/** What one session's rows take of each quota, and their numbers of packet ids and former subscriptions. */
+type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts' | 'former', number>
 
 /** One session's rows by name. A will can outlast its session, and then keeps its owner. */
 class SessionParts extends Map<string, unknown> {
   owner = unknownOwner
-  readonly taken: Size = { count: 0, stored: 0, live: 0, ids: 0, receipts: 0 }
+  readonly taken: Size = { count: 0, stored: 0, live: 0, ids: 0, receipts: 0, former: 0 }
 }
 
 const quotaNames = ['count', 'stored', 'live', 'ids'] as const
@@ -59,6 +62,8 @@ function sizeOf(name: string, row: unknown): Partial<Size> {
     }
     case 's':
       return { stored: heapCosts.mqttSubscription(name.slice(1)) }
+    case 'f':
+      return { stored: heapCosts.mqttFormerSubscription((row as rows.FormerRow).filter), former: 1 }
     case 'p': {
       const { acknowledged, assigned } = row as rows.ProgressRow
       return {
@@ -131,6 +136,10 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return found
   }
 
+  formerOf(key: string): rows.FormerRow[] {
+    return (this.#parts.get(key)?.taken.former ?? 0) === 0 ? [] : this.all(key, 'f').map(([, row]) => row)
+  }
+
   /** The number of its rows. */
   sizeOf(key: string): number {
     return this.#parts.get(key)?.size ?? 0
@@ -185,6 +194,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
       this.usage[quota].add(parts.owner, owner === parts.owner ? more : taken[quota])
     }
     taken.receipts += (after.receipts ?? 0) - (before.receipts ?? 0)
+    taken.former += (after.former ?? 0) - (before.former ?? 0)
   }
 
   #count(row: rows.SessionRow | undefined, more: number): void {

@@ -6,31 +6,20 @@
  * loops or herds. A client that was redirected here is not redirected again at login.
  */
 import { anonymous, type LinkId, type ServerMessage, type ServerMessageOf } from '@jwp/protocol'
-import type { ClientState } from '../sessions/client-state.js'
-import type { LinkOwner } from '../../replication/tree/link-owner.js'
-import type { PeerLink, LinkTable } from '../../replication/tree/link-table.js'
+import type { ClientState } from '../common/client-state.js'
+import type { LinkOwner, PeerLink } from '../../replication/services.js'
 import { Expected } from './expected.js'
-import { Offers, type Acceptance, type Candidate, type Offer, type OffersNeeds } from './offers.js'
-import { redirect, type RedirectingNeeds } from './redirecting.js'
+import { Offers, type Acceptance, type Candidate, type Offer } from './offers.js'
+import { redirect } from './redirecting.js'
 import type { Loads } from './loads.js'
 import type { Movable } from './movable.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { ServerOptions } from '../../options.js'
 import type { Capacity } from './capacity.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Outbox } from '../../outbox.js'
-import type { Sessions } from '../sessions/sessions.js'
-import { earliest } from '../../earliest.js'
+import { earliest } from '../../base/earliest.js'
+import type { SessionParts } from '../sessions/parts.js'
 
-export interface BalanceNeeds extends OffersNeeds, RedirectingNeeds {
+export interface BalanceNeeds extends SessionParts {
   readonly loads: Pick<Loads, 'averageClients' | 'isReady' | 'known' | 'own' | 'version'>
-  readonly role: Pick<RoleKeeper, 'isDraining' | 'isLeaving' | 'isOrphan'>
-  readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
-  readonly options: Pick<ServerOptions, 'balance' | 'timing'>
   readonly capacity: Pick<Capacity, 'count' | 'limit'>
-  readonly time: TurnTime
-  readonly outbox: Pick<Outbox, 'report' | 'sendToClient'>
-  readonly sessions: Pick<Sessions, 'all' | 'close'>
   readonly movable: Pick<Movable, 'canMove'>
 }
 
@@ -48,7 +37,6 @@ const maxRefusals = 2
 const minStayMs = 1_000
 
 export class Balance implements LinkOwner {
-  readonly #needs: BalanceNeeds
   readonly #offers: Offers
   readonly #expected: Expected
   /** Just logged in, and not yet considered for a redirect. */
@@ -65,8 +53,7 @@ export class Balance implements LinkOwner {
   redirectedCount = 0
   movedCount = 0
 
-  constructor(needs: BalanceNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: BalanceNeeds) {
     this.#expected = new Expected(needs)
     this.#offers = new Offers(
       needs,
@@ -78,7 +65,7 @@ export class Balance implements LinkOwner {
 
   /** No new client or load change is waiting to be considered. */
   get isAtRest(): boolean {
-    return !this.#isActive || (this.#newClients.size === 0 && this.#needs.loads.version === this.#seenVersion)
+    return !this.#isActive || (this.#newClients.size === 0 && this.needs.loads.version === this.#seenVersion)
   }
 
   /** Slots reserved for redirected clients. */
@@ -103,7 +90,7 @@ export class Balance implements LinkOwner {
 
   /** Another server offers some of its clients. */
   offered(link: LinkId, { clients, count, full = false }: ServerMessageOf<'OFFER'>): void {
-    const { loads, role, links, options, capacity } = this.#needs
+    const { loads, role, links, options, capacity } = this.needs
     const mayCome = (options.balance !== false || full) && !role.isOrphan && !role.isDraining && loads.isReady
     // Half-closed clients still hold their slots.
     const free = (capacity.limit ?? Infinity) - capacity.count - this.#expected.count
@@ -126,7 +113,7 @@ export class Balance implements LinkOwner {
     this.#offers.lost(link)
   }
 
-  calendarMoved(): void {
+  wallClockMoved(): void {
     this.#offers.endAll()
     this.#seenVersion = -1
   }
@@ -145,7 +132,7 @@ export class Balance implements LinkOwner {
       this.#seenVersion = -1
       return
     }
-    const { loads, time, options } = this.#needs
+    const { loads, time, options } = this.needs
     if (loads.version !== this.#seenVersion) {
       this.#seenVersion = loads.version
       this.#checkMs ??= Math.max(time.nowMs, this.#checkedMs + options.timing.syncEveryMs)
@@ -163,15 +150,15 @@ export class Balance implements LinkOwner {
   }
 
   get #isActive(): boolean {
-    const { options, role } = this.#needs
+    const { options, role } = this.needs
     return options.balance !== false && !role.isOrphan && !role.isLeaving && !role.isDraining
   }
 
   #offer(maySendResidents: boolean): void {
-    const { loads, time } = this.#needs
+    const { loads, time } = this.needs
     // A slot reserved for a client that cannot move would block others until it expires.
     for (const client of this.#newClients)
-      if (!this.#needs.movable.canMove(client)) this.#newClients.delete(client)
+      if (!this.needs.movable.canMove(client)) this.#newClients.delete(client)
     const residents = maySendResidents && this.#hasTooMany() ? this.#movableClients().length : 0
     for (;;) {
       const pending = this.#offers.pending
@@ -203,12 +190,12 @@ export class Balance implements LinkOwner {
 
   /** Local clients, excluding reservations and clients on offer. */
   get #ours(): number {
-    return this.#needs.loads.own - this.#expected.count - this.#offers.pending
+    return this.needs.loads.own - this.#expected.count - this.#offers.pending
   }
 
   /** Whether the announced loads justify moving connected clients. */
   #hasTooMany(): boolean {
-    const { loads } = this.#needs
+    const { loads } = this.needs
     const ours = loads.own - this.#expected.count
     const [least] = loads.known()
     return least !== undefined && ours - least.clients >= worthMoving && ours > loads.averageClients
@@ -216,7 +203,7 @@ export class Balance implements LinkOwner {
 
   /** Enough to bring either server to the average. */
   #fairShare(ours: number, { clients }: Candidate): number {
-    const average = this.#needs.loads.averageClients
+    const average = this.needs.loads.averageClients
     const share = Math.min(Math.ceil(ours - average), Math.ceil(average - clients))
     return Math.max(1, Math.min(share, Math.floor((ours - clients) / 2)))
   }
@@ -229,26 +216,26 @@ export class Balance implements LinkOwner {
     for (const client of this.#newClients) {
       if (left === 0) break
       this.#newClients.delete(client)
-      if (!this.#needs.movable.canMove(client)) continue
-      redirect(this.#needs, client, to)
+      if (!this.needs.movable.canMove(client)) continue
+      redirect(this.needs, client, to)
       this.redirectedCount++
       left--
     }
     if (left === 0 || !ofResidents || !isWorthMoving) return
     const moved = this.#movableClients().slice(0, left)
-    for (const client of moved) redirect(this.#needs, client, to)
+    for (const client of moved) redirect(this.needs, client, to)
     this.movedCount += moved.length
     if (moved.length > 0)
-      this.#needs.outbox.report({ event: 'clients-moved', to: to.name, count: moved.length })
+      this.needs.outbox.report({ event: 'clients-moved', to: to.name, count: moved.length })
   }
 
   /** Movable clients, least affected first: one that resumes misses nothing, an anonymous plain client may. */
   #movableClients(): ClientState[] {
-    const { sessions, time } = this.#needs
+    const { sessions, time } = this.needs
     const ranks: ClientState[][] = [[], [], []]
     for (const client of sessions.all()) {
       if (!client.capabilities.followsRedirects) continue
-      if (time.nowMs - client.openedMs < minStayMs || !this.#needs.movable.canMove(client)) continue
+      if (time.nowMs - client.openedMs < minStayMs || !this.needs.movable.canMove(client)) continue
       const rank = client.features.confirmsDelivery ? 0 : client.member?.username === anonymous ? 2 : 1
       ranks[rank]!.push(client)
     }

@@ -3,20 +3,16 @@
  * clients are never evicted.
  */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
-import type { ClientState } from '../sessions/client-state.js'
-import type { SessionListener } from '../sessions/session-listener.js'
-import type { LinkOwner } from '../../replication/tree/link-owner.js'
-import type { PeerLink } from '../../replication/tree/link-table.js'
-import { Offers, type Offer, type OffersNeeds } from './offers.js'
-import { redirect, type RedirectingNeeds } from './redirecting.js'
-import type { ServerOptions } from '../../options.js'
-import type { Decisions } from '../sessions/decisions.js'
-import type { TurnTime } from '../../turn-time.js'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { LinkOwner, PeerLink } from '../../replication/services.js'
+import type { Loads } from './loads.js'
+import { Offers, type Offer } from './offers.js'
+import { redirect } from './redirecting.js'
+import type { SessionParts } from '../sessions/parts.js'
 
-export interface CapacityNeeds extends OffersNeeds, RedirectingNeeds {
-  readonly options: Pick<ServerOptions, 'growth' | 'timing'>
-  readonly decisions: Pick<Decisions, 'begin' | 'of'>
-  readonly time: TurnTime
+export interface CapacityNeeds extends SessionParts {
+  readonly loads: Pick<Loads, 'known'>
   /** An authenticated client has got a slot. */
   readonly onPlaced: (client: ClientState) => void
   /** This server is shutting down and must start no others. */
@@ -31,14 +27,13 @@ export interface PlaceRequest {
   /** The local connection whose session and slot this one takes over. */
   readonly replaces: ClientState | undefined
   admit(): void
-  /** Called before the client is sent REDIRECT. */
+  /** Called before the client is redirected. */
   sendOn(): void
   /** No server has a slot; `info` is shown to the client. */
   refuse(info: string): void
 }
 
 export class Capacity implements SessionListener, LinkOwner {
-  readonly #needs: CapacityNeeds
   readonly #requests: Offers
   /** Logged in, or about to be. */
   readonly #admitted = new Set<ClientState>()
@@ -47,14 +42,13 @@ export class Capacity implements SessionListener, LinkOwner {
   /** In arrival order. */
   readonly #waiting = new Map<ClientState, PlaceRequest>()
 
-  constructor(needs: CapacityNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: CapacityNeeds) {
     this.#requests = new Offers(needs, 'capacity-request', (offer, { count }) => this.#redirect(offer, count))
   }
 
   /** Undefined: unlimited. */
   get limit(): number | undefined {
-    return this.#needs.options.growth?.maxClients
+    return this.needs.options.growth?.maxClients
   }
 
   /** Slots in use. */
@@ -100,7 +94,7 @@ export class Capacity implements SessionListener, LinkOwner {
   /** On shutdown, rejects waiting clients so that they try another server. */
   close(): void {
     this.#requests.endAll()
-    this.#needs.onClosed()
+    this.needs.onClosed()
     for (const request of [...this.#waiting.values()])
       this.#refuse(request, 'this server is shutting down, try another one')
   }
@@ -117,7 +111,7 @@ export class Capacity implements SessionListener, LinkOwner {
     this.#requests.lost(link)
   }
 
-  calendarMoved(): void {
+  wallClockMoved(): void {
     this.#requests.endAll()
   }
 
@@ -148,7 +142,7 @@ export class Capacity implements SessionListener, LinkOwner {
   #take(client: ClientState): void {
     this.#admitted.add(client)
     if (client.hasEnded) this.#ended.add(client)
-    this.#needs.onPlaced(client)
+    this.needs.onPlaced(client)
   }
 
   /** Asks several servers in parallel, each for its announced free capacity. */
@@ -162,7 +156,7 @@ export class Capacity implements SessionListener, LinkOwner {
       this.#requests.make({ to: best.address, count, ofResidents: false }, this.count)
     }
     if (this.#requests.pending > 0) return
-    const info = this.#needs.startAnother()
+    const info = this.needs.startAnother()
     if (info === undefined) return
     for (const request of [...this.#waiting.values()]) this.#refuse(request, info)
   }
@@ -172,13 +166,13 @@ export class Capacity implements SessionListener, LinkOwner {
       const { client } = request
       this.#waiting.delete(client)
       request.sendOn()
-      redirect(this.#needs, client, to)
+      redirect(this.needs, client, to)
     }
   }
 
   #wait(request: PlaceRequest): void {
     const { client } = request
-    const { decisions, time, options } = this.#needs
+    const { decisions, time, options } = this.needs
     const { decideWithinMs } = options.timing
     this.#waiting.set(client, request)
     decisions.begin(client, {

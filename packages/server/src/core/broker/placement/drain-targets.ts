@@ -2,26 +2,15 @@
  * Finds servers for the clients of one that is draining or shutting down. Only servers that have just answered are
  * used; otherwise servers that stop together would pass their clients to each other.
  */
-import type { Address, LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import type { LinkOwner } from '../../replication/tree/link-owner.js'
-import type { PeerLink, LinkTable } from '../../replication/tree/link-table.js'
-import { endpointKey } from '../../replication/tree/endpoint-key.js'
-import { FreePlaces } from './free-places.js'
+import type { Address, LinkId, ServerMessage, ServerMessageOf, ServerLoad } from '@jwp/protocol'
+import { type LinkOwner, type PeerLink, endpointKey } from '../../replication/services.js'
 import type { Loads } from './loads.js'
-import type { ServerList } from '../sessions/server-list.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Timers } from '../../replication/tree/timers.js'
-import type { ServerOptions } from '../../options.js'
-import type { Self } from '../../self.js'
+import type { ServerList } from './server-list.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface DrainTargetsNeeds {
+export interface DrainTargetsNeeds extends CommonParts {
   readonly loads: Pick<Loads, 'known'>
   readonly serverList: Pick<ServerList, 'addresses'>
-  readonly links: Pick<LinkTable, 'close' | 'dial' | 'send'>
-  readonly time: TurnTime
-  readonly timers: Pick<Timers, 'attachTimeoutMs'>
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly self: Pick<Self, 'address'>
 }
 
 /** The clients are shared among those that answer. */
@@ -30,11 +19,33 @@ const maxAsked = 16
 interface Exchange {
   readonly to: Address
   /** Slots reserved; undefined: no answer yet. */
-  places: number | undefined
+  slots: number | undefined
+}
+
+/** Allocates the free slots that other servers have announced, least loaded server first. */
+interface Server {
+  readonly address: Address
+  clients: number
+  readonly limit: number
+}
+
+export class FreePlaces {
+  readonly #servers: readonly Server[]
+
+  constructor(loads: readonly ServerLoad[]) {
+    this.#servers = loads.map(({ address, clients, limit = Infinity }) => ({ address, clients, limit }))
+  }
+
+  take(): Address | undefined {
+    let best: Server | undefined
+    for (const server of this.#servers)
+      if (server.clients < server.limit && server.clients < (best?.clients ?? Infinity)) best = server
+    if (best !== undefined) best.clients++
+    return best?.address
+  }
 }
 
 export class DrainTargets implements LinkOwner {
-  readonly #needs: DrainTargetsNeeds
   readonly #exchanges = new Map<LinkId, Exchange>()
   /** In request order: nearer servers first among equal loads. */
   readonly #asked: Exchange[] = []
@@ -43,16 +54,14 @@ export class DrainTargets implements LinkOwner {
   #askedMs = 0
   #untilMs: number | undefined
 
-  constructor(needs: DrainTargetsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: DrainTargetsNeeds) {}
 
   /** @param clients how many need a slot */
   ask(clients: number): void {
-    const { loads, serverList, links, time, timers, options, self } = this.#needs
+    const { loads, serverList, links, time, timers, options, self, role } = this.needs
     this.end()
     // Assume that only the servers that accepted clients last time will accept again.
-    const takers = this.#asked.filter(({ places = 0 }) => places > 0).length
+    const takers = this.#asked.filter(({ slots = 0 }) => slots > 0).length
     this.#asked.length = 0
     this.#untilMs = undefined
     this.#askedMs = time.nowMs
@@ -63,9 +72,11 @@ export class DrainTargets implements LinkOwner {
         known.set(endpointKey(address), address)
     if (clients === 0 || known.size === 0) return
     this.#share = Math.ceil(clients / (takers > 0 ? Math.min(takers, known.size) : known.size))
-    this.#untilMs = time.nowMs + Math.min(timers.attachTimeoutMs(), options.timing.leaveWaitMs / 2)
+    // Only a shutdown is in a hurry. A drain waits for distant servers too.
+    const limitMs = role.isLeaving ? options.timing.leaveWaitMs / 2 : Infinity
+    this.#untilMs = time.nowMs + Math.min(timers.attachTimeoutMs(), limitMs)
     for (const to of known.values()) {
-      const exchange: Exchange = { to, places: undefined }
+      const exchange: Exchange = { to, slots: undefined }
       this.#asked.push(exchange)
       this.#exchanges.set(links.dial(to, 'refuge'), exchange)
     }
@@ -74,7 +85,7 @@ export class DrainTargets implements LinkOwner {
   opened(link: LinkId): void {
     const exchange = this.#exchanges.get(link)
     if (exchange === undefined) return
-    this.#needs.links.send(link, {
+    this.needs.links.send(link, {
       type: 'OFFER',
       secret: exchange.to.secret,
       clients: this.#clients,
@@ -92,9 +103,9 @@ export class DrainTargets implements LinkOwner {
   #answered(link: LinkId, { count }: ServerMessageOf<'OFFER_RESULT'>): void {
     const exchange = this.#exchanges.get(link)
     if (exchange === undefined) return
-    exchange.places = Math.min(count, this.#share)
+    exchange.slots = Math.min(count, this.#share)
     this.#exchanges.delete(link)
-    this.#needs.links.close(link)
+    this.needs.links.close(link)
   }
 
   lost(link: LinkId): void {
@@ -103,16 +114,14 @@ export class DrainTargets implements LinkOwner {
 
   /** All servers have answered or timed out. */
   get isKnown(): boolean {
-    return (
-      this.#exchanges.size === 0 || this.#untilMs === undefined || this.#needs.time.nowMs >= this.#untilMs
-    )
+    return this.#exchanges.size === 0 || this.#untilMs === undefined || this.needs.time.nowMs >= this.#untilMs
   }
 
   /** This process has stalled since it asked, so servers that answered may be gone. */
   get isStale(): boolean {
-    const { leaveWaitMs, silenceLimitMs } = this.#needs.options.timing
+    const { leaveWaitMs, silenceLimitMs } = this.needs.options.timing
     // The longest wait for answers, and the lateness of a timer that counts as a stall.
-    return this.#needs.time.nowMs > this.#askedMs + leaveWaitMs / 2 + silenceLimitMs / 4
+    return this.needs.time.nowMs > this.#askedMs + leaveWaitMs / 2 + silenceLimitMs / 4
   }
 
   nextDeadlineMs(): number | undefined {
@@ -121,29 +130,28 @@ export class DrainTargets implements LinkOwner {
 
   /** Cancels unanswered requests. */
   end(): void {
-    for (const link of this.#exchanges.keys()) this.#needs.links.close(link)
+    for (const link of this.#exchanges.keys()) this.needs.links.close(link)
     this.#exchanges.clear()
   }
 
   get answeredCount(): number {
-    return this.#asked.filter(({ places }) => places !== undefined).length
+    return this.#asked.filter(({ slots }) => slots !== undefined).length
   }
 
   /** One address per reserved slot. Cancels unanswered requests. */
   promised(): Address[] {
     this.end()
-    return this.#asked.flatMap(({ to, places = 0 }) => Array<Address>(places).fill(to))
+    return this.#asked.flatMap(({ to, slots = 0 }) => Array<Address>(slots).fill(to))
   }
 
   /** Returns a function that picks a server for each client, if there is one. Cancels unanswered requests. */
   take(): () => Address | undefined {
-    const { loads } = this.#needs
     const promised = this.promised()
-    const there = this.#asked.filter((exchange) => exchange.places !== undefined)
+    const there = this.#asked.filter((exchange) => exchange.slots !== undefined)
     // Reservations fall short if some servers did not answer. The remaining clients go to a full server only as a last
     // resort.
     const free = new FreePlaces(
-      loads
+      this.needs.loads
         .known()
         .filter(({ address }) => there.some(({ to }) => endpointKey(to) === endpointKey(address)))
         .map((load) => ({ ...load, clients: load.clients + this.#share })),

@@ -5,30 +5,25 @@
  * Any login uses up a reservation, since redirected clients cannot be identified. So that the intended client is not
  * then redirected again, resumed sessions are counted separately as well.
  */
-import type { TurnTime } from '../../turn-time.js'
-import { earliest } from '../../earliest.js'
+import { earliest } from '../../base/earliest.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface ExpectedNeeds {
-  readonly time: TurnTime
-}
+type ExpectedNeeds = Pick<CommonParts, 'time'>
 /** Time for a redirected client to connect and log in, including password hashing. */
 const expectedForMs = 2_000
 
 export class Expected {
-  readonly #needs: ExpectedNeeds
   readonly #slots = new Reservations()
   readonly #sessions = new Reservations()
 
-  constructor(needs: ExpectedNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ExpectedNeeds) {}
 
   get count(): number {
     return this.#slots.count
   }
 
   add(count: number): void {
-    const untilMs = this.#needs.time.nowMs + expectedForMs
+    const untilMs = this.needs.time.nowMs + expectedForMs
     this.#slots.add(count, untilMs)
     this.#sessions.add(count, untilMs)
   }
@@ -50,7 +45,7 @@ export class Expected {
   }
 
   tick(): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     this.#slots.forget(nowMs)
     this.#sessions.forget(nowMs)
   }

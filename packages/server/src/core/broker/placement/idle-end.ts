@@ -2,34 +2,18 @@
  * Shuts down an autoscaled server gracefully when it has no clients, or when the others can take them and each keep a
  * spare slot. The spare slot and the idle timeout prevent flapping.
  */
-import type { ServerOptions } from '../../options.js'
-import type { Random } from '@jwp/protocol'
-import type { TurnTime } from '../../turn-time.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { Leaving } from '../../replication/tree/leaving.js'
-import type { Outbox } from '../../outbox.js'
 import type { Capacity } from './capacity.js'
 import type { Loads } from './loads.js'
-import type { Children } from '../../replication/tree/children.js'
-import type { Log } from '../../replication/log/log.js'
 import type { Provisioning } from './provisioning.js'
-import { earliest } from '../../earliest.js'
+import { earliest } from '../../base/earliest.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface IdleEndNeeds {
-  readonly options: Pick<ServerOptions, 'growth'>
-  readonly random: Pick<Random, 'between'>
-  readonly time: TurnTime
-  readonly role: Pick<RoleKeeper, 'isLeaving' | 'isOrphan' | 'isRoot'>
-  readonly leaving: Pick<Leaving, 'begin'>
-  readonly outbox: Pick<Outbox, 'report'>
+export interface IdleEndNeeds extends CommonParts {
   readonly capacity: Pick<Capacity, 'count' | 'waitingCount'>
   readonly loads: Pick<Loads, 'known' | 'totals'>
-  readonly children: Pick<Children, 'count'>
-  readonly log: Pick<Log, 'last'>
   readonly provisioning: Pick<Provisioning, 'isStarting'>
 }
 export class IdleEnd {
-  readonly #needs: IdleEndNeeds
   /** Jittered by a factor of 1 to 1.5, so that idle servers do not all leave at once, each relying on the others. */
   readonly #limitMs: number
   #sinceMs: number | undefined
@@ -40,8 +24,7 @@ export class IdleEnd {
   /** Started empty and has never had a client or neighbour. Undefined before the first turn. */
   #hasNothing: boolean | undefined
 
-  constructor(needs: IdleEndNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: IdleEndNeeds) {
     const { endWhenIdleMs = Infinity } = needs.options.growth ?? {}
     this.#limitMs = Math.ceil(endWhenIdleMs * needs.random.between(1, 1.5))
   }
@@ -53,7 +36,7 @@ export class IdleEnd {
   /** End of a turn. */
   advance(): void {
     if (!this.isOn) return
-    const { time, role, leaving, outbox, capacity, loads } = this.#needs
+    const { time, role, leaving, outbox, capacity, loads } = this.needs
     this.#hasNothing = this.#hasNothing !== false && this.#isAloneWithNothing()
     this.#reportKeptAsLast()
     if (role.isLeaving || this.#isNeeded()) {
@@ -68,7 +51,7 @@ export class IdleEnd {
     const forMs = time.nowMs - this.#sinceMs
     if (forMs < this.#limitMs) return
     outbox.report({ event: 'idle', forMs, clients: capacity.count })
-    leaving.begin({ exitCode: 0, info: 'left the network gracefully: idle' })
+    leaving.begin({ exitCode: 0, info: 'stopped: idle' })
   }
 
   nextDeadlineMs(): number | undefined {
@@ -82,8 +65,8 @@ export class IdleEnd {
 
   /** Reports, once per occurrence, why an idle server keeps running. */
   #reportKeptAsLast(): void {
-    const { time, outbox, role } = this.#needs
-    if (role.isLeaving || !this.#isKeptAsLast() || this.#needs.capacity.count > 0) {
+    const { time, outbox, role } = this.needs
+    if (role.isLeaving || !this.#isKeptAsLast() || this.needs.capacity.count > 0) {
       this.#lastSinceMs = undefined
       return
     }
@@ -95,19 +78,18 @@ export class IdleEnd {
   }
 
   #isKeptAsLast(): boolean {
-    const { role, children } = this.#needs
-    return role.isRoot && children.count === 0 && this.#hasNothing !== true
+    return this.needs.role.isRoot && this.needs.children.count === 0 && this.#hasNothing !== true
   }
 
   /** The server that started this one may have died before it could join. */
   #isAloneWithNothing(): boolean {
-    const { role, children, capacity, log } = this.#needs
+    const { role, children, capacity, log } = this.needs
     if (this.#hasNothing === undefined) return log.last === 0
     return children.count === 0 && capacity.count === 0 && (role.isOrphan || role.isRoot)
   }
 
   #isNeeded(): boolean {
-    const { role, children, capacity, provisioning } = this.#needs
+    const { role, children, capacity, provisioning } = this.needs
     if (role.isOrphan) return true
     // The last server has the only copy of the data, so only an operator stops it.
     if (role.isRoot && children.count === 0) return this.#isKeptAsLast()
@@ -116,7 +98,7 @@ export class IdleEnd {
 
   #roomElsewhere(): number {
     let room = 0
-    for (const { limit, clients } of this.#needs.loads.known())
+    for (const { limit, clients } of this.needs.loads.known())
       room += Math.max(0, (limit ?? Infinity) - clients - 1)
     return room
   }

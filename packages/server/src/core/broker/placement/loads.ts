@@ -7,29 +7,24 @@
  *
  * Announcements are hints and may be stale, so a server asks the target before acting on one.
  */
-import type { Address, LinkId, LogIndex, ServerLoad, ServerMessageOf } from '@jwp/protocol'
-import { lineageEnd, maxAnnouncedLoads, sameEndpoint } from '@jwp/protocol'
-import type { ParentFound, TreeListener } from '../../replication/tree/tree-listener.js'
-import type { Self } from '../../self.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { Children } from '../../replication/tree/children.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { LinkTable } from '../../replication/tree/link-table.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { ServerOptions } from '../../options.js'
+import {
+  type Address,
+  type LinkId,
+  type LogIndex,
+  type ServerLoad,
+  type ServerMessageOf,
+  lineageEnd,
+  maxAnnouncedLoads,
+  sameEndpoint,
+} from '@jwp/protocol'
+import type { ParentFound, TreeListener } from '../../replication/services.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface LoadsNeeds {
+export interface LoadsNeeds extends CommonParts {
   /** Excludes half-closed clients. */
   readonly livingClients: () => number
   /** Undefined: unlimited. */
   readonly clientLimit: () => number | undefined
-  readonly self: Pick<Self, 'address' | 'id'>
-  readonly role: Pick<RoleKeeper, 'isDraining' | 'isLeaving' | 'isOrphan' | 'isRoot' | 'parentLink'>
-  readonly children: Pick<Children, 'all' | 'get'>
-  readonly time: TurnTime
-  readonly links: Pick<LinkTable, 'send'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly options: Pick<ServerOptions, 'balance' | 'limits' | 'timing'>
   /** Slots reserved for redirected clients. */
   readonly expectedCount: () => number
   /** A snapshot is about to replace the log. */
@@ -58,7 +53,6 @@ type Announcement = Omit<ServerMessageOf<'LOADS'>, 'type'>
 const nothing: Announcement = { servers: 0, clients: 0, least: [] }
 
 export class Loads implements TreeListener {
-  readonly #needs: LoadsNeeds
   readonly #below = new Map<LinkId, Announcement>()
   /** The parent's announcement for the whole tree. */
   #above: Announcement | undefined
@@ -81,13 +75,11 @@ export class Loads implements TreeListener {
   /** Incremented on every local or remote load change. */
   version = 0
 
-  constructor(needs: LoadsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LoadsNeeds) {}
 
   /** Local clients plus reservations. */
   get own(): number {
-    const { livingClients, expectedCount } = this.#needs
+    const { livingClients, expectedCount } = this.needs
     // Clients that are only registering, or half-closed, do not count.
     return livingClients() + expectedCount()
   }
@@ -104,7 +96,7 @@ export class Loads implements TreeListener {
   }
 
   get #subtreeMemoryBytes(): number {
-    let bytes = this.#needs.options.limits.quotaMemoryBytes ?? Infinity
+    let bytes = this.needs.options.limits.quotaMemoryBytes ?? Infinity
     for (const { quotaMemory = Infinity } of this.#below.values()) bytes = Math.min(bytes, quotaMemory)
     return bytes
   }
@@ -118,28 +110,27 @@ export class Loads implements TreeListener {
 
   /** The least loaded other servers, those with capacity first. */
   known(): ServerLoad[] {
-    const { self } = this.#needs
+    const { self } = this.needs
     return this.#all()
       .filter(({ address }) => !isSame(address, self.address))
       .sort(byRoom)
   }
 
   received(link: LinkId, { servers, clients, least, quotaMemory }: ServerMessageOf<'LOADS'>): void {
-    const { role, children } = this.#needs
     const heard = {
       servers: Math.min(servers, maxServers),
       clients: Math.min(clients, maxClients),
       least,
       quotaMemory,
     }
-    if (role.parentLink === link) this.#above = heard
-    else if (children.get(link) !== undefined) this.#below.set(link, heard)
+    if (this.needs.role.parentLink === link) this.#above = heard
+    else if (this.needs.children.get(link) !== undefined) this.#below.set(link, heard)
     this.#changed()
   }
 
   /** Forgets the loads below lost children, so that no clients are sent there. */
   #childrenChanged(): void {
-    const { children, role } = this.#needs
+    const { children, role } = this.needs
     for (const link of [...this.#below.keys()]) if (children.get(link) === undefined) this.#below.delete(link)
     for (const link of [...this.#sent.keys()])
       if (children.get(link) === undefined && link !== role.parentLink) this.#sent.delete(link)
@@ -168,7 +159,7 @@ export class Loads implements TreeListener {
   }
 
   tick(): void {
-    const { time, role } = this.#needs
+    const { time, role } = this.needs
     const { own } = this
     if (!this.isReady && this.hasCaughtUp()) {
       this.isReady = true
@@ -196,7 +187,7 @@ export class Loads implements TreeListener {
   }
 
   #announce(): void {
-    const { role, children, time } = this.#needs
+    const { role, children, time } = this.needs
     const everyMs = this.#everyMs()
     const nextAllMs = this.#sentAllMs + Math.max(everyMs, Math.min(lazyIntervals * everyMs, laziestMs))
     const sendsAll = time.nowMs >= nextAllMs
@@ -204,8 +195,8 @@ export class Loads implements TreeListener {
     const totals = this.#above ?? subtree
     const all = this.#all()
     let waits = false
-    const tell = (link: LinkId, news: Announcement): void => {
-      if (!this.#send(link, news, sendsAll)) waits = true
+    const tell = (link: LinkId, fresh: Announcement): void => {
+      if (!this.#send(link, fresh, sendsAll)) waits = true
       else if (sendsAll) this.#sentAllMs = time.nowMs
     }
     if (role.parentLink !== undefined)
@@ -221,18 +212,18 @@ export class Loads implements TreeListener {
   }
 
   /** @returns false if a non-urgent change was deferred */
-  #send(link: LinkId, news: Announcement, sendsAll: boolean): boolean {
-    const told = this.#sent.get(link) ?? nothing
-    if (!sendsAll && !isUrgent(told, news)) return isSameNews(told, news)
-    if (isSameNews(told, news)) return true
-    this.#sent.set(link, news)
-    this.#needs.links.send(link, { type: 'LOADS', ...news })
+  #send(link: LinkId, fresh: Announcement, sendsAll: boolean): boolean {
+    const sent = this.#sent.get(link) ?? nothing
+    if (!sendsAll && !isUrgent(sent, fresh)) return isSameAnnouncement(sent, fresh)
+    if (isSameAnnouncement(sent, fresh)) return true
+    this.#sent.set(link, fresh)
+    this.needs.links.send(link, { type: 'LOADS', ...fresh })
     return true
   }
 
   /** Whether this server has ever caught up with the tree. */
   hasCaughtUp(): boolean {
-    const { role, commit, isSnapshotDue } = this.#needs
+    const { role, commit, isSnapshotDue } = this.needs
     if (this.isReady) return true
     if (role.isRoot) return true
     return !role.isOrphan && !isSnapshotDue() && commit.applied >= this.#isCaughtUpAt
@@ -244,7 +235,7 @@ export class Loads implements TreeListener {
       servers += below.servers
       clients += below.clients
     }
-    return { servers, clients, least: leastOf(this.#branches(), this.#needs.self.id) }
+    return { servers, clients, least: leastOf(this.#branches(), this.needs.self.id) }
   }
 
   #branches(): ServerLoad[] {
@@ -261,21 +252,21 @@ export class Loads implements TreeListener {
   }
 
   #ownLoad(): ServerLoad {
-    const { self, clientLimit } = this.#needs
+    const { self, clientLimit } = this.needs
     const limit = clientLimit()
     return { address: self.address, clients: this.own, ...(limit === undefined ? {} : { limit }) }
   }
 
   /** A server that neither moves nor accepts clients is not counted. */
   get #announcesItself(): boolean {
-    const { options, clientLimit, role } = this.#needs
+    const { options, clientLimit, role } = this.needs
     if (!this.isReady) return false
     // A client limit requires redirects even without load balancing.
     return (options.balance !== false || clientLimit() !== undefined) && !role.isLeaving && !role.isDraining
   }
 
   #everyMs(): number {
-    const { syncEveryMs } = this.#needs.options.timing
+    const { syncEveryMs } = this.needs.options.timing
     return Math.ceil(syncEveryMs * Math.min(10, Math.max(1, this.totals.servers / maxSizeAtFullRate)))
   }
 }
@@ -284,18 +275,18 @@ const asAnnounced = (quotaMemory: number): Pick<Announcement, 'quotaMemory'> =>
   quotaMemory === Infinity ? {} : { quotaMemory }
 
 /** Whether the change could trigger an action. Small errors are corrected by the target of an offer. */
-function isUrgent(told: Announcement, news: Announcement): boolean {
-  if (told.servers !== news.servers || told.quotaMemory !== news.quotaMemory) return true
-  const [before, after] = [told.least[0], news.least[0]]
+function isUrgent(sent: Announcement, fresh: Announcement): boolean {
+  if (sent.servers !== fresh.servers || sent.quotaMemory !== fresh.quotaMemory) return true
+  const [before, after] = [sent.least[0], fresh.least[0]]
   if (before === undefined || after === undefined) return before !== after
   return (
     isFull(before) !== isFull(after) ||
     Math.abs(before.clients - after.clients) >= 2 ||
-    Math.abs(told.clients - news.clients) > news.servers
+    Math.abs(sent.clients - fresh.clients) > fresh.servers
   )
 }
 
-function isSameNews(a: Announcement, b: Announcement): boolean {
+function isSameAnnouncement(a: Announcement, b: Announcement): boolean {
   return JSON.stringify(a) === JSON.stringify(b)
 }
 

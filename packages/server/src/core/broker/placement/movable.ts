@@ -1,29 +1,15 @@
 /** Decides which clients can be redirected without missing a message or an answer. */
-import type { ClientState } from '../sessions/client-state.js'
-import type { Decisions } from '../sessions/decisions.js'
-import type { ReadFlow } from '../sessions/read-flow.js'
-import type { Sessions } from '../sessions/sessions.js'
-import type { Streams } from '../delivery/streams.js'
-import type { Commit } from '../../replication/log/commit.js'
+import type { ClientState } from '../common/client-state.js'
+import type { DeliveryParts } from '../delivery/parts.js'
 
-export interface MovableNeeds {
-  readonly sessions: Pick<Sessions, 'appliedNumber' | 'get'>
-  readonly decisions: Pick<Decisions, 'hasWaitingLines' | 'of'>
-  readonly readFlow: Pick<ReadFlow, 'isPaused'>
-  readonly streams: Pick<Streams, 'isBlocked' | 'position'>
-  readonly commit: Pick<Commit, 'applied'>
-}
+type MovableNeeds = Pick<DeliveryParts, 'commit' | 'decisions' | 'readFlow' | 'sessions' | 'streams'>
 
 export class Movable {
-  readonly #needs: MovableNeeds
-
-  constructor(needs: MovableNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MovableNeeds) {}
 
   /** The client has no pending request, and has been sent everything applied. */
   canMove(client: ClientState): boolean {
-    const { sessions, decisions, readFlow, streams, commit } = this.#needs
+    const { sessions, decisions, readFlow, streams, commit } = this.needs
     return (
       sessions.get(client.id) === client &&
       client.member !== undefined &&
@@ -43,6 +29,6 @@ export class Movable {
   isIdleVisitor({ capabilities, session }: ClientState): boolean {
     if (capabilities.receivesMessages || session === undefined) return false
     const { publisher, receivedUpTo } = session
-    return receivedUpTo > 0 && this.#needs.sessions.appliedNumber(publisher) >= receivedUpTo
+    return receivedUpTo > 0 && this.needs.sessions.appliedNumber(publisher) >= receivedUpTo
   }
 }

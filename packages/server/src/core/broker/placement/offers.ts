@@ -2,22 +2,14 @@
  * Asks another server to accept clients before redirecting them, so that none is sent to an unreachable server. The
  * target decides how many, counting its reservations, since announcements may be stale and offers concurrent.
  */
-import type { Address, LinkId, ServerLoad, ServerMessage, ServerMessageOf, Random } from '@jwp/protocol'
-import type { PeerLink, LinkTable } from '../../replication/tree/link-table.js'
-import { endpointKey } from '../../replication/tree/endpoint-key.js'
+import type { Address, LinkId, ServerLoad, ServerMessage, ServerMessageOf } from '@jwp/protocol'
+import { type PeerLink, endpointKey } from '../../replication/services.js'
 import type { Loads } from './loads.js'
-import type { Deadpool } from '../../replication/tree/deadpool.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { RetryBudget } from '../../replication/tree/retry-budget.js'
-import { earliest } from '../../earliest.js'
+import { earliest } from '../../base/earliest.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface OffersNeeds {
+export interface OffersNeeds extends Pick<CommonParts, 'deadpool' | 'links' | 'random' | 'retry' | 'time'> {
   readonly loads: Pick<Loads, 'known'>
-  readonly random: Pick<Random, 'pick'>
-  readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
-  readonly deadpool: Pick<Deadpool, 'refused'>
-  readonly time: TurnTime
-  readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'ranOut'>
 }
 
 /** Maximum concurrent offers. */
@@ -66,10 +58,6 @@ interface Exchange {
 }
 
 export class Offers {
-  readonly #needs: OffersNeeds
-  readonly #purpose: 'offer' | 'capacity-request'
-  readonly #accepted: (offer: Offer, acceptance: Acceptance) => void
-  readonly #refused: () => void
   readonly #exchanges = new Map<LinkId, Exchange>()
   /** End of the backoff, by endpoint. */
   readonly #backoffUntil = new Map<string, number>()
@@ -78,16 +66,11 @@ export class Offers {
 
   /** @param purpose routes link events back to this instance */
   constructor(
-    needs: OffersNeeds,
-    purpose: 'offer' | 'capacity-request',
-    accepted: (offer: Offer, acceptance: Acceptance) => void,
-    refused: () => void = () => undefined,
-  ) {
-    this.#needs = needs
-    this.#purpose = purpose
-    this.#accepted = accepted
-    this.#refused = refused
-  }
+    private readonly needs: OffersNeeds,
+    private readonly purpose: 'offer' | 'capacity-request',
+    private readonly accepted: (offer: Offer, acceptance: Acceptance) => void,
+    private readonly refused: () => void = () => undefined,
+  ) {}
 
   /** Clients in unanswered offers. */
   get pending(): number {
@@ -100,7 +83,7 @@ export class Offers {
   best(): Candidate | undefined {
     if (this.#asked().length >= maxOffers) return undefined
     let best: Candidate[] = []
-    for (const load of this.#needs.loads.known()) {
+    for (const load of this.needs.loads.known()) {
       if (!this.#mayBeAsked(load)) continue
       const { address, limit = Infinity } = load
       const candidate = { address, clients: this.#clientsOf(load), limit }
@@ -108,15 +91,14 @@ export class Offers {
       if (candidate.clients < least) best = [candidate]
       else if (candidate.clients === least) best.push(candidate)
     }
-    return best.length === 0 ? undefined : this.#needs.random.pick(best)
+    return best.length === 0 ? undefined : this.needs.random.pick(best)
   }
 
   /** @param ours the local load, excluding clients already on offer */
   make(offer: Offer, ours: number): void {
-    const { links } = this.#needs
     const open = [...this.#exchanges.values()].find(({ to }) => endpointKey(to) === endpointKey(offer.to))
     const exchange: Exchange = open ?? {
-      link: links.dial(offer.to, this.#purpose),
+      link: this.needs.links.dial(offer.to, this.purpose),
       to: offer.to,
       isOpen: false,
       offer: undefined,
@@ -141,7 +123,7 @@ export class Offers {
       this.#answered(link, message)
       return undefined
     }
-    if (message.type === 'AUTHENTICATION_FAIL' && dialled !== undefined) this.#needs.deadpool.refused(dialled)
+    if (message.type === 'AUTHENTICATION_FAIL' && dialled !== undefined) this.needs.deadpool.refused(dialled)
     return 'no answer to an offer'
   }
 
@@ -149,7 +131,7 @@ export class Offers {
     const exchange = this.#exchanges.get(link)
     const offer = exchange?.offer
     if (exchange === undefined || offer === undefined) return
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     exchange.offer = undefined
     exchange.untilMs = nowMs + keptForMs
     const announced = this.#announcedBy(exchange.to)
@@ -159,10 +141,10 @@ export class Offers {
         clients,
         untilMs: nowMs + answerValidMs,
       })
-    if (count === 0 && (this.#purpose === 'capacity-request' || clients <= offer.ours - 2))
+    if (count === 0 && (this.purpose === 'capacity-request' || clients <= offer.ours - 2))
       this.#backOff(exchange.to)
-    if (count > 0) this.#accepted(offer, { count: Math.min(count, offer.count), had: clients - count })
-    else this.#refused()
+    if (count > 0) this.accepted(offer, { count: Math.min(count, offer.count), had: clients - count })
+    else this.refused()
   }
 
   lost(link: LinkId): void {
@@ -175,15 +157,15 @@ export class Offers {
   /** Cancels all offers, when this server is orphaned, shuts down or wakes from sleep. */
   endAll(): void {
     if (this.#exchanges.size === 0) return
-    for (const { link } of this.#exchanges.values()) this.#needs.links.close(link)
+    for (const { link } of this.#exchanges.values()) this.needs.links.close(link)
     this.#exchanges.clear()
   }
 
   tick(): void {
-    const { time, links } = this.#needs
+    const { time, links } = this.needs
     for (const exchange of [...this.#exchanges.values()]) {
       if (exchange.untilMs > time.nowMs) continue
-      if (exchange.offer !== undefined) this.#needs.retry.ranOut(exchange.to)
+      if (exchange.offer !== undefined) this.needs.retry.ranOut(exchange.to)
       links.close(exchange.link)
       this.lost(exchange.link)
     }
@@ -200,19 +182,19 @@ export class Offers {
   }
 
   #untilMs({ link, to, isOpen }: Exchange): number {
-    const { links, time, retry } = this.#needs
+    const { links, time, retry } = this.needs
     const peer = links.get(link)
     const answerLimitMs =
       isOpen && peer !== undefined ? retry.longestAnswerMs(peer) : retry.longestOpeningMs(to)
-    return time.nowMs + Math.max(this.#purpose === 'capacity-request' ? requestTimeoutMs : 0, answerLimitMs)
+    return time.nowMs + Math.max(this.purpose === 'capacity-request' ? requestTimeoutMs : 0, answerLimitMs)
   }
 
   #ask({ link, to, offer }: Exchange): void {
     if (offer === undefined) return
     const { count, ours } = offer
     // A full server's clients go to any server with capacity, regardless of balance.
-    const full = this.#purpose === 'capacity-request' ? { full: true } : {}
-    this.#needs.links.send(link, { type: 'OFFER', secret: to.secret, clients: ours, count, ...full })
+    const full = this.purpose === 'capacity-request' ? { full: true } : {}
+    this.needs.links.send(link, { type: 'OFFER', secret: to.secret, clients: ours, count, ...full })
   }
 
   #asked(): Exchange[] {
@@ -221,22 +203,22 @@ export class Offers {
 
   #mayBeAsked({ address, clients, limit = Infinity }: ServerLoad): boolean {
     const key = endpointKey(address)
-    if (clients >= limit || this.#needs.time.nowMs < (this.#backoffUntil.get(key) ?? 0)) return false
+    if (clients >= limit || this.needs.time.nowMs < (this.#backoffUntil.get(key) ?? 0)) return false
     return !this.#asked().some(({ to }) => endpointKey(to) === key)
   }
 
   #clientsOf({ address, clients }: ServerLoad): number {
     const said = this.#answeredLoads.get(endpointKey(address))
-    const isNewer = said?.announced === clients && this.#needs.time.nowMs < said.untilMs
+    const isNewer = said?.announced === clients && this.needs.time.nowMs < said.untilMs
     return isNewer ? said.clients : clients
   }
 
   #announcedBy(address: Address): number | undefined {
     const key = endpointKey(address)
-    return this.#needs.loads.known().find((load) => endpointKey(load.address) === key)?.clients
+    return this.needs.loads.known().find((load) => endpointKey(load.address) === key)?.clients
   }
 
   #backOff(address: Address): void {
-    this.#backoffUntil.set(endpointKey(address), this.#needs.time.nowMs + backoffMs)
+    this.#backoffUntil.set(endpointKey(address), this.needs.time.nowMs + backoffMs)
   }
 }

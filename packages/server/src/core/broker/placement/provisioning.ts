@@ -2,20 +2,27 @@
  * Autoscaling: starts a server when all are full. The root permits one start at a time, and all waiting clients in the
  * cluster share it. The start is complete when a new server appears.
  */
-import type { ServerInputOf } from '../../inputs.js'
 import { isFull, type Loads } from './loads.js'
 import type { Permission, StartPermits } from './start-permits.js'
-import type { ServerOptions } from '../../options.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { Outbox } from '../../outbox.js'
 import type { Capacity } from './capacity.js'
+import type { Effects } from '../../base/outbox.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface ProvisioningNeeds {
-  readonly options: Pick<ServerOptions, 'growth' | 'timing'>
-  readonly time: TurnTime
-  readonly role: Pick<RoleKeeper, 'isLeaving'>
-  readonly outbox: Pick<Outbox, 'push' | 'report'>
+export type GrowthEffect =
+  /**
+   * Start another server that joins us, as many clients of this one as it takes. It shows by itself when it is in the
+   * tree; `start-failed` is for when it will not. One at a time.
+   */
+  | { readonly type: 'start-server'; readonly attempt: number }
+  /** It has not come in time: end what was started. Nothing of this attempt is reported any more. */
+  | { readonly type: 'abandon-start'; readonly attempt: number }
+
+export type StartFailed =
+  /** The server failed to start. `info` contains no program output, so it may be shown to clients. */
+  { readonly type: 'start-failed'; readonly attempt: number; readonly info: string }
+
+export interface ProvisioningNeeds extends Pick<CommonParts, 'options' | 'role' | 'time'> {
+  readonly outbox: Effects<GrowthEffect>
   readonly startPermits: Pick<StartPermits, 'ask' | 'over'>
   readonly capacity: Pick<Capacity, 'waitingCount'>
   readonly loads: Pick<Loads, 'known' | 'totals'>
@@ -39,15 +46,12 @@ type Stage =
   | { readonly is: 'refusing'; readonly why: string; readonly untilMs: number }
 
 export class Provisioning {
-  readonly #needs: ProvisioningNeeds
   #stage: Stage = { is: 'idle' }
   #attempts = 0
   /** Limits the report to once each time the cluster reaches its maximum size. */
   #hasReportedLimit = false
 
-  constructor(needs: ProvisioningNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ProvisioningNeeds) {}
 
   get isStarting(): boolean {
     return this.#stage.is === 'starting'
@@ -58,7 +62,7 @@ export class Provisioning {
    * @returns why no server will be started; undefined: one may be
    */
   ask(): string | undefined {
-    const { options, time, role } = this.#needs
+    const { options, time, role } = this.needs
     const most = options.growth?.maxServers
     if (most === undefined || role.isLeaving) return 'all servers are full, try again later'
     const stage = this.#stage
@@ -71,18 +75,18 @@ export class Provisioning {
   /** On shutdown, abandons a pending start, since the new server would have no parent. */
   close(): void {
     if (this.#stage.is !== 'starting') return
-    this.#needs.outbox.push({ type: 'abandon-start', attempt: this.#attempts })
-    this.#needs.startPermits.over()
+    this.needs.outbox.push({ type: 'abandon-start', attempt: this.#attempts })
+    this.needs.startPermits.over()
     this.#stage = { is: 'idle' }
   }
 
-  failed({ attempt, info }: ServerInputOf<'start-failed'>): void {
+  failed({ attempt, info }: StartFailed): void {
     if (this.#stage.is === 'starting' && attempt === this.#attempts) this.#fail(info)
   }
 
   /** End of a turn. */
   advance(): void {
-    const { time, options, outbox, startPermits } = this.#needs
+    const { time, options, outbox, startPermits } = this.needs
     const stage = this.#stage
     // Clients that are still waiting trigger a retry.
     if (stage.is === 'waiting' && time.nowMs >= stage.untilMs) this.#stage = { is: 'idle' }
@@ -102,13 +106,13 @@ export class Provisioning {
 
   nextDeadlineMs(): number | undefined {
     const stage = this.#stage
-    if (stage.is === 'starting') return stage.sinceMs + this.#needs.options.timing.startWithinMs
+    if (stage.is === 'starting') return stage.sinceMs + this.needs.options.timing.startWithinMs
     // Only retries for waiting clients need a timer.
-    return stage.is === 'waiting' && this.#needs.capacity.waitingCount > 0 ? stage.untilMs : undefined
+    return stage.is === 'waiting' && this.needs.capacity.waitingCount > 0 ? stage.untilMs : undefined
   }
 
   #askRoot(most: number): void {
-    const { time, startPermits } = this.#needs
+    const { time, startPermits } = this.needs
     const asked: Stage = { is: 'waiting', untilMs: time.nowMs + askEveryMs }
     this.#stage = asked
     startPermits.ask(most, (permission) => {
@@ -118,7 +122,7 @@ export class Provisioning {
   }
 
   #permitted({ ok, servers }: Permission, most: number): void {
-    const { time, outbox, loads } = this.#needs
+    const { time, outbox, loads } = this.needs
     if (ok) {
       const known = new Set(loads.known().map(({ address }) => address.name))
       this.#stage = { is: 'starting', sinceMs: time.nowMs, servers, known }
@@ -137,13 +141,13 @@ export class Provisioning {
 
   /** The name of a new server with capacity, or a placeholder if only the cluster size has grown. */
   #newServer({ servers, known }: Stage & { is: 'starting' }): string | undefined {
-    const { loads } = this.#needs
+    const { loads } = this.needs
     const unknown = loads.known().find((load) => !known.has(load.address.name) && !isFull(load))
     return unknown?.address.name ?? (loads.totals.servers > servers ? 'another server' : undefined)
   }
 
   #fail(info: string): void {
-    const { outbox, time, options, startPermits } = this.#needs
+    const { outbox, time, options, startPermits } = this.needs
     const why = `all servers are full, and starting another failed (${info}), try again later`
     this.#stage = { is: 'refusing', why, untilMs: time.nowMs + options.timing.startPauseMs }
     startPermits.over()

@@ -3,19 +3,10 @@
  * hop by hop, as with CHECK.
  */
 import type { LinkId, ServerMessageOf } from '@jwp/protocol'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { LinkTable } from '../../replication/tree/link-table.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { ServerOptions } from '../../options.js'
-import type { Children } from '../../replication/tree/children.js'
 import type { Loads } from './loads.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface StartPermitsNeeds {
-  readonly role: Pick<RoleKeeper, 'isRoot' | 'parentLink'>
-  readonly links: Pick<LinkTable, 'send'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly children: Pick<Children, 'treeSize'>
+export interface StartPermitsNeeds extends CommonParts {
   readonly loads: Pick<Loads, 'totals'>
 }
 
@@ -40,19 +31,16 @@ const maxOpen = 1_024
 const minPropagationMs = 500
 
 export class StartPermits {
-  readonly #needs: StartPermitsNeeds
   readonly #open = new Map<number, OpenQuestion>()
   #nextNonce = 1
   /** At the root: when the current permit expires. */
   #takenUntilMs = 0
 
-  constructor(needs: StartPermitsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: StartPermitsNeeds) {}
 
   /** @returns false if this server is an orphan or has too many open requests. True does not guarantee an answer. */
   ask(most: number, answer: OpenQuestion['answer']): boolean {
-    const { role, links, time } = this.#needs
+    const { role, links, time } = this.needs
     if (role.isRoot) {
       answer(this.#decide(most))
       return true
@@ -70,7 +58,7 @@ export class StartPermits {
   /** A request from a child's subtree. If it cannot be forwarded, the requester retries. */
   asked(link: LinkId, { nonce, most }: ServerMessageOf<'GROW'>): void {
     this.ask(most, (permission) => {
-      this.#needs.links.send(link, { type: 'GROW_RESULT', nonce, ...permission })
+      this.needs.links.send(link, { type: 'GROW_RESULT', nonce, ...permission })
     })
   }
 
@@ -82,7 +70,7 @@ export class StartPermits {
 
   /** Releases the permit held in this subtree, after success or failure. */
   over(): void {
-    const { role, links, time, options } = this.#needs
+    const { role, links, time, options } = this.needs
     const parent = role.parentLink
     // Waiting requesters must learn of the new server first, or they would start another.
     const propagationMs = Math.max(minPropagationMs, 3 * options.timing.syncEveryMs)
@@ -91,7 +79,7 @@ export class StartPermits {
   }
 
   #decide(most: number): Permission {
-    const { children, loads, time, options } = this.#needs
+    const { children, loads, time, options } = this.needs
     const servers = Math.max(children.treeSize(), loads.totals.servers)
     const ok = servers < most && time.nowMs >= this.#takenUntilMs
     // The permit expires, since its holder may die.
@@ -101,6 +89,6 @@ export class StartPermits {
 
   #forgetExpired(): void {
     for (const [nonce, { expiresMs }] of this.#open)
-      if (expiresMs <= this.#needs.time.nowMs) this.#open.delete(nonce)
+      if (expiresMs <= this.needs.time.nowMs) this.#open.delete(nonce)
   }
 }

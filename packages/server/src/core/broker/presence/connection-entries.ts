@@ -13,22 +13,26 @@ import {
   type PublisherId,
 } from '@jwp/protocol'
 import type { Directory } from '../accounts/directory.js'
-import { durableOf } from '../subscriptions/durable-filters.js'
+import { durableOf } from '../durable/rows.js'
 import { advanceCursor, closed, cursorOf, offsetOf, opened, windowsAfter } from './consumer-offsets.js'
-import type { PresenceEdit } from './presence-edit.js'
+import type { PresenceEdit } from './presence-state.js'
 
 export function applyLogin(
   { state, setRow, index }: PresenceEdit,
-  home: PublisherId,
+  server: PublisherId,
   { connections, again }: LoginBody,
   directory: Pick<Directory, 'isFree'>,
 ): void {
   for (const [number, recipient] of connections) {
-    if (state.isConnected(home, number) || directory.isFree(userOfRecipient(recipient))) continue
+    if (state.isConnected(server, number) || directory.isFree(userOfRecipient(recipient))) continue
     const before = state.row(recipient)
     if (before === undefined) {
       if (!state.hasRoomFor(recipient)) continue
-      setRow(recipient, { cursor: index, windows: [[index, openEnd]], connections: [[home, number, index]] })
+      setRow(recipient, {
+        cursor: index,
+        windows: [[index, openEnd]],
+        connections: [[server, number, index]],
+      })
       continue
     }
     if (before.connections.length >= maxConnectionsPerUser) continue
@@ -37,16 +41,16 @@ export function applyLogin(
     setRow(recipient, {
       cursor: before.cursor,
       windows: isOnline(before) ? before.windows : opened(before, again === true, index),
-      connections: [...before.connections, [home, number, from]],
+      connections: [...before.connections, [server, number, from]],
       ...durableOf(before),
     })
   }
 }
 
-export function applyLogout(edit: PresenceEdit, home: PublisherId, body: LogoutBody): void {
+export function applyLogout(edit: PresenceEdit, server: PublisherId, body: LogoutBody): void {
   const { connection, at, moving = false, recipient } = body
   const delivered = edit.resolve(at)
-  if (edit.state.isConnected(home, connection)) disconnect(edit, home, connection, delivered, moving)
+  if (edit.state.isConnected(server, connection)) disconnect(edit, server, connection, delivered, moving)
   else if (recipient !== undefined) advanceCursor(edit, recipient, delivered)
 }
 
@@ -66,14 +70,14 @@ export function forgetUser(edit: PresenceEdit, username: string): void {
     const row = edit.state.row(recipient)
     if (row === undefined) continue
     edit.setRow(recipient, undefined)
-    for (const [home] of row.connections) dropHomeIfEmpty(edit, home)
+    for (const [server] of row.connections) dropServerIfEmpty(edit, server)
   }
 }
 
 /** A redirected user has not arrived. Ignored if it has, or has moved again since. */
-function abandonMove(edit: PresenceEdit, recipient: string, home: PublisherId, number: number): void {
+function abandonMove(edit: PresenceEdit, recipient: string, server: PublisherId, number: number): void {
   const row = edit.state.row(recipient)
-  if (row?.moving?.[0] !== home || row.moving[1] !== number) return
+  if (row?.moving?.[0] !== server || row.moving[1] !== number) return
   edit.setRow(recipient, {
     cursor: row.cursor,
     windows: closed(row, edit.index),
@@ -85,20 +89,20 @@ function abandonMove(edit: PresenceEdit, recipient: string, home: PublisherId, n
 
 function disconnect(
   edit: PresenceEdit,
-  home: PublisherId,
+  server: PublisherId,
   number: number,
   delivered: LogIndex,
   isMoving: boolean,
 ): void {
   const { state, setRow, index } = edit
-  const recipient = state.recipientAt(home, number)!
+  const recipient = state.recipientAt(server, number)!
   const row = state.row(recipient)!
-  const connection = row.connections.find(([other, its]) => other === home && its === number)
+  const connection = row.connections.find(([other, its]) => other === server && its === number)
   if (connection === undefined) return
   const cursor = Math.max(row.cursor, delivered, offsetOf(state, connection))
   const connections = row.connections.filter((other) => other !== connection)
   // A redirected user stays online until it arrives: its backlog grows, and no client is told that it has left.
-  const moving = isMoving && connections.length === 0 ? { moving: [home, number] as const } : {}
+  const moving = isMoving && connections.length === 0 ? { moving: [server, number] as const } : {}
   const staysOnline = isOnline({ ...row, connections, ...moving })
   setRow(recipient, {
     cursor,
@@ -108,11 +112,11 @@ function disconnect(
     ...durableOf(row),
     ...(staysOnline ? {} : awayFromNow(edit, recipient)),
   })
-  dropHomeIfEmpty(edit, home)
+  dropServerIfEmpty(edit, server)
 }
 
-function dropHomeIfEmpty({ state, setHome }: PresenceEdit, home: PublisherId): void {
-  if (!state.isHome(home) && state.homeRow(home) !== undefined) setHome(home, undefined)
+function dropServerIfEmpty({ state, setServerRow }: PresenceEdit, server: PublisherId): void {
+  if (!state.isOwnerServer(server) && state.serverRow(server) !== undefined) setServerRow(server, undefined)
 }
 
 /** Only devices expire. */

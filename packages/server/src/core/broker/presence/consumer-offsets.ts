@@ -7,34 +7,36 @@ import {
   type PresenceRow,
   type PublisherId,
 } from '@jwp/protocol'
-import type { PresenceEdit } from './presence-edit.js'
-import type { PresenceState } from './presence-state.js'
+import type { PresenceEdit, PresenceState } from './presence-state.js'
 
-type Homes = Pick<PresenceState, 'homeRow'>
+type ServerRows = Pick<PresenceState, 'serverRow'>
 type Windows = PresenceRow['windows']
 
 /** The highest offset that the log has for this row or any of its connections. */
-export function cursorOf(state: Homes, row: PresenceRow): LogIndex {
+export function cursorOf(state: ServerRows, row: PresenceRow): LogIndex {
   let cursor = row.cursor
   for (const connection of row.connections) cursor = Math.max(cursor, offsetOf(state, connection))
   return cursor
 }
 
-export function offsetOf(state: Homes, [home, number, from]: PresenceRow['connections'][number]): LogIndex {
-  const logged = state.homeRow(home)
+export function offsetOf(
+  state: ServerRows,
+  [server, number, from]: PresenceRow['connections'][number],
+): LogIndex {
+  const logged = state.serverRow(server)
   if (logged === undefined || number > logged.covers) return from
   const behind = logged.behind.find(([its]) => its === number)
   return Math.max(from, behind?.[1] ?? logged.delivered)
 }
 
 export function applyDelivered(
-  { state, setHome, resolve }: PresenceEdit,
-  home: PublisherId,
+  { state, setServerRow, resolve }: PresenceEdit,
+  server: PublisherId,
   { upTo, at, behind }: DeliveredBody,
 ): void {
-  if (!state.isHome(home)) return
-  setHome(home, {
-    covers: Math.max(upTo, state.homeRow(home)?.covers ?? 0),
+  if (!state.isOwnerServer(server)) return
+  setServerRow(server, {
+    covers: Math.max(upTo, state.serverRow(server)?.covers ?? 0),
     // Not the highest offset ever logged: newly covered connections may not have got that far.
     delivered: resolve(at),
     behind: behind.map(([number, position]) => [number, resolve(position)] as const),

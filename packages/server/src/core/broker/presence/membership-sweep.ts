@@ -4,20 +4,11 @@
  *
  * A wrong result is harmless: a server that was only changing parents sees the entry and republishes its users.
  */
-import type { GoneBody, LinkId, Platform, PublisherId, ServerMessageOf } from '@jwp/protocol'
-import type { Log } from '../../replication/log/log.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
+import type { GoneBody, LinkId, PublisherId, ServerMessageOf } from '@jwp/protocol'
 import type { PresenceTracker } from './presence-tracker.js'
 import type { Presence } from './presence.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Child } from '../../replication/tree/child.js'
-import type { Children } from '../../replication/tree/children.js'
-import type { LinkTable } from '../../replication/tree/link-table.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { TreeListener } from '../../replication/tree/tree-listener.js'
+import type { Child, ChildJoined, TreeListener } from '../../replication/services.js'
+import type { CommonParts } from '../common/parts.js'
 
 interface Call {
   readonly number: number
@@ -31,24 +22,13 @@ interface Call {
   readonly deadlineMs: number
 }
 
-export interface MembershipSweepNeeds {
-  readonly self: Pick<Self, 'publisher'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'parentLink'>
-  readonly children: Pick<Children, 'all'>
-  readonly links: Pick<LinkTable, 'send'>
+export interface MembershipSweepNeeds extends CommonParts {
   /** The servers that have users or sessions, by the log. */
-  readonly presence: Pick<Presence, 'isHome'> & { homes(): Iterable<PublisherId> }
+  readonly presence: Pick<Presence, 'isOwnerServer'> & { ownerServers(): Iterable<PublisherId> }
   readonly tracker: Pick<PresenceTracker, 'count'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly log: Pick<Log, 'last' | 'lastEpoch'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-  readonly outbox: Pick<Outbox, 'report'>
 }
 
 export class MembershipSweep implements TreeListener {
-  readonly #needs: MembershipSweepNeeds
   #number = 0
   #call: Call | undefined
   /** At the root: when to sweep next. */
@@ -58,14 +38,12 @@ export class MembershipSweep implements TreeListener {
   /** At the root: servers with users that answered the last sweep. Cleared on any loss. */
   #present: ReadonlySet<PublisherId> = new Set()
 
-  constructor(needs: MembershipSweepNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MembershipSweepNeeds) {}
 
   /** The former parent may have died unnoticed, so request a sweep. */
   parentFound(): void {
     this.parentLost()
-    if (this.#needs.log.last > 0) this.serverLeft()
+    if (this.needs.log.last > 0) this.serverLeft()
   }
 
   becameRoot(): void {
@@ -77,6 +55,13 @@ export class MembershipSweep implements TreeListener {
     this.#isLossUnreported = true
     // The lost server may have answered the last sweep.
     this.#present = new Set()
+  }
+
+  /** A server that attaches during a sweep is asked too, or its users would go offline. */
+  childJoined({ child: { link } }: ChildJoined): void {
+    if (this.#call === undefined) return
+    this.#call.waiting.add(link)
+    this.needs.links.send(link, { type: 'ROLL_CALL', number: this.#call.number })
   }
 
   childLost({ link }: Child): void {
@@ -91,31 +76,31 @@ export class MembershipSweep implements TreeListener {
   }
 
   /**
-   * Call when the log shows a login at `home`. The entry may be old (from a merged tree or from disk) and its server
+   * Call when the log shows a login at `server`. The entry may be old (from a merged tree or from disk) and its server
    * dead, so an unconfirmed server triggers a sweep.
    */
-  heardOf(home: PublisherId): void {
-    const { role, self } = this.#needs
+  heardOf(server: PublisherId): void {
+    const { role, self } = this.needs
     // During a sweep, this is checked when it completes.
-    if (!role.isRoot || this.#call !== undefined || home === self.publisher) return
-    if (!this.#present.has(home)) this.#isLossUnreported = true
+    if (!role.isRoot || this.#call !== undefined || server === self.publisher) return
+    if (!this.#present.has(server)) this.#isLossUnreported = true
   }
 
   asked({ number }: ServerMessageOf<'ROLL_CALL'>): void {
-    this.#begin(number, this.#needs.role.parentLink, [])
+    this.#begin(number, this.needs.role.parentLink, [])
   }
 
   answered(link: LinkId, { number, homes }: ServerMessageOf<'ROLL_ANSWER'>): void {
     const call = this.#call
     if (call?.number !== number || !call.waiting.delete(link)) return
-    for (const home of homes) call.present.add(home)
+    for (const server of homes) call.present.add(server)
     this.#answerIfAll()
   }
 
   /** End of a turn. */
   flush(): void {
     if (!this.#isLossUnreported) return
-    const { role, links, time, options } = this.#needs
+    const { role, links, time, options } = this.needs
     // An orphan waits until it has a parent or becomes root.
     if (role.isOrphan) return
     this.#isLossUnreported = false
@@ -125,7 +110,7 @@ export class MembershipSweep implements TreeListener {
   }
 
   tick(): void {
-    const { time, role } = this.#needs
+    const { time, role } = this.needs
     // Only the root times out. If a server below did, after a clock jump, the root would wait in vain.
     if (!role.isRoot) return
     if (this.#call !== undefined && time.nowMs >= this.#call.deadlineMs) {
@@ -135,23 +120,23 @@ export class MembershipSweep implements TreeListener {
     }
     if (this.#dueMs === undefined || time.nowMs < this.#dueMs || this.#call !== undefined) return
     this.#dueMs = undefined
-    const { presence, self } = this.#needs
-    const expected = [...presence.homes()].filter((home) => home !== self.publisher)
+    const { presence, self } = this.needs
+    const expected = [...presence.ownerServers()].filter((server) => server !== self.publisher)
     if (expected.length > 0) this.#begin(++this.#number, undefined, expected)
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#needs.role.isRoot ? (this.#call?.deadlineMs ?? this.#dueMs) : undefined
+    return this.needs.role.isRoot ? (this.#call?.deadlineMs ?? this.#dueMs) : undefined
   }
 
   #begin(number: number, asker: LinkId | undefined, expected: readonly PublisherId[]): void {
-    const { children, links, presence, tracker, self, time, options } = this.#needs
-    const isHome = tracker.count > 0 || presence.isHome(self.publisher)
+    const { children, links, presence, tracker, self, time, options } = this.needs
+    const isOwnerServer = tracker.count > 0 || presence.isOwnerServer(self.publisher)
     this.#call = {
       number,
       asker,
       waiting: new Set([...children.all()].map(({ link }) => link)),
-      present: new Set(isHome ? [self.publisher] : []),
+      present: new Set(isOwnerServer ? [self.publisher] : []),
       expected,
       deadlineMs: time.nowMs + options.timing.decideWithinMs,
     }
@@ -164,24 +149,28 @@ export class MembershipSweep implements TreeListener {
     if (call === undefined || call.waiting.size > 0) return
     this.#call = undefined
     const { number, asker, present, expected } = call
-    const { links, presence } = this.#needs
+    const { links, presence } = this.needs
     if (asker !== undefined) {
       links.send(asker, { type: 'ROLL_ANSWER', number, homes: [...present] })
       return
     }
-    const missing = new Set(expected.filter((home) => !present.has(home) && presence.isHome(home)))
-    for (const home of missing) this.#declareGone(home)
+    // A root that steps down releases its children, which are not gone.
+    if (!this.needs.role.isRoot) return
+    const missing = new Set(
+      expected.filter((server) => !present.has(server) && presence.isOwnerServer(server)),
+    )
+    for (const server of missing) this.#declareGone(server)
     // A server lost during this sweep may have answered it, so another is due.
     if (this.#isLossUnreported || this.#dueMs !== undefined) return
     this.#present = present
     // Servers that appeared during the sweep and did not answer need another.
-    for (const home of presence.homes()) if (!missing.has(home)) this.heardOf(home)
+    for (const server of presence.ownerServers()) if (!missing.has(server)) this.heardOf(server)
   }
 
-  #declareGone(home: PublisherId): void {
-    const { ownEntries, platform, outbox, log } = this.#needs
-    const body: GoneBody = { server: home, term: log.lastEpoch }
-    outbox.report({ event: 'users-gone', server: home })
-    ownEntries.publish('gone', platform.encodeUtf8(JSON.stringify(body)))
+  #declareGone(server: PublisherId): void {
+    const { ownEntries, outbox, log } = this.needs
+    const body: GoneBody = { server, term: log.lastEpoch }
+    outbox.report({ event: 'users-gone', server })
+    ownEntries.publishJson('gone', body)
   }
 }

@@ -3,25 +3,10 @@
  *
  * Moves are in the presence table, so a new root tracks the same users. Only the start of the timeout is local.
  */
-import {
-  maxConnectionsPerEntry,
-  type GoneBody,
-  type PresenceRow,
-  type PublisherId,
-  type Platform,
-} from '@jwp/protocol'
-import type { TurnTime } from '../../turn-time.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { ServerOptions } from '../../options.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
+import { maxConnectionsPerEntry, type GoneBody, type PresenceRow, type PublisherId } from '@jwp/protocol'
+import type { CommonParts } from '../common/parts.js'
 
-export interface MovesNeeds {
-  readonly time: TurnTime
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-}
+type MovesNeeds = Pick<CommonParts, 'options' | 'ownEntries' | 'role' | 'time'>
 
 interface Move {
   readonly from: NonNullable<PresenceRow['moving']>
@@ -29,32 +14,29 @@ interface Move {
 }
 
 export class Moves {
-  readonly #needs: MovesNeeds
   /** By user or device, oldest first. */
   readonly #moves = new Map<string, Move>()
 
-  constructor(needs: MovesNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MovesNeeds) {}
 
   /** Call when a presence row changes. `from` is undefined if it is not moving. */
   now(recipient: string, from: PresenceRow['moving']): void {
     const before = this.#moves.get(recipient)
     if (before !== undefined && isSame(before.from, from)) return
     this.#moves.delete(recipient)
-    if (from !== undefined) this.#moves.set(recipient, { from, sinceMs: this.#needs.time.nowMs })
+    if (from !== undefined) this.#moves.set(recipient, { from, sinceMs: this.needs.time.nowMs })
   }
 
   tick(): void {
-    const { role, time } = this.#needs
+    const { role, time } = this.needs
     if (!role.isRoot) return
     const late = new Map<PublisherId, [number, string][]>()
     for (const [recipient, { from, sinceMs }] of this.#moves) {
       if (time.nowMs < sinceMs + this.#timeoutMs) break
-      const [home, number] = from
-      const ofHome = late.get(home) ?? []
-      late.set(home, ofHome)
-      ofHome.push([number, recipient])
+      const [server, number] = from
+      const ofServer = late.get(server) ?? []
+      late.set(server, ofServer)
+      ofServer.push([number, recipient])
       // Restart the timeout, so that a lost entry is retried.
       this.#moves.delete(recipient)
       this.#moves.set(recipient, { from, sinceMs: time.nowMs })
@@ -65,21 +47,20 @@ export class Moves {
   }
 
   nextDeadlineMs(): number | undefined {
-    if (!this.#needs.role.isRoot) return undefined
+    if (!this.needs.role.isRoot) return undefined
     for (const { sinceMs } of this.#moves.values()) return sinceMs + this.#timeoutMs
     return undefined
   }
 
   get #timeoutMs(): number {
-    return this.#needs.options.timing.movedWithinMs
+    return this.needs.options.timing.movedWithinMs
   }
 
   #declareGone(body: GoneBody): void {
-    const { ownEntries, platform } = this.#needs
-    ownEntries.publish('gone', platform.encodeUtf8(JSON.stringify(body)))
+    this.needs.ownEntries.publishJson('gone', body)
   }
 }
 
-function isSame([home, number]: Move['from'], other: PresenceRow['moving']): boolean {
-  return other?.[0] === home && other[1] === number
+function isSame([server, number]: Move['from'], other: PresenceRow['moving']): boolean {
+  return other?.[0] === server && other[1] === number
 }

@@ -4,7 +4,7 @@ import type { Presence } from './presence.js'
 
 const maxListedOnline = 4_096
 /**
- * Half of the clients' line limit, leaving room for the rest of LOGIN_SUCCESS. Matters only for names from earlier
+ * Half of the clients' line limit, leaving room for the rest of the login reply. Matters only for names from earlier
  * versions, which may consist of control characters at six bytes each.
  */
 const maxListedBytes = 1_048_576

@@ -1,4 +1,4 @@
-/** The rows of the presence table, the indexes derived from them, and the undo log. */
+/** The rows of the presence table, the indexes derived from them. */
 import {
   isDevice,
   isOnline,
@@ -11,11 +11,13 @@ import {
   type PresenceTable,
   type PublisherId,
   type Timestamp,
+  type LogPosition,
 } from '@jwp/protocol'
-import type { TableChanges } from '../../table-changes.js'
+import type { TableChanges } from '../../base/table-changes.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { Usage } from '../quotas/usage.js'
-import { overlaid, PresenceSteps, type PresenceChange, type PresenceStep } from './presence-steps.js'
+import { firstWhere } from '../common/first-where.js'
+import { UndoMap } from '../common/undo-map.js'
 
 export interface PresenceStateNeeds {
   /** This user or device is moving from there to another server; undefined: it is not. */
@@ -27,57 +29,75 @@ export interface PresenceStateNeeds {
 /** Writes rows on behalf of one log entry, so that the entry can be undone. Undefined deletes the row. */
 export interface PresenceWriter {
   readonly setRow: (recipient: string, row: PresenceRow | undefined) => void
-  readonly setHome: (home: PublisherId, row: HomeRow | undefined) => void
+  readonly setServerRow: (server: PublisherId, row: HomeRow | undefined) => void
+}
+
+/** The context for applying one log entry. */
+export interface PresenceEdit extends PresenceWriter {
+  readonly state: PresenceState
+  /** Of the entry. */
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  /** The last index of this log that a position covers, ignoring truncated terms. */
+  readonly resolve: (position: LogPosition) => LogIndex
+}
+
+export interface PresenceChange {
+  readonly username: string
+  readonly online: boolean
 }
 
 const none: Iterable<string> = []
 
 export class PresenceState {
-  readonly #needs: PresenceStateNeeds
   /** The heap that each user's devices and their durable subscriptions take. */
   readonly usage = new Usage()
   /** A running total of the lists in the rows that undo steps hold. */
   copiedBytes = 0
   /** By user or device. */
-  readonly #users = new Map<string, PresenceRow>()
+  readonly #users = new UndoMap<string, PresenceRow>((recipient, row, old) =>
+    this.#written(recipient, row, old),
+  )
   /** Named devices, by user. */
   readonly #devices = new Map<string, Set<string>>()
-  readonly #homes = new Map<PublisherId, HomeRow>()
+  readonly #servers = new UndoMap<PublisherId, HomeRow>()
   /** Connections by server, derived from the rows. */
   readonly #usersAt = new Map<PublisherId, Map<number, string>>()
-  readonly #steps = new PresenceSteps()
-  #online = 0
+  /** How many recipients of each online user are online. */
+  readonly #online = new Map<string, number>()
+  /** Within the retained log, in log order, to notify clients at the index of each. */
+  readonly #changes: { readonly index: LogIndex; readonly change: PresenceChange }[] = []
 
-  constructor(needs: PresenceStateNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly listener: PresenceStateNeeds) {}
 
   /** Users that are connected or moving between servers. */
   get onlineCount(): number {
-    return this.#online
+    return this.#online.size
   }
 
   /** Users and devices, online or not. */
   get rowCount(): number {
-    return this.#users.size
+    return this.#users.rows.size
   }
 
-  /** Entries that can still be undone. */
-  get stepCount(): number {
-    return this.#steps.count
+  /** The oldest entry that can still be undone; Infinity if there is none. */
+  get firstUndoable(): LogIndex {
+    return Math.min(this.#users.firstChangeAfter(0), this.#servers.firstChangeAfter(0))
   }
 
+  /** Each user once, in the order of the rows. */
   *online(): Generator<string> {
-    for (const [recipient, row] of this.#users) {
-      if (!isOnline(row)) continue
+    const listed = new Set<string>()
+    for (const [recipient, row] of this.#users.rows) {
       const username = userOfRecipient(recipient)
-      // Once per user, regardless of devices.
-      if (!this.#devices.has(username) || this.#onlineOf(username) === recipient) yield username
+      if (!isOnline(row) || listed.has(username)) continue
+      listed.add(username)
+      yield username
     }
   }
 
   row(recipient: string): PresenceRow | undefined {
-    return this.#users.get(recipient)
+    return this.#users.rows.get(recipient)
   }
 
   /** The user's unnamed recipient and each named device. */
@@ -87,147 +107,114 @@ export class PresenceState {
 
   /** Whether the recipient exists or fits within the device limit. */
   hasRoomFor(recipient: string): boolean {
-    if (!isDevice(recipient) || this.#users.has(recipient)) return true
+    if (!isDevice(recipient) || this.#users.rows.has(recipient)) return true
     return (this.#devices.get(userOfRecipient(recipient))?.size ?? 0) < maxDevicesPerUser
   }
 
   rows(): Iterable<readonly [recipient: string, row: PresenceRow]> {
-    return this.#users
+    return this.#users.rows
   }
 
   /** Servers that users are connected to. */
-  homes(): Iterable<PublisherId> {
+  ownerServers(): Iterable<PublisherId> {
     return this.#usersAt.keys()
   }
 
-  isHome(home: PublisherId): boolean {
-    return this.#usersAt.has(home)
+  isOwnerServer(server: PublisherId): boolean {
+    return this.#usersAt.has(server)
   }
 
-  isConnected(home: PublisherId, number: number): boolean {
-    return this.#usersAt.get(home)?.has(number) === true
+  isConnected(server: PublisherId, number: number): boolean {
+    return this.#usersAt.get(server)?.has(number) === true
   }
 
-  connectionsAt(home: PublisherId): readonly number[] {
-    return [...(this.#usersAt.get(home)?.keys() ?? [])]
+  connectionsAt(server: PublisherId): readonly number[] {
+    return [...(this.#usersAt.get(server)?.keys() ?? [])]
   }
 
   /** Users that went online or offline at this index. */
   changesAt(index: LogIndex): readonly PresenceChange[] {
-    return this.#steps.changesAt(index)
+    const changes = this.#changes.slice(this.#changesUpTo(index - 1), this.#changesUpTo(index))
+    return changes.map(({ change }) => change)
   }
 
-  recipientAt(home: PublisherId, number: number): string | undefined {
-    return this.#usersAt.get(home)?.get(number)
+  recipientAt(server: PublisherId, number: number): string | undefined {
+    return this.#usersAt.get(server)?.get(number)
   }
 
   /** The consumer offsets that this server has logged for its connections. */
-  homeRow(home: PublisherId): HomeRow | undefined {
-    return this.#homes.get(home)
+  serverRow(server: PublisherId): HomeRow | undefined {
+    return this.#servers.rows.get(server)
   }
 
   /** Discards undo steps up to `index`, which will not be truncated or read again. */
   settle(index: LogIndex): void {
-    this.#steps.settle(index)
+    this.#users.settle(index)
+    this.#servers.settle(index)
+    if ((this.#changes[0]?.index ?? Infinity) <= index) this.#changes.splice(0, this.#changesUpTo(index))
   }
 
   /** The table as it was at `index`. */
   tableAt(index: LogIndex): PresenceTable {
-    return overlaid(this.#users, this.#homes, this.#steps.before(index))
+    return { users: this.#users.at(index), homes: this.#servers.at(index) }
   }
 
   /** The rows changed between the last `settle` and `index`, as of `index`. */
   changesUpTo(index: LogIndex): TableChanges['presence'] {
-    const touched = this.#steps.touchedUpTo(index)
-    if (touched.users.size === 0 && touched.homes.size === 0) return { users: [], homes: [] }
-    const before = this.#steps.before(index)
-    return {
-      users: [...touched.users].map((name) => [
-        name,
-        before.users.has(name) ? before.users.get(name) : this.#users.get(name),
-      ]),
-      homes: [...touched.homes].map((home) => [
-        home,
-        before.homes.has(home) ? before.homes.get(home) : this.#homes.get(home),
-      ]),
-    }
+    return { users: [...this.#users.changesUpTo(index)], homes: [...this.#servers.changesUpTo(index)] }
   }
 
-  /** Runs `write` as the effect of the entry at `index`. */
-  protected record(index: LogIndex, write: (writer: PresenceWriter) => void): void {
-    const step: PresenceStep = { index, users: [], homes: [], changes: [] }
-    write({
+  /** Writes rows as the effect of the entry at `index`. */
+  protected writerAt(index: LogIndex): PresenceWriter {
+    return {
       setRow: (recipient, row) => {
-        step.users.push([recipient, this.#users.get(recipient)])
+        const username = userOfRecipient(recipient)
+        const wasOnline = this.#online.has(username)
         this.copiedBytes += copiedBytesOf(row)
-        const change = this.#put(recipient, row)
-        if (change !== undefined) step.changes.push(change)
+        this.#users.put(index, recipient, row)
+        const online = this.#online.has(username)
+        if (online !== wasOnline) this.#changes.push({ index, change: { username, online } })
       },
-      setHome: (home, row) => {
-        step.homes.push([home, this.#homes.get(home)])
-        this.#putHome(home, row)
-      },
-    })
-    this.#steps.add(step)
+      setServerRow: (server, row) => this.#servers.put(index, server, row),
+    }
   }
 
   /** @returns whether an undone entry had brought a user online or offline */
   protected undoAfter(end: LogIndex): boolean {
-    let wasAnnounced = false
-    for (const step of this.#steps.truncateTo(end)) {
-      wasAnnounced ||= step.changes.length > 0
-      for (const [recipient, row] of step.users.reverse()) this.#put(recipient, row)
-      for (const [home, row] of step.homes.reverse()) this.#putHome(home, row)
-    }
-    return wasAnnounced
+    this.#users.truncateTo(end)
+    this.#servers.truncateTo(end)
+    return this.#changes.splice(this.#changesUpTo(end)).length > 0
   }
 
   protected replace({ users, homes }: PresenceTable): void {
-    this.#steps.clear()
-    for (const recipient of [...this.#users.keys()]) this.#put(recipient, undefined)
-    this.#homes.clear()
-    for (const [recipient, row] of users) this.#put(recipient, row)
-    for (const [home, row] of homes) this.#homes.set(home, row)
+    this.#changes.length = 0
+    this.#users.replace(users)
+    this.#servers.replace(homes)
   }
 
-  /** The user's first online recipient, if any. */
-  #onlineOf(username: string): string | undefined {
-    const itself = recipientOf(username)
-    if (this.#isOnline(itself)) return itself
-    for (const device of this.#devices.get(username) ?? none) if (this.#isOnline(device)) return device
-    return undefined
+  #changesUpTo(index: LogIndex): number {
+    return firstWhere(this.#changes, (each) => each.index > index)
   }
 
-  #isOnline(recipient: string): boolean {
-    const row = this.#users.get(recipient)
-    return row !== undefined && isOnline(row)
-  }
-
-  /** @returns the change, if the user went online or offline */
-  #put(recipient: string, row: PresenceRow | undefined): PresenceChange | undefined {
+  #written(recipient: string, row: PresenceRow | undefined, old: PresenceRow | undefined): void {
     const username = userOfRecipient(recipient)
-    const wasOnline = this.#onlineOf(username) !== undefined
-    const old = this.#users.get(recipient)
     const after = row?.connections ?? []
-    for (const [home, number] of old?.connections ?? []) {
-      const there = this.#usersAt.get(home)
+    for (const [server, number] of old?.connections ?? []) {
+      const there = this.#usersAt.get(server)
       there?.delete(number)
-      if (there?.size === 0) this.#usersAt.delete(home)
+      if (there?.size === 0) this.#usersAt.delete(server)
     }
-    for (const [home, number] of after) {
-      const there = this.#usersAt.get(home) ?? new Map<number, string>()
-      this.#usersAt.set(home, there.set(number, recipient))
+    for (const [server, number] of after) {
+      const there = this.#usersAt.get(server) ?? new Map<number, string>()
+      this.#usersAt.set(server, there.set(number, recipient))
     }
-    this.#needs.onMoving(recipient, row?.moving)
-    if (row === undefined) this.#users.delete(recipient)
-    else this.#users.set(recipient, row)
+    this.listener.onMoving(recipient, row?.moving)
     if (isDevice(recipient)) this.#putDevice(username, recipient, row)
     if (old === undefined || row === undefined || old.durable !== row.durable)
       this.usage.add(username, deviceBytes(recipient, row) - deviceBytes(recipient, old))
-    const online = this.#onlineOf(username) !== undefined
-    if (online === wasOnline) return undefined
-    this.#online += online ? 1 : -1
-    return { username, online }
+    const online = (this.#online.get(username) ?? 0) + onlineCountOf(row) - onlineCountOf(old)
+    if (online === 0) this.#online.delete(username)
+    else this.#online.set(username, online)
   }
 
   #putDevice(username: string, device: string, row: PresenceRow | undefined): void {
@@ -236,14 +223,11 @@ export class PresenceState {
     else devices.add(device)
     if (devices.size === 0) this.#devices.delete(username)
     else this.#devices.set(username, devices)
-    this.#needs.onAway(device, row?.awaySince)
-  }
-
-  #putHome(home: PublisherId, row: HomeRow | undefined): void {
-    if (row === undefined) this.#homes.delete(home)
-    else this.#homes.set(home, row)
+    this.listener.onAway(device, row?.awaySince)
   }
 }
+
+const onlineCountOf = (row: PresenceRow | undefined): number => Number(row !== undefined && isOnline(row))
 
 function deviceBytes(recipient: string, row: PresenceRow | undefined): number {
   if (row === undefined || !isDevice(recipient)) return 0

@@ -5,6 +5,7 @@
 import {
   maxBehind,
   maxConnectionsPerEntry,
+  maxConnectionsPerUser,
   maxPositionTerms,
   type ClientId,
   type LogIndex,
@@ -12,35 +13,22 @@ import {
   type DeliveredBody,
   type LogoutBody,
   type LogPosition,
-  type Platform,
 } from '@jwp/protocol'
-import type { ClientState } from '../sessions/client-state.js'
-import { DeliveryTimes } from '../delivery/delivery-times.js'
-import type { Departure, SessionListener } from '../sessions/session-listener.js'
-import { earliest } from '../../earliest.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
-import { backlogAfter, withDurable, type Backlog } from './backlog.js'
-import type { DurableCursors } from './durable-cursors.js'
+import type { ClientState } from '../common/client-state.js'
+import type { Departure, SessionListener } from '../common/session-listener.js'
+import { earliest } from '../../base/earliest.js'
+import type { LogProjection, Restart } from '../../replication/services.js'
+import { backlogAfter, withDurable, type Backlog } from '../durable/backlog.js'
+import type { DurableCursors } from '../durable/durable-cursors.js'
 import type { Presence } from './presence.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { ServerOptions } from '../../options.js'
-import type { Deadpool } from '../../replication/tree/deadpool.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Streams } from '../delivery/streams.js'
+import { settledAfterMs } from '../common/stream-event.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface PresenceTrackerNeeds {
-  readonly self: Pick<Self, 'publisher'>
+export interface PresenceTrackerNeeds extends CommonParts {
   readonly presence: Pick<Presence, 'connectionsAt' | 'isConnected' | 'row'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
   readonly durableCursors: Pick<DurableCursors, 'confirmed' | 'isPending'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'limits' | 'timing'>
-  readonly deadpool: Pick<Deadpool, 'members'>
-  readonly log: Pick<Log, 'activitiesBetween' | 'lineageUpTo'>
-  readonly streams: Pick<Streams, 'settledUpTo' | 'writtenUpTo'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
+  /** How far the log has been written to a client, and how far that was at least `settledAfterMs` ago. */
+  readonly streams: Record<'settledUpTo' | 'writtenUpTo', (client: ClientId) => LogIndex>
 }
 
 /** A connection that lags by more than this is listed separately, so that it does not hold back the shared offset. */
@@ -73,7 +61,6 @@ interface Ending {
 }
 
 export class PresenceTracker implements LogProjection, SessionListener {
-  readonly #needs: PresenceTrackerNeeds
   readonly #locals = new Map<ClientId, Local>()
   /** Connections that the server is closing, oldest first. */
   readonly #ending = new Map<ClientId, Local>()
@@ -88,9 +75,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
   #publishedOffset: LogIndex = 0
   #isForgotten = false
 
-  constructor(needs: PresenceTrackerNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: PresenceTrackerNeeds) {}
 
   /** Named users connected here. */
   get count(): number {
@@ -122,12 +107,16 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#byNumber.set(number, local)
     this.#byRecipient.set(recipient, (this.#byRecipient.get(recipient) ?? new Set<Local>()).add(local))
     const body: LoginBody = { connections: [[number, recipient]], ...(again === true ? { again } : {}) }
-    this.#publish('login', { ...body, ...(client.ticket && { tickets: [client.ticket] }) }, (index) => {
-      local.logged = true
-      // Needed even without a callback: it detects an excess connection.
-      const backlog = this.#backlogOf(local, index)
-      whenLogged?.(backlog)
-    })
+    this.needs.ownEntries.publishJson(
+      'login',
+      { ...body, ...(client.ticket && { tickets: [client.ticket] }) },
+      (index) => {
+        local.logged = true
+        // Needed even without a callback: it detects an excess connection.
+        const backlog = this.#backlogOf(local, index)
+        whenLogged?.(backlog)
+      },
+    )
   }
 
   leave(client: ClientId, { isReset = false, isMoving = false, isEnding = false }: Departure = {}): void {
@@ -136,7 +125,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#locals.delete(client)
     const [written, certain] = [this.#positionOf(local), this.#certainOf(local)]
     if (isReset || !isEnding || certain === written) return this.#left(local, isReset, isMoving)
-    const untilMs = this.#needs.time.nowMs + DeliveryTimes.settledAfterMs
+    const untilMs = this.needs.time.nowMs + settledAfterMs
     local.ending = { isMoving, untilMs, written, certain }
     this.#ending.set(client, local)
   }
@@ -197,7 +186,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
 
   /** Republishes local logins that the log lacks, after a snapshot or after this server was declared gone. */
   republish(): void {
-    const { presence, self } = this.#needs
+    const { presence, self } = this.needs
     const missing = [...this.#locals.values()].filter(
       ({ logged, number }) => logged && !presence.isConnected(self.publisher, number),
     )
@@ -205,12 +194,15 @@ export class PresenceTracker implements LogProjection, SessionListener {
       const connections = missing
         .slice(from, from + maxConnectionsPerEntry)
         .map(({ number, recipient }) => [number, recipient] as const)
-      this.#publish('login', { connections, again: true } satisfies LoginBody)
+      this.needs.ownEntries.publishJson('login', { connections, again: true } satisfies LoginBody)
     }
     // These logouts were lost, and their offsets with them.
     for (const number of presence.connectionsAt(self.publisher)) {
       if (this.#byNumber.has(number)) continue
-      this.#publish('logout', { connection: number, at: this.#positionAt(0) } satisfies LogoutBody)
+      this.needs.ownEntries.publishJson('logout', {
+        connection: number,
+        at: this.#positionAt(0),
+      } satisfies LogoutBody)
     }
   }
 
@@ -227,7 +219,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   tick(): void {
-    const { time } = this.#needs
+    const { time } = this.needs
     for (const [client, { ending }] of this.#ending)
       if (ending === undefined || ending.untilMs > time.nowMs) break
       else this.ended(client, false)
@@ -245,13 +237,13 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   #confirmEveryMs(): number {
-    const { options, deadpool } = this.#needs
+    const { options, deadpool } = this.needs
     return options.timing.confirmEveryMs + confirmPerServerMs * deadpool.members.length
   }
 
   /** Publishes one shared offset, listing separately the connections that lag far or are behind the previous one. */
   #confirm(): void {
-    const { log } = this.#needs
+    const { log } = this.needs
     const logged = [...this.#byNumber.values()].filter((local) => local.logged)
     const offsets = logged
       .map((local) => [local.number, this.#certainOf(local)] as const)
@@ -275,11 +267,11 @@ export class PresenceTracker implements LogProjection, SessionListener {
       at: this.#positionAt(mark),
       behind: offsets.slice(near.length).map(([number, at]) => [number, this.#positionAt(at)] as const),
     }
-    this.#publish('delivered', body)
+    this.needs.ownEntries.publishJson('delivered', body)
   }
 
   #positionOf({ client, confirmed, ending }: Local): LogIndex {
-    const { streams } = this.#needs
+    const { streams } = this.needs
     if (ending !== undefined) return ending.written
     // Use the confirmed offset if the client can confirm, otherwise what was written.
     const written = streams.writtenUpTo(client.id)
@@ -291,7 +283,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const { client, ending } = local
     if (ending !== undefined) return ending.certain
     if (client.features.confirmsDelivery) return this.#positionOf(local)
-    return this.#needs.streams.settledUpTo(client.id)
+    return this.needs.streams.settledUpTo(client.id)
   }
 
   #left(local: Local, isReset: boolean, isMoving: boolean): void {
@@ -299,7 +291,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.#byNumber.delete(connection)
     const had = isReset ? this.#certainOf(local) : this.#positionOf(local)
     local.had = had
-    const { presence, self, durableCursors } = this.#needs
+    const { presence, self, durableCursors } = this.needs
     // It cannot confirm, so what was written counts for its held subscriptions too.
     if (!local.client.features.confirmsDelivery) durableCursors.confirmed(local.client, had)
     const body: LogoutBody = {
@@ -307,7 +299,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
       ...(isMoving ? { moving: true } : {}),
       ...(presence.isConnected(self.publisher, connection) ? { recipient } : {}),
     }
-    this.#publish('logout', body, () => this.#untrack(local))
+    this.needs.ownEntries.publishJson('logout', body, () => this.#untrack(local))
   }
 
   #untrack(local: Local): void {
@@ -317,25 +309,24 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   #positionAt(index: LogIndex): LogPosition {
-    return this.#needs.log.lineageUpTo(index).slice(-maxPositionTerms)
+    return this.needs.log.lineageUpTo(index).slice(-maxPositionTerms)
   }
 
   #backlogOf(local: Local, index: LogIndex): Backlog {
     const { number, recipient } = local
-    const { presence, self, options, durableCursors } = this.#needs
+    const { presence, self, options, durableCursors } = this.needs
     const row = presence.row(recipient)
-    const connection = row?.connections.find(([home, its]) => home === self.publisher && its === number)
+    const connection = row?.connections.find(([server, its]) => server === self.publisher && its === number)
     // Over the user's connection limit: this one is not listed, and gets only new messages.
-    if (row === undefined || connection === undefined) {
+    if (row === undefined || (connection === undefined && row.connections.length >= maxConnectionsPerUser)) {
       // Without a row there is no backlog that its offset could advance.
       if (row !== undefined) this.#untrack(local)
       return { after: index, skippedRanges: [] }
     }
+    // A snapshot may contain both the login and this server's removal. The login is then published again.
+    const logged = connection?.[2] ?? row.cursor
     // A confirmation counts only together with the cursors that came with it.
-    const from = Math.max(
-      connection[2],
-      durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient),
-    )
+    const from = Math.max(logged, durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient))
     // A client with this feature fetches a held subscription when it opens it.
     const held = local.client.features.tracksCursors ? undefined : row.held
     return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index, held)
@@ -350,14 +341,5 @@ export class PresenceTracker implements LogProjection, SessionListener {
     for (const local of this.#byRecipient.get(recipient) ?? [])
       if (local.logged) had = Math.max(had, local.had ?? this.#certainOf(local))
     return had
-  }
-
-  #publish(
-    kind: 'login' | 'logout' | 'delivered',
-    body: object,
-    whenApplied?: (index: LogIndex) => void,
-  ): void {
-    const { ownEntries, platform } = this.#needs
-    ownEntries.publish(kind, platform.encodeUtf8(JSON.stringify(body)), whenApplied)
   }
 }

@@ -13,35 +13,39 @@ import {
   type LogIndex,
   type LogPosition,
   type LogRun,
-  type Platform,
   type PresenceRow,
   type PresenceTable,
   type PublisherId,
+  isDevice,
+  cursorBodyShape,
+  deliveredBodyShape,
+  durableBodyShape,
+  goneBodyShape,
+  loginBodyShape,
+  logoutBodyShape,
+  type Check,
 } from '@jwp/protocol'
-import type { Restart } from '../../replication/log/log-projection.js'
-import type { Log } from '../../replication/log/log.js'
-import type { TableChanges, Tables } from '../../replication/storage/store-change.js'
+import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import type { Directory } from '../accounts/directory.js'
-import type { DroppedEntries, StoredTable, TableProjection } from '../projection.js'
+import type { DroppedEntries, StoredTable, TableProjection } from '../common/projection.js'
 import { applyGone, applyLogin, applyLogout, forgetUser } from './connection-entries.js'
 import { applyDelivered, cursorOf } from './consumer-offsets.js'
-import { applyCursors, applyDurable } from './durable-entries.js'
-import type { PresenceEdit } from './presence-edit.js'
-import { presenceEntryOf, type PresenceEntry } from './presence-entries.js'
-import { PresenceState, type PresenceStateNeeds } from './presence-state.js'
+import { type PresenceEdit, PresenceState, type PresenceStateNeeds } from './presence-state.js'
+import type { CommonParts } from '../common/parts.js'
+import { rowAfterDurable, rowAfterCursors } from '../durable/rows.js'
+import { bodyOf } from '../common/keyed-table.js'
+import { commonIndex } from '../common/positions.js'
 
-export interface PresenceNeeds extends PresenceStateNeeds {
-  readonly platform: Platform
-  readonly log: Pick<Log, 'lastOf'>
+export interface PresenceNeeds extends PresenceStateNeeds, Pick<CommonParts, 'log' | 'platform'> {
   /** A login at this server was applied. */
-  readonly onLogin: (home: PublisherId) => void
+  readonly onLogin: (server: PublisherId) => void
   /** This server and its users were declared gone. */
-  readonly onGone: (home: PublisherId) => void
+  readonly onGone: (server: PublisherId) => void
   readonly directory: Pick<Directory, 'freedAt' | 'isFree'>
   /** A name lost or changed its owner, so servers must republish their connections under it. */
   readonly onFreed: () => void
   /** Logins or logouts that clients were notified of have been truncated. */
-  readonly onAnnouncedWasCut: () => void
+  readonly onAnnouncedTruncated: () => void
 }
 
 /** Keys are `u` and a recipient, or `h` and a server. */
@@ -68,16 +72,14 @@ function* prefixed<Row>({
   homes,
 }: Record<'users' | 'homes', Iterable<readonly [string, Row]>>): Generator<readonly [string, Row]> {
   for (const [recipient, row] of users) yield [`u${recipient}`, row]
-  for (const [home, row] of homes) yield [`h${home}`, row]
+  for (const [server, row] of homes) yield [`h${server}`, row]
 }
 
 export class Presence extends PresenceState implements TableProjection {
-  readonly #needs: PresenceNeeds
   #at: LogIndex = 0
 
-  constructor(needs: PresenceNeeds) {
+  constructor(private readonly needs: PresenceNeeds) {
     super(needs)
-    this.#needs = needs
   }
 
   /** The index that the table reflects; it trails the applied index during a batch. */
@@ -97,22 +99,24 @@ export class Presence extends PresenceState implements TableProjection {
 
   apply(entry: LogEntry, index: LogIndex): void {
     this.#at = index
-    const parsed = presenceEntryOf(entry, this.#needs.platform)
-    const freed = this.#needs.directory.freedAt(index)
-    if (parsed === undefined && freed === undefined) return
-    this.record(index, ({ setRow, setHome }) => {
-      const resolve = (position: LogPosition): LogIndex => this.#resolve(position, index)
-      const edit: PresenceEdit = { state: this, index, timestamp: entry.timestamp, setRow, setHome, resolve }
-      if (parsed !== undefined) this.#dispatch(edit, parsed, entry.publisher)
-      if (freed === undefined) return
-      forgetUser(edit, freed)
-      this.#needs.onFreed()
-    })
+    const resolve = (position: LogPosition): LogIndex => commonIndex(this.needs.log, position, index)
+    const edit: PresenceEdit = {
+      ...this.writerAt(index),
+      state: this,
+      index,
+      timestamp: entry.timestamp,
+      resolve,
+    }
+    this.#dispatch(edit, entry)
+    const freed = this.needs.directory.freedAt(index)
+    if (freed === undefined) return
+    forgetUser(edit, freed)
+    this.needs.onFreed()
   }
 
   truncateTo(end: LogIndex): void {
     this.#at = Math.min(this.#at, end)
-    if (this.undoAfter(end)) this.#needs.onAnnouncedWasCut()
+    if (this.undoAfter(end)) this.needs.onAnnouncedTruncated()
   }
 
   snapshotAt(index: LogIndex): Partial<Tables> {
@@ -134,32 +138,40 @@ export class Presence extends PresenceState implements TableProjection {
     this.replace(presence)
   }
 
-  #dispatch(edit: PresenceEdit, { kind, body }: PresenceEntry, home: PublisherId): void {
-    switch (kind) {
+  #dispatch(edit: PresenceEdit, entry: LogEntry): void {
+    const { platform, directory, onLogin, onGone } = this.needs
+    const server = entry.publisher
+    const read = <Body>(shape: Check<Body>, apply: (body: Body) => void): void => {
+      const body = bodyOf(entry, shape, platform)
+      if (body !== undefined) apply(body)
+    }
+    switch (entry.kind) {
       case 'login':
-        applyLogin(edit, home, body, this.#needs.directory)
-        return this.#needs.onLogin(home)
+        return read(loginBodyShape, (body) => {
+          applyLogin(edit, server, body, directory)
+          onLogin(server)
+        })
       case 'logout':
-        return applyLogout(edit, home, body)
+        return read(logoutBodyShape, (body) => applyLogout(edit, server, body))
       case 'gone':
-        applyGone(edit, body)
-        if (body.connections === undefined) this.#needs.onGone(body.server)
-        return
+        return read(goneBodyShape, (body) => {
+          applyGone(edit, body)
+          if (body.connections === undefined) onGone(body.server)
+        })
       case 'delivered':
-        return applyDelivered(edit, home, body)
+        return read(deliveredBodyShape, (body) => applyDelivered(edit, server, body))
       case 'durable':
-        return applyDurable(edit, body)
+        return read(durableBodyShape, (body) => {
+          const row = isDevice(body.device) ? this.row(body.device) : undefined
+          if (row !== undefined) edit.setRow(body.device, rowAfterDurable(row, body, edit.resolve))
+        })
       case 'cursor':
-        return applyCursors(edit, body)
+        return read(cursorBodyShape, (body) => {
+          const row = this.row(body.device)
+          if (row !== undefined)
+            edit.setRow(body.device, rowAfterCursors(row, body, edit.resolve, cursorOf(this, row)))
+        })
+      default:
     }
-  }
-
-  #resolve(position: LogPosition, index: LogIndex): LogIndex {
-    for (let i = position.length - 1; i >= 0; i--) {
-      const [epoch, last] = position[i]!
-      const ours = this.#needs.log.lastOf(epoch, index)
-      if (ours !== undefined) return Math.min(last, ours)
-    }
-    return 0
   }
 }

@@ -1,24 +1,10 @@
-/** Sends clients with `numbersMessages` one cumulative ACTIVITY_ACK per session and turn, at their ack level. */
+/** Sends clients with `numbersMessages` one cumulative acknowledgement per session and turn, at their ack level. */
 import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
-import type { LogProjection } from '../../replication/log/log-projection.js'
-import type { ClientState } from '../sessions/client-state.js'
-import { MessagePlaces } from './message-places.js'
-import type { SessionListener } from '../sessions/session-listener.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { StableIndex } from '../../replication/log/stable-index.js'
-import type { Sessions } from '../sessions/sessions.js'
-import type { Streams } from '../delivery/streams.js'
-import type { Outbox } from '../../outbox.js'
-
-export interface AcknowledgementsNeeds {
-  readonly log: Pick<Log, 'base' | 'runsBetween'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly stable: Pick<StableIndex, 'index'>
-  readonly sessions: Pick<Sessions, 'appliedNumber'>
-  readonly streams: Pick<Streams, 'isBlocked'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
-}
+import type { LogProjection } from '../../replication/services.js'
+import type { ClientState } from '../common/client-state.js'
+import { MessagePositions } from './message-positions.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { DeliveryParts } from '../delivery/parts.js'
 
 /** How far back to search for messages that a client published through another server; they are recent. */
 const searchedEntries = 65_536
@@ -37,18 +23,15 @@ interface Progress {
   toldLogged: number
   /** A duplicate arrived, so repeat the acknowledgement. */
   repeat: boolean
-  /** Undefined without `wantsPositions`, or at ack level `held`. */
-  readonly places: MessagePlaces | undefined
+  /** Undefined without `wantsPositions`, or if `held` comes before the commit. */
+  readonly positions: MessagePositions | undefined
 }
 
 export class Acknowledgements implements LogProjection, SessionListener {
-  readonly #needs: AcknowledgementsNeeds
   readonly #progress = new Map<PublisherId, Progress>()
   readonly #changed = new Set<Progress>()
 
-  constructor(needs: AcknowledgementsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: DeliveryParts) {}
 
   /**
    * Starts or resumes a session whose ids below `expect` are logged.
@@ -63,23 +46,24 @@ export class Acknowledgements implements LogProjection, SessionListener {
       logged,
       everywhere: 0,
       // Earlier messages are stable once the current applied index is.
-      waiting: logged > 0 ? [[this.#needs.commit.applied, logged]] : [],
+      waiting: logged > 0 ? [[this.needs.commit.applied, logged]] : [],
       told: 0,
       toldLogged: logged,
       repeat: false,
-      places:
-        client.features.wantsPositions && client.session!.ackLevel !== 'held'
-          ? new MessagePlaces()
+      positions:
+        client.features.wantsPositions &&
+        (client.session!.ackLevel !== 'held' || this.needs.options.strict !== undefined)
+          ? new MessagePositions()
           : undefined,
     }
     this.#progress.set(client.session!.publisher, progress)
-    this.#markStable(progress, this.#needs.stable.index)
+    this.#markStable(progress, this.needs.stable.index)
     if (placedUpTo < logged) this.#search(progress)
   }
 
   /** The known log positions of the ids in (`after`, `upTo`]. */
   positionsOf(publisher: PublisherId, after: number, upTo: number): readonly MessagePlace[] {
-    return this.#progress.get(publisher)?.places?.between(after, upTo) ?? []
+    return this.#progress.get(publisher)?.positions?.between(after, upTo) ?? []
   }
 
   clientLeft(client: ClientState): void {
@@ -101,7 +85,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    this.#progress.get(run.publisher)?.places?.add(run, first)
+    this.#progress.get(run.publisher)?.positions?.add(run, first)
     this.logged(run.publisher, run.lastN, first + run.count - 1)
   }
 
@@ -111,7 +95,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
 
   restart(): void {
     // Logged messages are in the snapshot or will be logged again, but their positions are unknown.
-    for (const { places } of this.#progress.values()) places?.clear()
+    for (const { positions } of this.#progress.values()) positions?.clear()
   }
 
   logged(publisher: PublisherId, n: number, index: LogIndex): void {
@@ -122,7 +106,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
     if (progress.client.session?.ackLevel === 'everywhere') {
       progress.waiting.push([index, n])
       // If this server was the last to get it, the stable index will not advance again.
-      const everywhere = this.#needs.stable.index
+      const everywhere = this.needs.stable.index
       if (index <= everywhere) this.#markStable(progress, everywhere)
     }
     this.#changed.add(progress)
@@ -130,12 +114,12 @@ export class Acknowledgements implements LogProjection, SessionListener {
 
   /** Truncated messages will be logged again at other indexes. */
   truncateTo(end: LogIndex): void {
-    for (const [publisher, { waiting, places }] of this.#progress) {
-      places?.truncateTo(end)
+    for (const [publisher, { waiting, positions }] of this.#progress) {
+      positions?.truncateTo(end)
       const kept = waiting.findIndex(([index]) => index > end)
       if (kept === -1) continue
       waiting.length = kept
-      const logged = this.#needs.sessions.appliedNumber(publisher)
+      const logged = this.needs.sessions.appliedNumber(publisher)
       if (logged > 0) waiting.push([end, logged])
     }
   }
@@ -157,19 +141,19 @@ export class Acknowledgements implements LogProjection, SessionListener {
     if (this.#changed.size === 0) return
     for (const progress of this.#changed) {
       // Acknowledgements are cumulative, so they can wait for a client that is not reading.
-      if (this.#needs.streams.isBlocked(progress.client.id)) continue
+      if (this.needs.streams.isBlocked(progress.client.id)) continue
       this.#changed.delete(progress)
       const level = progress.client.session?.ackLevel ?? 'logged'
       const id = progress[level]
       if (id > progress.told || (progress.repeat && id > 0)) {
-        const { client, places, told, repeat } = progress
-        this.#needs.outbox.sendToClient(
+        const { client, positions, told, repeat } = progress
+        this.needs.outbox.sendToClient(
           client.id,
-          places === undefined
-            ? { command: 'ACTIVITY_ACK', id, level }
-            : { command: 'ACTIVITY_ACK', id, level, places: places.between(repeat ? 0 : told, id) },
+          positions === undefined
+            ? { type: 'acknowledged', id, level }
+            : { type: 'acknowledged', id, level, places: positions.between(repeat ? 0 : told, id) },
         )
-        places?.told(id)
+        positions?.told(id)
         progress.told = id
       }
       progress.repeat = false
@@ -185,16 +169,16 @@ export class Acknowledgements implements LogProjection, SessionListener {
     const { client, logged, toldLogged } = progress
     if (logged <= toldLogged || !client.features.confirmsDelivery) return
     progress.toldLogged = logged
-    this.#needs.outbox.sendToClient(client.id, { command: 'ACTIVITY_ACK', id: logged, level: 'logged' })
+    this.needs.outbox.sendToClient(client.id, { type: 'acknowledged', id: logged, level: 'logged' })
   }
 
   /** Finds the log positions of messages that the client published through another server. */
-  #search({ client, places }: Progress): void {
-    if (places === undefined) return
-    const { log, commit } = this.#needs
+  #search({ client, positions }: Progress): void {
+    if (positions === undefined) return
+    const { log, commit } = this.needs
     let index = Math.max(log.base, commit.applied - searchedEntries) + 1
     for (const run of log.runsBetween(index, commit.applied)) {
-      if (run.publisher === client.session!.publisher) places.add(run, index)
+      if (run.publisher === client.session!.publisher) positions.add(run, index)
       index += run.count
     }
   }

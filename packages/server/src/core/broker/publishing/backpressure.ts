@@ -1,21 +1,10 @@
 /** Stops reading from publishers while replication or storage is slower than they are. */
-import type { ServerOptions } from '../../options.js'
-import type { Log } from '../../replication/log/log.js'
-import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
-import type { Retention } from '../../replication/log/retention.js'
-import type { Persistence } from '../../replication/storage/persistence.js'
 import type { LogMemory } from '../quotas/log-memory.js'
-import type { ClientState } from '../sessions/client-state.js'
-import type { ReadFlow } from '../sessions/read-flow.js'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionParts } from '../sessions/parts.js'
 
-export interface BackpressureNeeds {
-  readonly queue: Pick<OutboundQueue, 'bytes' | 'size'>
-  readonly readFlow: Pick<ReadFlow, 'countOf' | 'pause' | 'resumeAll'>
-  readonly persistence: Pick<Persistence, 'isBehind'>
-  readonly log: Pick<Log, 'bytes'>
-  readonly retention: Pick<Retention, 'isBehind'>
+interface BackpressureNeeds extends SessionParts {
   readonly logMemory: Pick<LogMemory, 'load'>
-  readonly options: Pick<ServerOptions, 'limits'>
 }
 
 /** Publishers pause at these sizes of the outbound queue, and resume at half of them. */
@@ -33,15 +22,11 @@ const pauseAtLoad = 1.5
 const resumeAtLoad = 1.25
 
 export class Backpressure {
-  readonly #needs: BackpressureNeeds
-
-  constructor(needs: BackpressureNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: BackpressureNeeds) {}
 
   /** Call after the client has published. */
   apply(client: ClientState): void {
-    const { queue, readFlow } = this.#needs
+    const { queue, readFlow } = this.needs
     if (queue.size >= queueLimitEntries || queue.bytes >= queueLimitBytes || this.#isLagging(lagBytes))
       readFlow.pause(client, 'too-fast')
     else this.applyToChanges(client)
@@ -49,20 +34,20 @@ export class Backpressure {
 
   /** Call after the client has changed its subscriptions or memberships. A flood of messages alone does not delay these. */
   applyToChanges(client: ClientState): void {
-    if (this.#needs.logMemory.load > pauseAtLoad) this.#needs.readFlow.pause(client, 'too-fast')
+    if (this.needs.logMemory.load > pauseAtLoad) this.needs.readFlow.pause(client, 'too-fast')
   }
 
   /** End of a turn. */
   flush(): void {
-    const { queue, readFlow } = this.#needs
+    const { queue, readFlow } = this.needs
     if (readFlow.countOf('too-fast') === 0) return
     if (queue.size > queueLimitEntries / 2 || queue.bytes > queueLimitBytes / 2) return
-    if (!this.#isLagging(lagBytes / 2) && this.#needs.logMemory.load <= resumeAtLoad)
+    if (!this.#isLagging(lagBytes / 2) && this.needs.logMemory.load <= resumeAtLoad)
       readFlow.resumeAll('too-fast')
   }
 
   #isLagging(slackBytes: number): boolean {
-    const { persistence, log, options, retention } = this.#needs
+    const { persistence, log, options, retention } = this.needs
     const factor = retention.isBehind ? 1 : lagFactor
     return persistence.isBehind || log.bytes > factor * options.limits.retentionBytes + slackBytes
   }

@@ -2,23 +2,10 @@
  * Publishes server events to `$sys/events`. They go through the log, so a subscriber misses none on failover. Since
  * every server stores them, they are published only while an ACL rule allows reading them.
  */
-import { anonymous, eventsTopic, jsonForOneLine, type Platform } from '@jwp/protocol'
-import type { ServerEvent } from '../../effects.js'
-import { besideOwnFields } from '../../event-fields.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { Permissions } from '../acl/permissions.js'
-import type { MessageCodec } from '../message-codec.js'
-import type { Self } from '../../self.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-
-export interface EventsTopicNeeds {
-  readonly self: Pick<Self, 'address'>
-  readonly role: Pick<RoleKeeper, 'isOrphan'>
-  readonly permissions: Pick<Permissions, 'now'>
-  readonly ownEntries: Pick<OwnEntries, 'publishActivity'>
-  readonly codec: Pick<MessageCodec, 'build'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-}
+import { anonymous, eventsTopic, jsonForOneLine } from '@jwp/protocol'
+import type { ServerEvent } from '../../base/events.js'
+import { besideOwnFields } from '../../base/event-fields.js'
+import type { TableParts } from '../persistent/parts.js'
 
 /** Only rare topology events. Logins are reported as presence. */
 const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event']>([
@@ -39,29 +26,26 @@ const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['e
 const maxWaiting = 64
 
 export class EventsTopic {
-  readonly #needs: EventsTopicNeeds
   #waiting: ServerEvent[] = []
 
-  constructor(needs: EventsTopicNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: TableParts) {}
 
   /** Only queues the event, since the caller may be in the middle of a state change. */
   noted(event: ServerEvent): void {
-    if (!publishedKinds.has(event.event) || !this.#needs.permissions.now.opensEvents) return
+    if (!publishedKinds.has(event.event) || !this.needs.permissions.now.opensEvents) return
     this.#waiting.push(event)
     if (this.#waiting.length > maxWaiting) this.#waiting.shift()
   }
 
   /** Events are waiting and can be published. */
   get hasMore(): boolean {
-    return this.#waiting.length > 0 && !this.#needs.role.isOrphan
+    return this.#waiting.length > 0 && !this.needs.role.isOrphan
   }
 
   /** End of a turn. */
   flush(): void {
     if (!this.hasMore) return
-    const { self, codec, platform, ownEntries } = this.#needs
+    const { self, codec, platform, ownEntries } = this.needs
     for (const event of this.#waiting.splice(0)) {
       const payload = jsonForOneLine({ server: self.address.name, ...besideOwnFields(event) }).slice(1, -1)
       const body = codec.build({ username: anonymous }, platform.encodeUtf8(payload))

@@ -3,28 +3,15 @@
  * the missing one arrives or is withdrawn.
  */
 import { EntryRun, maxIdWindow, type FinishedLines, type PublisherId, type TopicStretch } from '@jwp/protocol'
-import type { Log } from '../../replication/log/log.js'
-import type { OutboundQueue } from '../../replication/log/outbound-queue.js'
-import type { StabilityDemand } from '../../replication/log/stability-demand.js'
-import type { Uplink } from '../../replication/log/uplink.js'
 import type { Acknowledgements } from './acknowledgements.js'
-import type { StoredMessage } from '../message-codec.js'
-import type { ConnectionUsage } from '../quotas/connection-usage.js'
+import type { StoredMessage } from '../common/message-codec.js'
 import { heapCosts } from '../quotas/heap-costs.js'
-import type { Quotas } from '../quotas/quotas.js'
-import type { Sessions } from '../sessions/sessions.js'
-import type { ClientState, NumberedSession } from '../sessions/client-state.js'
-import { InvalidCommand } from '../invalid-command.js'
+import type { ClientState, NumberedSession } from '../common/client-state.js'
+import { InvalidCommand } from '../common/invalid-command.js'
+import type { SessionParts } from '../sessions/parts.js'
 
-export interface MessageNumbersNeeds {
-  readonly log: Pick<Log, 'has'>
-  readonly queue: Pick<OutboundQueue, 'has'>
+interface MessageNumbersNeeds extends SessionParts {
   readonly acknowledgements: Pick<Acknowledgements, 'repeated'>
-  readonly sessions: Pick<Sessions, 'holderOf'>
-  readonly quotas: Pick<Quotas, 'connectionMemory' | 'publishers'>
-  readonly connectionUsage: Pick<ConnectionUsage, 'add'>
-  readonly uplink: Pick<Uplink, 'publish' | 'awaitHeld'>
-  readonly demand: Pick<StabilityDemand, 'ask'>
 }
 
 /** Per session, for messages buffered after a gap. */
@@ -37,11 +24,7 @@ const heapBytesOf = ({ body, topic = '' }: StoredMessage): number =>
   heapCosts.waitingMessage + body.length + 2 * topic.length
 
 export class MessageNumbers {
-  readonly #needs: MessageNumbersNeeds
-
-  constructor(needs: MessageNumbersNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MessageNumbersNeeds) {}
 
   /**
    * False for a duplicate, which is acknowledged again.
@@ -55,7 +38,7 @@ export class MessageNumbers {
       )
     }
     if (id > session.receivedUpTo && !session.early.has(id)) return true
-    this.#needs.acknowledgements.repeated(session.publisher)
+    this.needs.acknowledgements.repeated(session.publisher)
     return false
   }
 
@@ -79,12 +62,12 @@ export class MessageNumbers {
 
   /** The log or the queue has the first entry of this publisher. */
   hasPublisher(publisher: PublisherId): boolean {
-    return this.#needs.log.has(publisher, 1) || this.#needs.queue.has(publisher, 1)
+    return this.needs.log.has(publisher, 1) || this.needs.queue.has(publisher, 1)
   }
 
   recordPublisher(publisher: PublisherId): void {
     if (this.hasPublisher(publisher)) return
-    this.#needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.body }))
+    this.needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.body }))
   }
 
   /** Whether a batch that starts with this id may take the fast path. A session's first message needs room. */
@@ -102,7 +85,7 @@ export class MessageNumbers {
     let from = 0
     for (const { topic, end } of topics) {
       const run = all.slice(from, end).about(topic)
-      if (!this.#needs.uplink.publish(run)) return false
+      if (!this.needs.uplink.publish(run)) return false
       session.receivedUpTo = run.lastN
       from = end
     }
@@ -112,7 +95,7 @@ export class MessageNumbers {
 
   /** Messages that the client sent to another server may have been replicated here, filling a gap. */
   #catchUp(session: NumberedSession): void {
-    const { log, queue } = this.#needs
+    const { log, queue } = this.needs
     const { publisher } = session
     while (log.has(publisher, session.receivedUpTo + 1) || queue.has(publisher, session.receivedUpTo + 1))
       this.#received(session, session.receivedUpTo + 1)
@@ -126,7 +109,7 @@ export class MessageNumbers {
     if (early === undefined) return
     session.earlyBytes -= early.body.length
     session.early.delete(n)
-    this.#needs.connectionUsage.add(this.#holderOf(session).id, -heapBytesOf(early))
+    this.needs.connectionUsage.add(this.#holderOf(session).id, -heapBytesOf(early))
   }
 
   /**
@@ -134,7 +117,7 @@ export class MessageNumbers {
    * @throws InvalidCommand
    */
   #mustBegin(session: NumberedSession): void {
-    const whyNot = this.#needs.quotas.publishers.take(
+    const whyNot = this.needs.quotas.publishers.take(
       session.publisher,
       this.#holderOf(session).member!.username,
       1,
@@ -143,7 +126,7 @@ export class MessageNumbers {
   }
 
   #holderOf({ id }: NumberedSession): ClientState {
-    return this.#needs.sessions.holderOf(id)!
+    return this.needs.sessions.holderOf(id)!
   }
 
   /** Publishes this message and the buffered ones that follow it. */
@@ -155,13 +138,13 @@ export class MessageNumbers {
       const { body, topic, retain } = next
       this.#received(session, n)
       const kind = next === withdrawn ? 'barrier' : 'activity'
-      this.#needs.uplink.publish(EntryRun.of({ publisher, n, kind, body, topic, retain }))
+      this.needs.uplink.publish(EntryRun.of({ publisher, n, kind, body, topic, retain }))
     }
   }
 
   #awaitLevel({ ackLevel }: NumberedSession): void {
-    if (ackLevel === 'everywhere') this.#needs.demand.ask()
-    if (ackLevel === 'held') this.#needs.uplink.awaitHeld()
+    if (ackLevel === 'everywhere') this.needs.demand.ask()
+    if (ackLevel === 'held') this.needs.uplink.awaitHeld()
   }
 
   /**
@@ -176,10 +159,10 @@ export class MessageNumbers {
       )
     }
     const { id: client, member } = this.#holderOf(session)
-    const whyNot = this.#needs.quotas.connectionMemory.whyNot(member!.username, heapBytesOf(message))
+    const whyNot = this.needs.quotas.connectionMemory.whyNot(member!.username, heapBytesOf(message))
     if (whyNot !== undefined)
       throw new InvalidCommand(`id ${session.receivedUpTo + 1} is missing, and ${whyNot}`, 'no-room')
-    this.#needs.connectionUsage.add(client, heapBytesOf(message))
+    this.needs.connectionUsage.add(client, heapBytesOf(message))
     session.early.set(id, message)
     session.earlyBytes += length
   }

@@ -1,112 +1,99 @@
-/** Checks a message and its publisher, adds `authenticated_user`, and hands it to replication. */
-import {
-  anonymous,
-  refusal,
-  whyNoTopic,
-  type ActivityLines,
-  type Refusal,
-  type RetainMark,
-  type TopicStretch,
-} from '@jwp/protocol'
-import { equalInConstantTime } from '../../equal-in-constant-time.js'
-import type { Outbox } from '../../outbox.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { CommandOf } from '../commands.js'
-import type { Streams } from '../delivery/streams.js'
-import { InvalidCommand, RefusedMessage, valid } from '../invalid-command.js'
-import type { MessageCodec, StoredMessage } from '../message-codec.js'
-import type { ClientState, Member } from '../sessions/client-state.js'
-import type { ReadFlow } from '../sessions/read-flow.js'
-import type { Sessions } from '../sessions/sessions.js'
+/** The one way in for clients' messages and wills: checks identity, size, ACLs and quotas, and hands them to replication. */
+import { anonymous, maxTopicBytes, refusal, whyNoTopic } from '@jwp/protocol'
+import type { ActivityLines, Refusal, RetainMark, TopicStretch } from '@jwp/protocol'
+import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
+import { isAllowedByLogin } from '../acl/access-rules.js'
+import type { CommandOf, Message } from '../common/commands.js'
+import { InvalidCommand, RefusedMessage, valid } from '../common/invalid-command.js'
+import type { StoredMessage } from '../common/message-codec.js'
+import type { ClientState, Member } from '../common/client-state.js'
+import type { Groups } from '../groups/groups.js'
+import { noWait, type PendingEntry } from '../persistent/operation-batcher.js'
+import type { WillRow } from '../persistent/rows.js'
+import { clearOutdated } from '../retention/outdated-retained.js'
+import { whyNotRetained } from '../retention/retained-room.js'
 import type { Backpressure } from './backpressure.js'
-import type { MessageChecks } from './message-checks.js'
 import type { MessageNumbers } from './message-numbers.js'
+import type { DeliveryParts } from '../delivery/parts.js'
 
-export interface PublishingNeeds {
-  readonly outbox: Pick<Outbox, 'refused' | 'sendToClient'>
-  readonly sessions: Pick<Sessions, 'close'>
-  readonly ownEntries: Pick<OwnEntries, 'publishActivity' | 'publishLines'>
-  readonly readFlow: Pick<ReadFlow, 'pause'>
-  readonly backpressure: Pick<Backpressure, 'apply'>
-  readonly numbers: Pick<MessageNumbers, 'isNew' | 'isNext' | 'take' | 'takeBatch' | 'withdraw'>
-  readonly codec: Pick<MessageCodec, 'build' | 'buildRaw' | 'buildBatch' | 'whyTooLong'>
-  readonly streams: Pick<Streams, 'isBlocked'>
-  readonly messageChecks: Pick<MessageChecks, 'areNeededFor' | 'mustBeAllowed'>
+interface PublishingNeeds extends DeliveryParts {
+  readonly backpressure: Backpressure
+  readonly groups: Pick<Groups, 'all'>
+  readonly numbers: MessageNumbers
 }
 
-export class Publishing {
-  readonly #needs: PublishingNeeds
+type Author = Pick<Member, 'clientId' | 'rules' | 'username'>
 
-  constructor(needs: PublishingNeeds) {
-    this.#needs = needs
+/** Only its publication ends a will, so a denied one goes to the inbox of a session that cannot exist. */
+const deniedWillsTopic = '$session/$denied-will'
+
+const notPublishedText = 'the activity was not published'
+
+export class Publishing {
+  /** Messages and wills that were delivered, but found no room in the retained store. */
+  unretained = 0
+
+  constructor(private readonly needs: PublishingNeeds) {}
+
+  /**
+   * For a client that is logged in.
+   * @param id the sequence number, if the client numbers its messages. `Acknowledgements` then reports the commit.
+   * @returns the entry to wait for otherwise
+   * @throws RefusedMessage, or InvalidCommand for a wrong sequence number
+   */
+  publish(client: ClientState, message: Message, id?: number): PendingEntry {
+    const { numbers, backpressure } = this.needs
+    const stored = this.store(client.member!, message)
+    const isNumbered = isNumbering(client)
+    let pending = noWait
+    // Only new ids are checked, so that a resent message stays accepted.
+    if (!isNumbered || numbers.isNew(client.session!, required(id))) {
+      const conditional =
+        message.replaces === undefined ? undefined : this.#conditional(client, stored, message.replaces)
+      const refused = this.#check(client.member, stored)
+      if (refused !== undefined) throw refused
+      if (isNumbered) numbers.take(client.session!, id!, conditional ?? stored)
+      else
+        pending = this.#append(
+          stored,
+          message.meta?.stamp !== undefined || message.meta?.origin?.length === 3,
+        )
+    }
+    backpressure.apply(client)
+    return pending
   }
 
-  /** @throws InvalidCommand */
-  publish(client: ClientState, command: CommandOf<'publish'>): void {
-    const { outbox, sessions, messageChecks, ownEntries, backpressure } = this.#needs
-    const { member } = client
-    if (member === undefined || !isSameUser(member, command)) {
-      outbox.sendToClient(client.id, { command: 'AUTHENTICATION_FAIL', ...whyNot(client) })
-      outbox.refused(client, { kind: 'protocol', ...whyNot(client) })
-      return sessions.close(client)
-    }
+  /**
+   * `publish` for a client that does not retry: if the retained store is full, the message is only delivered.
+   * @param onUnretained is told why; undefined for a repeat, which is void and so outdates no retained message
+   * @throws RefusedMessage
+   */
+  publishEvenIfFull(
+    client: ClientState,
+    message: Message & { readonly topic: string },
+    onUnretained: ((info: string) => void) | undefined,
+  ): PendingEntry {
     try {
-      const message = this.finish(member, command)
-      if (isNumbering(client)) this.#publishNumbered(client, required(command.id), message)
-      else {
-        messageChecks.mustBeAllowed(member, message)
-        ownEntries.publishActivity(message)
-      }
+      return this.publish(client, message)
+    } catch (error) {
+      if (!(error instanceof RefusedMessage) || error.reason !== 'no-room' || !message.isRetained) throw error
+      if (onUnretained !== undefined) this.#giveUpRetaining(message.topic)
+      onUnretained?.(error.message.replace(`${notPublishedText}: `, ''))
+      return this.publish(client, { ...message, isRetained: false })
+    }
+  }
+
+  /** `publish` for a command, which may repeat credentials and is refused by an event. @throws InvalidCommand */
+  receive(client: ClientState, command: CommandOf<'publish'>): void {
+    if (client.member === undefined || !isSameUser(client.member, command))
+      return this.needs.sessions.refuse(client, 'identity', whyNot(client), { kind: 'protocol' })
+    try {
+      this.publish(client, valid(command.message), command.id)
     } catch (error) {
       if (!(error instanceof RefusedMessage) || !client.features.acceptsRefusals) throw error
       this.#refuse(client, isNumbering(client) ? required(command.id) : undefined, error)
+      this.needs.backpressure.apply(client)
     }
-    backpressure.apply(client)
-  }
-
-  /** The message as the log stores it. @throws InvalidCommand */
-  finish(member: Member, { message }: CommandOf<'publish'>): StoredMessage {
-    const { payload, topic, isRetained, isRaw = false } = valid(message)
-    const body = isRaw ? this.#rawBodyOf(member, payload, topic) : this.#bodyOf(member, payload)
-    return { body, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
-  }
-
-  #bodyOf(member: Member, payload: Uint8Array): Uint8Array {
-    const { codec } = this.#needs
-    const tooLong = codec.whyTooLong(member, payload.length)
-    if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
-    return codec.build(member, payload)
-  }
-
-  #rawBodyOf(member: Member, payload: Uint8Array, topic: string | undefined): Uint8Array {
-    if (topic === undefined) throw new RefusedMessage('a raw payload requires a topic', 'malformed')
-    const body = this.#needs.codec.buildRaw(member, payload, {})
-    if (body === undefined) throw new RefusedMessage('the payload is too large to store', 'malformed')
-    return body
-  }
-
-  /**
-   * A rejected message's id stays open, since only the client knows whether it also sent it elsewhere. Later messages
-   * wait until the client withdraws the id.
-   * @throws InvalidCommand
-   */
-  #refuse(client: ClientState, id: number | undefined, { message: info, reason }: RefusedMessage): void {
-    const { numbers, outbox, streams, readFlow } = this.#needs
-    if (id !== undefined && !numbers.isNew(client.session!, id)) return
-    const about = id === undefined ? {} : { id }
-    outbox.sendToClient(client.id, { command: 'NOT_PUBLISHED', ...about, reason, info })
-    // Answers must not pile up for a client that does not read them.
-    if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
-  }
-
-  /**
-   * WITHDRAW: the client gives up this id.
-   * @throws InvalidCommand
-   */
-  withdraw(client: ClientState, id: number | undefined): void {
-    if (!isNumbering(client)) throw new InvalidCommand('WITHDRAW needs the feature ack')
-    this.#needs.numbers.withdraw(client.session!, required(id))
-    this.#needs.backpressure.apply(client)
   }
 
   /**
@@ -114,8 +101,8 @@ export class Publishing {
    */
   publishLines(client: ClientState, lines: ActivityLines): boolean {
     const { member, session } = client
-    const { numbers, ownEntries, messageChecks, codec, backpressure } = this.#needs
-    if (member === undefined || messageChecks.areNeededFor(member)) return false
+    const { numbers, ownEntries, permissions, codec, backpressure } = this.needs
+    if (member === undefined || permissions.now.restricts('publish', member.rules)) return false
     if (codec.whyTooLong(member, lines.end) !== undefined) return false
     const topics = topicsOf(client, lines)
     if (topics === undefined) return false
@@ -126,14 +113,113 @@ export class Publishing {
     return true
   }
 
-  #publishNumbered(client: ClientState, id: number, message: StoredMessage): void {
-    const { numbers, messageChecks } = this.#needs
-    if (!numbers.isNew(client.session!, id)) return
-    // Checked only for new ids, so that a resent message stays accepted.
-    messageChecks.mustBeAllowed(client.member!, message)
-    numbers.take(client.session!, id, message)
+  /**
+   * The client gives up this id.
+   * @throws InvalidCommand
+   */
+  withdraw(client: ClientState, id: number | undefined): void {
+    if (!isNumbering(client)) throw new InvalidCommand('withdrawing an id needs the feature ack')
+    this.needs.numbers.withdraw(client.session!, required(id))
+    this.needs.backpressure.apply(client)
+  }
+
+  /** Checks a will like a message, but needs no room in the retained store yet. @throws RefusedMessage */
+  acceptWill(member: Member, message: Message & { readonly topic: string }, delayMs: number): WillRow {
+    const stored = this.store(member, message)
+    const refused = this.#check(member, { ...stored, retain: undefined })
+    if (refused !== undefined)
+      throw new RefusedMessage(refused.message.replace(`${notPublishedText}: `, ''), refused.reason)
+    const [{ topic }, { body, retain }, { username, clientId = '' }] = [message, stored, member]
+    const hasOwnRule = isAllowedByLogin(member, topic)
+    // A longer id matches no level of a topic either.
+    const author = { username, clientId: clientId.slice(0, maxTopicBytes + 1), hasOwnRule }
+    return { topic, body: this.needs.platform.decodeUtf8(body), delayMs, ...(retain && { retain }), author }
+  }
+
+  /** The ACLs may have changed since it was accepted. If the retained store has filled, it is only delivered. */
+  publishWill({ topic, retain, body, author }: WillRow): PendingEntry {
+    const message = { topic, retain, body: this.needs.platform.encodeUtf8(body) }
+    const rules = author?.hasOwnRule ? [{ may: 'publish', filter: topic, verdict: 'allow' } as const] : []
+    const refused = this.#check(author && { ...author, rules }, message)
+    if (refused?.reason === 'forbidden') message.topic = deniedWillsTopic
+    else if (refused !== undefined) this.#giveUpRetaining(topic)
+    return this.#append(refused === undefined ? message : { ...message, retain: undefined }, true)
+  }
+
+  /** The message as the log stores it, with `authenticated_user`. @throws RefusedMessage */
+  store(member: Member, message: Message): StoredMessage {
+    const { payload, topic, isRetained, isRaw = false, meta, timeoutMs } = message
+    const { codec, groups } = this.needs
+    if (isRaw && topic === undefined) throw new RefusedMessage('a raw payload requires a topic', 'malformed')
+    const tooLong = isRaw ? undefined : codec.whyTooLong(member, payload.length)
+    if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
+    const body = isRaw ? codec.buildRaw(member, payload, meta ?? {}) : codec.build(member, payload)
+    if (body === undefined) throw new RefusedMessage('the payload is too large to store', 'malformed')
+    // Only groups read the timeout, and where one exists every server knows `meta`.
+    const timed = timeoutMs === undefined || groups.all.size === 0 ? body : codec.withTimeout(body, timeoutMs)
+    return { body: timed, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
+  }
+
+  /**
+   * Applies the current ACLs, and claims the room for a retained message.
+   * @param author undefined: an older server has logged this will without one
+   */
+  #check(author: Author | undefined, message: StoredMessage): RefusedMessage | undefined {
+    const { permissions, codec } = this.needs
+    const { topic, retain, body } = message
+    if (author !== undefined && !permissions.now.allows(author, 'publish', topic)) {
+      const what = topic === undefined ? 'without a topic' : `to ${JSON.stringify(topic)}`
+      return notPublished(`${author.username} may not publish ${what}`, 'forbidden')
+    }
+    if (retain !== 'keep') return undefined
+    const whyNot = whyNotRetained(this.needs, author?.username ?? codec.userOf(body), message)
+    return whyNot === undefined ? undefined : notPublished(whyNot, 'no-room')
+  }
+
+  /** @throws RefusedMessage */
+  #conditional(client: ClientState, message: StoredMessage, replaces: number): StoredMessage {
+    const { options, codec } = this.needs
+    // In the default mode, both sides of a partition could succeed.
+    if (options.strict === undefined) throw notPublished('ifLast needs a cluster in strict mode', 'malformed')
+    if (message.retain === undefined || !isNumbering(client) || !client.features.wantsPositions)
+      throw notPublished('ifLast needs retain, and the features ack and places', 'malformed')
+    const conditional = codec.conditional(message, replaces)
+    if (conditional === undefined) throw notPublished('it is too large to have a condition', 'malformed')
+    return conditional
+  }
+
+  #giveUpRetaining(topic: string): void {
+    this.unretained++
+    clearOutdated(this.needs, topic)
+  }
+
+  /** @param isDeduplicated the projection of persistent sessions checks it for a repeat, so it starts a run */
+  #append(message: StoredMessage, isDeduplicated: boolean): PendingEntry {
+    const { ownEntries, turnChanges } = this.needs
+    if (isDeduplicated) {
+      turnChanges.note()
+      ownEntries.publish('barrier', new Uint8Array(0))
+    }
+    return { n: ownEntries.publishActivity(message) }
+  }
+
+  /**
+   * A rejected message's id stays open, since only the client knows whether it also sent it elsewhere. Later messages
+   * wait until the client withdraws the id.
+   * @throws InvalidCommand
+   */
+  #refuse(client: ClientState, id: number | undefined, { message: info, reason }: RefusedMessage): void {
+    const { numbers, outbox, streams, readFlow } = this.needs
+    if (id !== undefined && !numbers.isNew(client.session!, id)) return
+    const about = id === undefined ? {} : { id }
+    outbox.sendToClient(client.id, { type: 'message-rejected', ...about, reason, info })
+    // Answers must not pile up for a client that does not read them.
+    if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
   }
 }
+
+const notPublished = (why: string, reason: RefusedMessage['reason']): RefusedMessage =>
+  new RefusedMessage(`${notPublishedText}: ${why}`, reason)
 
 /** Whether the client gives its messages sequence numbers. */
 const isNumbering = ({ session, features }: ClientState): boolean =>
@@ -154,7 +240,7 @@ function topicsOf({ features }: ClientState, lines: ActivityLines): readonly Top
 
 function required(id: number | undefined): number {
   if (id !== undefined) return id
-  throw new InvalidCommand('with the feature ack, each ACTIVITY_MESSAGE carries an id: 1, 2, 3…')
+  throw new InvalidCommand('with the feature ack, each message carries an id: 1, 2, 3…')
 }
 
 /** @throws InvalidCommand */

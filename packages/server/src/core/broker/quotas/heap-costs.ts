@@ -2,13 +2,15 @@
  * The heap that each thing takes, in bytes, as quotas count it. `npm run bench -- quotas` compares these estimates with
  * the real heap. Payloads are outside the heap, unless they are counted here.
  */
-import type { Member } from '../sessions/client-state.js'
+import type { Member } from '../common/client-state.js'
 
 /** V8 stores a string with one byte per character if it can. */
 export const textBytes = (text: string): number => (/[^\x00-\xff]/.test(text) ? 2 : 1) * text.length
 
 export const heapCosts = {
   connection: 7_000,
+  /** What an MQTT connection takes beyond that, for its parser and queues. */
+  mqttConnection: 5_500,
   /** What a connection keeps of its login. */
   login: ({
     secret = '',
@@ -36,6 +38,7 @@ export const heapCosts = {
   mqttSession: (username: string, clientId: string): number =>
     900 + textBytes(username) + textBytes(clientId),
   mqttSubscription: (filter: string): number => 320 + textBytes(filter),
+  mqttFormerSubscription: (filter: string): number => 400 + 2 * textBytes(filter),
   mqttWill: ({ topic, body }: Readonly<Record<'topic' | 'body', string>>): number =>
     400 + textBytes(topic) + 2 * textBytes(body),
   mqttReceipt: 280,

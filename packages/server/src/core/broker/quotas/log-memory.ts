@@ -3,13 +3,13 @@
  * That is many times the size of small entries, so `--retention-bytes` alone does not bound it.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
-import { firstWhere } from '../history/first-where.js'
+import type { LogProjection, Restart } from '../../replication/services.js'
+import { firstWhere } from '../common/first-where.js'
 import { heapFor } from './quotas.js'
+import type { CoreOptions } from '../../base/options.js'
 
 export interface LogMemoryNeeds {
-  readonly options: Pick<ServerOptions, 'disk' | 'limits'>
+  readonly options: Pick<CoreOptions, 'disk' | 'limits'>
   readonly logTopics: { readonly heapBytes: number }
   /** Their running totals of what they have copied for undo records, beyond the size of the entries. */
   readonly copying: readonly { readonly copiedBytes: number }[]
@@ -23,21 +23,19 @@ const retainedBytes = 700
 const markBytes = 65_536
 
 export class LogMemory implements LogProjection {
-  readonly #needs: LogMemoryNeeds
   readonly #hasDisk: boolean
   /** The running total at some indexes, oldest first. The first is at or before the base of the log. */
   #marks: (readonly [index: LogIndex, total: number])[] = [[0, 0]]
   #total = 0
   #copied = 0
 
-  constructor(needs: LogMemoryNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: LogMemoryNeeds) {
     this.#hasDisk = needs.options.disk !== undefined
   }
 
   /** As a multiple of the limit. */
   get load(): number {
-    return this.#bytes / heapFor('log', this.#needs.options)
+    return this.#bytes / heapFor('log', this.needs.options)
   }
 
   /** The entries up to this index must leave the log for the rest to fit; 0: none. */
@@ -56,7 +54,7 @@ export class LogMemory implements LogProjection {
   }
 
   apply({ body }: LogEntry, index: LogIndex): void {
-    const copied = this.#needs.copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
+    const copied = this.needs.copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
     this.#add(index, entryBytes + 2 * body.length + copied - this.#copied)
     this.#copied = copied
   }
@@ -75,7 +73,7 @@ export class LogMemory implements LogProjection {
   }
 
   get #bytes(): number {
-    return this.#total - this.#marks[0]![1] + this.#needs.logTopics.heapBytes
+    return this.#total - this.#marks[0]![1] + this.needs.logTopics.heapBytes
   }
 
   #add(index: LogIndex, bytes: number): void {

@@ -3,9 +3,8 @@
  * limit, many small ones get nearly all of it, and the heaviest user always leaves room for the others.
  */
 import type { QuotaStatus } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { TurnTime } from '../../turn-time.js'
 import { unknownOwner, type Usage } from './usage.js'
+import type { CommonParts } from '../common/parts.js'
 
 const timesFree = 15
 /** Longer than a failover. A longer stall is bounded by the backpressure of the outbound queue. */
@@ -26,42 +25,37 @@ export interface QuotaDefinition extends Pick<QuotaStatus, 'name' | 'unit'> {
   readonly slack?: number
 }
 
-export interface QuotaNeeds {
-  readonly time: TurnTime
-  readonly outbox: Pick<Outbox, 'report'>
-}
+export type QuotaNeeds = Pick<CommonParts, 'outbox' | 'time'>
 
 export class Quota {
-  readonly #definition: QuotaDefinition
-  readonly #needs: QuotaNeeds
   /** As of when the heaviest user was last seen within its share. */
   #fair = { heaviest: unknownOwner, own: 0, total: 0 }
   #refusals = 0
   #warnedMs = -Infinity
 
-  constructor(definition: QuotaDefinition, needs: QuotaNeeds) {
-    this.#definition = definition
-    this.#needs = needs
-  }
+  constructor(
+    private readonly definition: QuotaDefinition,
+    private readonly needs: QuotaNeeds,
+  ) {}
 
   get limit(): number {
-    return Math.floor(this.#definition.limit())
+    return Math.floor(this.definition.limit())
   }
 
   /** The most that a single user can hold. */
   get share(): number {
-    return Math.floor(fairRoom(this.limit, 0, this.#definition.slack))
+    return Math.floor(fairRoom(this.limit, 0, this.definition.slack))
   }
 
   get usage(): Usage {
-    const usage = this.#definition.usage()
-    usage.expireClaims(this.#needs.time.nowMs)
+    const usage = this.definition.usage()
+    usage.expireClaims(this.needs.time.nowMs)
     return usage
   }
 
   /** Only while it has a limit. */
   get status(): QuotaStatus {
-    const { name, unit } = this.#definition
+    const { name, unit } = this.definition
     return { name, unit, used: this.usage.total, limit: this.limit, refusals: this.#refusals }
   }
 
@@ -74,7 +68,7 @@ export class Quota {
     const { heaviest, total } = usage
     const own = usage.of(heaviest)
     const excessBeside = (others: number): number =>
-      own - Math.floor(fairRoom(limit - others, 0, this.#definition.slack))
+      own - Math.floor(fairRoom(limit - others, 0, this.definition.slack))
     if (excessBeside(total - own) <= 0) this.#fair = { heaviest, own, total }
     const fair = this.#fair
     const others = Math.min(total - own, fair.total - (fair.heaviest === heaviest ? fair.own : 0))
@@ -87,7 +81,7 @@ export class Quota {
     const { usage, limit } = this
     if (limit === Infinity) return limit
     const free = limit - usage.total + (2 * usage.total > limit ? this.noteExcess() : 0)
-    return fairRoom(free, usage.of(user), this.#definition.slack)
+    return fairRoom(free, usage.of(user), this.definition.slack)
   }
 
   /**
@@ -97,15 +91,15 @@ export class Quota {
   whyNot(user: string, wanted: number, key?: string): string | undefined {
     const amount = key === undefined ? wanted : wanted - this.usage.claimed(key)
     if (amount <= 0 || amount <= this.roomOf(user)) return undefined
-    const { name, what } = this.#definition
-    const { time, outbox } = this.#needs
+    const { name, what } = this.definition
+    const { time, outbox } = this.needs
     const { usage, limit } = this
     this.#refusals++
     if (time.nowMs >= this.#warnedMs + warnEveryMs) {
       this.#warnedMs = time.nowMs
       outbox.report({
         event: 'warning',
-        info: `the quota ${name} refuses requests${user === unknownOwner ? '' : ` of ${JSON.stringify(user)}`}, with ${usage.total} of ${limit} in use: see "jwp usage"`,
+        info: `the quota ${name} refuses requests${user === unknownOwner ? '' : ` of ${JSON.stringify(user)}`}, with ${Math.round((100 * usage.total) / Math.max(1, limit))} % of its limit in use: see "jwp usage"`,
       })
     }
     return user === unknownOwner || usage.total + amount > limit
@@ -116,7 +110,7 @@ export class Quota {
   /** Counts an admitted amount until the table writes the row with this key. Of two claims for a row, the larger stays. */
   claim(key: string, user: string, amount: number): void {
     if (this.limit < Infinity && amount > this.usage.claimed(key))
-      this.usage.claim(key, user, amount, this.#needs.time.nowMs + claimMs)
+      this.usage.claim(key, user, amount, this.needs.time.nowMs + claimMs)
   }
 
   /** As `whyNot`, and claims the amount if it fits. */
@@ -127,14 +121,17 @@ export class Quota {
   }
 }
 
-/** Claims all of these amounts, each for the row with its key, or none of them. @returns as `whyNot` */
+/**
+ * Claims all of these amounts, each for the row with its key, or none of them.
+ * @returns the first quota that refuses
+ */
 export function takeAll(
   user: string,
   needed: readonly (readonly [Quota, key: string, amount: number])[],
-): string | undefined {
+): { readonly quota: Quota; readonly amount: number; readonly whyNot: string } | undefined {
   for (const [quota, key, amount] of needed) {
     const whyNot = quota.whyNot(user, amount, key)
-    if (whyNot !== undefined) return whyNot
+    if (whyNot !== undefined) return { quota, amount, whyNot }
   }
   for (const [quota, key, amount] of needed) quota.claim(key, user, amount)
   return undefined

@@ -1,9 +1,9 @@
 /** Every quota, with its limit. Most limits are a share of `--quota-memory`, so that all of them together fit the heap. */
 import { maxGroups, type QuotaStatus } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
 import { heapCosts } from './heap-costs.js'
 import { Quota, type QuotaDefinition, type QuotaNeeds } from './quota.js'
 import { unknownOwner, Usage } from './usage.js'
+import type { CoreOptions } from '../../base/options.js'
 
 /** In percent of the quota memory. The history is in the heap without a data folder, and the log too. */
 const percents = {
@@ -21,7 +21,7 @@ const percents = {
   onDisk: { log: 10, history: 20 },
 }
 
-type Options = Pick<ServerOptions, 'disk' | 'limits'>
+type Options = Pick<CoreOptions, 'disk' | 'limits'>
 
 /** The heap for the log's index and undo records, or for the history. Old messages are evicted to keep within it. */
 export const heapFor = (store: 'log' | 'history', { disk, limits }: Options): number =>

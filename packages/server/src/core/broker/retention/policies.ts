@@ -9,16 +9,15 @@ import {
   policyRowShape,
   type LogEntry,
   type LogIndex,
-  type Platform,
   type PolicyRow,
   type Timestamp,
 } from '@jwp/protocol'
-import type { Restart } from '../../replication/log/log-projection.js'
-import type { TurnTime } from '../../turn-time.js'
-import { bodyOf, KeyedTable, keyedTable } from '../keyed-table.js'
-import type { Republish } from '../projection.js'
+import type { Restart } from '../../replication/services.js'
+import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
+import type { Republish } from '../common/projection.js'
 import { limitsOf, longerOf, PolicyIndex, policyOf, type RetentionPolicy } from './policy-index.js'
 import type { Purges } from './purges.js'
+import type { CommonParts } from '../common/parts.js'
 
 export type { RetentionPolicy }
 
@@ -27,9 +26,7 @@ export const policiesTable = keyedTable('policies', policyRowShape)
 /** How long an undone change stays in force while it waits to be logged again. */
 const holdMs = 60_000
 
-export interface PoliciesNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly time: TurnTime
+export interface PoliciesNeeds extends Pick<CommonParts, 'platform' | 'time'> {
   readonly purges: Pick<Purges, 'revision' | 'upTo'>
 }
 
@@ -41,21 +38,19 @@ interface Held {
 
 /** Rows by filter. A removed policy keeps its row, because concurrent changes to it may still arrive. */
 export class Policies extends KeyedTable<PolicyRow> {
-  readonly #needs: PoliciesNeeds
   /** Changes that a truncation or snapshot has undone, oldest first. */
   #held: readonly Held[] = []
   #releases = 0
   #indexes:
     { readonly version: number; readonly logged: PolicyIndex; readonly held?: PolicyIndex } | undefined
 
-  constructor(needs: PoliciesNeeds) {
+  constructor(private readonly needs: PoliciesNeeds) {
     super(policiesTable)
-    this.#needs = needs
   }
 
   /** Changes with every change of a policy or tombstone. */
   get version(): number {
-    return this.#policyVersion + this.#needs.purges.revision
+    return this.#policyVersion + this.needs.purges.revision
   }
 
   /** False while undone changes are still in force. */
@@ -81,9 +76,9 @@ export class Policies extends KeyedTable<PolicyRow> {
     return (held ?? logged).all
   }
 
-  /** Messages with a timestamp up to the result are purged; 0: none. @param atIndex ignore purges logged after it */
-  purgedUpTo(topic: string | undefined, atIndex?: LogIndex): Timestamp {
-    return this.#needs.purges.upTo(topic, atIndex)
+  /** Messages with a timestamp up to the result are purged; 0: none. */
+  purgedUpTo(topic: string | undefined): Timestamp {
+    return this.needs.purges.upTo(topic)
   }
 
   /** Whether the log lacks a change that this row has. */
@@ -93,7 +88,7 @@ export class Policies extends KeyedTable<PolicyRow> {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    const body = entry.kind === 'policy' ? bodyOf(entry, policyBodyShape, this.#needs.platform) : undefined
+    const body = entry.kind === 'policy' ? bodyOf(entry, policyBodyShape, this.needs.platform) : undefined
     if (body === undefined) return
     const { filter, limits, knows } = body
     const change = { value: limits, knows, mark: [entry.publisher, entry.n] as const }
@@ -122,13 +117,13 @@ export class Policies extends KeyedTable<PolicyRow> {
   }
 
   #hold(rows: readonly (readonly [string, PolicyRow])[]): void {
-    const untilMs = this.#needs.time.nowMs + holdMs
+    const untilMs = this.needs.time.nowMs + holdMs
     const lost = rows.filter(([filter, row]) => this.lacks(filter, row))
     this.#held = [...this.#held, ...lost.map(([filter, row]) => ({ filter, row, untilMs }))]
   }
 
   #expire(): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     if (nowMs < (this.#held[0]?.untilMs ?? Infinity)) return
     this.#held = this.#held.filter(({ untilMs }) => nowMs < untilMs)
     this.#releases++

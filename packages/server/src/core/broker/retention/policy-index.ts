@@ -1,6 +1,6 @@
 /** A fixed set of retention policies, indexed by filter. */
 import { filterCovers, hasLimit, type PolicyLimits, type PolicyRow } from '@jwp/protocol'
-import { TopicTree } from '../topic-tree.js'
+import { TopicTree } from '../common/topic-tree.js'
 
 /** Infinity: no limit. Age and messages count per topic, bytes per policy. */
 export interface RetentionPolicy {

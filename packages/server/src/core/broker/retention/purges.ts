@@ -2,7 +2,9 @@
 import {
   broadcastFilter,
   filterCovers,
+  isDeadLetterTopic,
   isExactFilter,
+  originOfDeadLetter,
   purgeBodyShape,
   tombstoneShape,
   type LogEntry,
@@ -11,37 +13,33 @@ import {
   type Timestamp,
   type Tombstone,
 } from '@jwp/protocol'
-import { bodyOf, KeyedTable, keyedTable } from '../keyed-table.js'
-import type { Republish } from '../projection.js'
-import { TopicTree } from '../topic-tree.js'
+import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
+import type { Republish } from '../common/projection.js'
+import { TopicTree } from '../common/topic-tree.js'
 
 export const purgesTable = keyedTable('purges', tombstoneShape)
-
-interface Lookup {
-  readonly tree: TopicTree<readonly [filter: string, tombstone: Tombstone]>
-  /** The log indexes of its tombstones, ascending. */
-  readonly indexes: readonly LogIndex[]
-}
 
 /** Rows by filter. */
 export class Purges extends KeyedTable<Tombstone> {
   readonly #platform: Pick<Platform, 'decodeUtf8'>
-  #now: (Lookup & { readonly revision: number }) | undefined
-  /** The tombstones that were in force from one index to another. */
-  #past: (Lookup & { readonly revision: number; readonly to: LogIndex }) | undefined
+  #lookup: { readonly revision: number; readonly bounds: TopicTree<Timestamp> } | undefined
 
   constructor({ platform }: { readonly platform: Pick<Platform, 'decodeUtf8'> }) {
     super(purgesTable)
     this.#platform = platform
   }
 
-  /** 0: never purged. @param atIndex ignore purges that were logged after it */
-  upTo(topic: string | undefined, atIndex: LogIndex = Infinity): Timestamp {
+  /** 0: never purged. A purge of a topic covers its dead letters. */
+  upTo(topic: string | undefined): Timestamp {
     if (this.rows.size === 0) return 0
-    let bound = 0
-    for (const [, { before, index }] of this.#lookupAt(atIndex).tree.matchedBy(topic ?? broadcastFilter))
-      if (index <= atIndex && before > bound) bound = before
-    return bound
+    if (this.#lookup?.revision !== this.revision) {
+      this.#lookup = { revision: this.revision, bounds: new TopicTree() }
+      for (const [filter, { before }] of this.rows) this.#lookup.bounds.set(filter, before)
+    }
+    const own = Math.max(0, ...this.#lookup.bounds.matchedBy(topic ?? broadcastFilter))
+    if (topic === undefined || !isDeadLetterTopic(topic)) return own
+    const origin = originOfDeadLetter(topic)
+    return Math.max(own, origin === '' ? (this.rows.get('#')?.before ?? 0) : this.upTo(origin))
   }
 
   /** Whether a tombstone already deletes all that this purge would. */
@@ -71,23 +69,4 @@ export class Purges extends KeyedTable<Tombstone> {
     const before = new Map(this.rows)
     return () => retentionChanges.keepTombstones(before)
   }
-
-  #lookupAt(index: LogIndex): Lookup {
-    const { revision } = this
-    if (this.#now?.revision !== revision) this.#now = { ...lookupOf(this.rows), revision }
-    if (index >= this.#now.indexes.at(-1)!) return this.#now
-    // A later purge may have replaced a tombstone that was in force then.
-    const past = this.#past
-    if (past?.revision === revision && index <= past.to && index >= (past.indexes.at(-1) ?? 0)) return past
-    const to = this.firstChangeAfter(index) - 1
-    const lookup = lookupOf(this.rowsAt(index))
-    this.#past = { tree: lookup.tree, indexes: lookup.indexes.filter((each) => each <= index), revision, to }
-    return this.#past
-  }
-}
-
-function lookupOf(rows: ReadonlyMap<string, Tombstone>): Lookup {
-  const tree: Lookup['tree'] = new TopicTree()
-  for (const row of rows) tree.set(row[0], row)
-  return { tree, indexes: Array.from(rows.values(), ({ index }) => index).sort((a, b) => a - b) }
 }

@@ -1,37 +1,42 @@
 /** When retained messages were cleared, so that a merge can tell whether a clear or a concurrent value is newer. */
-import { count, record, type LogIndex, type Timestamp } from '@jwp/protocol'
-import { KeyedTable, keyedTable } from '../keyed-table.js'
+import { count, maybe, pair, record, text, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { defined, KeyedTable, keyedTable } from '../common/keyed-table.js'
+
+/** An MQTT session, and the stamp of one of its connections. */
+export type Source = readonly [session: string, stamp: number]
 
 export interface Clear {
   readonly timestamp: Timestamp
   readonly index: LogIndex
+  /** Feature level 4. */
+  readonly source?: Source | undefined
 }
 
-export const clearsTable = keyedTable<Clear>('retained-clears', record({ timestamp: count, index: count }))
+export const clearsTable = keyedTable<Clear>(
+  'retained-clears',
+  record({ timestamp: count, index: count, source: maybe(pair(text(64), count)) }),
+)
 
 /** The newest clears are always kept. Older ones are dropped in batches. */
 const keptClears = 10_000
-const spareClears = 1_000
 
 /** Rows by topic. */
 export class RetainedClears extends KeyedTable<Clear> {
   readonly #level: { readonly inLog: number }
 
-  constructor({ networkLevel }: { readonly networkLevel: { readonly inLog: number } }) {
+  constructor({ clusterLevel }: { readonly clusterLevel: { readonly inLog: number } }) {
     super(clearsTable)
-    this.#level = networkLevel
+    this.#level = clusterLevel
   }
 
   apply(): void {
     // The retained table reports its changes.
   }
 
-  cleared(index: LogIndex, topic: string, timestamp: Timestamp): void {
+  cleared(index: LogIndex, topic: string, timestamp: Timestamp, source?: Source): void {
     if (this.#level.inLog < 3) return
-    this.put(index, topic, { timestamp, index })
-    if (this.rows.size <= keptClears + spareClears) return
-    const oldestFirst = [...this.rows].sort(([, a], [, b]) => a.index - b.index)
-    for (const [old] of oldestFirst.slice(0, -keptClears)) this.put(index, old, undefined)
+    this.put(index, topic, defined({ timestamp, index, source }))
+    this.keepNewest(index, keptClears, (clear) => clear.index)
   }
 
   replaced(index: LogIndex, topic: string): void {

@@ -9,29 +9,18 @@ import {
   text,
   type Platform,
 } from '@jwp/protocol'
-import type { LevelGate } from '../../replication/log/level-gate.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import { bodyOf } from '../keyed-table.js'
-import type { RetainedChange, UnmergedChanges } from './retained-change.js'
-
-export interface RetainedMergeNeeds {
-  readonly levelGate: Pick<LevelGate, 'needsOperator' | 'open'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-}
+import { bodyOf } from '../common/keyed-table.js'
+import type { RetainedChange, UnmergedChanges } from '../common/retained-change.js'
+import type { CommonParts } from '../common/parts.js'
 
 const batchEntries = 1_024
 
 export class RetainedMerge {
-  readonly #needs: RetainedMergeNeeds
-
-  constructor(needs: RetainedMergeNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'>) {}
 
   /** Each batch follows a barrier, so it leaves out what the log has gained, also from other servers of this side. */
   keep(table: UnmergedChanges): void {
-    const { levelGate, ownEntries, platform } = this.#needs
+    const { levelGate, ownEntries, platform } = this.needs
     if (!table.hasUnmerged) return
     if (levelGate.needsOperator('retained')) {
       while (table.takeUnmerged() !== undefined);
@@ -79,3 +68,9 @@ export function decodeChange(
   const { topic, timestamp, from } = head
   return { topic, timestamp, message: from && { ...from, line: body.subarray(end) } }
 }
+
+/** The clear has the message's own timestamp, so it removes no newer one. */
+export const encodeClearOf = (
+  { topic, timestamp }: Pick<RetainedChange, 'timestamp' | 'topic'>,
+  platform: Parameters<typeof encodeChange>[1],
+): Uint8Array => encodeChange({ topic, timestamp }, platform)

@@ -5,45 +5,35 @@ import {
   maxTombstones,
   policyFlags,
   type LogIndex,
-  type Platform,
   type PolicyBody,
   type PolicyLimits,
   type PolicyRow,
   type PurgeBody,
   type Tombstone,
 } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { LevelGate } from '../../replication/log/level-gate.js'
-import type { Log } from '../../replication/log/log.js'
-import type { OwnEntries, WhenApplied } from '../../replication/log/own-entries.js'
+import type { WhenApplied } from '../../replication/services.js'
 import type { Policies } from './policies.js'
 import { limitsOf } from './policy-index.js'
 import type { Purges } from './purges.js'
+import type { BacklogEnds } from '../common/loss-ledger.js'
+import type { CommonParts } from '../common/parts.js'
 
 export type RetentionChange = { readonly filter: string; readonly by: string } & (
   { readonly does: 'set'; readonly limits: PolicyLimits } | { readonly does: 'remove' | 'purge' }
 )
 
-export interface RetentionChangesNeeds {
+export interface RetentionChangesNeeds extends CommonParts {
   readonly policies: Pick<Policies, 'all' | 'lacks' | 'rows'>
   readonly purges: Pick<Purges, 'coveredBy' | 'covers' | 'rows'>
-  readonly log: Pick<Log, 'base' | 'baseline' | 'runFrom'>
-  readonly levelGate: Pick<LevelGate, 'open' | 'whyNot'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-  readonly outbox: Pick<Outbox, 'push'>
+  readonly droppedBacklogs: Pick<BacklogEnds, 'purge'>
 }
 
 export class RetentionChanges {
-  readonly #needs: RetentionChangesNeeds
-
-  constructor(needs: RetentionChangesNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: RetentionChangesNeeds) {}
 
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: RetentionChange): void {
-    const { levelGate } = this.#needs
+    const { levelGate } = this.needs
     const kind = change.does === 'purge' ? 'purge' : 'policy'
     const refusal = levelGate.whyNot(kind)
     if (refusal !== undefined) return this.#refuse(request, refusal)
@@ -57,7 +47,7 @@ export class RetentionChanges {
   }
 
   keepPolicies(before: ReadonlyMap<string, PolicyRow>): void {
-    const { policies } = this.#needs
+    const { policies } = this.needs
     this.#republish('policy', () =>
       [...before]
         .filter(([filter, row]) => policies.lacks(filter, row))
@@ -66,7 +56,7 @@ export class RetentionChanges {
   }
 
   keepTombstones(before: ReadonlyMap<string, Tombstone>): void {
-    const { purges } = this.#needs
+    const { purges } = this.needs
     this.#republish('purge', () =>
       Array.from(before, ([filter, row]) => ({ filter, before: row.before })).filter(
         (body) =>
@@ -76,16 +66,16 @@ export class RetentionChanges {
   }
 
   #republish(kind: 'policy' | 'purge', missing: () => readonly (PolicyBody | PurgeBody)[]): void {
+    const { levelGate, ownEntries } = this.needs
     if (missing().length === 0) return
     // The log after the snapshot may contain them, or changes that supersede them.
     this.#afterBarrier(() => {
-      for (const body of missing())
-        if (this.#needs.levelGate.open(kind) === undefined) this.#publish(kind, body)
+      for (const body of missing()) if (levelGate.open(kind) === undefined) ownEntries.publishJson(kind, body)
     })
   }
 
   #whyNot({ does, filter }: RetentionChange): string | undefined {
-    const { policies, purges } = this.#needs
+    const { policies, purges } = this.needs
     if (does === 'purge')
       return purges.rows.size >= maxTombstones && purges.coveredBy(filter, Infinity).length === 0
         ? `the limit of ${maxTombstones} purged filters is reached: purge a wider filter, which replaces those it covers`
@@ -98,42 +88,35 @@ export class RetentionChanges {
   }
 
   #setPolicy(request: number, { filter, by }: RetentionChange, limits: PolicyLimits): void {
-    const { policies, outbox } = this.#needs
-    this.#publish(
-      'policy',
-      { filter, limits, knows: policies.rows.get(filter)?.knows ?? [], by },
-      (index) => {
-        const holds = limitsOf(policies.rows.get(filter)?.heads ?? [])
-        if (!hasLimit(holds) || policyFlags(holds) === policyFlags(limits))
-          return outbox.push({ type: 'answer-operator', request, index })
-        this.#refuse(
-          request,
-          `a concurrent change with a longer retention (${policyFlags(holds)}) won: repeat the command to override it`,
-        )
-      },
-    )
+    const { policies, ownEntries, outbox } = this.needs
+    const body: PolicyBody = { filter, limits, knows: policies.rows.get(filter)?.knows ?? [], by }
+    ownEntries.publishJson('policy', body, (index) => {
+      const holds = limitsOf(policies.rows.get(filter)?.heads ?? [])
+      if (!hasLimit(holds) || policyFlags(holds) === policyFlags(limits))
+        return outbox.push({ type: 'answer-operator', request, index })
+      this.#refuse(
+        request,
+        `a concurrent change with a longer retention (${policyFlags(holds)}) won: repeat the command to override it`,
+      )
+    })
   }
 
   #purge(request: number, { filter, by }: RetentionChange, barrier: LogIndex): void {
-    const { log, outbox } = this.#needs
+    const { log, ownEntries, outbox } = this.needs
+    this.needs.droppedBacklogs.purge(filter)
     // A snapshot may have covered the barrier.
     const before =
       barrier > log.base ? log.runFrom(barrier, barrier).firstTimestamp : log.baseline().lastTimestamp
-    this.#publish('purge', { filter, before, by }, (index) =>
+    ownEntries.publishJson('purge', { filter, before, by } satisfies PurgeBody, (index) =>
       outbox.push({ type: 'answer-operator', request, index }),
     )
   }
 
   #afterBarrier(then: WhenApplied): void {
-    this.#needs.ownEntries.publish('barrier', new Uint8Array(0), then)
-  }
-
-  #publish(kind: 'policy' | 'purge', body: PolicyBody | PurgeBody, then?: WhenApplied): void {
-    const { ownEntries, platform } = this.#needs
-    ownEntries.publish(kind, platform.encodeUtf8(JSON.stringify(body)), then)
+    this.needs.ownEntries.publish('barrier', new Uint8Array(0), then)
   }
 
   #refuse(request: number, info: string): void {
-    this.#needs.outbox.push({ type: 'answer-operator', request, info })
+    this.needs.outbox.push({ type: 'answer-operator', request, info })
   }
 }

@@ -16,39 +16,26 @@ import {
   type Check,
   type EntryRun,
   type PendingEntry,
-  type Platform,
   type SessionRule,
   type Verdict,
 } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Amendments } from '../accounts/amendments.js'
-import type { Directory } from '../accounts/directory.js'
 import { outsideAccount, outsideUser } from '../accounts/outside-user.js'
 import { registrationIn } from '../accounts/registration-in.js'
-import type { Permissions } from '../acl/permissions.js'
 import { whyNoMember } from '../groups/group-rights.js'
 import type { Groups } from '../groups/groups.js'
-import * as groupRows from '../groups/rows.js'
-import { bodyOf } from '../keyed-table.js'
-import type { MessageCodec } from '../message-codec.js'
-import type { PersistentSessions } from '../persistent/persistent-sessions.js'
-import * as sessionRows from '../persistent/rows.js'
+import { bodyOf } from '../common/keyed-table.js'
 import { decodeChange } from '../retention/retained-merge.js'
-import type { RetainedChange } from '../retention/retained-change.js'
+import type { RetainedChange } from '../common/retained-change.js'
+import type { TableParts } from '../persistent/parts.js'
+import * as groupRows from '../groups/rows.js'
+import * as sessionRows from '../persistent/rows.js'
 
-export interface EntryRulesNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
-  readonly options: Pick<ServerOptions, 'outsideAccounts'>
-  readonly codec: Pick<MessageCodec, 'userOf'>
-  readonly directory: Pick<Directory, 'find'>
-  readonly amendments: Pick<Amendments, 'rowOf'>
-  readonly permissions: Pick<Permissions, 'now' | 'size'>
-  readonly persistent: Pick<PersistentSessions, 'sessions'>
+export interface EntryRulesNeeds extends TableParts {
   readonly groups: Pick<Groups, 'all' | 'whyNotJoin'>
 }
 
 /** Stands for the rules of a token, which allowed the message when it was published. The cluster's denials still win. */
-const grantedByToken: readonly SessionRule[] = ['#', broadcastFilter, '$user/#', '$session/#'].map(
+const grantedByToken: readonly SessionRule[] = ['#', broadcastFilter, '$user/#', '$session/#', '$SYS/#'].map(
   (filter) => ({ may: 'publish', filter, verdict: 'allow' }),
 )
 
@@ -58,15 +45,16 @@ export const neutralKinds: readonly PendingEntry['kind'][] = [
 ]
 
 export class EntryRules {
-  readonly #needs: EntryRulesNeeds
   /** The accounts that each name had in the unrelated log. */
   readonly #accounts = new Map<string, Set<string>>()
   /** MQTT sessions and groups whose operations are admitted. */
   readonly #sessions = new Set<string>([''])
   readonly #groups = new Map<string, boolean>()
 
-  constructor(needs: EntryRulesNeeds, runs: readonly EntryRun[]) {
-    this.#needs = needs
+  constructor(
+    private readonly needs: EntryRulesNeeds,
+    runs: readonly EntryRun[],
+  ) {
     for (const entry of entriesOf(runs, 'register')) {
       const body = registrationIn(entry, needs.platform)
       if (body !== undefined)
@@ -89,7 +77,7 @@ export class EntryRules {
 
   /** @returns the body that may enter: the entry's own, or one without its forbidden parts. Undefined: none. */
   admit(entry: PendingEntry): Uint8Array | undefined {
-    const { platform } = this.#needs
+    const { platform } = this.needs
     const whole = (isAdmitted: boolean): Uint8Array | undefined => (isAdmitted ? entry.body : undefined)
     const when = <Body>(shape: Check<Body>, admits: (body: Body) => boolean): Uint8Array | undefined => {
       const body = this.#read(entry, shape)
@@ -138,7 +126,7 @@ export class EntryRules {
    * @param topic undefined for a broadcast
    */
   admitsMessage(username: string, topic: string | undefined): boolean {
-    const { permissions, options, directory } = this.#needs
+    const { permissions, options, directory } = this.needs
     // Only servers publish there.
     if (topic === eventsTopic) return true
     if (!this.#admitsUser(username)) return false
@@ -158,20 +146,20 @@ export class EntryRules {
   admitsRetained(change: RetainedChange | undefined): boolean {
     return (
       change?.message !== undefined &&
-      this.admitsMessage(this.#needs.codec.userOf(change.message.line), change.topic)
+      this.admitsMessage(this.needs.codec.userOf(change.message.line), change.topic)
     )
   }
 
   /** An operator who did not see the cluster's rules may only add denials to them. */
   admitsRule(verdict: Verdict): boolean {
-    return verdict === 'deny' || this.#needs.permissions.size === 0
+    return verdict === 'deny' || this.needs.permissions.size === 0
   }
 
   /** The name is not banned, and is free in the cluster or belongs to the same account. */
   #admitsUser(username: string | undefined): boolean {
     if (username === undefined) return false
     if (username === anonymous) return true
-    const { directory, amendments } = this.#needs
+    const { directory, amendments } = this.needs
     const owner = directory.find(username)
     if (owner === undefined) return outsideUser(username, amendments).ban === undefined
     const accounts = this.#accounts.get(username)
@@ -179,18 +167,18 @@ export class EntryRules {
   }
 
   #admitsAccountChange(change: AccountBody): boolean {
-    const owner = this.#needs.directory.find(change.username)
+    const owner = this.needs.directory.find(change.username)
     if (owner !== undefined) return owner.account === change.account && this.#admitsUser(change.username)
     return (
       change.account !== outsideAccount ||
-      this.#needs.amendments.rowOf(change) === undefined ||
+      this.needs.amendments.rowOf(change) === undefined ||
       (change.does === 'ban' && change.ban.isBanned)
     )
   }
 
   /** The members are disconnected, so a group matters only if it is new: it keeps its jobs. */
   #admitsJoin(join: groupRows.OperationOf<'join'>): boolean {
-    const { groups, permissions } = this.#needs
+    const { groups, permissions } = this.needs
     if (groups.all.has(join.group) || groups.whyNotJoin(join) !== undefined) return false
     return this.#admitsUser(join.username) && whyNoMember(permissions.now, groups, join, join) === undefined
   }
@@ -206,7 +194,7 @@ export class EntryRules {
   }
 
   #read<Body>(entry: PendingEntry, shape: Check<Body>): Body | undefined {
-    return bodyOf(entry, shape, this.#needs.platform)
+    return bodyOf(entry, shape, this.needs.platform)
   }
 }
 

@@ -1,42 +1,33 @@
-/** Delays logins, registrations and publishing while this server lacks its cluster's accounts and ACLs. */
+/** Delays logins, registrations and publishing while this server lacks its cluster's accounts and ACLs, or may. */
 import { unavailable } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Quarantine } from '../../replication/log/quarantine.js'
-import type { RoleKeeper } from '../../replication/tree/role.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Command } from '../commands.js'
-import { logsIn } from '../publishing/login-by-message.js'
-import type { Loads } from '../placement/loads.js'
-import type { CatchingUp } from '../sessions/catching-up.js'
-import type { ClientState } from '../sessions/client-state.js'
-import type { Decision, Decisions } from '../sessions/decisions.js'
-import type { Sessions } from '../sessions/sessions.js'
+import type { Command, CommandOf } from '../common/commands.js'
+import type { CatchingUp } from '../logins/catching-up.js'
+import type { ClientState } from '../common/client-state.js'
+import type { Decision } from '../sessions/decisions.js'
+import type { PlacementParts } from '../placement/parts.js'
 
-export interface LoginGateNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'peers' | 'timing'>
-  readonly role: Pick<RoleKeeper, 'isOrphan'>
-  readonly quarantine: Pick<Quarantine, 'hasStartedEmpty' | 'isOn'>
-  readonly loads: Pick<Loads, 'hasCaughtUp'>
+export interface LoginGateNeeds extends PlacementParts {
   readonly catchingUp: Pick<CatchingUp, 'wait'>
-  readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines'>
-  readonly sessions: Pick<Sessions, 'close'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
 }
 
 /** They grant nothing, and keep a reader going. */
 const flowCommands: readonly Command['type'][] = ['ping', 'pong', 'confirm', 'credit', 'logout']
 
-export class LoginGate {
-  readonly #needs: LoginGateNeeds
+/** A client that has just registered may publish at once: the credentials in its message log it in. */
+export const logsIn = ({ member, registered }: ClientState, given: CommandOf<'publish'>): boolean =>
+  member === undefined &&
+  registered !== undefined &&
+  given.username === registered.username &&
+  given.secret === registered.secret
 
-  constructor(needs: LoginGateNeeds) {
-    this.#needs = needs
-  }
+const grants = (client: ClientState, command: Command): boolean =>
+  command.type === 'register' || (command.type === 'publish' && logsIn(client, command))
+
+export class LoginGate {
+  constructor(private readonly needs: LoginGateNeeds) {}
 
   get isOpen(): boolean {
-    const { quarantine, loads } = this.#needs
+    const { quarantine, loads } = this.needs
     return !quarantine.isOn && (!quarantine.hasStartedEmpty || loads.hasCaughtUp())
   }
 
@@ -45,30 +36,33 @@ export class LoginGate {
    * asks for waits.
    */
   holds(client: ClientState, command: Command): boolean {
+    if (this.#isStalled && client.member === undefined)
+      return command.type === 'login' || grants(client, command)
     if (this.isOpen) return false
-    const { role, quarantine } = this.#needs
     if (command.type === 'login') {
       const { features, resume } = command.request
       const isResuming = features.confirmsDelivery && resume?.lineage !== undefined
-      return !isResuming || role.isOrphan || quarantine.isOn
+      return !isResuming || this.needs.role.isOrphan || this.needs.quarantine.isOn
     }
     if (client.member !== undefined) return !flowCommands.includes(command.type)
-    return command.type === 'register' || (command.type === 'publish' && logsIn(client, command))
+    return grants(client, command)
   }
 
-  /** @param failure the command that refuses this request */
-  wait(client: ClientState, failure: 'LOGIN_FAILED' | 'REGISTER_FAILED', run: () => void): void {
-    const { time, options, role, catchingUp, decisions, sessions, outbox } = this.#needs
-    const refuse = (why: string): void => {
-      outbox.sendToClient(client.id, { command: failure, ...unavailable(`${why}, try again`) })
-      sessions.close(client)
-    }
+  /** Strict mode: without a committing root, this server may have missed a ban. */
+  get #isStalled(): boolean {
+    return (this.needs.strict?.availability.service ?? 'on') !== 'on'
+  }
+
+  wait(client: ClientState, request: 'login' | 'registration', run: () => void): void {
+    const { time, options, role, catchingUp, decisions, sessions } = this.needs
+    const refuse = (why: string): void => sessions.refuse(client, request, unavailable(`${why}, try again`))
+    if (this.#isStalled) return refuse('this server has no committing root')
     // That wait has no limit, so the client is better off at another server.
     if (options.peers !== undefined && role.isOrphan) return refuse('this server is waiting for its cluster')
     const { decideWithinMs } = options.timing
     const decision: Decision = {
       deadlineMs: time.nowMs + decideWithinMs,
-      onDeadline: () => refuse(`the network did not answer within ${decideWithinMs} ms`),
+      onDeadline: () => refuse(`the cluster did not answer within ${decideWithinMs} ms`),
     }
     decisions.begin(client, decision)
     catchingUp.wait(

@@ -1,13 +1,11 @@
 /** Removes forbidden messages from the history of an unrelated log, before other servers copy it. */
-import type { Log } from '../../replication/log/log.js'
-import { DamagedChunk, type Archive } from '../history/archive.js'
+import { DamagedChunk } from '../history/archive.js'
 import type { Archiver } from '../history/archiver.js'
 import { chunkOf, cut, type Slice } from '../history/chunks.js'
 import type { Chunk } from '../history/store.js'
+import type { HistoryParts } from '../history/parts.js'
 
-export interface ScreenHistoryNeeds {
-  readonly log: Pick<Log, 'lineage'>
-  readonly archive: Pick<Archive, 'coverage' | 'delete' | 'hasChanged' | 'read' | 'rewrite' | 'store'>
+export interface ScreenHistoryNeeds extends HistoryParts {
   readonly archiver: Pick<Archiver, 'write'>
 }
 
@@ -28,6 +26,7 @@ export function screenHistory(
       else if (kept.length < chunk.count) archive.rewrite(chunk, chunkOf(kept))
     }
   }
+  archive.isScreening = archive.hasChanged
   if (archive.hasChanged) archiver.write()
 }
 

@@ -14,34 +14,14 @@ import {
   type PublisherId,
   type Refusal,
 } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
 import type { EntryScreen, ReplicationHost } from '../../replication/host.js'
-import type { Commit } from '../../replication/log/commit.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Self } from '../../self.js'
-import type { Amendments } from '../accounts/amendments.js'
-import type { Directory } from '../accounts/directory.js'
-import type { MemberRights } from '../accounts/member-rights.js'
-import type { Archive } from '../history/archive.js'
-import type { Republish } from '../projection.js'
-import type { RetainedChange, UnmergedChanges } from '../retention/retained-change.js'
-import type { ClientState } from '../sessions/client-state.js'
-import type { Sessions } from '../sessions/sessions.js'
+import type { Republish } from '../common/projection.js'
+import type { RetainedChange, UnmergedChanges } from '../common/retained-change.js'
+import type { ClientState } from '../common/client-state.js'
 import { EntryRules, neutralKinds, type EntryRulesNeeds } from './entry-rules.js'
 import { screenHistory, type ScreenHistoryNeeds } from './screen-history.js'
 
-export interface ScreeningNeeds extends EntryRulesNeeds, ScreenHistoryNeeds {
-  readonly archive: Archive
-  readonly self: Pick<Self, 'publisher'>
-  readonly directory: Pick<Directory, 'find' | 'size'>
-  readonly amendments: Pick<Amendments, 'rowOf' | 'rows'>
-  readonly log: Pick<Log, 'last' | 'lineage' | 'runsBetween'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly quarantine: { readonly isOn: boolean }
-  readonly memberRights: Pick<MemberRights, 'whyNot'>
-  readonly sessions: Pick<Sessions, 'all' | 'close' | 'remove'>
-  readonly outbox: Pick<Outbox, 'adapter' | 'push' | 'report' | 'sendToClient'>
-}
+export type ScreeningNeeds = EntryRulesNeeds & ScreenHistoryNeeds
 
 type Screens = ReplicationHost['screening']
 type MergeRules = Pick<Republish, 'accessChanges' | 'retainedMerge'>
@@ -53,7 +33,6 @@ const maxSearchedEntries = 10_000
 const maxLoggedUsers = 10
 
 export class Screening implements Screens {
-  readonly #needs: ScreeningNeeds
   #waiting: ClientState[] = []
   #rejected = new Rejected()
   /** Entries that have left the queue, by which later ones are judged. */
@@ -61,16 +40,14 @@ export class Screening implements Screens {
   /** Merge rules of a snapshot that was installed during the quarantine. */
   #deferred: ((rules: EntryRules | undefined) => void)[] = []
 
-  constructor(needs: ScreeningNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ScreeningNeeds) {}
 
   get isBusy(): boolean {
-    return this.#needs.archive.isWriting
+    return this.needs.archive.isWriting
   }
 
   hasRules(): boolean {
-    const { directory, permissions, amendments, log, commit } = this.#needs
+    const { directory, permissions, amendments, log, commit } = this.needs
     if (directory.size > 0 || permissions.size > 0 || log.last - commit.applied > maxSearchedEntries)
       return true
     for (const run of log.runsBetween(commit.applied + 1, log.last))
@@ -79,7 +56,7 @@ export class Screening implements Screens {
   }
 
   begin(): void {
-    const { sessions, outbox } = this.#needs
+    const { sessions, outbox } = this.needs
     for (const client of [...sessions.all()]) {
       const isLoggedIn = (client.member ?? client.registered) !== undefined
       // An adapter cannot write to a client without a session.
@@ -88,7 +65,11 @@ export class Screening implements Screens {
         this.#waiting.push(client)
         continue
       }
-      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', ...unavailable(`${joined}, log in again`) })
+      outbox.sendToClient(client.id, {
+        type: 'refused',
+        request: 'login',
+        ...unavailable(`${joined}, log in again`),
+      })
       sessions.close(client)
     }
   }
@@ -98,13 +79,12 @@ export class Screening implements Screens {
       if (run.kind !== 'activity') this.#overtaken.push(run)
       else if (by.kind === 'barrier')
         for (let k = 0; k < run.count; k++)
-          this.#rejected.addMessage(this.#needs.codec.userOf(run.bodyAt(k)), run.publisher)
+          this.#rejected.addMessage(this.needs.codec.userOf(run.bodyAt(k)), run.publisher)
   }
 
   screen(runs: readonly EntryRun[], known: Parameters<Screens['screen']>[1]): EntryScreen {
-    const { codec } = this.#needs
-    const rules =
-      known === 'complete' ? new EntryRules(this.#needs, [...this.#overtaken, ...runs]) : undefined
+    const { codec } = this.needs
+    const rules = known === 'complete' ? new EntryRules(this.needs, [...this.#overtaken, ...runs]) : undefined
     const rejected = this.#rejected
     this.#rejected = new Rejected()
     this.#overtaken = []
@@ -125,7 +105,7 @@ export class Screening implements Screens {
         return admitsMessage(entry.body, entry.topic, entry.publisher) ? entry.body : undefined
       },
       end: () => {
-        if (known !== 'later') screenHistory(this.#needs, admitsMessage)
+        if (known !== 'later') screenHistory(this.needs, admitsMessage)
         for (const merge of this.#deferred.splice(0)) merge(rules)
         const why =
           known === 'complete'
@@ -142,7 +122,7 @@ export class Screening implements Screens {
     const screened =
       <Table>(keep: (table: Table) => void, filter: (table: Table, rules: EntryRules | undefined) => Table) =>
       (table: Table): void => {
-        if (this.#needs.quarantine.isOn) this.#deferred.push((rules) => keep(filter(table, rules)))
+        if (this.needs.quarantine.isOn) this.#deferred.push((rules) => keep(filter(table, rules)))
         else keep(table)
       }
     return {
@@ -185,11 +165,11 @@ export class Screening implements Screens {
 
   #warn(what: string, why: string): void {
     if (what !== '')
-      this.#needs.outbox.report({ event: 'warning', info: `${joined}, and discarded ${what}: ${why}` })
+      this.needs.outbox.report({ event: 'warning', info: `${joined}, and discarded ${what}: ${why}` })
   }
 
   #dismiss(client: ClientState, rejected: Rejected, why: string): void {
-    const { memberRights, outbox, self } = this.#needs
+    const { memberRights, outbox, self } = this.needs
     const member = (client.member ?? client.registered)!
     const isNumbered = client.session !== undefined && client.features.numbersMessages
     const count = rejected.countOf(member.username, isNumbered ? client.session!.publisher : self.publisher)
@@ -203,8 +183,8 @@ export class Screening implements Screens {
         : isFinal
           ? refusal('forbidden', joined + discarded)
           : unavailable(`${joined}${discarded}; log in again`)
-    const command = reason.code === 'name-taken' ? 'REGISTER_FAILED' : 'LOGIN_FAILED'
-    outbox.sendToClient(client.id, { command, ...reason })
+    const request = reason.code === 'name-taken' ? 'registration' : 'login'
+    outbox.sendToClient(client.id, { type: 'refused', request, ...reason })
     outbox.push({ type: 'close-client', client: client.id })
   }
 }

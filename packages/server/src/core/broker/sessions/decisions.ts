@@ -1,10 +1,10 @@
 /**
  * Pending logins and registrations. A client's further commands are queued until the request completes or times out.
  */
-import type { TurnTime } from '../../turn-time.js'
-import type { ClientState } from './client-state.js'
+import type { TurnTime } from '../../base/turn-time.js'
+import type { ClientState } from '../common/client-state.js'
 import type { ReadFlow } from './read-flow.js'
-import type { SessionListener } from './session-listener.js'
+import type { SessionListener } from '../common/session-listener.js'
 
 /** Queue limit; large enough for the input in flight when reading pauses. */
 const maxWaitingLines = 4_096
@@ -21,13 +21,10 @@ export interface DecisionsNeeds {
 }
 
 export class Decisions implements SessionListener {
-  readonly #needs: DecisionsNeeds
   readonly #open = new Map<ClientState, Decision>()
   readonly #waitingLines = new Map<ClientState, (() => void)[]>()
 
-  constructor(needs: DecisionsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: DecisionsNeeds) {}
 
   of(client: ClientState): Decision | undefined {
     return this.#open.get(client)
@@ -46,7 +43,7 @@ export class Decisions implements SessionListener {
 
   begin(client: ClientState, decision: Decision): void {
     this.#open.set(client, decision)
-    this.#needs.readFlow.pause(client, 'deciding')
+    this.needs.readFlow.pause(client, 'deciding')
   }
 
   /** The request has succeeded. Call `nextLines` after sending the reply. */
@@ -65,7 +62,6 @@ export class Decisions implements SessionListener {
 
   /** Runs the queued commands and resumes reading. */
   nextLines(client: ClientState): void {
-    const { readFlow } = this.#needs
     for (;;) {
       if (this.#open.has(client)) return
       const lines = this.#waitingLines.get(client)
@@ -74,7 +70,7 @@ export class Decisions implements SessionListener {
       if (run === undefined) break
       run()
     }
-    readFlow.resume(client, 'deciding')
+    this.needs.readFlow.resume(client, 'deciding')
   }
 
   clientLeft(client: ClientState): void {
@@ -84,7 +80,7 @@ export class Decisions implements SessionListener {
 
   tick(): void {
     for (const [client, decision] of [...this.#open])
-      if (this.#needs.time.nowMs >= decision.deadlineMs && this.#open.get(client) === decision)
+      if (this.needs.time.nowMs >= decision.deadlineMs && this.#open.get(client) === decision)
         decision.onDeadline()
   }
 

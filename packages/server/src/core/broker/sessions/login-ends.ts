@@ -2,27 +2,21 @@
  * Expires time-limited logins, such as those by token, unless they are renewed. The connection is closed but the
  * session stays, so a client that returns with a new token misses nothing.
  */
-import type { Outbox } from '../../outbox.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { ClientState } from './client-state.js'
-import type { SessionListener } from './session-listener.js'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionListener } from '../common/session-listener.js'
 import type { Sessions } from './sessions.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface LoginEndsNeeds {
-  readonly time: TurnTime
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+export interface LoginEndsNeeds extends Pick<CommonParts, 'outbox' | 'time'> {
   readonly sessions: Pick<Sessions, 'close'>
 }
 
 export class LoginEnds implements SessionListener {
-  readonly #needs: LoginEndsNeeds
   readonly #ends = new Map<ClientState, number>()
   /** Lower bound of the next expiry. */
   #nextMs = Infinity
 
-  constructor(needs: LoginEndsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LoginEndsNeeds) {}
 
   begin(client: ClientState): void {
     const { untilMs } = client.member ?? {}
@@ -35,7 +29,7 @@ export class LoginEnds implements SessionListener {
   expiryOf({ member, features }: ClientState): { readonly expiresInMs?: number } {
     const { untilMs, graceMs = 0 } = member ?? {}
     if (untilMs === undefined || !features.renewsLogin) return {}
-    return { expiresInMs: Math.max(0, Math.floor(untilMs - graceMs - this.#needs.time.nowMs)) }
+    return { expiresInMs: Math.max(0, Math.floor(untilMs - graceMs - this.needs.time.nowMs)) }
   }
 
   clientLeft(client: ClientState): void {
@@ -43,13 +37,14 @@ export class LoginEnds implements SessionListener {
   }
 
   tick(): void {
-    const { time, outbox, sessions } = this.#needs
+    const { time, outbox, sessions } = this.needs
     if (time.nowMs < this.#nextMs) return
     for (const [client, untilMs] of [...this.#ends]) {
       if (time.nowMs < untilMs) continue
       // Released clients log in again after this prefix.
+      // Released clients match this text.
       const info = 'not decided: your login has ended, log in again'
-      outbox.sendToClient(client.id, { command: 'LOGIN_FAILED', info, code: 'login-expired' })
+      outbox.sendToClient(client.id, { type: 'refused', request: 'login', info, code: 'login-expired' })
       sessions.close(client)
     }
     this.#nextMs = Infinity

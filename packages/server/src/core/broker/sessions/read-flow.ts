@@ -2,20 +2,19 @@
  * Read backpressure. A client is paused during a pending login or registration, while it publishes or changes durable
  * subscriptions too fast, or while it does not read its replies. It resumes when no reason remains.
  */
-import type { Outbox } from '../../outbox.js'
-import type { ClientState } from './client-state.js'
-import type { SessionListener } from './session-listener.js'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { ClientOutput } from '../common/client-outbox.js'
 
 export type PauseReason = 'deciding' | 'too-fast' | 'subscribing' | 'not-reading'
 
 export interface ReadFlowNeeds {
-  readonly outbox: Pick<Outbox, 'push'>
+  readonly outbox: Pick<ClientOutput, 'push'>
   /** Reading resumes; buffered input is still to come. */
   readonly onResumed: (client: ClientState) => void
 }
 
 export class ReadFlow implements SessionListener {
-  readonly #needs: ReadFlowNeeds
   readonly #paused: Readonly<Record<PauseReason, Set<ClientState>>> = {
     deciding: new Set(),
     'too-fast': new Set(),
@@ -23,9 +22,7 @@ export class ReadFlow implements SessionListener {
     'not-reading': new Set(),
   }
 
-  constructor(needs: ReadFlowNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ReadFlowNeeds) {}
 
   isPaused(client: ClientState): boolean {
     const { deciding, 'too-fast': tooFast, subscribing, 'not-reading': notReading } = this.#paused
@@ -44,13 +41,13 @@ export class ReadFlow implements SessionListener {
   pause(client: ClientState, reason: PauseReason): void {
     const wasPaused = this.isPaused(client)
     this.#paused[reason].add(client)
-    if (!wasPaused) this.#needs.outbox.push({ type: 'pause-client', client: client.id })
+    if (!wasPaused) this.needs.outbox.push({ type: 'pause-client', client: client.id })
   }
 
   resume(client: ClientState, reason: PauseReason): void {
     if (!this.#paused[reason].delete(client) || this.isPaused(client)) return
-    this.#needs.onResumed(client)
-    this.#needs.outbox.push({ type: 'resume-client', client: client.id })
+    this.needs.onResumed(client)
+    this.needs.outbox.push({ type: 'resume-client', client: client.id })
   }
 
   /** Resumes the clients that this reason has paused, in the order in which they were paused. */

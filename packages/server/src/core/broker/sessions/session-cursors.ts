@@ -5,9 +5,7 @@
 import type { LogIndex, PublisherId } from '@jwp/protocol'
 import type { Quotas } from '../quotas/quotas.js'
 import type { Sessions } from './sessions.js'
-import type { Log } from '../../replication/log/log.js'
-import type { ServerOptions } from '../../options.js'
-import type { TurnTime } from '../../turn-time.js'
+import type { CommonParts } from '../common/parts.js'
 
 interface Cursor {
   index: LogIndex
@@ -15,24 +13,18 @@ interface Cursor {
   neededMs: number
 }
 
-export interface SessionCursorsNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'limits' | 'disk'>
+export interface SessionCursorsNeeds extends Pick<CommonParts, 'log' | 'options' | 'time'> {
   readonly quotas: Pick<Quotas, 'publishers'>
-  readonly log: Pick<Log, 'lastNumber'>
   readonly sessions: Pick<Sessions, 'isLocal'>
 }
 
 export class SessionCursors {
-  readonly #needs: SessionCursorsNeeds
   /** In least-recently-used order. */
   readonly #cursors = new Map<PublisherId, Cursor>()
   /** Changes to persist. 0: deleted. */
   #changed = new Map<PublisherId, LogIndex>()
 
-  constructor(needs: SessionCursorsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: SessionCursorsNeeds) {}
 
   /** Undefined: nothing acknowledged. */
   of(publisher: PublisherId): LogIndex | undefined {
@@ -48,7 +40,7 @@ export class SessionCursors {
     if (this.of(publisher) !== index) this.#note(publisher, index)
     this.#needed(publisher, index)
     // A client whose cursor is evicted resumes from its own position, or else gets messages again.
-    if (this.#cursors.size > this.#needs.quotas.publishers.limit)
+    if (this.#cursors.size > this.needs.quotas.publishers.limit)
       this.forget(this.#cursors.keys().next().value!)
   }
 
@@ -66,7 +58,7 @@ export class SessionCursors {
   }
 
   tick(): void {
-    const { time, options, log, sessions } = this.#needs
+    const { time, options, log, sessions } = this.needs
     const oldestMs = time.nowMs - options.limits.sessionLifetimeMs
     for (const [publisher, { index, neededMs }] of this.#cursors) {
       if (neededMs > oldestMs) return
@@ -89,10 +81,10 @@ export class SessionCursors {
 
   #needed(publisher: PublisherId, index: LogIndex): void {
     this.#cursors.delete(publisher)
-    this.#cursors.set(publisher, { index, neededMs: this.#needs.time.nowMs })
+    this.#cursors.set(publisher, { index, neededMs: this.needs.time.nowMs })
   }
 
   #note(publisher: PublisherId, index: LogIndex): void {
-    if (this.#needs.options.disk !== undefined) this.#changed.set(publisher, index)
+    if (this.needs.options.disk !== undefined) this.#changed.set(publisher, index)
   }
 }

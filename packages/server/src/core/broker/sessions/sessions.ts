@@ -1,28 +1,34 @@
 /** All clients of this server, and which numbered sessions are theirs. */
-import type { ClientId, LogEntry, LogIndex, Platform, PublisherId, SessionId } from '@jwp/protocol'
-import { countOf, LogRun } from '@jwp/protocol'
-import { PublisherNumbers } from '../../replication/log/publisher-numbers.js'
-import type { Outbox } from '../../outbox.js'
-import type { LogProjection, Restart } from '../../replication/log/log-projection.js'
-import type { ClientState, NumberedSession } from './client-state.js'
-import type { Departure, SessionListener } from './session-listener.js'
+import {
+  type ClientId,
+  type LogEntry,
+  type LogIndex,
+  type PublisherId,
+  type Refusal,
+  type SessionId,
+  countOf,
+  LogRun,
+} from '@jwp/protocol'
+import { PublisherNumbers, type LogProjection, type Restart } from '../../replication/services.js'
+import type { ClientRefusal } from '../common/client-outbox.js'
+import type { ClientState, NumberedSession } from '../common/client-state.js'
+import type { Departure, SessionListener } from '../common/session-listener.js'
+import type { CommonParts } from '../common/parts.js'
 
-export interface SessionsNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly outbox: Pick<Outbox, 'push'>
+export interface SessionsNeeds extends Pick<CommonParts, 'outbox' | 'platform'> {
   readonly listeners: readonly SessionListener[]
 }
 
+type ClosingRequest = 'login' | 'registration' | 'identity' | 'connection'
+
 export class Sessions implements LogProjection {
-  readonly #needs: SessionsNeeds
   readonly #clients = new Map<ClientId, ClientState>()
   readonly #byPublisher = new Map<PublisherId, ClientState>()
   readonly #bySession = new Map<SessionId, ClientState>()
   /** Each publisher's highest applied sequence number, for `expect` and deduplication. */
   readonly #appliedNumbers: PublisherNumbers
 
-  constructor(needs: SessionsNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: SessionsNeeds) {
     this.#appliedNumbers = new PublisherNumbers(needs.platform)
   }
 
@@ -51,7 +57,7 @@ export class Sessions implements LogProjection {
       if (this.#byPublisher.get(publisher) === state) this.#byPublisher.delete(publisher)
       if (this.#bySession.get(id) === state) this.#bySession.delete(id)
     }
-    for (const listener of this.#needs.listeners) listener.clientLeft(state, departure)
+    for (const listener of this.needs.listeners) listener.clientLeft(state, departure)
   }
 
   /** The session continues over this connection. No other connection here has it. */
@@ -95,10 +101,10 @@ export class Sessions implements LogProjection {
     this.#appliedNumbers.append(LogRun.of(entry), index)
   }
 
-  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
-    let last = end + countOf(cut)
-    for (const run of [...cut].reverse()) {
-      this.#appliedNumbers.cut(run, last - run.count + 1)
+  truncateTo(end: LogIndex, removed: readonly LogRun[]): void {
+    let last = end + countOf(removed)
+    for (const run of [...removed].reverse()) {
+      this.#appliedNumbers.truncate(run, last - run.count + 1)
       last -= run.count
     }
   }
@@ -111,9 +117,22 @@ export class Sessions implements LogProjection {
     this.#appliedNumbers.restart(marks)
   }
 
+  /** Tells the client why, and closes its connection. @param logged for the log and metrics; absent: not reported */
+  refuse(
+    state: ClientState,
+    request: ClosingRequest,
+    why: Refusal,
+    logged?: Omit<ClientRefusal, keyof Refusal>,
+  ): void {
+    const { outbox } = this.needs
+    outbox.sendToClient(state.id, { type: 'refused', request, ...why })
+    if (logged !== undefined) outbox.refused(state, { ...logged, ...why })
+    this.close(state)
+  }
+
   /** Closes a connection from our side. */
   close(state: ClientState, departure: Departure = {}): void {
     this.remove(state.id, { isEnding: true, ...departure })
-    this.#needs.outbox.push({ type: 'close-client', client: state.id })
+    this.needs.outbox.push({ type: 'close-client', client: state.id })
   }
 }

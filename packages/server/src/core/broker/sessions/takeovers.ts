@@ -9,7 +9,6 @@
  * A client keeps its `holder` across servers, so a late reply to an abandoned login does not take over its own session.
  */
 import {
-  MalformedMessage,
   maxHoldingsPerEntry,
   resumedBodyShape,
   unixMsOfTimestamp,
@@ -18,41 +17,27 @@ import {
   type PublisherId,
   type SessionHolding,
   type SessionId,
-  type Platform,
 } from '@jwp/protocol'
-import type { LogProjection } from '../../replication/log/log-projection.js'
-import type { ParentFound, TreeListener } from '../../replication/tree/tree-listener.js'
-import type { ClientState, NumberedSession } from './client-state.js'
-import type { WallClock } from '../../replication/log/wall-clock.js'
-import type { Log } from '../../replication/log/log.js'
-import type { Outbox } from '../../outbox.js'
+import type { LogProjection, ParentFound, TreeListener } from '../../replication/services.js'
+import type { ClientState, NumberedSession } from '../common/client-state.js'
 import type { Sessions } from './sessions.js'
-import type { OwnEntries } from '../../replication/log/own-entries.js'
-import type { Self } from '../../self.js'
+import type { CommonParts } from '../common/parts.js'
+import { bodyOf } from '../common/keyed-table.js'
 
-export interface TakeoversNeeds {
-  readonly calendar: Pick<WallClock, 'hybridMs'>
-  readonly log: Pick<Log, 'lastTimestamp' | 'marksOf'>
-  readonly outbox: Pick<Outbox, 'sendToClient'>
+export interface TakeoversNeeds extends CommonParts {
   readonly sessions: Pick<Sessions, 'close' | 'holderOf' | 'numbered'>
-  readonly ownEntries: Pick<OwnEntries, 'publish'>
-  readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
-  readonly self: Pick<Self, 'publisher'>
 }
 
 export class Takeovers implements LogProjection, TreeListener {
-  readonly #needs: TakeoversNeeds
   /** Highest stamp seen. */
   #highestStamp = 0
   /** Still to be published in the log. */
-  #news: SessionHolding[] = []
+  #pending: SessionHolding[] = []
 
-  constructor(needs: TakeoversNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: TakeoversNeeds) {}
 
-  get hasNews(): boolean {
-    return this.#news.length > 0
+  get hasPending(): boolean {
+    return this.#pending.length > 0
   }
 
   /** For AUTHENTICATION_SUCCESS and PATH: compacted entries may have had higher stamps than the remaining ones. */
@@ -66,10 +51,10 @@ export class Takeovers implements LogProjection, TreeListener {
 
   /** Announces a local resumption to the cluster. @returns its stamp */
   resumed(session: SessionId, mark: string): number {
-    const { calendar, log } = this.#needs
-    const nowMs = Math.max(Math.floor(calendar.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
+    const { wallClock, log } = this.needs
+    const nowMs = Math.max(Math.floor(wallClock.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
     this.sawStamp(Math.max(nowMs, this.#highestStamp + 1))
-    this.#news.push([session, this.#highestStamp, mark])
+    this.#pending.push([session, this.#highestStamp, mark])
     return this.#highestStamp
   }
 
@@ -77,14 +62,15 @@ export class Takeovers implements LogProjection, TreeListener {
   end(before: ClientState, mark: string): void {
     if (before.session?.mark !== mark) {
       const info = 'this session was taken over'
-      this.#needs.outbox.sendToClient(before.id, {
-        command: 'AUTHENTICATION_FAIL',
+      this.needs.outbox.sendToClient(before.id, {
+        type: 'refused',
+        request: 'identity',
         info,
         code: 'session-taken-over',
       })
     }
     // Presence follows the session.
-    this.#needs.sessions.close(before, { isMoving: true })
+    this.needs.sessions.close(before, { isMoving: true })
   }
 
   parentFound({ answer }: ParentFound): void {
@@ -96,7 +82,7 @@ export class Takeovers implements LogProjection, TreeListener {
     if (entry.kind !== 'resumed') return
     for (const holding of this.#holdingsOf(entry)) {
       this.sawStamp(holding[1])
-      const client = this.#needs.sessions.holderOf(holding[0])
+      const client = this.needs.sessions.holderOf(holding[0])
       if (client?.session !== undefined)
         this.#compare(client, client.session, holding, entry.publisher, index)
     }
@@ -104,7 +90,7 @@ export class Takeovers implements LogProjection, TreeListener {
 
   /** Positions after this are truncated: what was published there is on its way again. */
   truncateTo(end: LogIndex): void {
-    for (const session of this.#needs.sessions.numbered())
+    for (const session of this.needs.sessions.numbered())
       if (session.toldAt !== undefined && session.toldAt > end) session.toldAt = undefined
   }
 
@@ -117,24 +103,23 @@ export class Takeovers implements LogProjection, TreeListener {
    * entry was compacted responds.
    */
   republish(): void {
-    for (const session of this.#needs.sessions.numbered()) this.#say(session)
+    for (const session of this.needs.sessions.numbered()) this.#announce(session)
   }
 
   /** Call before the turn's entries are ordered or forwarded. */
   flush(): void {
-    const { ownEntries, platform } = this.#needs
-    const news = this.#news
-    if (news.length === 0) return
-    this.#news = []
-    for (let from = 0; from < news.length; from += maxHoldingsPerEntry) {
-      const sessions = news.slice(from, from + maxHoldingsPerEntry)
-      ownEntries.publish('resumed', platform.encodeUtf8(JSON.stringify({ sessions })))
+    const pending = this.#pending
+    if (pending.length === 0) return
+    this.#pending = []
+    for (let from = 0; from < pending.length; from += maxHoldingsPerEntry) {
+      const sessions = pending.slice(from, from + maxHoldingsPerEntry)
+      this.needs.ownEntries.publishJson('resumed', { sessions })
     }
   }
 
   /** The entry may replace entries of this server that no log retains. */
   #skipped(entry: LogEntry): void {
-    const { log, self } = this.#needs
+    const { log, self } = this.needs
     if (log.marksOf(entry).some(([publisher]) => publisher === self.publisher)) this.republish()
   }
 
@@ -142,10 +127,10 @@ export class Takeovers implements LogProjection, TreeListener {
     client: ClientState,
     ours: NumberedSession,
     [, stamp, mark]: SessionHolding,
-    home: PublisherId,
+    server: PublisherId,
     index: LogIndex,
   ): void {
-    const order = stamp - ours.stamp || compare(mark, ours.mark) || compare(home, this.#needs.self.publisher)
+    const order = stamp - ours.stamp || compare(mark, ours.mark) || compare(server, this.needs.self.publisher)
     // The same holder moved here before its earlier entry had replicated, so the two stamps are concurrent.
     const hasMovedHere = mark === ours.mark && ours.toldAt === undefined
     if (order > 0) {
@@ -153,22 +138,17 @@ export class Takeovers implements LogProjection, TreeListener {
     } else if (order === 0) ours.toldAt = index
     // It comes after this server's entry, from a server that did not know of it: a log that starts over there has
     // lost it.
-    else if (ours.toldAt !== undefined && ours.toldAt < index) this.#say(ours)
+    else if (ours.toldAt !== undefined && ours.toldAt < index) this.#announce(ours)
   }
 
-  #say(session: NumberedSession): void {
+  #announce(session: NumberedSession): void {
     session.toldAt = undefined
-    this.#news.push([session.id, session.stamp, session.mark])
+    this.#pending.push([session.id, session.stamp, session.mark])
   }
 
   /** Every server ignores a malformed body alike. */
-  #holdingsOf({ kind, body }: LogEntry): readonly SessionHolding[] {
-    try {
-      return resumedBodyShape(JSON.parse(this.#needs.platform.decodeUtf8(body)), kind).sessions
-    } catch (error) {
-      if (error instanceof MalformedMessage || error instanceof SyntaxError) return []
-      throw error
-    }
+  #holdingsOf(entry: LogEntry): readonly SessionHolding[] {
+    return bodyOf(entry, resumedBodyShape, this.needs.platform)?.sessions ?? []
   }
 }
 

@@ -14,8 +14,8 @@ import {
   type ServerCommand,
   type SessionToken,
 } from '@jwp/protocol'
-import type { Command } from '../../broker/commands.js'
-import type { Decoded } from '../../broker/invalid-command.js'
+import type { Command } from '../../broker/common/commands.js'
+import type { Decoded } from '../../broker/common/invalid-command.js'
 import { noEpoch, sse, type EventCursor, type LogPosition } from './sse-encoder.js'
 import { loginCommand, subscribeCommand, type HttpLogin } from './http-commands.js'
 
@@ -44,8 +44,6 @@ const maxPublishers = 1_024
 const nothingSent = { replayedUpTo: 0, retainedUpTo: 0 }
 
 export class EventSession {
-  readonly #request: EventRequest
-  readonly #output: EventSessionOutput
   #cursor: EventCursor
   #isOpen = false
   /** Between SUBSCRIBE and REPLAYED at the start: where live messages will begin. */
@@ -60,22 +58,23 @@ export class EventSession {
   /** Written before the previous heartbeat. */
   #written: LogPosition | undefined
 
-  constructor(request: EventRequest, output: EventSessionOutput) {
-    this.#request = request
-    this.#output = output
+  constructor(
+    private readonly request: EventRequest,
+    private readonly output: EventSessionOutput,
+  ) {
     const pending = request.filters.length > 0 ? nothingSent : undefined
     this.#cursor = request.resume?.cursor ?? { epoch: noEpoch, index: 0, pending }
   }
 
   /** The stream begins with history or retained messages, which only SUBSCRIBE brings. */
   get #beginsWithPast(): boolean {
-    const { filters, resume } = this.#request
+    const { filters, resume } = this.request
     return filters.length > 0 && (resume === undefined || resume.cursor.pending !== undefined)
   }
 
   start(platform: Pick<Platform, 'sha256Hex'>): void {
-    const { credentials, filters, resume } = this.#request
-    this.#output.toServer(
+    const { credentials, filters, resume } = this.request
+    this.output.toServer(
       loginCommand({
         credentials,
         features: { confirmsDelivery: true, usesTopics: filters.length > 0 },
@@ -92,10 +91,10 @@ export class EventSession {
   /** Keeps proxies from closing a silent stream. What was written a heartbeat ago counts as delivered. */
   heartbeat(isBlocked: boolean): void {
     if (!this.#isOpen) return
-    if (this.#written !== undefined) this.#output.toServer({ type: 'confirm', ...this.#written })
+    if (this.#written !== undefined) this.output.toServer({ type: 'confirm', ...this.#written })
     const { epoch, index } = this.#cursor
-    this.#written = isBlocked || this.#cursor === this.#request.resume?.cursor ? undefined : { epoch, index }
-    if (!isBlocked) this.#output.write(sse.heartbeat)
+    this.#written = isBlocked || this.#cursor === this.request.resume?.cursor ? undefined : { epoch, index }
+    if (!isBlocked) this.output.write(sse.heartbeat)
   }
 
   /** @param json the message as one line */
@@ -109,17 +108,17 @@ export class EventSession {
       this.#cursor = { ...this.#cursor, pending: { ...pending, [progress]: index } }
       // A resumed stream's history may run past its position. The next server would send that part again as live.
       if (past === 'replayed' && index > this.#cursor.index) this.#advance({ epoch, index })
-      return this.#output.write(sse.past(json, this.#cursor))
+      return this.output.write(sse.past(json, this.#cursor))
     }
     if (!this.#advance({ epoch, index }) || n <= (this.#beforeTruncation.get(publisher) ?? 0)) return
     this.#remember(publisher, n)
-    this.#output.write(sse.live(json, this.#cursor))
+    this.output.write(sse.live(json, this.#cursor))
   }
 
   command(command: ServerCommand): void {
     switch (command.command) {
       case 'PING':
-        return this.#output.toServer({ type: 'pong' })
+        return this.output.toServer({ type: 'pong' })
       case 'LOGIN_SUCCESS':
         return this.#loggedIn({ epoch: command.lineage?.at(-1)?.[0] ?? noEpoch, index: command.at ?? 0 })
       case 'PONG':
@@ -127,6 +126,7 @@ export class EventSession {
       case 'SUBSCRIBED':
         return this.#subscribed(command)
       case 'REPLAYED':
+        this.#tellIncomplete(command)
         return this.#pastEnded()
       case 'GAP':
         return this.#gap(command)
@@ -136,27 +136,27 @@ export class EventSession {
       case 'AT':
         return this.#moveTo(command, false)
       case 'UNSUBSCRIBED':
-        if (!this.#isOpen) return this.#output.reject(command)
+        if (!this.#isOpen) return this.output.reject(command)
         // The permission was withdrawn. A browser reconnects from this position, and is rejected then.
         this.#moveTo({ epoch: command.epoch ?? noEpoch, index: command.index }, false)
-        return this.#output.end()
+        return this.output.end()
       default:
-        if (!this.#isOpen) this.#output.reject(command)
+        if (!this.#isOpen) this.output.reject(command)
     }
   }
 
   #open(): void {
     if (this.#isOpen) return
     this.#isOpen = true
-    this.#output.write(sse.open(this.#cursor))
+    this.output.write(sse.open(this.#cursor))
   }
 
   #loggedIn(at: LogPosition): void {
-    const { filters, from, resume } = this.#request
+    const { filters, from, resume } = this.request
     if (resume === undefined) this.#cursor = { ...this.#cursor, ...at }
     if (filters.length === 0) return this.#open()
     // Forbidden filters are named right after the login: if PONG comes first, there are none.
-    if (!this.#beginsWithPast) return this.#output.toServer({ type: 'ping' })
+    if (!this.#beginsWithPast) return this.output.toServer({ type: 'ping' })
     // With the position, history ends where it ended for the first server that was asked.
     const { epoch, index } = this.#cursor
     this.#subscribe(resume === undefined ? from : { ...from, epoch, index })
@@ -164,17 +164,28 @@ export class EventSession {
 
   #subscribe(from: ReplayStart | undefined): void {
     this.#unanswered++
-    this.#output.toServer(subscribeCommand(this.#request.filters, from))
+    this.output.toServer(subscribeCommand(this.request.filters, from))
   }
 
   #subscribed(answer: Extract<ServerCommand, { command: 'SUBSCRIBED' | 'UNSUBSCRIBED' }>): void {
-    if (answer.denied !== undefined) return this.#isOpen ? this.#output.end() : this.#output.reject(answer)
+    if (answer.denied !== undefined) return this.#isOpen ? this.output.end() : this.output.reject(answer)
     if (this.#gapEnd === undefined) {
       this.#liveFrom = { epoch: answer.epoch ?? noEpoch, index: answer.index }
-      if (this.#request.resume === undefined) this.#cursor = { ...this.#cursor, ...this.#liveFrom }
+      if (this.request.resume === undefined) this.#cursor = { ...this.#cursor, ...this.#liveFrom }
     }
     if (answer.replay !== true) this.#pastEnded()
     this.#open()
+    const { missed, index: to } = answer
+    if (missed === undefined || this.request.resume === undefined) return this.#tellIncomplete(answer)
+    // They were published after its position. All retained messages follow.
+    const { index, pending } = this.#cursor
+    this.#cursor = { ...this.#cursor, pending: pending && { ...pending, retainedUpTo: 0 } }
+    this.output.write(sse.gap({ command: 'GAP', from: index + 1, to, missed, lineage: [] }, this.#cursor))
+  }
+
+  #tellIncomplete({ missed, info }: { readonly missed?: number; readonly info?: string }): void {
+    if (missed !== undefined || info !== undefined)
+      this.output.write(sse.incomplete({ missed, info }, this.#cursor))
   }
 
   #pastEnded(): void {
@@ -183,26 +194,26 @@ export class EventSession {
     this.#liveFrom = this.#gapEnd = undefined
     this.#cursor = { ...this.#cursor, pending: undefined }
     if (liveFrom !== undefined) this.#advance(liveFrom)
-    if (this.#isOpen) this.#output.write(sse.position(this.#cursor))
+    if (this.#isOpen) this.output.write(sse.position(this.#cursor))
   }
 
   #gap(gap: Extract<ServerCommand, { command: 'GAP' }>): void {
-    if (!this.#beginsWithPast || this.#request.resume !== undefined) this.#open()
+    if (!this.#beginsWithPast || this.request.resume !== undefined) this.#open()
     if (!this.#isOpen) return
     const isSubscribing = this.#unanswered > 0 && this.#gapEnd === undefined
     if (!isSubscribing) this.#advance({ epoch: gap.lineage?.at(-1)?.[0] ?? noEpoch, index: gap.to })
-    const mayBeStale = gap.missed > 0 && this.#request.filters.length > 0 && !isSubscribing
+    const mayBeStale = gap.missed > 0 && this.request.filters.length > 0 && !isSubscribing
     if (mayBeStale) {
       this.#gapEnd = gap.to
       this.#cursor = { ...this.#cursor, pending: { replayedUpTo: gap.to, retainedUpTo: 0 } }
     }
-    this.#output.write(sse.gap(gap, this.#cursor))
+    this.output.write(gap.missed > 0 ? sse.gap(gap, this.#cursor) : sse.position(this.#cursor))
     if (mayBeStale) this.#subscribe(undefined)
   }
 
   #moveTo({ epoch, index }: LogPosition, mayGoBack: boolean): void {
     if (!this.#isOpen || (this.#unanswered > 0 && this.#gapEnd === undefined)) return
-    if (this.#advance({ epoch, index }, mayGoBack)) this.#output.write(sse.position(this.#cursor))
+    if (this.#advance({ epoch, index }, mayGoBack)) this.output.write(sse.position(this.#cursor))
   }
 
   /** False: the subscriber has been there, though this server may not have known it. */

@@ -1,7 +1,7 @@
 /** The query string of `GET /history`. */
 import { maxHistoryLimit, readIsoTime } from '@jwp/protocol'
-import type { CommandOf } from '../../broker/commands.js'
-import { InvalidCommand } from '../../broker/invalid-command.js'
+import type { CommandOf } from '../../broker/common/commands.js'
+import { InvalidCommand } from '../../broker/common/invalid-command.js'
 import { attempt, filtersOf } from '../arguments.js'
 import { valuesIn } from './address-query.js'
 

@@ -1,8 +1,8 @@
 /** The broker's commands for an HTTP request. */
 import { clientProtocolVersions, type ReplayStart, type Resume } from '@jwp/protocol'
-import type { Command } from '../../broker/commands.js'
-import type { Decoded } from '../../broker/invalid-command.js'
-import { noFeatures, type ClientFeatures } from '../../broker/sessions/client-state.js'
+import type { Command } from '../../broker/common/commands.js'
+import type { Decoded } from '../../broker/common/invalid-command.js'
+import { noFeatures, type ClientFeatures } from '../../broker/common/client-state.js'
 import { attempt, credentialsOf, filtersOf, retainOf, topicOf } from '../arguments.js'
 
 export interface HttpLogin {

@@ -6,7 +6,7 @@
  *     42.17.9 3.alpha#x1   the same, but of the history only up to index 17, and of the retained messages up to index 9
  */
 import { asEpoch, openLine, placesAfter, type Epoch, type LogIndex, type ServerCommand } from '@jwp/protocol'
-import { encodeOnce, type MessageBatch } from '../../broker/delivery/stream-event.js'
+import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
 
 export interface LogPosition {
   readonly epoch: Epoch
@@ -42,6 +42,8 @@ export const sse = {
   live: (json: string, at: EventCursor): string => `${idField(at)}data: ${json}\n\n`,
   past: (json: string, at: EventCursor): string => `data: ${json}\n\n${idField(at)}\n`,
   gap: (gap: ServerCommand, at: EventCursor): string => `event: gap\n${sse.past(JSON.stringify(gap), at)}`,
+  incomplete: (why: object, at: EventCursor): string =>
+    `event: incomplete\n${sse.past(JSON.stringify(why), at)}`,
   retryLater: (why: string): string => `: ${why.replace(/[\r\n]+/g, ' ').trim()}\n${retryField}\n`,
 }
 

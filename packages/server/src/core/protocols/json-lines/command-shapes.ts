@@ -1,19 +1,16 @@
 /** Validates and decodes the fields of client commands. */
 import {
-  ackLevels,
-  asPublisherId,
-  asSessionToken,
   fromBase64,
   maxHistoryLimit,
-  maxHolderLength,
-  versionRangeFrom,
-  whyNoDevice,
-  type VersionRange,
+  type Activity,
+  type Epoch,
+  type ReplayStart,
+  unixMsOfTimestamp,
+  type Timestamp,
 } from '@jwp/protocol'
-import type { AckLevel, Activity, Epoch, Lineage, ReplayStart, Resume, SessionToken } from '@jwp/protocol'
-import type { TopicChoice } from '../../broker/accounts/login-request.js'
-import type { CommandOf, Message } from '../../broker/commands.js'
-import { InvalidCommand, RefusedMessage } from '../../broker/invalid-command.js'
+import { parseCursor } from '@jwp/protocol/internal'
+import type { CommandOf, Message } from '../../broker/common/commands.js'
+import { InvalidCommand, RefusedMessage } from '../../broker/common/invalid-command.js'
 import { filtersOf, retainOf, secretOf, topicOf, type Fields } from '../arguments.js'
 
 /** The range of a `Date`. */
@@ -29,42 +26,6 @@ export function newSecretOf({ newSecret }: Fields): string {
   return secret
 }
 
-/** The client's protocol versions; the first by default. @throws InvalidCommand */
-export function versionsOf(fields: Fields): VersionRange {
-  const { versions } = fields
-  if (versions === undefined || versions === null) return [1, 1]
-  const range = versionRangeFrom(versions)
-  if (range === undefined) throw new InvalidCommand('versions must be [oldest, newest]')
-  return range
-}
-
-/** @throws InvalidCommand */
-export function ackLevelOf(fields: Fields): AckLevel {
-  const level = fields['ackLevel'] ?? 'logged'
-  const known = ackLevels.find((name) => name === level)
-  if (known === undefined) throw new InvalidCommand(`ackLevel must be one of ${ackLevels.join(', ')}`)
-  return known
-}
-
-/**
- * The holder of the session; empty: the client does not say.
- * @throws InvalidCommand
- */
-export function holderOf(fields: Fields): string {
-  const holder = fields['holder'] ?? ''
-  if (typeof holder !== 'string' || holder.length > maxHolderLength)
-    throw new InvalidCommand(`holder must be a string of at most ${maxHolderLength} characters`)
-  return holder
-}
-
-/** Undefined: the client does not request the positions of its earlier messages. @throws InvalidCommand */
-export function placedUpToOf({ placedUpTo }: Fields): number | undefined {
-  if (placedUpTo === undefined || placedUpTo === null) return undefined
-  if (typeof placedUpTo !== 'number' || !Number.isSafeInteger(placedUpTo) || placedUpTo < 0)
-    throw new InvalidCommand('placedUpTo must be an id, or 0')
-  return placedUpTo
-}
-
 /** The subscription is to outlive the connection. @throws InvalidCommand */
 export function isDurable({ durable }: Fields): boolean {
   if (durable !== undefined && durable !== null && typeof durable !== 'boolean')
@@ -72,16 +33,30 @@ export function isDurable({ durable }: Fields): boolean {
   return durable === true
 }
 
+/** @throws InvalidCommand */
+export function timestampIn(cursor: unknown, field: string): Timestamp {
+  const parsed = typeof cursor === 'string' ? parseCursor(cursor) : undefined
+  if (parsed === undefined) throw new InvalidCommand(`${field} must be the cursor of a message`)
+  return parsed.timestamp
+}
+
 /** The requested history; undefined: only retained messages. @throws InvalidCommand */
 export function replayStartOf({ from }: Fields): ReplayStart | undefined {
   if (from === undefined || from === null) return undefined
   if (isObject(from)) {
-    const { epoch, index, time, last } = from
-    const place = typeof epoch === 'string' && isCount(index) ? { epoch: epoch as Epoch, index } : undefined
-    if (last !== undefined && isCount(last) && last > 0) return { last, ...place }
+    const { epoch, index, time, last, cursor } = from
+    const position =
+      typeof epoch === 'string' && isCount(index) ? { epoch: epoch as Epoch, index } : undefined
+    if (last === undefined && cursor !== undefined)
+      return {
+        time: unixMsOfTimestamp(timestampIn(cursor, 'from.cursor')),
+        cursor: cursor as string,
+        ...position,
+      }
+    if (last !== undefined && isCount(last) && last > 0) return { last, ...position }
     if (last === undefined && typeof time === 'number' && Math.abs(time) <= maxUnixMs)
-      return { time, ...place }
-    if (last === undefined && time === undefined && place !== undefined) return place
+      return { time, ...position }
+    if (last === undefined && time === undefined && position !== undefined) return position
   }
   throw new InvalidCommand(
     'from must be {epoch, index}, {time} in Unix milliseconds, or {last} with a number of 1 or more',
@@ -135,46 +110,6 @@ export function subscribeIdOf({ id }: Fields): number | undefined {
   return id
 }
 
-/** The device of the user that logs in; empty: the client does not say. @throws InvalidCommand */
-export function deviceOf({ device }: Fields): string {
-  if (device === undefined || device === null) return ''
-  const whyNot = whyNoDevice(device)
-  if (whyNot !== undefined) throw new InvalidCommand(whyNot)
-  return device as string
-}
-
-/** The initial subscriptions of a client with `topics`. @throws InvalidCommand */
-export function choiceOf({ subscribe, broadcasts, window }: Fields): TopicChoice {
-  if (broadcasts !== undefined && broadcasts !== null && typeof broadcasts !== 'boolean')
-    throw new InvalidCommand('broadcasts must be true or false')
-  const filters = subscribe === undefined || subscribe === null ? [] : filtersOf(subscribe, 'subscribe')
-  return { filters, broadcasts: broadcasts ?? true, window: windowOf(window) }
-}
-
-function windowOf(window: unknown): number | undefined {
-  if (window === undefined || window === null) return undefined
-  if (typeof window !== 'number' || !Number.isSafeInteger(window) || window < 1)
-    throw new InvalidCommand('window must be a number of lines: 1 or more')
-  return window
-}
-
-/** @throws InvalidCommand */
-export function resumeOf(fields: Fields): Resume | undefined {
-  const resume = fields['resume']
-  if (resume === undefined || resume === null) return undefined
-  if (!isObject(resume)) throw new InvalidCommand('resume must be an object')
-  const { session, publisher, lineage } = resume
-  if (typeof session !== 'string' || !/^[0-9a-f]{32}$/.test(session))
-    throw new InvalidCommand('resume.session must be 32 hex digits')
-  if (typeof publisher !== 'string' || publisher.length > 128)
-    throw new InvalidCommand('resume.publisher must be a short string')
-  return {
-    session: asSessionToken(session) satisfies SessionToken,
-    publisher: asPublisherId(publisher),
-    lineage: lineageOf(lineage),
-  }
-}
-
 /** @throws InvalidCommand */
 export function activityOf(fields: Fields): Activity {
   const { activity } = fields
@@ -192,28 +127,9 @@ export function rawMessageOf(fields: Fields): Message {
 
 export const idOf = ({ id }: Fields): number | undefined => (isCount(id) && id > 0 ? id : undefined)
 
-function lineageOf(value: unknown): Lineage | undefined {
-  if (value === undefined || value === null) return undefined
-  if (!Array.isArray(value) || value.length > 100_000)
-    throw new InvalidCommand('resume.lineage must be an array')
-  let before = 0
-  return value.map((pair: unknown) => {
-    if (
-      !Array.isArray(pair) ||
-      typeof pair[0] !== 'string' ||
-      !Number.isSafeInteger(pair[1]) ||
-      (pair[1] as number) <= before
-    ) {
-      throw new InvalidCommand('resume.lineage must hold [epoch, index] pairs with rising indexes')
-    }
-    before = pair[1] as number
-    return [pair[0] as Epoch, before] as const
-  })
-}
-
 export const isCount = (value: unknown): value is number =>
   Number.isSafeInteger(value) && (value as number) >= 0
 
-function isObject(value: unknown): value is Record<string, unknown> {
+export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -1,22 +1,22 @@
 /** Decodes the commands of consumer groups. */
 import { consumeLimits, whyNoFilter, whyNoGroupName } from '@jwp/protocol'
-import type { Command } from '../../broker/commands.js'
-import type { Wish } from '../../broker/groups/membership.js'
-import { InvalidCommand } from '../../broker/invalid-command.js'
+import type { Command, ConsumeRequest } from '../../broker/common/commands.js'
+import { InvalidCommand } from '../../broker/common/invalid-command.js'
 import { attempt, type Fields } from '../arguments.js'
 import { isCount } from './command-shapes.js'
 
 /** @throws InvalidCommand */
 export function groupCommandOf(name: 'CONSUME' | 'SETTLE' | 'UNCONSUME', fields: Fields): Command {
-  const { id, done, failed, returned } = fields
+  const { id, done, failed, returned, error } = fields
   if (!isCount(id)) throw new InvalidCommand(`the id of ${name} must be a whole number, 0 or more`)
-  if (name === 'CONSUME') return { type: 'consume', id, wish: attempt(wishOf, fields) }
+  if (name === 'CONSUME') return { type: 'consume', id, request: attempt(consumeRequestOf, fields) }
   if (name === 'UNCONSUME') return { type: 'unconsume', id }
-  return { type: 'settle', id, done: jobsOf(done), failed: jobsOf(failed), returned: jobsOf(returned) }
+  const jobs = { done: jobsOf(done), failed: jobsOf(failed), returned: jobsOf(returned) }
+  return { type: 'settle', id, ...jobs, error: typeof error === 'string' ? error : undefined }
 }
 
-function wishOf(fields: Fields): Wish {
-  const { group, filter, transient } = fields
+function consumeRequestOf(fields: Fields): ConsumeRequest {
+  const { group, filter, transient, id, consumer, resumes } = fields
   const whyNot = whyNoGroupName(group) ?? whyNoFilter(filter)
   if (whyNot !== undefined) throw new InvalidCommand(whyNot)
   const numberOf = (option: keyof typeof consumeLimits): number | undefined => {
@@ -32,6 +32,8 @@ function wishOf(fields: Fields): Wish {
     maxAttempts: numberOf('maxAttempts'),
     backoffMs: numberOf('backoffMs'),
     leaseMs: numberOf('leaseMs') ?? consumeLimits.leaseMs.default,
+    consumer: isCount(consumer) ? { number: consumer, generation: id as number } : undefined,
+    resumes: isCount(resumes) ? Math.min(resumes, consumeLimits.concurrency.max) : undefined,
   }
 }
 

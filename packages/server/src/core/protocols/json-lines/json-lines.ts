@@ -1,11 +1,10 @@
 /** The adapter for JSON lines over TCP, WebSocket and writeUTF: decodes them into the broker's commands. */
-import { isLoopbackHost, linesOneByOne, readClientLine, type ClientLine, type Platform } from '@jwp/protocol'
-import type { Clients, Decoder } from '../../broker/clients.js'
-import type { Command, Message } from '../../broker/commands.js'
-import { InvalidCommand, type Decoded } from '../../broker/invalid-command.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
-import type { ServerInputOf } from '../../inputs.js'
-import type { TurnChanges } from '../../turn-changes.js'
+import { linesOneByOne, readClientLine, type ClientLine, type Platform } from '@jwp/protocol'
+import type { ClientServices } from '../../broker/services.js'
+import type { Command, Decoder, Message } from '../../broker/common/commands.js'
+import { InvalidCommand, type Decoded } from '../../broker/common/invalid-command.js'
+import type { ClientState } from '../../broker/common/client-state.js'
+import type { Shared } from '../../base/shared.js'
 import {
   asInvalid,
   attempt,
@@ -29,49 +28,38 @@ import {
   rawMessageOf,
   replayStartOf,
   subscribeIdOf,
+  timestampIn,
 } from './command-shapes.js'
 import { groupCommandOf } from './group-shapes.js'
+import type { JsonOutput } from './json-output.js'
 import { loginRequestOf } from './login-shape.js'
+import type { ClientInputOf } from '../inputs.js'
 
 type Sender = Pick<ClientState, 'certificate' | 'features'>
 
+interface JsonLinesNeeds extends Pick<Shared, 'turnChanges' | 'platform'>, Pick<ClientServices, 'clients'> {
+  readonly jsonOutput: JsonOutput
+}
+
 export class JsonLines {
-  readonly #clients: Clients
-  readonly #news: Pick<TurnChanges, 'note'>
-  readonly #decode: Decoder<ClientLine>
+  readonly #decode: Decoder<ClientLine> = (line, client) => decodeLine(line, client, this.needs.platform)
 
-  constructor(clients: Clients, news: Pick<TurnChanges, 'note'>, platform: Platform) {
-    this.#clients = clients
-    this.#news = news
-    this.#decode = (line, client) => decodeLine(line, client, platform)
+  constructor(private readonly needs: JsonLinesNeeds) {}
+
+  opened(input: ClientInputOf<'client-opened'>): void {
+    const { client, dialect, isVisitor = false, isPinned = false } = input
+    if (dialect === 'write-utf') this.needs.jsonOutput.stringPorts.add(client)
+    this.needs.clients.opened(input, { receivesMessages: !isVisitor, followsRedirects: !isPinned })
   }
 
-  opened(input: ServerInputOf<'client-opened'>): void {
-    const { client, freshToken, remoteHost, addressGroup, isTrusted = false, reachedAt } = input
-    this.#clients.opened({
-      id: client,
-      freshToken,
-      capabilities: {
-        receivesMessages: input.isVisitor !== true,
-        followsRedirects: input.isPinned !== true,
-        readsNumericPorts: input.dialect !== 'write-utf',
-      },
-      addressGroup,
-      isTrusted,
-      certificate: input.certificate,
-      heldBytes: input.heldBytes,
-      reachedAt: remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : reachedAt,
-    })
+  line(input: ClientInputOf<'client-line'>): void {
+    this.needs.clients.receive(input.client, input, this.#decode)
   }
 
-  line(input: ServerInputOf<'client-line'>): void {
-    this.#clients.receive(input.client, input, this.#decode)
-  }
-
-  activities({ client, lines }: ServerInputOf<'client-activities'>): void {
-    if (this.#clients.publishBatch(client, lines)) return
-    this.#news.note()
-    for (const line of linesOneByOne(lines)) this.#clients.receive(client, line, this.#decode)
+  activities({ client, lines }: ClientInputOf<'client-activities'>): void {
+    if (this.needs.clients.publishBatch(client, lines)) return
+    this.needs.turnChanges.note()
+    for (const line of linesOneByOne(lines)) this.needs.clients.receive(client, line, this.#decode)
   }
 }
 
@@ -165,7 +153,11 @@ function messageOf(
   try {
     const topic = hasTopics ? topicOf(fields) : undefined
     const isRetained = hasTopics && retainOf(fields)
-    return { payload: activity ?? payloadOf(fields, platform), topic, isRetained }
+    const timeoutMs = topic !== undefined && isCount(fields['timeoutMs']) ? fields['timeoutMs'] : undefined
+    const { ifLast } = fields
+    const replaces =
+      !hasTopics || ifLast === undefined ? undefined : ifLast === null ? 0 : timestampIn(ifLast, 'ifLast')
+    return { payload: activity ?? payloadOf(fields, platform), topic, isRetained, timeoutMs, replaces }
   } catch (error) {
     return asInvalid(error)
   }

@@ -1,6 +1,7 @@
 /** Encodes stream events as JSON lines. Stored messages are not copied or parsed. */
 import { commandLine, openLine, placesAfter, topicAfter, type Platform } from '@jwp/protocol'
-import { encodeOnce, type MessageBatch, type StreamEvent } from '../../broker/delivery/stream-event.js'
+import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
+import type { StreamEvent } from './json-output.js'
 
 /** @returns chunks whose concatenation is the lines */
 export function encodeJsonLines(events: readonly StreamEvent[], platform: Platform): Uint8Array[] {

@@ -1,19 +1,13 @@
 /** Decodes the fields of LOGIN. */
 import { anonymous, clientProtocolVersions, features as known, highestInCommon } from '@jwp/protocol'
-import type { LoginRequest } from '../../broker/accounts/login-request.js'
-import { InvalidCommand } from '../../broker/invalid-command.js'
-import type { ClientFeatures } from '../../broker/sessions/client-state.js'
-import { credentialsOf, type Fields } from '../arguments.js'
-import {
-  ackLevelOf,
-  choiceOf,
-  deviceOf,
-  holderOf,
-  isCount,
-  placedUpToOf,
-  resumeOf,
-  versionsOf,
-} from './command-shapes.js'
+import { ackLevels, asPublisherId, asSessionToken, maxHolderLength } from '@jwp/protocol'
+import { versionRangeFrom, whyNoDevice } from '@jwp/protocol'
+import type { AckLevel, Epoch, Lineage, Resume, VersionRange } from '@jwp/protocol'
+import type { LoginRequest, TopicChoice } from '../../broker/common/login-request.js'
+import { InvalidCommand } from '../../broker/common/invalid-command.js'
+import type { ClientFeatures } from '../../broker/common/client-state.js'
+import { credentialsOf, filtersOf, type Fields } from '../arguments.js'
+import { isCount, isObject } from './command-shapes.js'
 
 /** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
 export function loginRequestOf(fields: Fields, hasCertificate = false): LoginRequest {
@@ -43,6 +37,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
   const names = known.filter((name) => asked.includes(name))
   return {
     names,
+    fallsBackToAnonymous: false,
     isNegotiated: names.length > 0,
     numbersMessages: names.includes('ack'),
     confirmsDelivery: names.includes('resume'),
@@ -69,3 +64,98 @@ const maxTicketLength = 2_048
 /** A malformed ticket is treated like a stale one: the secret is hashed. */
 const ticketOf = ({ ticket }: Fields): string | undefined =>
   typeof ticket === 'string' && ticket.length <= maxTicketLength ? ticket : undefined
+
+/** The client's protocol versions; the first by default. @throws InvalidCommand */
+function versionsOf(fields: Fields): VersionRange {
+  const { versions } = fields
+  if (versions === undefined || versions === null) return [1, 1]
+  const range = versionRangeFrom(versions)
+  if (range === undefined) throw new InvalidCommand('versions must be [oldest, newest]')
+  return range
+}
+
+/** @throws InvalidCommand */
+function ackLevelOf(fields: Fields): AckLevel {
+  const level = fields['ackLevel'] ?? 'logged'
+  const known = ackLevels.find((name) => name === level)
+  if (known === undefined) throw new InvalidCommand(`ackLevel must be one of ${ackLevels.join(', ')}`)
+  return known
+}
+
+/**
+ * The holder of the session; empty: the client does not say.
+ * @throws InvalidCommand
+ */
+function holderOf(fields: Fields): string {
+  const holder = fields['holder'] ?? ''
+  if (typeof holder !== 'string' || holder.length > maxHolderLength)
+    throw new InvalidCommand(`holder must be a string of at most ${maxHolderLength} characters`)
+  return holder
+}
+
+/** Undefined: the client does not request the positions of its earlier messages. @throws InvalidCommand */
+function placedUpToOf({ placedUpTo }: Fields): number | undefined {
+  if (placedUpTo === undefined || placedUpTo === null) return undefined
+  if (typeof placedUpTo !== 'number' || !Number.isSafeInteger(placedUpTo) || placedUpTo < 0)
+    throw new InvalidCommand('placedUpTo must be an id, or 0')
+  return placedUpTo
+}
+
+/** The device of the user that logs in; empty: the client does not say. @throws InvalidCommand */
+function deviceOf({ device }: Fields): string {
+  if (device === undefined || device === null) return ''
+  const whyNot = whyNoDevice(device)
+  if (whyNot !== undefined) throw new InvalidCommand(whyNot)
+  return device as string
+}
+
+/** The initial subscriptions of a client with `topics`. @throws InvalidCommand */
+function choiceOf({ subscribe, broadcasts, window }: Fields): TopicChoice {
+  if (broadcasts !== undefined && broadcasts !== null && typeof broadcasts !== 'boolean')
+    throw new InvalidCommand('broadcasts must be true or false')
+  const filters = subscribe === undefined || subscribe === null ? [] : filtersOf(subscribe, 'subscribe')
+  return { filters, broadcasts: broadcasts ?? true, window: windowOf(window) }
+}
+
+function windowOf(window: unknown): number | undefined {
+  if (window === undefined || window === null) return undefined
+  if (typeof window !== 'number' || !Number.isSafeInteger(window) || window < 1)
+    throw new InvalidCommand('window must be a number of lines: 1 or more')
+  return window
+}
+
+/** @throws InvalidCommand */
+function resumeOf(fields: Fields): Resume | undefined {
+  const resume = fields['resume']
+  if (resume === undefined || resume === null) return undefined
+  if (!isObject(resume)) throw new InvalidCommand('resume must be an object')
+  const { session, publisher, lineage } = resume
+  if (typeof session !== 'string' || !/^[0-9a-f]{32}$/.test(session))
+    throw new InvalidCommand('resume.session must be 32 hex digits')
+  if (typeof publisher !== 'string' || publisher.length > 128)
+    throw new InvalidCommand('resume.publisher must be a short string')
+  return {
+    session: asSessionToken(session),
+    publisher: asPublisherId(publisher),
+    lineage: lineageOf(lineage),
+  }
+}
+
+function lineageOf(value: unknown): Lineage | undefined {
+  if (value === undefined || value === null) return undefined
+  if (!Array.isArray(value) || value.length > 100_000)
+    throw new InvalidCommand('resume.lineage must be an array')
+  let before = 0
+  return value.map((pair: unknown) => {
+    if (
+      !Array.isArray(pair) ||
+      typeof pair[0] !== 'string' ||
+      !Number.isSafeInteger(pair[1]) ||
+      (pair[1] as number) <= before
+    ) {
+      throw new InvalidCommand('resume.lineage must hold [epoch, index] pairs with rising indexes')
+    }
+    before = pair[1] as number
+    return [pair[0] as Epoch, before] as const
+  })
+}

@@ -1,11 +1,8 @@
 /** Counts what an MQTT connection holds besides its session: packets before CONNACK, and topic aliases. */
-import { heapCosts, textBytes } from '../../broker/quotas/heap-costs.js'
-import { fairRoom } from '../../broker/quotas/quota.js'
-import type { Usage } from '../../broker/quotas/usage.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
-import type { MqttNeeds } from './needs.js'
+import { fairRoom, heapCosts, textBytes, type ClientServices, type Usage } from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
 import { reasons, type ClientPacket } from './packets.js'
-import type { Rejection } from './receiving.js'
+import type { Rejection } from './refusals.js'
 
 /** Before CONNACK a connection may have no user, so addresses share this. */
 const beforeConnackBytes = 8_388_608
@@ -20,16 +17,24 @@ export class ConnectionMemory {
 
   /** @param beforeConnack of all connections, by address */
   constructor(
-    private readonly needs: Pick<MqttNeeds, 'connectionUsage' | 'quotas'>,
+    private readonly needs: ClientServices,
     private readonly client: ClientState,
     private readonly beforeConnack: Usage,
   ) {}
 
   /** For CONNECT, and each packet that waits for CONNACK. */
   hold(packet: ClientPacket): Rejection | undefined {
+    return this.#take(bytesOf(packet))
+  }
+
+  /** Reserves memory for a connection that stays after its socket has closed. Socket limits do not count it. */
+  linger(): boolean {
+    return this.#take(firstBytes + heapCosts.connection + heapCosts.mqttConnection) === undefined
+  }
+
+  #take(bytes: number): Rejection | undefined {
     const { beforeConnack, client } = this
     const address = client.addressGroup ?? ''
-    const bytes = bytesOf(packet)
     const more = beyondFirst(this.#earlyBytes + bytes) - beyondFirst(this.#earlyBytes)
     if (more > fairRoom(beforeConnackBytes - beforeConnack.total, beforeConnack.of(address)))
       return { reason: reasons.unavailable, info: 'too much input is waiting for a login, try again' }

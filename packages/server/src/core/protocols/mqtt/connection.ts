@@ -1,20 +1,29 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
-import { anonymous, type LogIndex, type RefusalCode, type ServerCommand } from '@jwp/protocol'
-import type { Ticket } from '../../broker/persistent/journal.js'
-import { textBytes } from '../../broker/quotas/heap-costs.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
+import { anonymous, type RefusalCode } from '@jwp/protocol'
+import { heapCosts, textBytes, type PendingEntry } from '../../broker/services.js'
+import type { ClientEvent } from '../../broker/common/client-events.js'
+import type { ClientState } from '../../broker/common/client-state.js'
 import { loginCommand } from '../http/http-commands.js'
-import { valid } from '../../broker/invalid-command.js'
-import type { Command } from '../../broker/commands.js'
+import { valid } from '../../broker/common/invalid-command.js'
+import type { Command } from '../../broker/common/commands.js'
 import { Connecting } from './connecting.js'
 import type { ConnectionMemory } from './connection-memory.js'
-import type { Fifo } from './fifo.js'
+import type { DropLog } from './drop-log.js'
+import { Fifo } from './fifo.js'
 import type { LoginQueue, QueuedLogin } from './login-queue.js'
-import { reasonFor, type MqttNeeds } from './needs.js'
-import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
-import { Receiving, type Rejection } from './receiving.js'
-import { classify } from './refusals.js'
-import { hasOverflowed, Session } from './session.js'
+import type { MqttNeeds } from './needs.js'
+import {
+  reasons,
+  type Acknowledgement,
+  type ClientPacket,
+  type Connect,
+  type ServerPacket,
+} from './packets.js'
+import { isBridgeState, Receiving } from './receiving.js'
+import { classify, reasonFor, type Rejection } from './refusals.js'
+import { Session } from './session.js'
+import type { Statistics } from './statistics.js'
+import { Tenure } from './tenure.js'
 
 /**
  * Only unreleased QoS 2 messages beyond this close the connection. At QoS 1 the backlog is the server's, and common
@@ -24,36 +33,45 @@ const receiveMaximum = 1_024
 const connectWithinMs = 10_000
 /** Logins queue under load. */
 const acceptWithinMs = 60_000
+/** Reading pauses beyond so many deferred packets, or if one has a payload. */
 const maxDeferred = 64
 
-type SubscriptionChange = Extract<ClientPacket, { type: 'subscribe' | 'unsubscribe' }>
+/** Of the acknowledgements, only PUBREL. */
+type Request = Acknowledgement | Extract<ClientPacket, { type: 'publish' | 'subscribe' | 'unsubscribe' }>
 
 export class Connection {
   #connect: Connect | undefined
   connecting: Connecting | undefined
+  tenure: Tenure | undefined
   session: Session | undefined
   #receiving: Receiving | undefined
   /** Packets that followed CONNECT before it was answered. */
   #early: ClientPacket[] = []
-  /** These wait for the client's earlier messages, so that it finds what it has just retained or cleared. */
-  #deferred: SubscriptionChange[] = []
+  /**
+   * A change of subscriptions waits for the client's earlier messages, so that it applies only to later ones and finds
+   * what the client has just retained. Later requests wait behind it.
+   */
+  readonly #deferred = new Fifo<Request>()
+  #hasDeferredPayload = false
+  /** Its socket has closed before CONNACK. */
+  #isLingering = false
   #login: QueuedLogin | undefined
+  #unknownName: string | undefined
   #keepAliveSeconds = 0
   #expiryMs: number | undefined
   #keepsWill = true
   #isTold = false
   #isOver = false
-  #hasWarned = false
   /** Packets written since the socket became full. */
   #unread = 0
 
-  /** @param onRefused a message was dropped */
   constructor(
     private readonly needs: MqttNeeds,
     readonly client: ClientState,
     readonly memory: ConnectionMemory,
     private readonly logins: LoginQueue,
-    private readonly onRefused: () => void,
+    private readonly drops: DropLog,
+    private readonly statistics: Statistics,
   ) {}
 
   get isOver(): boolean {
@@ -79,7 +97,15 @@ export class Connection {
     else this.close(this.#connect && { reason: reasons.unavailable, info: 'the cluster did not answer' })
   }
 
+  /** A client that was admitted as `anonymous` must log in again once its name is known, as after a merge. */
+  checkName(): void {
+    const name = this.#unknownName
+    if (name !== undefined && !this.#isOver && this.needs.directory.find(name) !== undefined)
+      this.close({ reason: reasons.notAuthorized, info: 'this user name is registered now: log in again' })
+  }
+
   receive(packet: ClientPacket): void {
+    this.checkName()
     if (this.#isOver) return
     if (this.session !== undefined) return this.#run(packet, this.session)
     const noRoom = this.memory.hold(packet)
@@ -94,78 +120,68 @@ export class Connection {
   }
 
   /** The broker's answers and notices. */
-  command(command: ServerCommand): void {
+  handle(event: ClientEvent): void {
     if (this.#isOver) return
-    if (command.command === 'LOGIN_SUCCESS') {
+    if (event.type === 'logged-in') {
       this.#leaveQueue()
       // Without a member, a redirect follows.
       if (this.client.member !== undefined) this.#loggedIn()
-    } else if (command.command === 'UNSUBSCRIBED')
+    } else if (event.type === 'unsubscribed')
       // The ACLs filter each message, and may allow it again later.
-      this.needs.topicReaders.add(this.client.id, command.filters)
-    else if (command.command === 'GAP') this.#gap(command.from - 1, command.to)
-    else if (command.command === 'REDIRECT')
-      this.#tell({
-        reason: this.session ? reasons.shuttingDown : reasons.unavailable,
-        info: 'use another server',
-      })
-    else if ('code' in command && 'info' in command) {
-      const isBadLogin = command.code === 'malformed' && this.session === undefined
-      this.#tell(
-        {
-          reason: isBadLogin ? reasons.badCredentials : reasonFor(command.code),
-          info: command.info,
-        },
-        command.code,
-      )
+      this.needs.topicReaders.add(this.client.id, event.filters)
+    else if (event.type === 'gap') this.#gap(event.missed)
+    else if (event.type === 'jobs-missed') this.#endForLoss()
+    else if (event.type === 'redirected') this.#tellUnavailable('use another server')
+    else if (event.type === 'refused') {
+      const { code, info } = event
+      const isBadLogin = code === 'malformed' && this.session === undefined
+      this.#tell({ reason: isBadLogin ? reasons.badCredentials : reasonFor(code), info }, code)
     }
   }
 
-  /** Sends what is due. @returns whether it must be called again after the next turn */
-  advance(): boolean {
-    const { sessionJournal, readFlow, streams, outbox } = this.needs
+  /**
+   * Sends what is due.
+   * @param isIsolated a persistent session gets no acknowledgements
+   * @returns whether it must be called again after the next turn
+   */
+  advance(isIsolated: boolean): boolean {
+    const { sessionOperations, readFlow, streams, outbox } = this.needs
     if (!this.#isOver && this.session === undefined && this.connecting?.advance() === true)
       this.#accept(this.connecting)
     const { session, client } = this
     const noRoom = this.#isOver || session === undefined ? undefined : this.memory.countAliases()
     if (noRoom !== undefined) this.close(noRoom)
     if (this.#isOver || session === undefined) return !this.#isOver && this.connecting !== undefined
-    if (this.#receiving!.published.n <= sessionJournal.committed) this.#runDeferred(session)
+    this.#runDeferred(session)
+    if (this.#isOver) return false
     const isWaiting = session.advance() || this.#deferred.length > 0
     const { replies } = this.#receiving!
     const packets: ServerPacket[] = []
-    const { committed } = sessionJournal
-    const take = (queue: Fifo<readonly [ServerPacket, Ticket]>): void => {
+    const { committed } = sessionOperations
+    const take = (queue: Fifo<readonly [ServerPacket, PendingEntry]>): void => {
       while (queue.length > 0 && queue.first![1].n <= committed) packets.push(queue.shift()![0])
     }
     take(session.outgoing)
-    take(replies)
+    if (!isIsolated || !this.connecting!.isPersistent) take(replies)
     if (packets.length > 0) outbox.push({ type: 'mqtt-send', client: client.id, packets })
     // Answers must not pile up, in the log's queue or for a client that does not read them.
-    if (replies.length + session.outgoing.length > 2 * receiveMaximum) readFlow.pause(client, 'subscribing')
+    if (replies.length + session.outgoing.length > 2 * receiveMaximum || this.#defersTooMuch)
+      readFlow.pause(client, 'subscribing')
     else readFlow.resume(client, 'subscribing')
     this.#unread = streams.isBlocked(client.id) ? this.#unread + packets.length : 0
     if (this.#unread > 4 * receiveMaximum) readFlow.pause(client, 'not-reading')
     return isWaiting || replies.length + session.outgoing.length > 0
   }
 
-  /** Closes the connection if the log says that another one holds its session, or that it has ended. */
-  checkHolder(isAfterSnapshot: boolean): void {
-    const { connecting } = this
-    if (this.#isOver || connecting?.isLogged !== true) return
-    const row = this.needs.persistent.sessions.get(connecting.key)
-    // A lower stamp is from before a truncation; this connection's entry will be applied again.
-    if (!isAfterSnapshot && row !== undefined && row.stamp < connecting.stamp) return
-    if (row?.stamp === connecting.stamp && row.endedAt === undefined) return
-    const isTakenOver = row !== undefined && row.stamp > connecting.stamp
-    this.close(
-      isTakenOver
-        ? { reason: reasons.takenOver, info: 'another connection has this client id' }
-        : {
-            reason: reasons.unspecified,
-            info: 'an operator has deleted the session, or the cluster has ended it while this server was cut off',
-          },
-    )
+  /**
+   * Closes the connection if the log says that another one holds its session, or that it has ended.
+   * @returns whether it must be called again after the next turn
+   */
+  checkHolder(isAfterSnapshot: boolean): boolean {
+    if (this.#isOver || this.connecting?.isLogged !== true) return false
+    const verdict = this.tenure!.check(this.session, isAfterSnapshot)
+    if (typeof verdict === 'object') this.close(verdict)
+    return verdict === 'open'
   }
 
   close(why?: Rejection): void {
@@ -174,14 +190,20 @@ export class Connection {
     this.needs.sessions.close(this.client)
   }
 
-  /** The connection is over, whoever has ended it. Its stream still exists. */
+  /**
+   * A client need not wait for CONNACK (section 3.1.4), so one that only publishes may be gone before it.
+   * @returns true: its packets are still to be handled, and the connection closes itself afterwards
+   */
+  socketClosed(): boolean {
+    if (this.session !== undefined) this.#runDeferred(this.session, true)
+    const hasRequests = this.#early.some(({ type }) => type === 'publish' || type.endsWith('subscribe'))
+    return (this.#isLingering = hasRequests && this.memory.linger())
+  }
+
+  /** The connection has been closed by either side. Its stream still exists. */
   left(isClosedByServer: boolean): void {
-    const { sessionJournal } = this.needs
-    if (isClosedByServer)
-      this.#tell({
-        reason: this.session ? reasons.shuttingDown : reasons.unavailable,
-        info: 'the server is shutting down',
-      })
+    const { sessionOperations } = this.needs
+    if (isClosedByServer) this.#tellUnavailable('the server is shutting down')
     this.#isOver = true
     this.memory.release()
     this.#leaveQueue()
@@ -193,8 +215,12 @@ export class Connection {
     const keepsWill = this.#keepsWill && this.session !== undefined
     this.session?.end()
     if (keepsWill && will !== undefined && Math.min(will.delayMs, expiryMs) === 0)
-      sessionJournal.publishWill(will)
-    sessionJournal.add({ does: 'end', key, stamp, expiryMs, keepsWill })
+      this.needs.publishing.publishWill(will)
+    sessionOperations.add({ does: 'end', key, stamp, expiryMs, keepsWill })
+  }
+
+  #tellUnavailable(info: string): void {
+    this.#tell({ reason: this.session ? reasons.shuttingDown : reasons.unavailable, info })
   }
 
   #tell({ reason, info }: Rejection, code?: RefusalCode): void {
@@ -219,8 +245,10 @@ export class Connection {
   #logIn(packet: Connect): void {
     const { clients, readFlow, options } = this.needs
     const { version, clientId, cleanStart, username = '', password } = packet
-    this.#connect = { ...packet, password: undefined }
-    this.client.heldBytes = textBytes(username)
+    // In version 5, only its will gives a bridge away.
+    const isBridge = packet.isBridge ?? isBridgeState(packet.will?.topic ?? '')
+    this.#connect = { ...packet, password: undefined, isBridge }
+    this.client.heldBytes = heapCosts.mqttConnection + textBytes(username)
     if (packet.hasAuthenticationMethod === true)
       return this.close({
         reason: reasons.badAuthenticationMethod,
@@ -235,7 +263,11 @@ export class Connection {
         ? { username: anonymous }
         : { username, ...(password !== undefined && { secret: password }) }
     readFlow.pause(this.client, 'subscribing')
-    const features = { isNegotiated: false, acceptsGaps: true }
+    const features = {
+      isNegotiated: false,
+      acceptsGaps: true,
+      fallsBackToAnonymous: options.limits.admitsUnknownUsers,
+    }
     const start = (): void =>
       clients.receive(
         this.client.id,
@@ -257,19 +289,23 @@ export class Connection {
     this.logins.remove(this.#login)
     this.#login = undefined
     // The next login starts at the end of this turn.
-    this.needs.news.note()
+    this.needs.turnChanges.note()
   }
 
   #loggedIn(): void {
     const { client } = this
-    this.connecting = new Connecting(this.needs, client.member!, this.#connect!, this.#clientId)
+    this.connecting = new Connecting(this.needs, client, this.#connect!, this.#clientId)
+    const { username = '' } = this.#connect!
+    if (client.member!.username === anonymous && username !== '' && username !== anonymous)
+      this.#unknownName = username
+    this.tenure = new Tenure(this.needs, client, this.connecting)
     const rejection = this.connecting.begin()
     if (rejection !== undefined) this.close(rejection)
   }
 
   #accept(connecting: Connecting): void {
     const packet = this.#connect!
-    const { expiryMs, clientId, isPresent } = connecting
+    const { expiryMs, clientId, isPresent, willRejection } = connecting
     // Other sessions may have brought their stored subscriptions since this one logged in.
     const isTakeover = this.needs.connectionUsage.hasTakenOver(this.client.id)
     const info =
@@ -285,6 +321,7 @@ export class Connection {
     this.#send({
       type: 'connack',
       reason: reasons.success,
+      ...(willRejection && { info: `the will is dropped: ${willRejection.info}` }),
       sessionPresent: isPresent,
       receiveMaximum,
       keepAliveSeconds: this.#keepAliveSeconds === asked ? undefined : this.#keepAliveSeconds,
@@ -294,78 +331,86 @@ export class Connection {
     })
     this.client.heardMs = this.needs.time.nowMs
     this.client.holds = connecting
-    this.#receiving = new Receiving(this.needs, connecting, this.client.id)
+    this.tenure!.accepted()
+    this.#receiving = new Receiving(this.needs, connecting, this.client, packet.version)
     this.session = new Session(this.needs, this.client, connecting, packet)
+    this.statistics.accepted(this.client.id, this.session, packet.maximumPacketSize)
+    if (willRejection !== undefined) this.drops.add(connecting, 'the will', packet.will!.topic, willRejection)
     this.memory.release()
     for (const early of this.#early.splice(0)) this.receive(early)
+    if (!this.#isLingering || this.#isOver) return
+    this.#runDeferred(this.session, true)
+    if (!this.#isOver) this.close()
   }
 
   #run(packet: ClientPacket, session: Session): void {
     switch (packet.type) {
-      case 'publish':
-        this.#runDeferred(session)
-        return this.#publish(packet, session)
-      case 'pubrel':
-        return this.#receiving!.release(packet.id)
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
         session.hasAdvanced = true
         return session.sending.acknowledged(packet)
+      case 'publish':
+      case 'pubrel':
       case 'subscribe':
       case 'unsubscribe':
+        if (this.#deferred.length === 0 && this.#mayRun(packet)) return this.#request(packet, session)
         this.#deferred.push(packet)
-        if (
-          this.#deferred.length > maxDeferred ||
-          this.#receiving!.published.n <= this.needs.sessionJournal.committed
-        )
-          this.#runDeferred(session)
+        this.#hasDeferredPayload ||= packet.type === 'publish'
+        if (this.#defersTooMuch) this.needs.readFlow.pause(this.client, 'subscribing')
         return
       case 'pingreq':
         this.#unread++
         return this.#send({ type: 'pingresp' })
       case 'disconnect':
-        this.#runDeferred(session)
-        return this.#disconnect(packet)
       case 'connect':
-        return this.close({ reason: reasons.protocolError, info: 'a second CONNECT' })
       case 'violation':
-        return this.close(packet)
+        this.#runDeferred(session, true)
+        if (this.#isOver) return
+        if (packet.type === 'disconnect') return this.#disconnect(packet)
+        return this.close(
+          packet.type === 'violation' ? packet : { reason: reasons.protocolError, info: 'a second CONNECT' },
+        )
     }
   }
 
-  #runDeferred(session: Session): void {
-    if (this.#deferred.length === 0) return
-    for (const packet of this.#deferred.splice(0))
-      if (packet.type === 'subscribe') session.subscribe(packet)
-      else session.unsubscribe(packet)
+  get #defersTooMuch(): boolean {
+    return this.#hasDeferredPayload || this.#deferred.length > maxDeferred
+  }
+
+  #mayRun({ type }: Request): boolean {
+    return (
+      type === 'publish' ||
+      type === 'pubrel' ||
+      this.#receiving!.published.n <= this.needs.sessionOperations.committed
+    )
+  }
+
+  /** @param isLast the connection ends, so nothing can wait */
+  #runDeferred(session: Session, isLast = false): void {
+    const deferred = this.#deferred
+    while (deferred.length > 0 && !this.#isOver && (isLast || this.#mayRun(deferred.first!)))
+      this.#request(deferred.shift()!, session)
+    if (deferred.length === 0) this.#hasDeferredPayload = false
+  }
+
+  #request(packet: Request, session: Session): void {
+    if (packet.type === 'publish') return this.#publish(packet, session)
+    if (packet.type === 'subscribe') session.subscribe(packet)
+    else if (packet.type === 'unsubscribe') session.unsubscribe(packet)
+    else return this.#receiving!.release(packet.id)
+    this.statistics.changed(this.client.id, session, packet, this.#connect!.maximumPacketSize)
     this.needs.backpressure.applyToChanges(this.client)
   }
 
   #publish(packet: Extract<ClientPacket, { type: 'publish' }>, { subscriptions }: Session): void {
-    const { outbox, backpressure } = this.needs
-    if (
-      packet.qos === 2 &&
-      this.#connect!.version === 5 &&
-      this.#receiving!.openWith(packet.id) > receiveMaximum
-    )
-      return this.close({
-        reason: reasons.receiveMaximumExceeded,
-        info: `more than ${receiveMaximum} messages are in flight`,
-      })
-    const info = packet.qos === 2 ? this.#receiving!.whyNoReceipt(this.client.member!, packet.id) : undefined
-    // The client keeps the message, and sends it again.
-    if (info !== undefined) return this.close({ reason: reasons.quotaExceeded, info })
-    const rejection = this.#receiving!.publish(this.client.member!, packet, subscriptions.noLocal > 0)
-    if (rejection === undefined) return backpressure.apply(this.client)
-    this.onRefused()
-    if (this.#hasWarned) return
-    this.#hasWarned = true
-    const who = JSON.stringify(this.connecting!.clientId.slice(0, 64))
-    outbox.report({
-      event: 'warning',
-      info: `dropped a message of the MQTT client ${who}: ${rejection.info}`,
-    })
+    const most = this.#connect!.version === 5 ? receiveMaximum : Infinity
+    const noReceipt = packet.qos === 2 ? this.#receiving!.whyNoReceipt(packet.id, most) : undefined
+    if (noReceipt !== undefined) return this.close(noReceipt)
+    // A bridge may publish before it subscribes, and must not get that back either.
+    const isNamed = subscriptions.noLocal > 0 || this.#connect!.isBridge === true
+    const rejection = this.#receiving!.publish(packet, isNamed)
+    if (rejection !== undefined) this.drops.add(this.connecting!, 'a message', packet.topic, rejection)
   }
 
   #disconnect({ reason, sessionExpirySeconds }: Extract<ClientPacket, { type: 'disconnect' }>): void {
@@ -378,9 +423,13 @@ export class Connection {
     this.close()
   }
 
-  /** Ends the session, so that Session Present = 0 reveals the loss. Lost QoS 0 messages do not count. */
-  #gap(after: LogIndex, upTo: LogIndex): void {
-    if (!hasOverflowed(this.needs, this.session?.subscriptions.reliable() ?? [], after, upTo)) return
+  /** Lost QoS 0 messages do not count. */
+  #gap(missed: number): void {
+    if (missed > 0 && (this.session?.subscriptions.reliable().length ?? 0) > 0) this.#endForLoss()
+  }
+
+  /** Ends the session, so that Session Present = 0 reveals the loss. */
+  #endForLoss(): void {
     this.needs.overflows.add(this.client.member!.username, this.connecting!.clientId)
     this.#expiryMs = 0
     this.close({ reason: reasons.quotaExceeded, info: 'messages for this session are past their retention' })

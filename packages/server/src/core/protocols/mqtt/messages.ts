@@ -3,18 +3,21 @@ import {
   fromBase64,
   metaOf,
   payloadOfRecord,
-  toBase64,
-  unixMsOfTimestamp,
+  userOfLine,
+  type DeadLetter,
   type LogIndex,
-  type MessageMeta,
   type Platform,
+  type Timestamp,
 } from '@jwp/protocol'
-import { encodeOnce, type MessageBatch } from '../../broker/delivery/stream-event.js'
+import { deadLetterIn } from '@jwp/protocol/internal'
+import { expiryUnixMsOf } from '../../broker/common/lifetime.js'
+import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
 import type { ApplicationMessage, QoS } from './packets.js'
 
 /** A stored message, decoded once for all its MQTT subscribers. */
 export interface Stored {
   readonly index: LogIndex
+  readonly timestamp: Timestamp
   readonly topic: string
   readonly payload: Uint8Array
   readonly qos: QoS
@@ -31,41 +34,61 @@ const nothing = new Uint8Array(0)
 export const storedMessagesOf = encodeOnce(({ run, first }: MessageBatch, platform): Stored[] =>
   Array.from(run.ends, (_end, k) => {
     const body = run.bodyAt(k)
-    const { qos = 2, props, ttl, session } = metaOf(body, platform)
+    const meta = metaOf(body, platform)
+    const { qos = 2, props, ttl, session } = meta
+    const properties = props === undefined ? undefined : fromBase64(props)
+    const dead = deadLetterIn(meta)
     return {
       index: first + k,
+      timestamp: run.firstTimestamp + k,
       topic: run.topic!,
       // An empty activity clears a retained message, as an empty payload does.
       payload: run.retain === 'clear' ? nothing : payloadOfRecord(body, platform),
       qos: qos as QoS,
       isRetained: run.retain !== undefined,
-      properties: props === undefined ? undefined : fromBase64(props),
-      expiresUnixMs: ttl === undefined ? undefined : unixMsOfTimestamp(run.firstTimestamp + k) + 1_000 * ttl,
+      properties:
+        dead === undefined
+          ? properties
+          : withDetails(properties, { ...dead, user: userOfLine(body, platform) }, platform),
+      expiresUnixMs: expiryUnixMsOf(meta, run.firstTimestamp + k),
       lifetimeSeconds: ttl,
       session,
     }
   }),
 )
 
-/** The remaining lifetime; 0 or less: it has expired. It never grows, even if the log's clock is ahead of ours. */
+const userProperty = 0x26
+
+/** Appends a dead letter's details as the user properties `dead-reason`, `dead-error` and so on. */
+function withDetails(
+  properties: Uint8Array = nothing,
+  details: DeadLetter & { readonly user: string },
+  { encodeUtf8 }: Pick<Platform, 'encodeUtf8'>,
+): Uint8Array {
+  const stringOf = (text: string): number[] => {
+    const bytes = encodeUtf8(text)
+    return [bytes.length >> 8, bytes.length & 0xff, ...bytes]
+  }
+  const added = Object.entries(details).flatMap(([name, value]) => [
+    userProperty,
+    ...stringOf(`dead-${name}`),
+    ...stringOf(String(value)),
+  ])
+  return Uint8Array.from([...properties, ...added])
+}
+
+/** The remaining lifetime; negative: it has expired. It never grows, even if the log's clock is ahead of ours. */
 export const expirySecondsOf = (
   { expiresUnixMs, lifetimeSeconds = Infinity }: Stored,
   unixMs: number,
-): number | undefined =>
-  expiresUnixMs === undefined
-    ? undefined
-    : Math.min(lifetimeSeconds, Math.ceil((expiresUnixMs - Math.max(unixMs, 0)) / 1_000))
-
-export function metaFor(
-  { qos, properties, expirySeconds }: ApplicationMessage,
-  platform: Platform,
-): MessageMeta {
-  return {
-    qos,
-    ...(properties !== undefined && properties.length > 0 && { props: toBase64(properties, platform) }),
-    ...(expirySeconds !== undefined && { ttl: expirySeconds }),
-  }
+): number | undefined => {
+  if (expiresUnixMs === undefined) return undefined
+  const leftMs = expiresUnixMs - Math.max(unixMs, 0)
+  return leftMs <= 0 ? -1 : Math.min(lifetimeSeconds, Math.ceil(leftMs / 1_000))
 }
+
+/** It is only for clients that are connected when it is published. */
+export const isLiveOnly = ({ qos, lifetimeSeconds }: Stored): boolean => qos === 0 || lifetimeSeconds === 0
 
 /** FNV-1a of topic and payload. */
 export function hashOf({ topic, payload }: ApplicationMessage): number {

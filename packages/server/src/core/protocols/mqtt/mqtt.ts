@@ -1,24 +1,25 @@
 /** The adapter for MQTT 3.1.1 and 5: routes packets and deliveries to connections, and runs their timers. */
-import { isLoopbackHost, type ClientId, type LogIndex, type ServerCommand } from '@jwp/protocol'
-import type { Adapter } from '../../broker/adapter.js'
-import type { MessageBatch, StreamEvent } from '../../broker/delivery/stream-event.js'
-import { Usage } from '../../broker/quotas/usage.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
-import type { Departure } from '../../broker/sessions/session-listener.js'
-import type { ServerInputOf } from '../../inputs.js'
+import type { ClientId, LogIndex } from '@jwp/protocol'
+import type { Adapter } from '../../broker/common/adapter.js'
+import type { ClientEvent } from '../../broker/common/client-events.js'
+import type { MessageBatch, StreamItem } from '../../broker/common/stream-event.js'
+import { Usage } from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
+import type { Departure } from '../../broker/common/session-listener.js'
 import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
+import { DropLog } from './drop-log.js'
 import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
 import { OverflowLog } from './overflow-log.js'
 import { reasons } from './packets.js'
+import { Statistics } from './statistics.js'
+import type { ClientInputOf } from '../inputs.js'
 
 /** Timers have this resolution. It is also the longest delay before acknowledged QoS 1 messages are logged. */
 const sweepEveryMs = 250
 /** How often the marks of sessions without traffic of their own follow the log. */
 const idleMarksEveryMs = 30_000
-/** Connections closed per sweep while draining, since they all reconnect at once. */
-const drainedPerSweep = 500
 
 export class Mqtt implements Adapter {
   readonly #needs: MqttNeeds
@@ -35,14 +36,20 @@ export class Mqtt implements Adapter {
   #idleMarksMs = 0
   /** A stream was started or released after this turn's delivery. */
   hasMore = false
-  /** Messages dropped because of an ACL, a quota or their topic. */
-  refused = 0
+  readonly statistics: Statistics
+  readonly #drops: DropLog
 
   constructor(needs: Omit<MqttNeeds, 'overflows'>) {
     this.#needs = { ...needs, overflows: new OverflowLog(needs) }
+    this.statistics = new Statistics(needs, this)
+    this.#drops = new DropLog(needs)
     needs.persistent.onChanged = (key) => {
       if (key === undefined) this.#isAfterSnapshot = true
       else if (this.#byKey.has(key)) this.#changedKeys.add(key)
+    }
+    needs.persistent.onLost = (key, stamp) => {
+      for (const { connecting, tenure } of this.#byKey.get(key) ?? [])
+        if (connecting!.stamp === stamp) tenure!.isLost = true
     }
   }
 
@@ -50,33 +57,36 @@ export class Mqtt implements Adapter {
     return this.#connections.size
   }
 
-  opened(input: ServerInputOf<'client-opened'>): void {
+  /** Messages and wills dropped because of an ACL, their size or their topic. */
+  get refused(): number {
+    return this.#drops.dropped
+  }
+
+  countSubscriptions(): number {
+    let count = 0
+    for (const { session } of this.#connections.values()) count += session?.subscriptions.all.size ?? 0
+    return count
+  }
+
+  opened(input: ClientInputOf<'client-opened'>): void {
     const { clients, sessions, time } = this.#needs
-    const { client: id, freshToken, remoteHost, addressGroup, isTrusted = false, reachedAt } = input
     // The session joins its stream itself, from its own position.
-    const capabilities = { receivesMessages: false, followsRedirects: false, readsNumericPorts: true }
-    const isLocal = remoteHost === undefined || isLoopbackHost(remoteHost)
-    clients.opened({
-      id,
-      freshToken,
-      capabilities,
-      addressGroup,
-      isTrusted,
-      certificate: input.certificate,
-      reachedAt: isLocal ? undefined : reachedAt,
-    })
-    const client = sessions.get(id)!
+    clients.opened(input, { receivesMessages: false, followsRedirects: false })
+    const client = sessions.get(input.client)!
     const memory = new ConnectionMemory(this.#needs, client, this.#beforeConnack)
-    this.#connections.set(id, new Connection(this.#needs, client, memory, this.#logins, () => this.refused++))
+    this.#connections.set(
+      client.id,
+      new Connection(this.#needs, client, memory, this.#logins, this.#drops, this.statistics),
+    )
     this.#sweepBy(time.nowMs + 1_000)
   }
 
-  packets({ client, packets, aliasBytes = 0 }: ServerInputOf<'mqtt-packets'>): void {
-    const { time, news } = this.#needs
+  packets({ client, packets, aliasBytes = 0 }: ClientInputOf<'mqtt-packets'>): void {
+    const { time, turnChanges } = this.#needs
     const connection = this.#connections.get(client)
     if (connection === undefined) return
     connection.client.heardMs = time.nowMs
-    if (connection.session === undefined) news.note()
+    if (connection.session === undefined) turnChanges.note()
     this.#active.add(connection)
     connection.memory.aliasBytes = aliasBytes
     for (const packet of packets) connection.receive(packet)
@@ -89,21 +99,29 @@ export class Mqtt implements Adapter {
     if (connection !== undefined) this.#active.add(connection)
   }
 
+  lingers(client: ClientId): boolean {
+    return this.#connections.get(client)?.socketClosed() === true
+  }
+
   owns(client: ClientId): boolean {
     return this.#connections.has(client)
   }
 
-  command(client: ClientId, command: ServerCommand): void {
+  reliableFiltersOf(client: ClientId): readonly string[] | undefined {
+    return this.#connections.get(client)?.session?.subscriptions.reliable()
+  }
+
+  send(client: ClientId, event: ClientEvent): void {
     const connection = this.#connections.get(client)!
-    connection.command(command)
+    connection.handle(event)
     const key = connection.connecting?.key
     if (key === undefined || connection.isOver) return
     this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Connection>()).add(connection))
     this.#active.add(connection)
   }
 
-  deliver(clients: readonly ClientId[], events: readonly StreamEvent[]): void {
-    const { outbox, calendar } = this.#needs
+  deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void {
+    const { outbox, wallClock } = this.#needs
     const batches = events.filter((event): event is MessageBatch => event.run !== undefined)
     if (batches.length === 0) return
     const sharing: ClientId[] = []
@@ -117,13 +135,14 @@ export class Mqtt implements Adapter {
       }
     }
     if (sharing.length > 0)
-      outbox.push({ type: 'mqtt-deliver', clients: sharing, batches, unixMs: calendar.hybridMs })
+      outbox.push({ type: 'mqtt-deliver', clients: sharing, batches, unixMs: wallClock.hybridMs })
   }
 
   clientLeft({ id }: ClientState, { isEnding = false }: Departure): void {
     const connection = this.#connections.get(id)
     if (connection === undefined) return
     connection.left(isEnding)
+    this.statistics.clientLeft(id)
     this.#connections.delete(id)
     this.#active.delete(connection)
     const key = connection.connecting?.key ?? ''
@@ -142,15 +161,12 @@ export class Mqtt implements Adapter {
   flush(): void {
     this.hasMore = false
     if (this.#connections.size === 0) return
-    if (this.#isAfterSnapshot)
-      for (const connection of [...this.#connections.values()]) connection.checkHolder(true)
-    this.#isAfterSnapshot = false
-    for (const key of this.#changedKeys)
-      for (const connection of [...(this.#byKey.get(key) ?? [])]) connection.checkHolder(false)
-    this.#changedKeys.clear()
+    if (this.#isAfterSnapshot || this.#changedKeys.size > 0) this.#checkHolders()
+    const isIsolated = this.#needs.isolation.holdsAcknowledgements
+    if (isIsolated) this.#sweepBy(0)
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
-      const isWaiting = connection.advance()
+      const isWaiting = connection.advance(isIsolated)
       const session = connection.isOver ? undefined : connection.session
       const canContinue = session !== undefined && (session.queueing.regulate() || wasConnecting)
       if (!isWaiting) this.#active.delete(connection)
@@ -161,18 +177,17 @@ export class Mqtt implements Adapter {
   }
 
   tick(): void {
-    const { time, role, children, readFlow } = this.#needs
+    const { time, draining, readFlow } = this.#needs
     const { nowMs } = time
-    if (nowMs < (this.nextDeadlineMs() ?? Infinity)) return
+    this.statistics.tick()
+    if (nowMs < this.#nextSweepMs) return
     // After a stall, their input may be unread in the sockets.
-    const wasLate = nowMs - this.nextDeadlineMs()! > 2 * sweepEveryMs
+    const wasLate = nowMs - this.#nextSweepMs > 2 * sweepEveryMs
     const areIdleMarksDue = nowMs >= this.#idleMarksMs
     if (areIdleMarksDue) this.#idleMarksMs = nowMs + idleMarksEveryMs
     this.#sweptMs = nowMs
     this.#sweepMs = this.#idleMarksMs
-    // The last server keeps its clients: they could only come back, and each return would publish a will.
-    const isLast = role.isRoot && children.count === 0
-    let toDrain = role.isDraining && !isLast ? drainedPerSweep : 0
+    let toDrain = draining.takeSpareSlots()
     for (const connection of [...this.#connections.values()]) {
       const { client, session, connecting } = connection
       if (session !== undefined && readFlow.isPausedByServer(client)) client.heardMs = nowMs
@@ -181,6 +196,7 @@ export class Mqtt implements Adapter {
         connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })
       else if (session !== undefined && (session.hasAdvanced || (areIdleMarksDue && session.isMarkStale)))
         session.logProgress()
+      connection.checkName()
       if (!connection.isOver)
         this.#sweepBy(Math.min(connection.timeoutMs, connecting?.deadlineMs ?? Infinity))
     }
@@ -188,8 +204,23 @@ export class Mqtt implements Adapter {
 
   nextDeadlineMs(): number | undefined {
     if (this.#connections.size === 0) return undefined
+    return Math.min(this.#nextSweepMs, this.statistics.nextDeadlineMs())
+  }
+
+  get #nextSweepMs(): number {
+    if (this.#connections.size === 0) return Infinity
     const earliestMs = this.#sweptMs + sweepEveryMs
     return this.#needs.role.isDraining ? earliestMs : Math.max(earliestMs, this.#sweepMs)
+  }
+
+  #checkHolders(): void {
+    const isAfterSnapshot = this.#isAfterSnapshot
+    const keys = [...(isAfterSnapshot ? this.#byKey.keys() : this.#changedKeys)]
+    this.#isAfterSnapshot = false
+    this.#changedKeys.clear()
+    for (const key of keys)
+      for (const connection of [...(this.#byKey.get(key) ?? [])])
+        if (connection.checkHolder(isAfterSnapshot)) this.#changedKeys.add(key)
   }
 
   #sweepBy(atMs: number): void {

@@ -1,51 +1,36 @@
-/** What the MQTT adapter uses of the broker. */
-import type { RefusalCode } from '@jwp/protocol'
-import type { Broker } from '../../broker/create-broker.js'
-import type { Replication } from '../../replication/create-replication.js'
-import type { Shared } from '../../shared.js'
+/** What the MQTT adapter uses of the broker, and what it asks of the shell. */
+import type { ClientId } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { ClientOutput } from '../../broker/common/client-outbox.js'
+import type { MessageBatch } from '../../broker/common/stream-event.js'
+import type * as Broker from '../../broker/services.js'
 import type { OverflowLog } from './overflow-log.js'
-import { reasons } from './packets.js'
+import type { ServerPacket } from './packets.js'
 
-export type MqttNeeds = Pick<Shared, 'news' | 'options' | 'outbox' | 'platform' | 'random' | 'time'> &
-  Pick<
-    Replication['services'],
-    'calendar' | 'children' | 'commit' | 'levelGate' | 'log' | 'ownEntries' | 'role'
-  > &
-  Pick<
-    Broker['parts'],
-    | 'backpressure'
-    | 'clients'
-    | 'codec'
-    | 'connectionUsage'
-    | 'groups'
-    | 'history'
-    | 'losses'
-    | 'members'
-    | 'messageChecks'
-    | 'persistent'
-    | 'quotas'
-    | 'readFlow'
-    | 'readingRights'
-    | 'retained'
-    | 'sessionJournal'
-    | 'sessions'
-    | 'streams'
-    | 'topicReaders'
-  > & { readonly overflows: OverflowLog }
+export type MqttNeeds = Pick<Shared, 'turnChanges' | 'options' | 'platform' | 'time'> &
+  Broker.ClientServices &
+  Broker.PublishServices &
+  Broker.StreamServices &
+  Broker.PersistentSessionServices &
+  Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect>; readonly overflows: OverflowLog }
 
-const reasonsByCode: Partial<Record<RefusalCode, number>> = {
-  unavailable: reasons.unavailable,
-  'outcome-unknown': reasons.unavailable,
-  'bad-credentials': reasons.badCredentials,
-  'bad-token': reasons.badCredentials,
-  'not-registered': reasons.badCredentials,
-  'bad-name': reasons.badCredentials,
-  banned: reasons.banned,
-  'group-deleted': reasons.administrativeAction,
-  kicked: reasons.administrativeAction,
-  'no-room': reasons.quotaExceeded,
-  malformed: reasons.tooLarge,
-}
-
-export const reasonFor = (code: RefusalCode | undefined): number =>
-  (code && reasonsByCode[code]) ?? reasons.notAuthorized
+export type MqttEffect =
+  /** Encode and write these packets. */
+  | { readonly type: 'mqtt-send'; readonly client: ClientId; readonly packets: readonly ServerPacket[] }
+  /**
+   * Write these messages (`storedMessagesOf`) at QoS 0 without the retain flag, leaving out those that have expired at
+   * `unixMs`. Build one buffer per protocol version.
+   */
+  | {
+      readonly type: 'mqtt-deliver'
+      readonly clients: readonly ClientId[]
+      readonly batches: readonly MessageBatch[]
+      readonly unixMs: number
+    }
+  /** Answer with `mqtt-sampled`. Connections are those of the cluster, and subscriptions those at this server. */
+  | {
+      readonly type: 'mqtt-sample'
+      readonly connected: number
+      readonly mostConnected: number
+      readonly subscriptions: number
+    }

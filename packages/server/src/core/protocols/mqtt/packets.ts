@@ -3,7 +3,7 @@
  * are those of version 5, which the codec maps or omits for 3.1.1.
  */
 import { utf8Length } from '@jwp/protocol'
-import type { SubscriptionOptions } from '../../broker/persistent/rows.js'
+import type { SubscriptionOptions } from '../../broker/services.js'
 
 export type QoS = 0 | 1 | 2
 
@@ -31,6 +31,8 @@ export interface Connect {
   readonly receiveMaximum?: number | undefined
   readonly maximumPacketSize?: number | undefined
   readonly hasAuthenticationMethod?: boolean
+  /** Before version 5, the codec gives its subscriptions No Local and Retain As Published. */
+  readonly isBridge?: boolean
 }
 
 export interface Acknowledgement {

@@ -3,15 +3,14 @@
  * long. What its user has no room for stays in the log, and is read again later.
  */
 import { LogRun, type LogIndex, type RetainedRow } from '@jwp/protocol'
-import type { MessageBatch } from '../../broker/delivery/stream-event.js'
-import type { SubscriptionOptions } from '../../broker/persistent/rows.js'
-import { heapCosts } from '../../broker/quotas/heap-costs.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
+import type { MessageBatch } from '../../broker/common/stream-event.js'
+import { heapCosts, type Assignment, type SubscriptionOptions } from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
-import { storedMessagesOf, type Stored } from './messages.js'
+import { isLiveOnly, storedMessagesOf, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import type { QoS } from './packets.js'
-import { leastWindow, type Sending } from './sending.js'
+import { leastWindow, unsent, type Sending } from './sending.js'
 import type { Match } from './subscriptions.js'
 
 /** The stream pauses while this many messages, or bytes, wait for the window. */
@@ -27,6 +26,8 @@ interface RetainedRows {
   readonly after: LogIndex
   readonly rows: readonly RetainedRow[]
   readonly options: SubscriptionOptions
+  /** The packet id of a message that the previous connection has left; 0: it had not been sent. */
+  readonly resumedId?: number
   taken: number
 }
 
@@ -91,17 +92,31 @@ export class Queueing {
     this.#countRetained(rows, 1)
   }
 
-  /** @param id of the previous connection, which had sent it already */
-  queueRetained(
-    { line: body, index, ...row }: RetainedRow,
-    { qos, identifier }: SubscriptionOptions,
-    id = 0,
-  ): void {
-    const run = LogRun.of({ kind: 'activity', body, ...row })
-    const batch = { run, first: index, format: 'plain', past: 'retained' } as const
-    const message = storedMessagesOf(batch, this.needs.platform)[0]!
-    const subscriptionIds = identifier === undefined ? [] : [identifier]
-    this.#queue(message, { qos: Math.min(qos, message.qos) as QoS, retain: true, subscriptionIds }, true, id)
+  /** Expects the retained messages that the previous connection has left, each at its place among the others. */
+  resumeRetained(assigned: readonly Assignment[]): void {
+    let after = 0
+    for (const { id, index, state, retained: topic, identifier, after: own = 0 } of assigned) {
+      if (state === 'received') continue
+      after = Math.min(Math.max(after, topic === undefined ? index : own), this.needs.commit.applied)
+      if (topic === undefined) continue
+      const row = this.#retainedAt(topic, index)
+      if (row === undefined) this.sending.abandon(id)
+      else {
+        const options = { qos: state === 'qos-1' ? 1 : 2, identifier }
+        this.#retained.push({ after, rows: [row], options, resumedId: id, taken: 0 })
+        this.#countRetained([row], 1)
+      }
+    }
+  }
+
+  /** The first retained messages that have not been sent, and that a next connection could get. */
+  unsentRetained(most: number): Assignment[] {
+    const found = [...this.sending.unsentRetained()].slice(0, most)
+    for (const { after, rows, options, resumedId = 0, taken } of this.#retained)
+      if (resumedId === 0 && options.qos > 0)
+        for (const row of rows.slice(taken, taken + most - found.length))
+          found.push(unsent(row, options, after))
+    return found
   }
 
   /** Queues the retained messages that are due, as far as there is room. */
@@ -173,12 +188,37 @@ export class Queueing {
       if (!this.#canQueue || this.sending.queued >= most) return false
       const row = next.rows[next.taken++]!
       if (this.needs.readingRights.mayReadPast(this.client.id, row.topic, row.index))
-        this.queueRetained(row, next.options)
+        this.#queueRetained(row, next)
+      else this.sending.abandon(next.resumedId ?? 0)
       if (next.taken < next.rows.length) continue
       this.#countRetained(this.#retained.shift()!.rows, -1)
       next = this.#retained.first
     }
     return true
+  }
+
+  #queueRetained({ line: body, index, ...row }: RetainedRow, { options, resumedId }: RetainedRows): void {
+    const run = LogRun.of({ kind: 'activity', body, ...row })
+    const batch = { run, first: index, format: 'plain', past: 'retained' } as const
+    const message = storedMessagesOf(batch, this.needs.platform)[0]!
+    if (resumedId === undefined ? message.lifetimeSeconds === 0 : resumedId === 0 && isLiveOnly(message))
+      return
+    const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
+    const qos = Math.min(options.qos, message.qos) as QoS
+    this.#queue(message, { qos, retain: true, subscriptionIds }, true, resumedId)
+  }
+
+  /** If it has been replaced since, only the log has it. */
+  #retainedAt(topic: string, index: LogIndex): RetainedRow | undefined {
+    const { retained, log, commit, policies } = this.needs
+    const row = retained.of(topic)
+    if (row?.index === index) return row
+    const run = index > log.base && index <= commit.applied ? log.runFrom(index, index) : undefined
+    if (run?.topic !== topic || run.retain !== 'keep') return undefined
+    const { body: line, publisher, n, epoch, timestamp } = run.entryAt(0)
+    return timestamp > policies.purgedUpTo(topic)
+      ? { topic, line, publisher, n, epoch, index, timestamp }
+      : undefined
   }
 
   #countRetained({ length }: readonly RetainedRow[], sign: 1 | -1): void {

@@ -1,122 +1,153 @@
 /** Publishes a client's messages. PUBACK, PUBREC and PUBCOMP leave in order, each once the log has committed its cause. */
-import { whyNoTopic, type ClientId, type MessageMeta } from '@jwp/protocol'
-import { RefusedMessage } from '../../broker/invalid-command.js'
-import type { StoredMessage } from '../../broker/message-codec.js'
-import { noWait, type Ticket } from '../../broker/persistent/journal.js'
-import { heapCosts } from '../../broker/quotas/heap-costs.js'
-import type { Member } from '../../broker/sessions/client-state.js'
+import { toBase64, unixMsOfTimestamp, whyNoTopic, type MessageMeta } from '@jwp/protocol'
+import { RefusedMessage } from '../../broker/common/invalid-command.js'
+import type { Message } from '../../broker/common/commands.js'
+import { heapCosts, noWait, type Holder, type PendingEntry } from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
-import { hashOf, metaFor } from './messages.js'
-import { reasonFor, type MqttNeeds } from './needs.js'
-import { reasons, type ApplicationMessage, type ClientPacket, type ServerPacket } from './packets.js'
+import { hashOf } from './messages.js'
+import type { MqttNeeds } from './needs.js'
+import {
+  reasons,
+  type ApplicationMessage,
+  type ClientPacket,
+  type Connect,
+  type ServerPacket,
+} from './packets.js'
+import { reasonFor, type Rejection } from './refusals.js'
+import { levelFourKind } from '../../broker/common/level-four.js'
 
-export interface Holder {
-  readonly key: string
-  readonly stamp: number
-  readonly isPersistent: boolean
-}
+/** Where a Mosquitto bridge says whether it is connected. Nothing else under `$SYS` can be published. */
+export const isBridgeState = (topic: string): boolean =>
+  /^\$SYS\/broker\/connection\/[^/]+\/state$/.test(topic)
 
-export interface Rejection {
-  readonly reason: number
-  readonly info: string
-}
-
-/** Checks a message or a will, and builds its stored form. */
-export function storedFrom(
-  { platform, codec, messageChecks }: MqttNeeds,
-  member: Member,
+/** Decodes a message or a will, and passes it to the broker's `use`. */
+export function submit<Result extends object>(
+  { platform }: MqttNeeds,
   message: ApplicationMessage,
   more: MessageMeta | undefined,
-  use: 'check' | 'take' = 'take',
-): StoredMessage | Rejection {
-  const { topic, payload, retain } = message
+  use: (message: Message & { readonly topic: string }) => Result,
+): Result | Rejection {
+  const { topic, payload, retain: isRetained, qos, properties, expirySeconds } = message
   const whyNot = whyNoTopic(topic)
-  if (whyNot !== undefined) return { reason: reasons.badTopic, info: whyNot }
-  const meta = metaFor(message, platform)
-  const body = codec.buildRaw(member, payload, more === undefined ? meta : { ...meta, ...more })
-  if (body === undefined) return { reason: reasons.quotaExceeded, info: 'the message is too large to store' }
-  const stored = {
-    body,
-    topic,
-    retain: retain ? (payload.length === 0 ? 'clear' : 'keep') : undefined,
-  } as const
+  if (whyNot !== undefined && !(isBridgeState(topic) && whyNoTopic(`_${topic.slice(1)}`) === undefined))
+    return { reason: reasons.badTopic, info: whyNot }
+  const meta = {
+    qos,
+    ...(properties !== undefined && properties.length > 0 && { props: toBase64(properties, platform) }),
+    ...(expirySeconds !== undefined && { ttl: expirySeconds }),
+    ...more,
+  }
   try {
-    messageChecks.mustBeAllowed(member, stored, use)
-    return stored
+    return use({ payload, isRaw: true, topic, isRetained, meta })
   } catch (error) {
     if (!(error instanceof RefusedMessage)) throw error
-    return { reason: reasonFor(error.reason), info: error.message }
+    if (error.reason !== 'malformed') return { reason: reasonFor(error.reason), info: error.message }
+    return {
+      reason: reasons.quotaExceeded,
+      info: `a payload of ${payload.length} bytes is too large to store`,
+    }
   }
 }
 
-/** Unreleased QoS 2 messages that a client may have whatever its quota. Common clients have at most 20 in flight. */
-const freeReceipts = 20
+/** A client resends what was in flight within this time after CONNACK. */
+const resendsWithinMs = 1_000
 
 export class Receiving {
-  readonly replies = new Fifo<readonly [ServerPacket, Ticket]>()
+  readonly replies = new Fifo<readonly [ServerPacket, PendingEntry]>()
   /** The ids received at QoS 2 on this connection and not yet released. */
   readonly #open = new Set<number>()
   /** Of the latest message. */
   published = noWait
+  /** Until then, its messages may also be on their way from a lost server. */
+  readonly #resendsUntilMs: number
 
   constructor(
     private readonly needs: MqttNeeds,
     private readonly holder: Holder,
-    private readonly client: ClientId,
-  ) {}
-
-  /** How many QoS 2 messages are unreleased once this id has been received. */
-  openWith(id: number): number {
-    return this.#open.size + (this.#open.has(id) ? 0 : 1)
+    private readonly client: ClientState,
+    private readonly version: Connect['version'],
+  ) {
+    const { resendsUntil = 0 } = needs.persistent.sessions.get(holder.key) ?? {}
+    const mayResend = unixMsOfTimestamp(resendsUntil) > needs.wallClock.hybridMs
+    this.#resendsUntilMs = mayResend ? needs.time.nowMs + resendsWithinMs : 0
   }
 
-  /** Why the server cannot remember this id of a QoS 2 message; undefined: it can. */
-  whyNoReceipt({ username }: Member, id: number): string | undefined {
-    const { persistent, quotas } = this.needs
-    const { key, isPersistent } = this.holder
-    const count = Math.max(this.#open.size, persistent.takenBy(key)?.taken.receipts ?? 0)
-    if (this.#open.has(id) || count < freeReceipts) return undefined
-    if (!isPersistent) return quotas.connectionMemory.whyNot(username, heapCosts.openPacketId)
-    if (persistent.get(key, 'i', id) !== undefined) return undefined
-    return quotas.mqttPacketIds.take(`${key}/i${id}`, username, heapCosts.mqttReceipt)
+  /** Why the connection must close rather than take this id at QoS 2. The client then sends the message again. */
+  whyNoReceipt(id: number, most: number): Rejection | undefined {
+    if (this.#open.size + (this.#open.has(id) ? 0 : 1) > most)
+      return { reason: reasons.receiveMaximumExceeded, info: `more than ${most} messages are in flight` }
+    const info = this.needs.admission.takeReceipt(this.client.member!, this.holder, id, this.#open)
+    return info === undefined ? undefined : { reason: reasons.quotaExceeded, info }
   }
 
   /** @param isNamed the message must name its session */
-  publish(
-    member: Member,
-    packet: Extract<ClientPacket, { type: 'publish' }>,
-    isNamed: boolean,
-  ): Rejection | undefined {
-    const { ownEntries, sessionJournal } = this.needs
-    const { key: session, stamp, isPersistent } = this.holder
+  publish(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): Rejection | undefined {
+    const { persistent, publishing } = this.needs
     const { id, qos } = packet
     const type = qos === 1 ? 'puback' : 'pubrec'
     if (qos === 2 && this.#open.has(id)) return void this.replies.push([{ type, id }, noWait])
-    const isJudged = qos === 2 && isPersistent
-    const meta = isJudged
-      ? { session, stamp, receipt: [id, hashOf(packet)] as const }
-      : isNamed
-        ? { session }
-        : undefined
-    const stored = storedFrom(this.needs, member, packet, meta)
-    if ('reason' in stored) {
-      // Version 3.1.1 gets a plain acknowledgement, since closing would make it resend for ever.
-      if (qos > 0) this.replies.push([{ type, id, reason: stored.reason }, noWait])
-      return stored
+    let meta = this.#metaOf(packet, isNamed)
+    if (packet.expirySeconds !== undefined)
+      meta = { ...meta, received: Math.ceil(this.needs.wallClock.hybridMs / 1_000) }
+    let unretained = undefined as Rejection | undefined
+    const onUnretained = (info: string): void => {
+      unretained = { reason: reasons.quotaExceeded, info, isDelivered: true }
     }
-    const ticket = isJudged ? sessionJournal.publishJudged(stored) : { n: ownEntries.publishActivity(stored) }
-    this.published = ticket
+    const isRepeat =
+      meta?.receipt !== undefined && persistent.get(this.holder.key, 'i', id)?.hash === meta.receipt[1]
+    const pending = submit(this.needs, packet, meta, (message) =>
+      publishing.publishEvenIfFull(this.client, message, isRepeat ? undefined : onUnretained),
+    )
+    if ('reason' in pending) {
+      // Version 3.1.1 gets a plain acknowledgement, since closing would make it resend for ever.
+      if (qos > 0) this.replies.push([{ type, id, reason: pending.reason }, noWait])
+      return pending
+    }
+    this.published = pending
+    if (unretained !== undefined && qos > 0 && this.version === 5) {
+      // A negative PUBREC ends the exchange, so no PUBREL will free the id.
+      const { key, stamp } = this.holder
+      const last =
+        qos === 2 && this.#isLogged(id)
+          ? this.needs.sessionOperations.add({ does: 'release', key, stamp, id })
+          : pending
+      this.replies.push([{ type, id, reason: unretained.reason }, last])
+      return unretained
+    }
     if (qos === 2) this.#open.add(id)
-    if (qos === 2) this.needs.connectionUsage.add(this.client, heapCosts.openPacketId)
-    if (qos > 0) this.replies.push([{ type, id }, ticket])
-    return undefined
+    if (qos === 2) this.needs.connectionUsage.add(this.client.id, heapCosts.openPacketId)
+    if (qos > 0) this.replies.push([{ type, id }, pending])
+    return unretained
   }
 
   release(id: number): void {
-    const { key, stamp, isPersistent } = this.holder
-    if (this.#open.delete(id)) this.needs.connectionUsage.add(this.client, -heapCosts.openPacketId)
+    const { key, stamp } = this.holder
+    const isLogged = this.#isLogged(id)
+    if (this.#open.delete(id)) this.needs.connectionUsage.add(this.client.id, -heapCosts.openPacketId)
     // Otherwise the client reuses the id, and the next server takes a new message for a repeat.
-    const ticket = isPersistent ? this.needs.sessionJournal.add({ does: 'release', key, stamp, id }) : noWait
-    this.replies.push([{ type: 'pubcomp', id }, ticket])
+    const pending = isLogged ? this.needs.sessionOperations.add({ does: 'release', key, stamp, id }) : noWait
+    this.replies.push([{ type: 'pubcomp', id }, pending])
+  }
+
+  /** A connection without session expiry may have resumed a session that has this id open. */
+  #isLogged(id: number): boolean {
+    return this.holder.isPersistent || this.needs.persistent.get(this.holder.key, 'i', id) !== undefined
+  }
+
+  /** Names the connection where a merge could bring the message after those of the client's next one. */
+  #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
+    const { isolation, levelGate, time } = this.needs
+    const { key: session, stamp, isPersistent } = this.holder
+    const { id, qos, retain } = packet
+    if (qos === 2 && this.#isLogged(id)) {
+      if (retain) levelGate.open(levelFourKind)
+      return { session, stamp, receipt: [id, hashOf(packet)] }
+    }
+    const isResendable =
+      qos === 1 && isPersistent && (retain || time.nowMs < this.#resendsUntilMs || isolation.isSuspected)
+    if ((isResendable || retain) && levelGate.open(levelFourKind) === undefined)
+      return { session, origin: isResendable ? [stamp, id, hashOf(packet)] : [stamp] }
+    return isNamed ? { session } : undefined
   }
 }

@@ -1,7 +1,31 @@
-/** Classifies the end of an MQTT connection for the log and metrics. */
+/** Maps the broker's refusal codes to MQTT's reason codes, and back for the log and metrics. */
 import type { RefusalCode } from '@jwp/protocol'
-import type { ClientRefusal } from '../../effects.js'
+import type { ClientRefusal } from '../../broker/common/client-outbox.js'
 import { reasons } from './packets.js'
+
+export interface Rejection {
+  readonly reason: number
+  readonly info: string
+  /** Of a message: it was published, and only not retained. */
+  readonly isDelivered?: boolean
+}
+
+const reasonsByCode: Partial<Record<RefusalCode, number>> = {
+  unavailable: reasons.unavailable,
+  'outcome-unknown': reasons.unavailable,
+  'bad-credentials': reasons.badCredentials,
+  'bad-token': reasons.badCredentials,
+  'not-registered': reasons.badCredentials,
+  'bad-name': reasons.badCredentials,
+  banned: reasons.banned,
+  'group-deleted': reasons.administrativeAction,
+  kicked: reasons.administrativeAction,
+  'no-room': reasons.quotaExceeded,
+  malformed: reasons.tooLarge,
+}
+
+export const reasonFor = (code: RefusalCode | undefined): number =>
+  (code && reasonsByCode[code]) ?? reasons.notAuthorized
 
 const violations: ReadonlySet<number> = new Set([
   reasons.malformed,

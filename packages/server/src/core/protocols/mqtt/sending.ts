@@ -3,8 +3,13 @@
  * once the log has committed that fact.
  */
 import type { LogIndex } from '@jwp/protocol'
-import type { Assignment, ProgressRow } from '../../broker/persistent/rows.js'
-import { noWait, type Ticket } from '../../broker/persistent/journal.js'
+import {
+  noWait,
+  type Assignment,
+  type ProgressRow,
+  type PendingEntry,
+  type SubscriptionOptions,
+} from '../../broker/services.js'
 import { Fifo } from './fifo.js'
 import { expirySecondsOf, type Stored } from './messages.js'
 import {
@@ -20,16 +25,18 @@ export interface SendingNeeds {
   readonly receiveMaximum: number
   readonly maximumPacketSize: number
   /** Queues a packet behind the earlier ones. */
-  send(packet: ServerPacket, after: Ticket): void
+  send(packet: ServerPacket, after: PendingEntry): void
   /** Logs `progress` in this turn, if the session is persistent. */
-  logProgress(): Ticket
-  isCommitted(ticket: Ticket): boolean
+  logProgress(): PendingEntry
+  isCommitted(pending: PendingEntry): boolean
+  /** It has been purged, or the current ACLs deny it. */
+  isWithdrawn(message: Stored): boolean
 }
 
 export interface Delivery extends Match {
   /** Without its payload once it is sent, so that a client that never acknowledges holds little memory. */
   message: Stored
-  /** Its place in the stream. 0: it has none, as a retained message, or after the log was truncated. */
+  /** Its log index in the stream. 0: it has none, as a retained message, or after the log was truncated. */
   index: LogIndex
   readonly isRetainedCopy: boolean
   /** Only of a job, which its group keeps track of instead of the session's progress. */
@@ -43,13 +50,20 @@ const maxInFlight = 1_024
 const maxExactlyOnce = 128
 /** Sending stops this many messages after the oldest unacknowledged one, which bounds the exceptions. */
 const maxSpan = 4_096
+/** Acknowledged messages beyond the mark add up over connections, and must fit a progress entry. */
+const maxAcknowledged = 32_768
 /** Both limits, while the client's user has no room for more. */
 export const leastWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
 
+export const unsent = (
+  { topic, index }: Pick<Stored, 'index' | 'topic'>,
+  { qos, identifier }: SubscriptionOptions,
+  after: LogIndex,
+): Assignment => ({ id: 0, state: qos === 1 ? 'qos-1' : 'qos-2', index, retained: topic, identifier, after })
+
 export class Sending {
-  readonly #needs: SendingNeeds
   readonly #queue = new Fifo<Delivery>()
   /** From the oldest unacknowledged message on, in order. */
   readonly #sent = new Fifo<Delivery>()
@@ -60,18 +74,24 @@ export class Sending {
   readonly #resumed = new Map<number, Assignment>()
   readonly #resumedAt = new Map<LogIndex, Assignment>()
   /** Released ids, which are free once that is committed. */
-  readonly #retired = new Map<number, Ticket>()
+  readonly #retired = new Map<number, PendingEntry>()
   #lastId: number
   /** Unacknowledged messages that were truncated from the log, each with the index that the log was truncated to. */
   #truncated: (readonly [Delivery, end: LogIndex])[] = []
+  /** The first of the queue, which were read in an earlier turn and may have been withdrawn since. */
+  #waited = 0
   queuedBytes = 0
 
   /** @param seed differs between connections, so that a late acknowledgement matches no new message */
-  constructor(needs: SendingNeeds, { acknowledged, assigned }: Omit<ProgressRow, 'mark'>, seed: number) {
-    this.#needs = needs
+  constructor(
+    private readonly needs: SendingNeeds,
+    { acknowledged, assigned }: Omit<ProgressRow, 'mark'>,
+    seed: number,
+  ) {
     this.#lastId = seed % maxId
     this.#acknowledged = new Set(acknowledged)
     for (const assignment of assigned) {
+      if (assignment.id === 0) continue
       this.#resumed.set(assignment.id, assignment)
       if (assignment.retained === undefined) this.#resumedAt.set(assignment.index, assignment)
       if (assignment.state === 'received') this.#release(assignment, noWait)
@@ -91,9 +111,19 @@ export class Sending {
     return this.#sent.length
   }
 
-  /** Assignments of the previous connection whose messages have not come again. */
-  get resumed(): Iterable<Assignment> {
-    return this.#resumed.values()
+  /** Whether the previous connection had this message in flight. */
+  isResumed(index: LogIndex): boolean {
+    return this.#resumedAt.has(index)
+  }
+
+  /** The retained messages above QoS 0 that wait in the queue, each after the message before it. */
+  *unsentRetained(): Generator<Assignment> {
+    let after = 0
+    for (const { id, qos, index, message, isRetainedCopy, subscriptionIds } of this.#queue) {
+      after = Math.max(after, index)
+      if (isRetainedCopy && id === 0 && qos > 0)
+        yield unsent(message, { qos, identifier: subscriptionIds[0] }, after)
+    }
   }
 
   /** @param id of the previous connection, for a retained message */
@@ -123,19 +153,21 @@ export class Sending {
     this.#queue.push({ ...match, message, index: 0, isRetainedCopy: false, onDone, id: 0, state: 'queued' })
   }
 
-  /** The stream has come this far, so earlier assignments that have not come again were purged or unsubscribed. */
+  /** The stream has come this far, so earlier assignments that have not come again were purged or are denied. */
   reached(position: LogIndex): void {
     for (const [index, assignment] of this.#resumedAt) {
       if (index > position) continue
       this.#resumedAt.delete(index)
-      if (assignment.state !== 'received') this.abandon(assignment)
+      if (assignment.state !== 'received') this.abandon(assignment.id)
     }
   }
 
   /** Frees the id of a message that cannot be sent again. The client may have it. */
-  abandon(assignment: Assignment): void {
-    if (assignment.state === 'qos-2') this.#release(assignment, this.#needs.logProgress())
-    else this.#resumed.delete(assignment.id)
+  abandon(id: number): void {
+    const assignment = this.#resumed.get(id)
+    if (assignment === undefined) return
+    if (assignment.state === 'qos-2') this.#release(assignment, this.needs.logProgress())
+    else this.#resumed.delete(id)
   }
 
   /**
@@ -143,23 +175,25 @@ export class Sending {
    * @param span a lower limit of `tracked`
    */
   pump(unixMs: number, span = maxSpan): void {
-    const { receiveMaximum, maximumPacketSize } = this.#needs
+    const { receiveMaximum, maximumPacketSize } = this.needs
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
       const { message, qos, retain, subscriptionIds } = next
       const dup = next.id !== 0
       const isFull =
         this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) ||
-        this.#sent.length >= (dup ? maxSpan : span)
+        this.#sent.length >= (dup ? maxSpan : span) ||
+        (!dup && this.#acknowledged.size >= maxAcknowledged)
       if (qos > 0 && (isFull || (qos === 2 && this.#exactlyOnce >= maxExactlyOnce))) return
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return
       this.#queue.shift()
+      const isWithdrawn = this.#waited-- > 0 && this.needs.isWithdrawn(message)
       this.queuedBytes -= message.payload.length
       if (qos > 0 && message.payload.length > 0)
         next.message = { ...message, payload: nothing, properties: undefined }
       const left = expirySecondsOf(message, unixMs)
       const { topic, payload, properties } = message
-      const expirySeconds = left === undefined ? undefined : Math.max(left, 1)
+      const expirySeconds = left !== undefined && left < 0 ? 1 : left
       const packet: OutgoingPublish = {
         type: 'publish',
         id,
@@ -173,16 +207,22 @@ export class Sending {
         subscriptionIds,
       }
       const isTooLarge = maximumPacketSize < Infinity && publishLength(packet) > maximumPacketSize
-      if (isTooLarge || (!dup && (left ?? 1) <= 0)) {
-        if (dup) this.abandon(this.#resumed.get(id)!)
-        next.onDone?.(isTooLarge)
+      if (isTooLarge || isWithdrawn || (!dup && (left ?? 0) < 0)) {
+        if (dup) this.abandon(id)
+        // Otherwise a later connection with a higher limit would get it out of order.
+        if (isTooLarge && qos > 0 && this.#sent.length > 0) this.#sent.push({ ...next, state: 'done' })
+        next.onDone?.(isTooLarge && !isWithdrawn)
         continue
       }
       if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')
       else next.onDone?.(false)
       // Otherwise the next server would send it under another id, as a new message.
-      this.#needs.send(packet, qos === 2 && !dup ? this.#needs.logProgress() : noWait)
+      this.needs.send(packet, qos === 2 && !dup ? this.needs.logProgress() : noWait)
     }
+  }
+
+  endTurn(): void {
+    this.#waited = this.#queue.length
   }
 
   /** Unknown ids are ignored: they may be from an earlier connection. */
@@ -194,26 +234,24 @@ export class Sending {
       if (delivery === undefined && this.#resumed.has(id)) return
       if (state === 'qos-2') delivery!.state = 'received'
       // Otherwise the client forgets the id, and the next server delivers the message again.
-      return this.#needs.send({ type: 'pubrel', id }, this.#needs.logProgress())
+      return this.needs.send({ type: 'pubrel', id }, this.needs.logProgress())
     }
     const expected = type === 'puback' ? 'qos-1' : type === 'pubrec' ? 'qos-2' : 'received'
     if (state !== expected) return
     delivery!.state = 'done'
     delivery!.onDone?.(false)
     this.#inFlight.delete(id)
-    while (this.#sent.first?.state === 'done') this.#sent.shift()
+    if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.add(delivery!.index)
+    // The mark passes these, and a session that logs no progress must forget them too.
+    while (this.#sent.first?.state === 'done') this.#acknowledged.delete(this.#sent.shift()!.index)
     if (state === 'qos-1') return
     this.#exactlyOnce--
-    if (delivery!.index > 0) this.#acknowledged.add(delivery!.index)
     // Otherwise a repeated PUBREL could release a newer message under this id.
-    this.#retired.set(id, this.#needs.logProgress())
+    this.#retired.set(id, this.needs.logProgress())
   }
 
-  /**
-   * @param position up to where the stream has been read
-   * @param isFinal include QoS 1, which may otherwise repeat
-   */
-  progress(position: LogIndex, isFinal: boolean): ProgressRow {
+  /** Everything up to the result is acknowledged. @param position up to where the stream has been read */
+  markAt(position: LogIndex): LogIndex {
     let mark = position
     for (const list of [this.#sent, this.#queue])
       for (const { index, state, qos } of list) {
@@ -221,20 +259,28 @@ export class Sending {
         mark = Math.min(mark, index - 1)
         break
       }
-    mark = Math.min(mark, this.#truncatedTo)
+    return Math.min(mark, this.#truncatedTo)
+  }
+
+  /** The assignments are in the order of sending. @param isFinal include QoS 1, which may otherwise repeat */
+  progress(position: LogIndex, isFinal: boolean): ProgressRow {
+    const mark = this.markAt(position)
     for (const index of this.#acknowledged) if (index <= mark) this.#acknowledged.delete(index)
     const acknowledged = new Set(this.#acknowledged)
     if (isFinal)
       for (const { index, state } of this.#sent) if (state === 'done' && index > mark) acknowledged.add(index)
-    const assigned = [...this.#resumed.values()]
-    for (const { id, index, state, message, isRetainedCopy, onDone } of isFinal || this.#exactlyOnce > 0
+    const assigned: Assignment[] = []
+    for (const { id, index, state, message, isRetainedCopy, subscriptionIds, onDone } of isFinal ||
+    this.#exactlyOnce > 0
       ? this.#inFlight.values()
       : []) {
       if (onDone !== undefined || (state === 'qos-1' && !isFinal)) continue
-      const place = isRetainedCopy ? { index: message.index, retained: message.topic } : { index }
-      assigned.push({ id, state: state as Assignment['state'], ...place })
+      const position = isRetainedCopy
+        ? { index: message.index, retained: message.topic, identifier: subscriptionIds[0] }
+        : { index }
+      assigned.push({ id, state: state as Assignment['state'], ...position })
     }
-    return { mark, acknowledged: [...acknowledged], assigned }
+    return { mark, acknowledged: [...acknowledged], assigned: [...assigned, ...this.#resumed.values()] }
   }
 
   /** Truncated messages get other indexes. Until they are acknowledged, the mark stays before them. */
@@ -248,7 +294,7 @@ export class Sending {
     for (const [index, assignment] of this.#resumedAt) {
       if (index <= end) continue
       this.#resumedAt.delete(index)
-      if (assignment.state !== 'received') this.abandon(assignment)
+      if (assignment.state !== 'received') this.abandon(assignment.id)
     }
   }
 
@@ -269,16 +315,16 @@ export class Sending {
     if (state !== 'qos-1') this.#exactlyOnce++
   }
 
-  #release({ id, index, retained }: Assignment, after: Ticket): void {
-    const place = retained === undefined ? index : 0
-    this.#track({ index: place, isRetainedCopy: false } as Delivery, id, 'received')
-    this.#needs.send({ type: 'pubrel', id }, after)
+  #release({ id, index, retained }: Assignment, after: PendingEntry): void {
+    const streamIndex = retained === undefined ? index : 0
+    this.#track({ index: streamIndex, isRetainedCopy: false } as Delivery, id, 'received')
+    this.needs.send({ type: 'pubrel', id }, after)
   }
 
   /** Undefined: all ids wait for the log. */
   #freeId(): number | undefined {
-    for (const [id, ticket] of this.#retired) {
-      if (!this.#needs.isCommitted(ticket)) break
+    for (const [id, pending] of this.#retired) {
+      if (!this.needs.isCommitted(pending)) break
       this.#retired.delete(id)
     }
     if (this.#retired.size + this.#resumed.size + this.#inFlight.size >= maxId) return undefined

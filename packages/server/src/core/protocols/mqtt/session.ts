@@ -1,48 +1,46 @@
 /** An MQTT session while this server holds it: subscriptions, delivery and its logged progress. */
-import { whyNoFilter, type LogIndex } from '@jwp/protocol'
-import { ArchivedBacklog } from '../../broker/delivery/archived-backlog.js'
-import type { MessageBatch } from '../../broker/delivery/stream-event.js'
-import { isShared, type Operation, type SubscriptionOptions } from '../../broker/persistent/rows.js'
-import { noWait, type Ticket } from '../../broker/persistent/journal.js'
-import { heapCosts } from '../../broker/quotas/heap-costs.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
+import { metaOf, whyNoFilter, type LogIndex } from '@jwp/protocol'
+import { isSysFilter } from '@jwp/protocol/internal'
+import type { MessageBatch } from '../../broker/common/stream-event.js'
+import {
+  isShared,
+  noWait,
+  heapCosts,
+  type Assignment,
+  type FormerRow,
+  type Holder,
+  type Operation,
+  type SubscriptionOptions,
+  type PendingEntry,
+} from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
+import { isLiveOnly } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
-import type { Holder } from './receiving.js'
 import { leastWindow, Sending } from './sending.js'
 import { Shares } from './shares.js'
-import { Subscriptions } from './subscriptions.js'
+import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
+import { levelFourKind } from '../../broker/common/level-four.js'
 
 const maxFilters = 65_536
-
-/** Whether messages that this stored session waits for are gone. */
-export function hasOverflowed(
-  needs: MqttNeeds,
-  filters: readonly string[],
-  after: LogIndex,
-  upTo = needs.log.base,
-): boolean {
-  if (after >= upTo || filters.length === 0) return false
-  return (
-    new ArchivedBacklog(needs, { filters, broadcasts: false, durable: [], away: [] }, after).missedIn(
-      after,
-      upTo,
-    ) > 0
-  )
-}
+/** Per filter. Each is compared with every message. */
+const maxFormer = 64
+/** Retained messages that wait for a session's next connection. */
+const maxUnsent = 1_024
 
 export class Session {
   readonly subscriptions = new Subscriptions()
   readonly sending: Sending
   readonly #shares: Shares
-  /** In order; each waits for its ticket and for those before it. */
-  readonly outgoing = new Fifo<readonly [ServerPacket, Ticket]>()
+  /** In order; each waits for its entry and for those before it. */
+  readonly outgoing = new Fifo<readonly [ServerPacket, PendingEntry]>()
   readonly queueing: Queueing
   /** QoS 0 messages up to here were published while the client was offline. */
   #connectedAt: LogIndex
-  #progressTicket = noWait
+  readonly #isBridge: boolean
+  #progressEntry = noWait
   #logged: LogIndex
   /** QoS 1 messages were acknowledged since progress was last logged. */
   hasAdvanced = false
@@ -51,12 +49,13 @@ export class Session {
     private readonly needs: MqttNeeds,
     private readonly client: ClientState,
     private readonly holder: Holder,
-    { receiveMaximum = Infinity, maximumPacketSize = Infinity }: Connect,
+    { receiveMaximum = Infinity, maximumPacketSize = Infinity, isBridge = false }: Connect,
   ) {
-    const { persistent, commit, streams, topicReaders, sessionJournal, retained } = needs
+    const { persistent, commit, streams, topicReaders, sessionOperations } = needs
     const { key, stamp } = holder
     const progress = persistent.get(key, 'p') ?? { mark: commit.applied, acknowledged: [], assigned: [] }
     this.#connectedAt = commit.applied
+    this.#isBridge = isBridge
     this.#logged = progress.mark
     this.sending = new Sending(
       {
@@ -64,7 +63,10 @@ export class Session {
         maximumPacketSize,
         send: (packet, after) => this.outgoing.push([packet, after]),
         logProgress: () => this.logProgress(),
-        isCommitted: ({ n }) => n <= sessionJournal.committed,
+        isWithdrawn: ({ topic, index, timestamp }) =>
+          timestamp <= needs.policies.purgedUpTo(topic) ||
+          !needs.readingRights.mayReadPast(client.id, topic, index),
+        isCommitted: ({ n }) => n <= sessionOperations.committed,
       },
       progress,
       stamp,
@@ -74,17 +76,12 @@ export class Session {
     for (const [filter, row] of persistent.all(key, 's'))
       if (isShared(filter)) this.#shares.resume(filter, row)
       else this.subscriptions.set(filter, row)
-    for (const assignment of [...this.sending.resumed]) {
-      if (assignment.retained === undefined) continue
-      const row = retained.of(assignment.retained)
-      if (row?.index === assignment.index && needs.readingRights.mayReadPast(client.id, row.topic, row.index))
-        this.queueing.queueRetained(row, { qos: 2 }, assignment.id)
-      else this.sending.abandon(assignment)
-    }
-    topicReaders.add(client.id, this.subscriptions.all.keys())
+    for (const row of persistent.formerOf(key)) this.#addFormer(row)
+    this.queueing.resumeRetained(progress.assigned)
+    topicReaders.add(client.id, [...this.subscriptions.all.keys(), ...this.subscriptions.former.keys()])
     const after =
       this.subscriptions.reliable().length === 0 ? commit.applied : Math.min(progress.mark, commit.applied)
-    streams.join(client.id, { format: 'plain', taken: 'topics', after, joinedAt: commit.applied })
+    streams.join(client.id, { format: 'plain', taken: 'topics', after })
   }
 
   /** Whether these messages can go out as the QoS 0 packets that all such subscribers share. */
@@ -100,30 +97,38 @@ export class Session {
   deliver(batches: readonly MessageBatch[]): void {
     this.queueing.deliver(batches, (message) => {
       const match = this.subscriptions.match(message, this.holder.key)
-      return match !== undefined && (match.qos > 0 || message.index > this.#connectedAt) ? match : undefined
+      if (match === undefined || message.index > this.#connectedAt) return match
+      return (match.qos > 0 && !isLiveOnly(message)) || this.sending.isResumed(message.index)
+        ? match
+        : undefined
     })
   }
 
   subscribe({ id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>): void {
-    const { commit, topicReaders, readingRights, retained, sessionJournal } = this.needs
+    const { commit, topicReaders, readingRights, retained, sessionOperations } = this.needs
     const { key, stamp, isPersistent } = this.holder
-    let ticket = noWait
+    let pending = noWait
     let isFull = false
-    const store = (filter: string, options: SubscriptionOptions): void => {
-      const at = sessionJournal.positionAt(commit.applied)
-      if (isPersistent) ticket = sessionJournal.add({ does: 'subscribe', key, stamp, filter, ...options, at })
+    const store = (filter: string, options: SubscriptionOptions & { keepsFormer?: true }): void => {
+      const at = sessionOperations.positionAt(commit.applied)
+      if (isPersistent)
+        pending = sessionOperations.add({ does: 'subscribe', key, stamp, filter, ...options, at })
     }
+    const hasRoom = (filter: string, retainedCount: number): boolean =>
+      this.needs.admission.takeSubscription(this.client, this.holder, filter, retainedCount) === undefined
     const granted = asked.map(({ filter, retainHandling, ...options }): number => {
       if (isShared(filter)) {
-        if (!this.#takeRoom(filter, 0)) return reasons.quotaExceeded
+        if (!hasRoom(filter, 0)) return reasons.quotaExceeded
         const [reason, joined] = this.#shares.subscribe(filter, options)
-        if (joined.n > ticket.n) ticket = joined
+        if (joined.n > pending.n) pending = joined
         if (reason < reasons.unspecified) store(filter, options)
         return reason
       }
-      // Nothing is published under other reserved names, but clients commonly ask for `$SYS/#`.
-      if (whyNoFilter(filter) !== undefined)
-        return whyNoFilter(filter.replace(/^\$/, '_')) === undefined ? options.qos : reasons.badFilter
+      if (whyNoFilter(filter) !== undefined) {
+        if (whyNoFilter(filter.replace(/^\$/, '_')) !== undefined) return reasons.badFilter
+        // Nothing is published under other reserved names.
+        if (!isSysFilter(filter)) return options.qos
+      }
       if (!readingRights.mayUseFilter(this.client, filter)) return reasons.notAuthorized
       const before = this.subscriptions.all.get(filter)
       const wantsRetained = retainHandling === 0 || (retainHandling === 1 && before === undefined)
@@ -132,60 +137,70 @@ export class Session {
         before === undefined ? isFull || this.subscriptions.all.size >= maxFilters : isFull && wantsRetained
       )
         return reasons.quotaExceeded
-      const rows = wantsRetained ? retained.matching(filter) : []
-      if (!this.#takeRoom(filter, rows.length)) {
+      let rows = wantsRetained ? retained.matching(filter) : []
+      // After an outage, a bridge's own old values would overwrite the newer ones at its site.
+      if (this.#isBridge && options.noLocal === true)
+        rows = rows.filter(({ line }) => metaOf(line, this.needs.platform).session !== key)
+      if (!hasRoom(filter, rows.length)) {
         // Each further lookup could take as long.
         isFull ||= rows.length > 0
         return reasons.quotaExceeded
       }
-      this.subscriptions.set(filter, { ...options, after: before?.after ?? commit.applied })
+      const kept =
+        before === undefined || haveSameOptions(before, options) ? 'needless' : this.#keepFormer(filter)
+      if (kept === 'no-room' && options.qos < before!.qos) return reasons.quotaExceeded
+      const isNew = before === undefined || kept === 'here' || kept === 'stored'
+      this.subscriptions.set(filter, { ...options, after: isNew ? commit.applied : before.after })
       topicReaders.add(this.client.id, [filter])
-      store(filter, options)
+      store(filter, kept === 'stored' ? { ...options, keepsFormer: true } : options)
       this.queueing.expectRetained(rows, options)
       return options.qos
     })
     // The mark may be old, since it follows the log only while there are subscriptions that need it.
     this.logProgress()
-    this.outgoing.push([{ type: 'suback', id, reasons: granted }, ticket])
+    this.outgoing.push([{ type: 'suback', id, reasons: granted }, pending])
   }
 
   unsubscribe({ id, filters }: Extract<ClientPacket, { type: 'unsubscribe' }>): void {
+    const { commit, persistent, sessionOperations, topicReaders } = this.needs
     const { key, stamp, isPersistent } = this.holder
-    let ticket = noWait
+    let pending = noWait
     const results = filters.map((filter) => {
       const left = this.#shares.unsubscribe(filter)
-      const isKnown =
-        this.subscriptions.all.has(filter) || this.needs.persistent.get(key, 's', filter) !== undefined
-      if (left === undefined && !isKnown) return reasons.noSubscriptionExisted
-      ticket = left ?? ticket
+      const row = this.subscriptions.all.get(filter)
+      if (left === undefined && row === undefined) return reasons.noSubscriptionExisted
+      if (left !== undefined && left.n > pending.n) pending = left
+      const isStored = row !== undefined && isSpecial(row) && this.#keepFormer(filter) === 'stored'
+      const at = isStored ? sessionOperations.positionAt(commit.applied) : undefined
       this.subscriptions.set(filter, undefined)
-      if (isPersistent) ticket = this.needs.sessionJournal.add({ does: 'unsubscribe', key, stamp, filter })
+      if (!this.subscriptions.former.has(filter)) topicReaders.remove(this.client.id, [filter])
+      // A session that ends with this connection may have been resumed, and its row keeps a group alive.
+      if (isPersistent || persistent.get(key, 's', filter) !== undefined)
+        pending = sessionOperations.add({ does: 'unsubscribe', key, stamp, filter, at })
       return reasons.success
     })
-    this.needs.topicReaders.remove(this.client.id, filters)
-    this.outgoing.push([{ type: 'unsuback', id, reasons: results }, ticket])
+    this.outgoing.push([{ type: 'unsuback', id, reasons: results }, pending])
   }
 
   /** @returns whether it must be called again after the next turn, even without input */
   advance(): boolean {
-    const { streams, calendar, quotas } = this.needs
+    const { streams, wallClock } = this.needs
     const { sending, queueing, client } = this
     const position = queueing.position ?? 0
     queueing.fill()
     sending.reached(position)
-    if (sending.queued > 0 && !streams.isBlocked(client.id)) {
-      // Messages in flight are logged when the connection ends.
-      const isTight = [quotas.mqttQueues, quotas.mqttPacketIds].some(
-        (each) => each.roomOf(client.member!.username) < 1,
-      )
-      sending.pump(calendar.hybridMs, isTight ? leastWindow : undefined)
-    }
+    if (sending.queued > 0 && !streams.isBlocked(client.id))
+      sending.pump(wallClock.hybridMs, this.#isTight ? leastWindow : undefined)
+    const hasFormer = this.subscriptions.former.size > 0
+    if (hasFormer) this.#dropFormer(position)
+    sending.endTurn()
     // This turn's packets are held until it ends, so they count until the next one.
     queueing.account()
     return (
       queueing.hasRetained ||
       this.outgoing.length > 0 ||
       position < this.#connectedAt ||
+      (hasFormer && position < this.subscriptions.newest) ||
       (sending.queued > 0 && sending.inFlight === 0)
     )
   }
@@ -201,15 +216,15 @@ export class Session {
     )
   }
 
-  logProgress(): Ticket {
-    if (!this.holder.isPersistent || this.#progressTicket.n === Infinity) return this.#progressTicket
-    return (this.#progressTicket = this.needs.sessionJournal.add(() => this.#operation(false)))
+  logProgress(): PendingEntry {
+    if (!this.holder.isPersistent || this.#progressEntry.n === Infinity) return this.#progressEntry
+    return (this.#progressEntry = this.needs.sessionOperations.add(() => this.#operation(false)))
   }
 
   /** Call before the client's stream is removed. */
   end(): void {
-    const final = this.#operation(true)
-    if (final !== undefined && this.holder.isPersistent) this.needs.sessionJournal.add(final)
+    const final = this.holder.isPersistent ? this.#operation(true) : undefined
+    if (final !== undefined) this.needs.sessionOperations.add(final)
   }
 
   truncateTo(end: LogIndex): void {
@@ -220,28 +235,72 @@ export class Session {
     this.sending.truncateTo(end)
   }
 
+  /** Its user has no room for more messages in flight, which are logged when the connection ends. */
+  get #isTight(): boolean {
+    const { mqttQueues, mqttPacketIds } = this.needs.quotas
+    return [mqttQueues, mqttPacketIds].some((each) => each.roomOf(this.client.member!.username) < 1)
+  }
+
+  /** Nothing up to here is read from the log again. */
+  #markAt(position: LogIndex): LogIndex {
+    return this.holder.isPersistent ? this.sending.markAt(position) : position
+  }
+
+  /** Lets a subscription that is about to change go on applying to the messages so far (MQTT-3.8.4-4, MQTT-3.10.4-3). */
+  #keepFormer(filter: string): 'needless' | 'no-room' | 'here' | 'stored' {
+    const { admission, commit, levelGate } = this.needs
+    const { all, former } = this.subscriptions
+    const row = { ...all.get(filter)!, filter, until: commit.applied }
+    if (Math.max(row.after, this.#markAt(this.queueing.position ?? 0)) >= row.until) return 'needless'
+    if ((former.get(filter)?.length ?? 0) >= maxFormer || former.size >= maxFilters) return 'no-room'
+    const isStored = this.holder.isPersistent && levelGate.open(levelFourKind) === undefined
+    if (admission.takeFormer(this.client.member!, this.holder, row, isStored) !== undefined) return 'no-room'
+    this.#addFormer(row)
+    return isStored ? 'stored' : 'here'
+  }
+
+  #addFormer(row: FormerRow): void {
+    this.subscriptions.addFormer(row)
+    this.needs.connectionUsage.add(this.client.id, heapCosts.mqttFormerSubscription(row.filter))
+  }
+
+  #dropFormer(position: LogIndex): void {
+    const { connectionUsage, topicReaders } = this.needs
+    const { subscriptions, client } = this
+    const over = subscriptions.reached(position, this.#markAt(position))
+    for (const { filter } of over) {
+      connectionUsage.add(client.id, -heapCosts.mqttFormerSubscription(filter))
+      if (!subscriptions.all.has(filter) && !subscriptions.former.has(filter))
+        topicReaders.remove(client.id, [filter])
+    }
+    // That deletes their rows.
+    if (over.length > 0) this.logProgress()
+  }
+
+  /** Leaves out what servers below feature level 4 would store differently. */
+  #storable(assigned: readonly Assignment[]): readonly Assignment[] {
+    const isNewer = assigned.some(({ id, identifier }) => id === 0 || identifier !== undefined)
+    if (!isNewer || this.needs.levelGate.open(levelFourKind) === undefined) return assigned
+    return assigned.flatMap((each) => (each.id === 0 ? [] : [{ ...each, identifier: undefined }]))
+  }
+
   #operation(isFinal: boolean): Operation | undefined {
-    const { sessionJournal, commit } = this.needs
+    const { sessionOperations, commit } = this.needs
     const { position } = this.queueing
     if (position === undefined) return undefined
     const progress = this.sending.progress(position, isFinal)
     this.#logged = progress.mark
     this.hasAdvanced = false
     const { key, stamp } = this.holder
-    return { does: 'progress', key, stamp, at: sessionJournal.positionAt(commit.applied), ...progress }
-  }
-
-  /** Claims the room for a subscription, if it is new. @returns false if there is none */
-  #takeRoom(filter: string, retainedCount: number): boolean {
-    const { quotas, persistent, topicReaders } = this.needs
-    const { key, isPersistent } = this.holder
-    const { username } = this.client.member!
-    const isNew = !isShared(filter) && !topicReaders.filtersOf(this.client.id).has(filter)
-    const bytes = (isNew ? heapCosts.filter(filter) : 0) + heapCosts.waitingRetained(retainedCount)
-    if (quotas.connectionMemory.whyNot(username, bytes) !== undefined) return false
-    if (!isPersistent || persistent.get(key, 's', filter) !== undefined) return true
-    return (
-      quotas.mqttStored.take(`${key}/s${filter}`, username, heapCosts.mqttSubscription(filter)) === undefined
-    )
+    const unsent = isFinal ? this.queueing.unsentRetained(this.#isTight ? leastWindow : maxUnsent) : []
+    const assigned = this.#storable([...progress.assigned, ...unsent])
+    return {
+      does: 'progress',
+      key,
+      stamp,
+      at: sessionOperations.positionAt(commit.applied),
+      ...progress,
+      assigned,
+    }
   }
 }

@@ -1,21 +1,26 @@
 /** One connection's shared subscriptions: `$share/NAME/FILTER` makes it a member of that consumer group. */
-import { whyNoFilter, whyNoGroupName, type Refusal } from '@jwp/protocol'
-import { Membership } from '../../broker/groups/membership.js'
-import type { Slice } from '../../broker/history/chunks.js'
-import { noWait, type Ticket } from '../../broker/persistent/journal.js'
-import type { SubscriptionOptions } from '../../broker/persistent/rows.js'
-import type { ClientState } from '../../broker/sessions/client-state.js'
-import { storedMessagesOf } from './messages.js'
-import { reasonFor, type MqttNeeds } from './needs.js'
+import { whyNoFilter, whyNoGroupName, type LogIndex, type Refusal } from '@jwp/protocol'
+import {
+  Membership,
+  noWait,
+  type Slice,
+  type SubscriptionOptions,
+  type PendingEntry,
+} from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
+import { isLiveOnly, storedMessagesOf } from './messages.js'
+import type { MqttNeeds } from './needs.js'
 import { reasons, type QoS } from './packets.js'
+import { reasonFor } from './refusals.js'
 import type { Sending } from './sending.js'
 
 /** Unacknowledged messages per subscription. More would let a slow member take work that others could do. */
 const maxCapacity = 64
+const tooLarge = "the message exceeds the MQTT client's maximum packet size"
 
 export class Shares {
   readonly #all = new Map<string, { options: SubscriptionOptions; readonly membership: Membership }>()
-  /** Stored subscriptions that the ACLs deny. */
+  /** Stored subscriptions that could not join their groups. */
   readonly #suspended = new Map<string, SubscriptionOptions>()
 
   constructor(
@@ -27,7 +32,7 @@ export class Shares {
 
   /** For a stored subscription. Like any other, one that is denied delivers again once it is allowed. */
   resume(shared: string, options: SubscriptionOptions): void {
-    if (this.subscribe(shared, options)[0] !== reasons.notAuthorized) return
+    if (this.subscribe(shared, options)[0] < reasons.unspecified) return
     this.#suspended.set(shared, options)
     this.needs.members.whenRulesChange(this.client.id, () => {
       for (const each of [...this.#suspended]) this.resume(...each)
@@ -35,53 +40,74 @@ export class Shares {
   }
 
   /** QoS 2 is granted as 1: a job moves to another member when its connection ends. @returns the reason code */
-  subscribe(shared: string, asked: SubscriptionOptions): readonly [reason: number, Ticket] {
+  subscribe(
+    shared: string,
+    asked: SubscriptionOptions & { readonly after?: LogIndex },
+  ): readonly [reason: number, PendingEntry] {
     const options = { ...asked, qos: Math.min(asked.qos, 1) }
     const known = this.#all.get(shared)
     if (known !== undefined) {
       known.options = options
-      return [options.qos, known.membership.ticket]
+      return [options.qos, known.membership.pending]
     }
     const [, name = '', ...levels] = shared.split('/')
     const filter = levels.join('/')
-    if ((whyNoGroupName(name) ?? whyNoFilter(filter) ?? whyNoFilter(shared.slice(1))) !== undefined)
+    // The session stores all of `shared` as a filter, so it has the limits of one.
+    if ((whyNoGroupName(name) ?? whyNoFilter(filter) ?? whyNoFilter(`_${shared.slice(1)}`)) !== undefined)
       return [reasons.badFilter, noWait]
     const capacity = Math.min(this.receiveMaximum, maxCapacity)
+    const { after = this.needs.commit.applied } = asked
+    const { groups, commit } = this.needs
+    const wasDeserted = groups.all.get(groups.idOf({ name, filter }))?.members.size === 0
+    const desertedUpTo = wasDeserted ? commit.applied : 0
     const membership = this.needs.members.join(
       this.client,
       { name, filter, lifetime: 'shared', capacity },
       {
         joined: () => undefined,
-        take: (slices, first) => this.#send(shared, slices, first),
+        take: (slices, first) => this.#send(shared, slices, first, desertedUpTo),
+        missed: ({ missed: total, missedUpTo = Infinity }, before) => {
+          const known = before?.missed ?? 0
+          if (total > known && missedUpTo > after && this.#all.get(shared)!.options.qos > 0)
+            this.needs.outbox.sendToClient(this.client.id, { type: 'jobs-missed', id: 0, total, known })
+        },
         ended: (why) => this.#disconnect(why),
       },
     )
     if (!(membership instanceof Membership)) return [subackReasonFor(membership), noWait]
     this.#suspended.delete(shared)
     this.#all.set(shared, { options, membership })
-    return [options.qos, membership.ticket]
+    return [options.qos, membership.pending]
   }
 
   /** Undefined: there is no such subscription. */
-  unsubscribe(shared: string): Ticket | undefined {
+  unsubscribe(shared: string): PendingEntry | undefined {
     const membership = this.#all.get(shared)?.membership
     this.#all.delete(shared)
-    this.#suspended.delete(shared)
-    return membership && this.needs.members.leave(membership, false)
+    if (this.#suspended.delete(shared)) return noWait
+    return membership && this.needs.members.leave(membership, { isLost: false })
   }
 
-  #send(shared: string, slices: readonly Slice[], first: number): void {
+  /** @param desertedUpTo the group had no connected member at this index */
+  #send(shared: string, slices: readonly Slice[], first: number, desertedUpTo: LogIndex): void {
     const { platform, groups, outbox } = this.needs
     const { options, membership } = this.#all.get(shared)!
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
     // MQTT discards a message that exceeds the client's packet size. A group with attempts keeps it as a dead letter.
-    const hasAttempts = groups.all.get(membership.group)!.row.maxAttempts > 0
+    const { maxAttempts, lifetime } = groups.all.get(membership.group)!.row
+    const hasAttempts = maxAttempts > 0
     for (const [k, { run, index }] of slices.entries()) {
       const message = storedMessagesOf({ run, first: index, format: 'plain', past: 'job' }, platform)[0]!
+      if (index <= desertedUpTo && lifetime === 'shared' && isLiveOnly(message)) {
+        membership.settle(first + k, 'done')
+        continue
+      }
       const qos = Math.min(options.qos, message.qos) as QoS
       const retain = options.retainAsPublished === true && message.isRetained
       this.sending.addJob(message, { qos, retain, subscriptionIds }, (isTooLarge) =>
-        membership.settle(first + k, isTooLarge && hasAttempts ? 'failed' : 'done'),
+        isTooLarge && hasAttempts
+          ? membership.settle(first + k, 'failed', tooLarge)
+          : membership.settle(first + k, 'done'),
       )
     }
     outbox.adapter!.wake(this.client.id)
@@ -91,7 +117,7 @@ export class Shares {
   #disconnect(why: Refusal): void {
     const { outbox, sessions } = this.needs
     if (sessions.get(this.client.id) === undefined) return
-    outbox.sendToClient(this.client.id, { command: 'CONSUME_FAILED', id: 0, ...why })
+    outbox.sendToClient(this.client.id, { type: 'refused', request: 'membership', id: 0, ...why })
     sessions.close(this.client)
   }
 }

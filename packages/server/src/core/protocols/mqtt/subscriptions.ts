@@ -1,6 +1,10 @@
-/** One session's subscriptions, and what they make of a message. */
-import type { SubscriptionRow } from '../../broker/persistent/rows.js'
-import { TopicTree } from '../../broker/topic-tree.js'
+/**
+ * One session's subscriptions, and what they make of a message. A message is matched when it is read, but by the
+ * subscriptions of the time when it was published. So one that is replaced or ended stays until its backlog is delivered.
+ */
+import type { LogIndex } from '@jwp/protocol'
+import type { FormerRow, SubscriptionOptions, SubscriptionRow } from '../../broker/services.js'
+import { TopicTree } from '../../broker/common/topic-tree.js'
 import type { Stored } from './messages.js'
 import type { QoS } from './packets.js'
 
@@ -13,11 +17,30 @@ export interface Match {
 
 const noIds: readonly number[] = []
 
+type Row = SubscriptionRow & { readonly until?: LogIndex }
+
+/** It has a QoS or an option, and so needs more than the bytes that all subscribers share. */
+export const isSpecial = ({ qos, noLocal, retainAsPublished, identifier }: SubscriptionOptions): boolean =>
+  qos > 0 || noLocal === true || retainAsPublished === true || identifier !== undefined
+
+export const haveSameOptions = (a: SubscriptionOptions, b: SubscriptionOptions): boolean =>
+  a.qos === b.qos &&
+  a.identifier === b.identifier &&
+  (a.noLocal === true) === (b.noLocal === true) &&
+  (a.retainAsPublished === true) === (b.retainAsPublished === true)
+
 export class Subscriptions {
   readonly all = new Map<string, SubscriptionRow>()
   readonly #tree = new TopicTree<SubscriptionRow>()
-  #last: { readonly topic: string; readonly rows: readonly SubscriptionRow[] } | undefined
-  /** How many have a QoS or an option, and so need more than the bytes that all subscribers share. */
+  /** By filter. */
+  readonly former = new Map<string, readonly FormerRow[]>()
+  readonly #formerTree = new TopicTree<readonly FormerRow[]>()
+  /** No former subscription ends before this index. */
+  #firstUntil = Infinity
+  /** The stream had been read up to here at the end of the last turn. */
+  #position = 0
+  #last: { readonly topic: string; readonly rows: readonly Row[] } | undefined
+  /** How many are special. A filter with former subscriptions counts as one. */
   special = 0
   noLocal = 0
   /** All subscriptions apply after this index. */
@@ -37,22 +60,52 @@ export class Subscriptions {
     this.newest = Math.max(this.newest, row.after)
   }
 
+  addFormer(row: FormerRow): void {
+    this.#setFormer(row.filter, [...(this.former.get(row.filter) ?? []), row])
+  }
+
+  /** @param mark nothing up to here can be read again. @returns the former subscriptions that are over */
+  reached(position: LogIndex, mark: LogIndex): FormerRow[] {
+    this.#position = position
+    if (mark < this.#firstUntil) return []
+    this.#firstUntil = Infinity
+    return [...this.former].flatMap(([filter, rows]) => {
+      this.#setFormer(
+        filter,
+        rows.filter(({ until }) => until > mark),
+      )
+      return rows.filter(({ until }) => until <= mark)
+    })
+  }
+
   truncateTo(end: number): void {
+    const clip = (row: FormerRow): FormerRow => ({ ...row, until: Math.min(row.until, end) })
+    for (const [filter, rows] of this.former) this.#setFormer(filter, rows.map(clip))
     for (const [filter, row] of this.all) if (row.after > end) this.set(filter, { ...row, after: end })
     this.newest = Math.min(this.newest, end)
   }
 
   /** The filters whose messages must not be lost. */
   reliable(): string[] {
-    return [...this.all].filter(([, { qos }]) => qos > 0).map(([filter]) => filter)
+    const filters = new Set([...this.all].filter(([, { qos }]) => qos > 0).map(([filter]) => filter))
+    for (const [filter, rows] of this.former)
+      if (rows.some(({ qos, until }) => qos > 0 && until > this.#position)) filters.add(filter)
+    return [...filters]
   }
 
   match(message: Stored, session: string): Match | undefined {
     const { topic } = message
-    if (this.#last?.topic !== topic) this.#last = { topic, rows: this.#tree.matchedBy(topic) }
+    if (this.#last?.topic !== topic) {
+      const rows = this.#tree.matchedBy(topic)
+      this.#last = {
+        topic,
+        rows: this.former.size === 0 ? rows : rows.concat(this.#formerTree.matchedBy(topic).flat()),
+      }
+    }
     let [qos, retain, subscriptionIds] = [-1, false, noIds]
     for (const row of this.#last.rows) {
-      if (message.index <= row.after || (row.noLocal === true && message.session === session)) continue
+      if (message.index <= row.after || message.index > (row.until ?? Infinity)) continue
+      if (row.noLocal === true && message.session === session) continue
       qos = Math.max(qos, row.qos)
       retain ||= row.retainAsPublished === true && message.isRetained
       if (row.identifier !== undefined) subscriptionIds = [...subscriptionIds, row.identifier]
@@ -63,7 +116,21 @@ export class Subscriptions {
   #count(row: SubscriptionRow | undefined, more: number): void {
     if (row === undefined) return
     if (row.noLocal === true) this.noLocal += more
-    if (row.qos > 0 || row.noLocal === true || row.retainAsPublished === true || row.identifier !== undefined)
-      this.special += more
+    if (isSpecial(row)) this.special += more
+  }
+
+  #setFormer(filter: string, rows: readonly FormerRow[]): void {
+    this.special += Number(rows.length > 0) - Number(this.former.has(filter))
+    this.#last = undefined
+    if (rows.length === 0) {
+      this.former.delete(filter)
+      return this.#formerTree.delete(filter)
+    }
+    this.former.set(filter, rows)
+    this.#formerTree.set(filter, rows)
+    for (const { until } of rows) {
+      this.#firstUntil = Math.min(this.#firstUntil, until)
+      this.newest = Math.max(this.newest, until)
+    }
   }
 }

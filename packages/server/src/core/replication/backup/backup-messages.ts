@@ -4,25 +4,19 @@
  * however long it takes to write.
  */
 import { inBatches, maxBatchBytes, countOf, type LogRun, type ServerMessageOf } from '@jwp/protocol'
-import type { Commit } from '../log/commit.js'
-import type { Log } from '../log/log.js'
 import { SnapshotParts } from '../log/snapshot-parts.js'
 import { baseSnapshot, type BaseSnapshotNeeds } from '../log/base-snapshot.js'
-import type { ServerOptions } from '../../options.js'
+import type { TreeParts } from '../parts.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>
-
-export interface BackupMessagesNeeds extends BaseSnapshotNeeds {
-  readonly log: Pick<Log, 'base' | 'baseline' | 'copyUpTo'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly options: Pick<ServerOptions, 'limits'>
-}
 
 /**
  * Of now, even if the messages are taken later: runs and rows never change. A caller that does not take them all must
  * call `return`.
  */
-export function backupMessages(needs: BackupMessagesNeeds): IterableIterator<BackupMessage> {
+export function backupMessages(
+  needs: BaseSnapshotNeeds & Pick<TreeParts, 'commit' | 'log' | 'options'>,
+): IterableIterator<BackupMessage> {
   const { log, commit, options } = needs
   const parts = new SnapshotParts(baseSnapshot(needs), options.limits.snapshotRows)
   // What is not applied yet may still be cut.

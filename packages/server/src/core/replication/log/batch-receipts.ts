@@ -4,12 +4,11 @@
  * child a frame and a turn. If no LOG follows, the receipt is sent alone.
  */
 import type { LinkId, ServerMessageOf } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
+import { earliest } from '../../base/earliest.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Child } from '../tree/child.js'
-import type { LinkTable } from '../tree/link-table.js'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { TurnTime } from '../../turn-time.js'
+import type { TreeParts } from '../parts.js'
 
 /**
  * How long a receipt waits for a LOG. Raise: fewer frames when the log is slow to return. Lower: a child's graceful
@@ -33,19 +32,14 @@ interface Receipts {
   isLate: boolean
 }
 
-export interface BatchReceiptsNeeds {
-  readonly time: TurnTime
-  readonly links: Pick<LinkTable, 'send'>
+export interface BatchReceiptsNeeds extends Pick<TreeParts, 'links' | 'time'> {
   readonly persistence: Pick<Persistence, 'onceStored' | 'whenStored'>
 }
 
 export class BatchReceipts implements TreeListener {
-  readonly #needs: BatchReceiptsNeeds
   readonly #ofChildren = new Map<LinkId, Receipts>()
 
-  constructor(needs: BatchReceiptsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: BatchReceiptsNeeds) {}
 
   /** A batch from this child has entered our queue. */
   received(link: LinkId, { batch, confirm }: ServerMessageOf<'UP'>): void {
@@ -74,7 +68,7 @@ export class BatchReceipts implements TreeListener {
   flush(): void {
     for (const [link, receipts] of this.#ofChildren) {
       if (receipts.received !== receipts.storing) this.#store(link, receipts)
-      if (receipts.dueMs === undefined || receipts.dueMs > this.#needs.time.nowMs) continue
+      if (receipts.dueMs === undefined || receipts.dueMs > this.needs.time.nowMs) continue
       receipts.dueMs = undefined
       if (receipts.stored === receipts.confirmed) receipts.isLate = true
       else this.#sendReceipt(link)
@@ -98,7 +92,7 @@ export class BatchReceipts implements TreeListener {
   }
 
   #store(link: LinkId, receipts: Receipts): void {
-    const { time, persistence } = this.#needs
+    const { time, persistence } = this.needs
     const { received, isAwaited } = receipts
     receipts.storing = received
     receipts.isAwaited = false
@@ -116,6 +110,6 @@ export class BatchReceipts implements TreeListener {
 
   #sendReceipt(link: LinkId): void {
     const batch = this.take(link)
-    if (batch !== undefined) this.#needs.links.send(link, { type: 'HELD', batch })
+    if (batch !== undefined) this.needs.links.send(link, { type: 'HELD', batch })
   }
 }

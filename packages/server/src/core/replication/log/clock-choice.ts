@@ -70,11 +70,16 @@ export class ClockChoice {
     return this.#distance.ranOut >= silentAfter
   }
 
-  /** The current clock's timeout. `unknownMs` applies until its latency has been measured. */
+  /** How long the current clock may take. `unknownMs` applies until its latency has been measured. */
+  expectedMs(leastMs: number, unknownMs = leastMs): number {
+    const oneWayMs = this.#distance.latencies.medianMs()
+    return oneWayMs === undefined ? unknownMs : Math.max(leastMs, Math.ceil(8 * oneWayMs))
+  }
+
+  /** `expectedMs`, backed off after timeouts. */
   timeoutMs(leastMs: number, unknownMs = leastMs): number {
-    const { latencies, ranOut } = this.#distance
-    const oneWayMs = latencies.medianMs()
-    const expectedMs = oneWayMs === undefined ? unknownMs : Math.max(leastMs, Math.ceil(8 * oneWayMs))
+    const expectedMs = this.expectedMs(leastMs, unknownMs)
+    const { ranOut } = this.#distance
     return Math.max(expectedMs, Math.min(longestTimeoutMs, expectedMs * 2 ** Math.min(16, ranOut)))
   }
 

@@ -15,8 +15,6 @@ interface CachedBlock {
 const maxBlocks = 128
 
 export class ColdBlocks {
-  readonly #store: LogStore
-  readonly #maxBytes: number
   /** Ascending and disjoint. */
   #blocks: CachedBlock[] = []
   /** Least recently used first. */
@@ -24,10 +22,10 @@ export class ColdBlocks {
   #latest: CachedBlock | undefined
   #bytes = 0
 
-  constructor(store: LogStore, maxBytes: number) {
-    this.#store = store
-    this.#maxBytes = maxBytes
-  }
+  constructor(
+    private readonly store: LogStore,
+    private readonly maxBytes: number,
+  ) {}
 
   /**
    * The block that contains `index`. It may begin below the log's base.
@@ -41,7 +39,7 @@ export class ColdBlocks {
     if (block === undefined || block.first > index) {
       const isSequential = latest?.runs.last === index - 1 || latest?.first === index + 1
       block = this.#insert(this.#read(index, validUpTo, !isSequential))
-      if (isSequential && index > latest.first) this.#store.prefetch?.(block.first)
+      if (isSequential && index > latest.first) this.store.prefetch?.(block.first)
     }
     this.#byUse.delete(block)
     this.#byUse.add(block)
@@ -59,7 +57,7 @@ export class ColdBlocks {
   #read(index: LogIndex, validUpTo: LogIndex, isSparse: boolean): CachedBlock {
     let stored: StoredBlock
     try {
-      stored = this.#store.read(index, isSparse)
+      stored = this.store.read(index, isSparse)
     } catch (error) {
       throw new LogUnreadable((error as Error).message, { cause: error })
     }
@@ -72,7 +70,7 @@ export class ColdBlocks {
       else runs.append(run)
     }
     runs.truncateTo(validUpTo)
-    return { first: stored.first, runs, bytes: Math.max(bytes, this.#maxBytes / maxBlocks) }
+    return { first: stored.first, runs, bytes: Math.max(bytes, this.maxBytes / maxBlocks) }
   }
 
   #insert(block: CachedBlock): CachedBlock {
@@ -81,7 +79,7 @@ export class ColdBlocks {
     this.#blocks.splice(slot, 0, block)
     this.#bytes += block.bytes
     for (const oldest of this.#byUse) {
-      if (this.#bytes <= this.#maxBytes) break
+      if (this.#bytes <= this.maxBytes) break
       this.#remove(oldest)
     }
     return block

@@ -3,49 +3,37 @@
  * other servers receive the index with the log.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
 import type { AloneCheck } from '../tree/alone-check.js'
 import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
-import type { TurnChanges } from '../../turn-changes.js'
 import type { InSyncChildren } from './in-sync-children.js'
 import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
+import type { Shared } from '../../base/shared.js'
 
 /** A lone root waits for its first child once that lacks no more than this share of the retention, and these bytes. */
 const nearShare = 1 / 256
 const nearBytes = 1_048_576
 
-export interface CommitNeeds {
-  readonly log: Pick<Log, 'base' | 'bytes' | 'last'>
-  readonly options: Pick<ServerOptions, 'limits'>
+export interface CommitNeeds extends Pick<Shared, 'turnChanges' | 'options'> {
+  readonly log: Pick<Log, 'base' | 'bytes' | 'last' | 'lineage'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly children: Pick<Children, 'count'>
-  readonly news: Pick<TurnChanges, 'note' | 'noteTraffic'>
-  readonly inSync: Pick<
-    InSyncChildren,
-    | 'acknowledged'
-    | 'acknowledgedByAll'
-    | 'acknowledgedByAny'
-    | 'dropLaggards'
-    | 'isInSync'
-    | 'nextDeadlineMs'
-  >
+  readonly inSync: InSyncChildren
   readonly alone: Pick<AloneCheck, 'mayCommitAlone' | 'certainAtMs'>
+  /** Strict mode: how much the members have of what is `stored` here and on the in-sync children. */
+  readonly byMembers?: ((stored: LogIndex) => LogIndex) | undefined
   /** The highest index on our own disk. */
   readonly storedIndex: () => LogIndex
 }
 
 export class Commit implements LogFollower {
-  readonly #needs: CommitNeeds
   #index: LogIndex = 0
   #applied: LogIndex = 0
   /** This root commits without acknowledgements. */
   #isAlone = false
 
-  constructor(needs: CommitNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: CommitNeeds) {}
 
   get index(): LogIndex {
     return this.#index
@@ -56,6 +44,16 @@ export class Commit implements LogFollower {
     return this.#applied
   }
 
+  /** Root: the index of its term's marker. */
+  get termStart(): LogIndex {
+    return (this.needs.log.lineage.at(-2)?.[1] ?? 0) + 1
+  }
+
+  /** Root: its log without the entries of its own term that no client has seen. Roots are ranked by it. */
+  get rankedLength(): LogIndex {
+    return Math.max(this.#index, this.termStart)
+  }
+
   /** Advances the applied index by at most `most` committed entries, which the caller must then apply. */
   advanceApplied(most: number): LogIndex {
     return (this.#applied = Math.min(this.#index, this.#applied + most))
@@ -63,7 +61,7 @@ export class Commit implements LogFollower {
 
   /** Adopts the parent's commit index; both logs are identical up to it. */
   learned(index: LogIndex): void {
-    this.#index = Math.max(this.#index, Math.min(index, this.#needs.log.last))
+    this.#index = Math.max(this.#index, Math.min(index, this.needs.log.last))
   }
 
   truncateTo(end: LogIndex): void {
@@ -79,31 +77,41 @@ export class Commit implements LogFollower {
 
   /** Root: a child's log equals ours up to `index`. */
   acknowledged(link: LinkId, index: LogIndex): void {
-    const { role, log, inSync, news } = this.#needs
+    const { role, log, inSync, turnChanges } = this.needs
     if (!role.isRoot || index > log.last) return
     const wasInSync = inSync.isInSync(link)
-    inSync.acknowledged(link, index, this.#index)
-    if (!wasInSync) news.note()
-    else if (this.#committable() > this.#index) news.noteTraffic()
+    inSync.acknowledged(link, index, this.needs.byMembers === undefined ? this.#index : this.rankedLength)
+    if (!wasInSync) turnChanges.note()
+    else if (this.#committable() > this.#index) turnChanges.noteTraffic()
   }
 
   /** Our disk has stored more entries. */
   stored(): void {
-    const { role, children, log, news } = this.#needs
+    const { role, children, log, turnChanges } = this.needs
     if (!role.isRoot) return
-    if (this.#index < (children.count === 0 || this.#isAlone ? log.last : this.#committable()))
-      news.noteTraffic()
+    if (
+      this.#index <
+      (children.count === 0 || this.#isAlone || this.needs.byMembers ? log.last : this.#committable())
+    )
+      turnChanges.noteTraffic()
   }
 
   /** The highest index on all in-sync children and on our own disk. */
   #committable(): LogIndex {
-    const { inSync, storedIndex } = this.#needs
+    const { inSync, storedIndex } = this.needs
     return Math.min(inSync.acknowledgedByAll() ?? 0, storedIndex())
   }
 
   /** End of a turn: advances the commit index as far as the in-sync children allow. */
   advance(): void {
-    const { role, children, log, inSync, alone, storedIndex } = this.#needs
+    const { role, children, log, inSync, alone, storedIndex, byMembers } = this.needs
+    if (byMembers !== undefined && role.isRoot) {
+      inSync.dropLaggards()
+      // A child that is about to become a member must not fall behind the commit index meanwhile.
+      const stored = Math.min(log.last, storedIndex(), inSync.acknowledgedByAll() ?? Infinity)
+      this.#index = Math.max(this.#index, byMembers(stored))
+      return
+    }
     this.#isAlone =
       role.isRoot && (children.count === 0 ? alone.mayCommitAlone() : this.#isAlone && this.#areChildrenFar())
     if (!role.isRoot) return
@@ -118,16 +126,16 @@ export class Commit implements LogFollower {
 
   /** Waiting for a child that has much of the log to fetch would stop all deliveries, and it cannot take over yet anyway. */
   #areChildrenFar(): boolean {
-    const { log, inSync, options } = this.#needs
+    const { log, inSync, options } = this.needs
     const lacking = this.#index - Math.max(log.base, inSync.acknowledgedByAny())
     const limit = Math.min(nearBytes, nearShare * options.limits.retentionBytes)
     return lacking * log.bytes > limit * (log.last - log.base)
   }
 
   nextDeadlineMs(): number | undefined {
-    const { role, children, log, inSync, alone } = this.#needs
+    const { role, children, log, inSync, alone } = this.needs
     if (!role.isRoot) return undefined
-    if (children.count > 0) return inSync.nextDeadlineMs()
+    if (children.count > 0 || this.needs.byMembers !== undefined) return inSync.nextDeadlineMs()
     return this.#index < log.last && !alone.mayCommitAlone() ? alone.certainAtMs() : undefined
   }
 }

@@ -4,26 +4,27 @@
  * The root sends its whole log; other servers send only committed entries. So only the root and its children hold
  * entries that an election may truncate.
  */
-import type { LinkId, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
-import { bytesOf, countOf, inBatches, maxBatchBytes } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
-import type { ServerOptions } from '../../options.js'
+import {
+  type LinkId,
+  type LogIndex,
+  type LogRun,
+  type ServerMessageOf,
+  bytesOf,
+  countOf,
+  inBatches,
+  maxBatchBytes,
+} from '@jwp/protocol'
+import { earliest } from '../../base/earliest.js'
 import type { Child } from '../tree/child.js'
-import type { LinkTable } from '../tree/link-table.js'
-import type { RoleKeeper } from '../tree/role.js'
 import type { ChildJoined, TreeListener } from '../tree/tree-listener.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { BatchReceipts } from './batch-receipts.js'
-import type { Commit } from './commit.js'
 import type { InSyncChildren } from './in-sync-children.js'
 import type { LevelGuard } from './level-guard.js'
 import type { LiveTraffic } from './live-traffic.js'
 import type { LogFollower } from './log-follower.js'
-import type { Log } from './log.js'
-import type { StabilityDemand } from './stability-demand.js'
-import type { StableIndex } from './stable-index.js'
 import { SnapshotParts } from './snapshot-parts.js'
-import { baseSnapshot, type BaseSnapshotNeeds } from './base-snapshot.js'
+import { baseSnapshot } from './base-snapshot.js'
+import type { TreeParts } from '../parts.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
@@ -46,23 +47,14 @@ interface Cursor {
   nextStepMs: number | undefined
 }
 
-export interface DownlinkNeeds extends BaseSnapshotNeeds {
-  readonly time: TurnTime
+export interface DownlinkNeeds extends TreeParts {
   readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
-  readonly log: Pick<Log, 'last' | 'base' | 'coldEnd' | 'runsBetween' | 'baseline'>
-  readonly commit: Pick<Commit, 'index'>
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly links: Pick<LinkTable, 'get' | 'send'>
   readonly receipts: Pick<BatchReceipts, 'take'>
-  readonly stable: Pick<StableIndex, 'index'>
-  readonly demand: Pick<StabilityDemand, 'upTo'>
   readonly inSync: Pick<InSyncChildren, 'awaitAck'>
   readonly levelGuard: Pick<LevelGuard, 'lets'>
-  readonly options: Pick<ServerOptions, 'limits'>
 }
 
 export class Downlink implements TreeListener, LogFollower {
-  readonly #needs: DownlinkNeeds
   readonly #cursors = new Map<LinkId, Cursor>()
   #hasMore = false
   #nextStepMs: number | undefined
@@ -71,13 +63,11 @@ export class Downlink implements TreeListener, LogFollower {
   /** Cached during one flush, since all up-to-date children get the same batch. */
   #lastBatch: { readonly from: LogIndex; readonly runs: readonly LogRun[] } | undefined
 
-  constructor(needs: DownlinkNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: DownlinkNeeds) {}
 
   /** The highest index that may be sent to children. */
   get end(): LogIndex {
-    const { role, log, commit } = this.#needs
+    const { role, log, commit } = this.needs
     return role.isRoot ? log.last : commit.index
   }
 
@@ -108,7 +98,7 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   childJoined({ child: { link }, common, needsSnapshot }: ChildJoined): void {
-    const { base } = this.#needs.log
+    const { base } = this.needs.log
     const snapshot = needsSnapshot ? this.#snapshot() : undefined
     const sent = needsSnapshot ? base : common
     this.#cursors.set(link, {
@@ -142,7 +132,7 @@ export class Downlink implements TreeListener, LogFollower {
     this.#hasMore = false
     this.#nextStepMs = undefined
     for (const cursor of this.#cursors.values()) {
-      const peer = this.#needs.links.get(cursor.link)
+      const peer = this.needs.links.get(cursor.link)
       if (peer === undefined || peer.blockedSinceMs !== undefined) continue
       if (cursor.snapshot === undefined || this.#sendPart(cursor, cursor.snapshot)) this.#flushTo(cursor)
     }
@@ -155,16 +145,16 @@ export class Downlink implements TreeListener, LogFollower {
    * have been sent to it.
    */
   #snapshot(): SnapshotParts {
-    const { log, options } = this.#needs
+    const { log, options } = this.needs
     // Children that attach together, as after a partition, share one copy of the tables.
     const same = [...this.#cursors.values()].find(({ snapshot }) => snapshot?.whole.index === log.base)
-    const whole = same?.snapshot?.whole ?? baseSnapshot(this.#needs)
+    const whole = same?.snapshot?.whole ?? baseSnapshot(this.needs)
     return new SnapshotParts(whole, options.limits.snapshotRows)
   }
 
   /** Sends one part per turn, since encoding thousands of rows is slow. Returns true after the last part. */
   #sendPart(cursor: Cursor, snapshot: SnapshotParts): boolean {
-    this.#needs.links.send(cursor.link, snapshot.next())
+    this.needs.links.send(cursor.link, snapshot.next())
     if (snapshot.isDone) cursor.snapshot = undefined
     else this.#hasMore = true
     return snapshot.isDone
@@ -174,15 +164,14 @@ export class Downlink implements TreeListener, LogFollower {
   #batchBetween(from: LogIndex, to: LogIndex, maxBytes: number): readonly LogRun[] {
     if (from > to) return []
     if (this.#lastBatch?.from === from) return this.#lastBatch.runs
-    const { log, options } = this.#needs
-    const limits = { maxEntries: options.limits.batchEntries, maxBytes }
-    const [runs = []] = inBatches(log.runsBetween(from, to), limits)
+    const limits = { maxEntries: this.needs.options.limits.batchEntries, maxBytes }
+    const [runs = []] = inBatches(this.needs.log.runsBetween(from, to), limits)
     this.#lastBatch = { from, runs }
     return runs
   }
 
   #isLoadLight(): boolean {
-    const { log, commit, liveTraffic } = this.#needs
+    const { log, commit, liveTraffic } = this.needs
     // Uncommitted entries count too, since they may be waiting for this very child.
     const after = Math.max(Math.min(this.#endBefore, commit.index), log.base)
     return (
@@ -193,7 +182,7 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   #flushTo(cursor: Cursor): void {
-    const { time, log } = this.#needs
+    const { time, log } = this.needs
     const isFar = cursor.sent < log.coldEnd || cursor.nextStepMs !== undefined
     if (!isFar || !this.#isLoadLight()) {
       cursor.nextStepMs = undefined
@@ -207,7 +196,7 @@ export class Downlink implements TreeListener, LogFollower {
 
   /** @returns whether more could be sent */
   #send(cursor: Cursor, batches: number, maxBytes: number): boolean {
-    const { commit: committed, role, links, receipts, inSync, stable, demand, levelGuard } = this.#needs
+    const { commit: committed, role, links, receipts, inSync, stable, demand, levelGuard } = this.needs
     const { end } = this
     for (let left = batches; left > 0; left--) {
       const runs = this.#batchBetween(cursor.sent + 1, end, maxBytes)

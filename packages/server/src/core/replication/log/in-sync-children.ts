@@ -3,13 +3,13 @@
  * acknowledged is committed. They are the root's heirs, in the order in which they caught up.
  */
 import type { Ancestor, LinkId, LogIndex } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
-import type { ServerOptions } from '../../options.js'
+import type { MemberId } from '@jwp/protocol/internal'
+import { earliest } from '../../base/earliest.js'
 import type { Child } from '../tree/child.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { ChildJoined, TreeListener } from '../tree/tree-listener.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { LogFollower } from './log-follower.js'
+import type { Shared } from '../../base/shared.js'
 
 interface SyncState {
   readonly child: Child
@@ -21,9 +21,7 @@ interface SyncState {
   laggingSinceMs: number | undefined
 }
 
-export interface InSyncChildrenNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
+export interface InSyncChildrenNeeds extends Pick<Shared, 'options' | 'time'> {
   readonly role: Pick<RoleKeeper, 'isRoot'>
   /** The highest index sent to this child. */
   readonly sentTo: (link: LinkId) => LogIndex
@@ -34,14 +32,11 @@ export interface InSyncChildrenNeeds {
 }
 
 export class InSyncChildren implements TreeListener, LogFollower {
-  readonly #needs: InSyncChildrenNeeds
   readonly #states = new Map<LinkId, SyncState>()
   /** How many children have caught up so far. */
   #count = 0
 
-  constructor(needs: InSyncChildrenNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: InSyncChildrenNeeds) {}
 
   childJoined({ child }: ChildJoined): void {
     this.#states.set(child.link, {
@@ -55,7 +50,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
   childLost({ link }: Child): void {
     const wasInSync = this.#states.get(link)?.order !== undefined
     this.#states.delete(link)
-    if (this.#needs.role.isRoot && wasInSync) this.#needs.onHeirsChanged()
+    if (this.needs.role.isRoot && wasInSync) this.needs.onHeirsChanged()
   }
 
   becameRoot(): void {
@@ -80,14 +75,14 @@ export class InSyncChildren implements TreeListener, LogFollower {
   /** Entries were sent to this child and await acknowledgement. */
   awaitAck(link: LinkId): void {
     const state = this.#states.get(link)
-    if (state !== undefined) state.laggingSinceMs ??= this.#needs.time.nowMs
+    if (state !== undefined) state.laggingSinceMs ??= this.needs.time.nowMs
   }
 
   /** The child's log equals ours up to `index`. @param commit the index at which it becomes in sync */
   acknowledged(link: LinkId, index: LogIndex, commit: LogIndex): void {
     const state = this.#states.get(link)
     if (state === undefined) return
-    const { time, sentTo, onHeirsChanged } = this.#needs
+    const { time, sentTo, onHeirsChanged } = this.needs
     const sent = sentTo(link)
     state.acknowledged = Math.max(state.acknowledged, Math.min(index, sent))
     state.laggingSinceMs = state.acknowledged < sent ? time.nowMs : undefined
@@ -109,9 +104,31 @@ export class InSyncChildren implements TreeListener, LogFollower {
     return Math.max(0, ...Array.from(this.#states.values(), ({ acknowledged }) => acknowledged))
   }
 
+  /** Strict mode: the in-sync children's data folders. */
+  members(): MemberId[] {
+    return this.#inSync().map(({ child }) => child.member!)
+  }
+
+  /** 0 if it is no child. */
+  acknowledgedBy(member: MemberId): LogIndex {
+    return this.#stateOf(member)?.acknowledged ?? 0
+  }
+
+  /** It is in sync, and not past the lag limit. */
+  isPrompt(member: MemberId): boolean {
+    const { time, options } = this.needs
+    const { order, laggingSinceMs = Infinity } = this.#stateOf(member) ?? {}
+    return order !== undefined && time.nowMs - laggingSinceMs < options.timing.coreLagLimitMs
+  }
+
+  #stateOf(member: MemberId): SyncState | undefined {
+    for (const state of this.#states.values()) if (state.child.member === member) return state
+    return undefined
+  }
+
   /** The children that may replace the root, in order of succession. */
   heirs(): Ancestor[] {
-    const isLate = ({ child }: SyncState): number => Number(this.#needs.isDraining(child.link))
+    const isLate = ({ child }: SyncState): number => Number(this.needs.isDraining(child.link))
     return this.#inSync()
       .sort((a, b) => isLate(a) - isLate(b) || a.order! - b.order!)
       .map(({ child: { id, address } }) => ({ id, address }))
@@ -119,12 +136,12 @@ export class InSyncChildren implements TreeListener, LogFollower {
 
   /** Whether a child that is not draining has every committed entry. */
   get hasSuccessor(): boolean {
-    return this.#inSync().some(({ child }) => !this.#needs.isDraining(child.link))
+    return this.#inSync().some(({ child }) => !this.needs.isDraining(child.link))
   }
 
   /** A live but slow child must not block the others: it is not an heir until it has caught up. */
   dropLaggards(): void {
-    const { time, options, onHeirsChanged } = this.#needs
+    const { time, options, onHeirsChanged } = this.needs
     const laggards: SyncState[] = []
     let isAnyPrompt = false
     for (const state of this.#states.values()) {
@@ -138,7 +155,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { time, options } = this.#needs
+    const { time, options } = this.needs
     let nextMs: number | undefined
     for (const { order, laggingSinceMs } of this.#states.values()) {
       if (order === undefined || laggingSinceMs === undefined) continue

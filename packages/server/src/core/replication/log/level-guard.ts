@@ -11,28 +11,18 @@ import {
   type EntryRun,
   type LinkId,
   type LogRun,
-  type Platform,
 } from '@jwp/protocol'
-import type { NetworkLevel } from './network-level.js'
-import type { Children } from '../tree/children.js'
-import type { LinkTable } from '../tree/link-table.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { TreeParts } from '../parts.js'
 
-export interface LevelGuardNeeds {
-  readonly children: Pick<Children, 'get' | 'drop'>
-  readonly links: Pick<LinkTable, 'send'>
-  readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly networkLevel: Pick<NetworkLevel, 'saw'>
+export interface LevelGuardNeeds extends Pick<TreeParts, 'children' | 'links' | 'clusterLevel' | 'platform'> {
   readonly leaveParent: (why: string) => void
 }
 
 export class LevelGuard implements TreeListener {
-  readonly #needs: LevelGuardNeeds
   #parent = { name: '', speaks: newestLevel }
 
-  constructor(needs: LevelGuardNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LevelGuardNeeds) {}
 
   parentFound({ answer: { path, speaks, levels } }: ParentFound): void {
     this.#parent = { name: path[0]?.address.name ?? '', speaks: speaks ?? levels?.speaks ?? 1 }
@@ -40,26 +30,26 @@ export class LevelGuard implements TreeListener {
 
   /** @returns whether the parent can read these runs; if not, we detach from it */
   letsUp(runs: readonly EntryRun[]): boolean {
-    const { networkLevel, leaveParent, platform } = this.#needs
+    const { clusterLevel, leaveParent, platform } = this.needs
     const { name, speaks } = this.#parent
     if (speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= speaks) return true
     // The entries are numbered and cannot be withdrawn, so we may only join a tree that can read them.
-    networkLevel.saw(needed)
+    clusterLevel.saw(needed)
     leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
     return false
   }
 
   /** @returns whether the child can read these runs; if not, it is dropped */
   lets(link: LinkId, runs: readonly LogRun[]): boolean {
-    const { children, links, networkLevel, platform } = this.#needs
+    const { children, links, clusterLevel, platform } = this.needs
     const child = children.get(link)
     if (child === undefined || child.speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= child.speaks) return true
     // A root may not apply them until children stop joining, and would keep readmitting this one until then.
-    networkLevel.saw(needed)
+    clusterLevel.saw(needed)
     const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })
     children.drop(child, info)

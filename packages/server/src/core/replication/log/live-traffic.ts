@@ -1,5 +1,5 @@
 /** Whether messages are being delivered. Replays and copies then run at a pace that spares their latency. */
-import type { TurnTime } from '../../turn-time.js'
+import type { TurnTime } from '../../base/turn-time.js'
 import type { LogProjection } from './log-projection.js'
 
 const recentMs = 100

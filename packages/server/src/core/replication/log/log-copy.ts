@@ -5,7 +5,6 @@
 import type { LogIndex, LogRun } from '@jwp/protocol'
 
 export class LogCopy {
-  readonly #read: (index: LogIndex, to: LogIndex) => LogRun
   /** The unread entries: `#before`, then the log's from `#next` to `#end`, then `#after`. */
   #before: LogRun[] = []
   #next: LogIndex
@@ -14,12 +13,11 @@ export class LogCopy {
 
   /** @param after the entries that follow `to` */
   constructor(
-    read: (index: LogIndex, to: LogIndex) => LogRun,
+    private readonly read: (index: LogIndex, to: LogIndex) => LogRun,
     from: LogIndex,
     to: LogIndex,
     after: LogRun[],
   ) {
-    this.#read = read
     this.#next = from
     this.#end = to
     this.#after = after
@@ -36,7 +34,7 @@ export class LogCopy {
   /** Call before the log drops the entries up to `index`. */
   keepUpTo(index: LogIndex): void {
     while (this.#next <= Math.min(index, this.#end)) {
-      const run = this.#read(this.#next, this.#end)
+      const run = this.read(this.#next, this.#end)
       this.#before.push(run)
       this.#next += run.count
     }
@@ -46,7 +44,7 @@ export class LogCopy {
   keepAfter(end: LogIndex): void {
     const runs: LogRun[] = []
     for (let index = Math.max(end + 1, this.#next); index <= this.#end; index += runs.at(-1)!.count)
-      runs.push(this.#read(index, this.#end))
+      runs.push(this.read(index, this.#end))
     this.#after = runs.concat(this.#after)
     this.#end = Math.min(this.#end, end)
   }

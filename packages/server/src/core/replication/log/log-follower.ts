@@ -12,23 +12,14 @@ export interface LogFollower {
 }
 
 export class LogFollowers implements LogFollower {
-  readonly #ordered: () => readonly LogFollower[]
-  #list: readonly LogFollower[] | undefined
-
-  /** @param ordered evaluated lazily, once, so that the followers can be constructed after this object */
-  constructor(ordered: () => readonly LogFollower[]) {
-    this.#ordered = ordered
-  }
-
-  get #all(): readonly LogFollower[] {
-    return (this.#list ??= this.#ordered())
-  }
+  /** @param ordered evaluated lazily, so that the followers can be constructed after this object */
+  constructor(private readonly ordered: () => readonly LogFollower[]) {}
 
   truncateTo(end: LogIndex): void {
-    for (const follower of this.#all) follower.truncateTo(end)
+    for (const follower of this.ordered()) follower.truncateTo(end)
   }
 
   restartAt(index: LogIndex): void {
-    for (const follower of this.#all) follower.restartAt(index)
+    for (const follower of this.ordered()) follower.restartAt(index)
   }
 }

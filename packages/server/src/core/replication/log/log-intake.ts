@@ -1,46 +1,22 @@
 /** Appends the log received from the parent, and acknowledges it. */
 import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { ReplicationHost } from '../host.js'
-import type { Persistence } from '../storage/persistence.js'
-import type { LinkTable } from '../tree/link-table.js'
-import type { RoleKeeper } from '../tree/role.js'
-import type { Terms } from '../tree/terms.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { WallClock } from './wall-clock.js'
-import type { Commit } from './commit.js'
 import type { LogFollower } from './log-follower.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
 import type { SessionExpiry } from './session-expiry.js'
-import type { StabilityDemand } from './stability-demand.js'
-import type { StableIndex } from './stable-index.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
+import type { LogParts } from './parts.js'
 
-export interface LogIntakeNeeds {
-  readonly log: Pick<Log, 'last' | 'base' | 'epochAt' | 'append' | 'lastEpochNumber' | 'marksOf'>
-  readonly queue: Pick<OutboundQueue, 'removeUpTo' | 'take'>
-  readonly commit: Pick<Commit, 'learned'>
+export interface LogIntakeNeeds extends LogParts {
   readonly truncation: Pick<Truncation, 'truncateTo' | 'replaced'>
   readonly uplink: Pick<Uplink, 'again' | 'held'>
   readonly quarantine: { readonly isOn: boolean }
-  readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'overtaken'> }
-  readonly stable: Pick<StableIndex, 'moveTo'>
-  readonly demand: Pick<StabilityDemand, 'learned'>
   readonly expiry: Pick<SessionExpiry, 'appended'>
-  readonly calendar: Pick<WallClock, 'received'>
-  readonly terms: Pick<Terms, 'saw'>
-  readonly role: Pick<RoleKeeper, 'parentLink'>
-  readonly links: Pick<LinkTable, 'send'>
-  readonly persistence: Pick<Persistence, 'onceStored'>
-  readonly outbox: Pick<Outbox, 'report'>
   /** Called when log entries arrive from the parent. @throws RangeError when a snapshot must come first */
   readonly onLogBegins: () => void
 }
 
 export class LogIntake implements TreeListener, LogFollower {
-  readonly #needs: LogIntakeNeeds
   /** The next ACK to the parent: this log equals the parent's up to here. */
   #dueAck: LogIndex | undefined
   /** Acknowledgements that wait for the disk, oldest first. */
@@ -48,13 +24,11 @@ export class LogIntake implements TreeListener, LogFollower {
   /** Messages in the current LOG that replaced different ones. */
   #replaced = 0
 
-  constructor(needs: LogIntakeNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LogIntakeNeeds) {}
 
   /** No acknowledgement if the common prefix ends below our base: a snapshot comes first. */
   parentFound({ answer, common }: ParentFound): void {
-    if (answer.path.length === 1 && common >= this.#needs.log.base) this.acknowledgeAll()
+    if (answer.path.length === 1 && common >= this.needs.log.base) this.acknowledgeAll()
   }
 
   parentLost(): void {
@@ -73,21 +47,21 @@ export class LogIntake implements TreeListener, LogFollower {
 
   /** @throws RangeError or LogGap when it does not continue our log */
   received(message: ServerMessageOf<'LOG'>): void {
-    const { log, commit, truncation, uplink, stable, demand, onLogBegins } = this.#needs
+    const { log, commit, truncation, uplink, stable, demand, onLogBegins } = this.needs
     onLogBegins()
     if (message.from < 1) throw new RangeError('LOG begins before the first entry')
     if (message.from > log.last + 1)
       throw new RangeError(`LOG begins at ${message.from}, ours ends at ${log.last}`)
-    const cut: EntryRun[] = []
+    const truncated: EntryRun[] = []
     let index = message.from
     for (const run of message.runs) {
-      this.#take(index, run, cut)
+      this.#take(index, run, truncated)
       index += run.count
     }
     // Entries of another epoch truncate a stale tail implicitly; an idle cluster needs this explicit flag.
     if (message.cut === true && message.runs.length === 0)
-      cut.push(...truncation.truncateTo(message.from - 1))
-    if (cut.length > 0) uplink.again(cut)
+      truncated.push(...truncation.truncateTo(message.from - 1))
+    if (truncated.length > 0) uplink.again(truncated)
     this.#reportReplaced()
     commit.learned(message.commit)
     if (message.held !== undefined) uplink.held(message.held)
@@ -101,50 +75,49 @@ export class LogIntake implements TreeListener, LogFollower {
    * cluster would not be an heir until the next message, and a root failover would take the whole grace period.
    */
   acknowledgeAll(): void {
-    this.#dueAck = this.#needs.log.last
+    this.#dueAck = this.needs.log.last
   }
 
   /** End of a turn: sends the due ACK once the entries are on our disk. */
   acknowledge(): void {
-    const { role, persistence } = this.#needs
-    if (this.#dueAck === undefined || role.parentLink === undefined) return
+    if (this.#dueAck === undefined || this.needs.role.parentLink === undefined) return
     const ack = { index: this.#dueAck }
     this.#dueAck = undefined
     this.#unstoredAcks.push(ack)
-    persistence.onceStored(() => {
+    this.needs.persistence.onceStored(() => {
       // The parent has changed, so this acknowledgement is obsolete.
       if (this.#unstoredAcks[0] !== ack) return
       this.#unstoredAcks.shift()
-      this.#needs.links.send(this.#needs.role.parentLink!, { type: 'ACK', index: ack.index })
+      this.needs.links.send(this.needs.role.parentLink!, { type: 'ACK', index: ack.index })
     })
   }
 
   #reportReplaced(): void {
-    if (this.#replaced > 0) this.#needs.outbox.report({ event: 'messages-replaced', count: this.#replaced })
+    if (this.#replaced > 0) this.needs.outbox.report({ event: 'messages-replaced', count: this.#replaced })
     this.#replaced = 0
   }
 
-  #take(first: LogIndex, run: LogRun, cut: EntryRun[]): void {
-    const { log, truncation } = this.#needs
+  #take(first: LogIndex, run: LogRun, truncated: EntryRun[]): void {
+    const { log, truncation } = this.needs
     let index = first
     const end = first + run.count
     while (index < end && index <= log.last && log.epochAt(index) === run.epoch) index++
     if (index === end) return
     if (index <= log.last) {
       if (index <= log.base) throw new RangeError(`LOG changes entry ${index}, which all servers had applied`)
-      for (const removed of truncation.truncateTo(index - 1)) cut.push(removed)
+      for (const removed of truncation.truncateTo(index - 1)) truncated.push(removed)
     }
     this.#append(run.slice(index - first))
   }
 
   #append(run: LogRun): void {
-    const { log, queue, terms, truncation, expiry, calendar } = this.#needs
+    const { log, queue, terms, truncation, expiry, wallClock } = this.needs
     log.append(run)
     expiry.appended(run)
-    calendar.received(run)
+    wallClock.received(run)
     terms.saw(log.lastEpochNumber)
     const queued = queue.take(run.publisher, run.firstN, run.count)
-    if (this.#needs.quarantine.isOn) this.#needs.host.screening.overtaken(queued, run)
+    if (this.needs.quarantine.isOn) this.needs.host.screening.overtaken(queued, run)
     else this.#replaced += truncation.replaced(queued, run)
     if (run.kind !== 'skip') return
     for (let k = 0; k < run.count; k++)

@@ -38,18 +38,15 @@ export interface LogProjection {
 }
 
 export class LogProjections implements LogProjection {
-  readonly #ordered: () => readonly LogProjection[]
   #list: readonly LogProjection[] | undefined
   #ofActivities: readonly LogProjection[] | undefined
   #ofEnds: readonly LogProjection[] | undefined
 
   /** @param ordered is asked once, at the first change: the projections may be made later than this list */
-  constructor(ordered: () => readonly LogProjection[]) {
-    this.#ordered = ordered
-  }
+  constructor(private readonly ordered: () => readonly LogProjection[]) {}
 
   get #all(): readonly LogProjection[] {
-    return (this.#list ??= this.#ordered())
+    return (this.#list ??= this.ordered())
   }
 
   /** The next committed entries of whatever kind. */

@@ -224,7 +224,7 @@ export class Log {
     this.#activities.truncateTo(keep)
     for (const run of [...removed].reverse()) {
       this.#bytes -= sizeOfRun(run)
-      this.#lastNumbers.cut(run, last - run.count + 1)
+      this.#lastNumbers.truncate(run, last - run.count + 1)
       last -= run.count
     }
     while (this.#lineage.length > 1 && this.#lineage.at(-2)![1] >= keep) this.#lineage.pop()

@@ -2,21 +2,19 @@
  * Entries with this server as publisher: plain clients' activities, registrations and barriers. The server numbers
  * them, which preserves their arrival order.
  */
-import type {
-  EntryKind,
-  FinishedLines,
-  LogEntry,
-  LogIndex,
-  PendingEntry,
-  Platform,
-  PublisherMark,
-  Random,
-  TopicStretch,
+import {
+  type EntryKind,
+  type FinishedLines,
+  type LogEntry,
+  type LogIndex,
+  type PendingEntry,
+  type PublisherMark,
+  type TopicStretch,
+  asPublisherId,
+  EntryRun,
 } from '@jwp/protocol'
-import { asPublisherId, EntryRun } from '@jwp/protocol'
 import type { LogProjection } from './log-projection.js'
-import type { Self } from '../../self.js'
-import type { Log } from './log.js'
+import type { TreeParts } from '../parts.js'
 
 /** At about 100 bytes per mark, this keeps an entry near the maximum activity size. */
 const maxMarksPerEntry = 1_000
@@ -24,11 +22,7 @@ const maxMarksPerEntry = 1_000
 /** Called once, when the entry is applied here for the first time. */
 export type WhenApplied = (index: LogIndex) => void
 
-export interface OwnEntriesNeeds {
-  readonly self: Pick<Self, 'id' | 'publisher'>
-  readonly log: Pick<Log, 'lastNumber' | 'marksOf'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-  readonly random: Pick<Random, 'below'>
+export interface OwnEntriesNeeds extends Pick<TreeParts, 'log' | 'platform' | 'random' | 'self'> {
   /** Enqueues a run. Returns false, with no effect, if any of its numbers is taken. */
   readonly publish: (run: EntryRun) => boolean
   /** This server's entries about its users are missing from the log. */
@@ -36,13 +30,10 @@ export interface OwnEntriesNeeds {
 }
 
 export class OwnEntries implements LogProjection {
-  readonly #needs: OwnEntriesNeeds
   #count = 0
   readonly #waiting = new Map<number, WhenApplied>()
 
-  constructor(needs: OwnEntriesNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: OwnEntriesNeeds) {}
 
   /**
    * @param whenApplied not supported for activities
@@ -54,6 +45,10 @@ export class OwnEntries implements LogProjection {
     return n
   }
 
+  publishJson(kind: EntryKind, body: object, whenApplied?: WhenApplied): void {
+    this.publish(kind, this.needs.platform.encodeUtf8(JSON.stringify(body)), whenApplied)
+  }
+
   /** @returns the entry's number */
   publishActivity({ body, topic, retain }: Pick<PendingEntry, 'body' | 'topic' | 'retain'>): number {
     return this.#publish({ kind: 'activity', body, topic, retain })
@@ -61,7 +56,7 @@ export class OwnEntries implements LogProjection {
 
   /** Publishes a batch of activities. @param topics must cover all lines */
   publishLines({ bytes, ends }: FinishedLines, topics: readonly TopicStretch[]): void {
-    const { self, publish } = this.#needs
+    const { self, publish } = this.needs
     let from = 0
     for (const { topic, end } of topics) {
       const start = from === 0 ? 0 : ends[from - 1]!
@@ -75,7 +70,7 @@ export class OwnEntries implements LogProjection {
 
   /** Covers gaps in publishers' numbers. Uses a fresh publisher id each time, since ours may have a gap too. */
   skip(marks: readonly PublisherMark[]): void {
-    const { self, platform, random, publish } = this.#needs
+    const { self, platform, random, publish } = this.needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
       const publisher = asPublisherId(`${self.id}/${random.below(2 ** 31).toString(36)}`)
       const body = platform.encodeUtf8(JSON.stringify(marks.slice(from, from + maxMarksPerEntry)))
@@ -85,13 +80,13 @@ export class OwnEntries implements LogProjection {
 
   /** Our entries that the snapshot covers will not be applied individually. */
   endRestart(index: LogIndex): void {
-    const { log, self } = this.#needs
+    const { log, self } = this.needs
     this.#passed(log.lastNumber(self.publisher), index)
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
     if (entry.kind === 'skip') return this.#skipped(entry, index)
-    if (entry.publisher !== this.#needs.self.publisher) return
+    if (entry.publisher !== this.needs.self.publisher) return
     const whenApplied = this.#waiting.get(entry.n)
     this.#waiting.delete(entry.n)
     whenApplied?.(index)
@@ -99,7 +94,7 @@ export class OwnEntries implements LogProjection {
 
   /** Another server dropped entries of ours that this log never had. Their content is republished. */
   #skipped(entry: LogEntry, index: LogIndex): void {
-    const { log, self, onForgotten } = this.#needs
+    const { log, self, onForgotten } = this.needs
     for (const [publisher, last] of log.marksOf(entry)) {
       if (publisher !== self.publisher) continue
       this.#passed(last, index)
@@ -109,7 +104,7 @@ export class OwnEntries implements LogProjection {
 
   /** Skips numbers that another process used under this server's id, so that the entry is not lost as a duplicate. */
   #publish(entry: Omit<PendingEntry, 'publisher' | 'n'>): number {
-    const { self, publish } = this.#needs
+    const { self, publish } = this.needs
     let n = ++this.#count
     while (!publish(EntryRun.of({ publisher: self.publisher, n, ...entry }))) n = ++this.#count
     return n

@@ -15,14 +15,11 @@ import type {
 import { noPublisher } from '@jwp/protocol'
 
 export class PublisherNumbers {
-  readonly #platform: Pick<Platform, 'decodeUtf8'>
   readonly #numbers = new Map<PublisherId, number>()
   /** Undo records for `skip` and `expire` entries. */
   readonly #before = new Map<LogIndex, readonly PublisherMark[]>()
 
-  constructor(platform: Pick<Platform, 'decodeUtf8'>) {
-    this.#platform = platform
-  }
+  constructor(private readonly platform: Pick<Platform, 'decodeUtf8'>) {}
 
   get size(): number {
     return this.#numbers.size
@@ -52,7 +49,7 @@ export class PublisherNumbers {
   }
 
   /** Undoes the last run. */
-  cut({ publisher, firstN }: LogRun, first: LogIndex): void {
+  truncate({ publisher, firstN }: LogRun, first: LogIndex): void {
     for (const [other, n] of this.#before.get(first) ?? []) this.#set(other, n)
     this.#before.delete(first)
     if (publisher !== noPublisher) this.#set(publisher, firstN - 1)
@@ -99,7 +96,7 @@ export class PublisherNumbers {
   /** A malformed body is an empty list, on every server alike. */
   #listOf(entry: PendingEntry): unknown[] {
     try {
-      const list = JSON.parse(this.#platform.decodeUtf8(entry.body)) as unknown
+      const list = JSON.parse(this.platform.decodeUtf8(entry.body)) as unknown
       return Array.isArray(list) ? list : []
     } catch {
       return []

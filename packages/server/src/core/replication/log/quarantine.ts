@@ -13,17 +13,10 @@ import {
   lineageEnd,
   type Epoch,
   type Lineage,
-  type Platform,
 } from '@jwp/protocol'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { EntryScreen, ReplicationHost } from '../host.js'
-import type { Children } from '../tree/children.js'
-import type { Origins } from '../tree/origins.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { Commit } from './commit.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
+import type { TreeParts } from '../parts.js'
 
 /**
  * A queued entry records the quarantine, so that it is stored with the entries that it holds back and survives a
@@ -32,32 +25,20 @@ import type { OutboundQueue } from './outbound-queue.js'
 const mark = { publisher: asPublisherId('quarantine'), n: 2, kind: 'barrier' } as const
 const empty = new Uint8Array(0)
 
-export interface QuarantineNeeds {
-  readonly host: Pick<ReplicationHost, 'screening'>
-  readonly self: Pick<Self, 'id'>
-  readonly time: TurnTime
-  readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
-  readonly origins: Pick<Origins, 'ageOf' | 'isOlder'>
-  readonly log: Pick<Log, 'epochAt' | 'last'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly queue: Pick<OutboundQueue, 'all' | 'get' | 'replace' | 'take'>
-  readonly children: Pick<Children, 'all' | 'drop'>
+export interface QuarantineNeeds extends TreeParts {
   readonly isSnapshotDue: () => boolean
   /** Sends the whole queue to the parent. */
   readonly resend: () => void
 }
 
 export class Quarantine implements TreeListener {
-  readonly #needs: QuarantineNeeds
   /** The first term of the cluster's log. Undefined: no quarantine. */
   #cluster: Epoch | undefined
   /** The root's log when we attached. Undefined: we have no parent. */
   #awaited: Lineage | undefined
   #hasStartedEmpty = false
 
-  constructor(needs: QuarantineNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: QuarantineNeeds) {}
 
   get isOn(): boolean {
     return this.#cluster !== undefined
@@ -70,7 +51,7 @@ export class Quarantine implements TreeListener {
 
   /** At startup: continues the quarantine of the previous run. */
   restore(): void {
-    const { queue, platform, log } = this.#needs
+    const { queue, platform, log } = this.needs
     const stored = queue.get(mark.publisher, mark.n)
     this.#cluster = stored && asEpoch(platform.decodeUtf8(stored.body))
     this.#hasStartedEmpty = log.last === 0
@@ -78,7 +59,7 @@ export class Quarantine implements TreeListener {
 
   /** Must run before the log is truncated. */
   parentFound({ answer }: ParentFound): void {
-    const { queue, platform, children, host } = this.#needs
+    const { queue, platform, children, host } = this.needs
     this.#awaited = answer.rootLineage
     const cluster = answer.rootLineage[0]?.[0]
     if (cluster === undefined || cluster === this.#cluster) return
@@ -98,22 +79,22 @@ export class Quarantine implements TreeListener {
    * rejected. Any other log is screened at its own merge.
    */
   becameRoot(): void {
-    if (this.isOn) this.#end(this.#needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')
+    if (this.isOn) this.#end(this.needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')
   }
 
   tick(): void {
     if (!this.#hasCaughtUp()) return
     this.#end('complete')
-    this.#needs.resend()
+    this.needs.resend()
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#hasCaughtUp() ? this.#needs.time.nowMs : undefined
+    return this.#hasCaughtUp() ? this.needs.time.nowMs : undefined
   }
 
   /** An established cluster that an older release has ranked by length is not screened by the younger log's rules. */
   #isForeignTo(cluster: Epoch, { hasRules, path, age }: ParentFound['answer']): boolean {
-    const { log, origins, self, host } = this.#needs
+    const { log, origins, self, host } = this.needs
     const own = log.epochAt(1)
     if (own === undefined || own === cluster || hasRules === false) return false
     const root = { term: cluster, id: path.at(-1)?.id ?? self.id, age }
@@ -124,7 +105,7 @@ export class Quarantine implements TreeListener {
 
   #hasCaughtUp(): boolean {
     if (this.#cluster === undefined || this.#awaited === undefined) return false
-    const { commit, log, isSnapshotDue, host } = this.#needs
+    const { commit, log, isSnapshotDue, host } = this.needs
     if (isSnapshotDue() || host.screening.isBusy || commit.applied === 0) return false
     // A later root's log may be shorter.
     const isLaterTerm = epochNumber(log.epochAt(commit.applied)!) > epochNumber(this.#awaited.at(-1)![0])
@@ -132,7 +113,7 @@ export class Quarantine implements TreeListener {
   }
 
   #end(rules: Parameters<ReplicationHost['screening']['screen']>[1]): void {
-    const { queue, host } = this.#needs
+    const { queue, host } = this.needs
     this.#cluster = undefined
     queue.take(mark.publisher, mark.n, 1)
     const runs = queue.all()

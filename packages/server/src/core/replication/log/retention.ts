@@ -1,16 +1,11 @@
 /** Drops entries that every server has, once they exceed the retention's age or size limit. */
 import type { LogIndex } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { LogProjections } from './log-projection.js'
-import type { Persistence } from '../storage/persistence.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Commit } from './commit.js'
 import type { Downlink } from './downlink.js'
 import { EntryAges } from './entry-ages.js'
 import type { LogFollower } from './log-follower.js'
-import { entryOverheadBytes, type Log } from './log.js'
-import type { StableIndex } from './stable-index.js'
-import type { OldEntries, ReplicationHost } from '../host.js'
+import { entryOverheadBytes } from './log.js'
+import type { OldEntries } from '../host.js'
+import type { LogParts } from './parts.js'
 
 /** Retention lasts minutes, so checking once a second is enough. */
 const dropEveryMs = 1_000
@@ -30,33 +25,17 @@ export type LogHold =
   /** It is in the backlog of this offline user or device. */
   | { readonly by: 'reader'; readonly recipient: string }
 
-export interface RetentionNeeds {
-  readonly host: {
-    readonly publishers: Pick<ReplicationHost['publishers'], 'backpressured'>
-    readonly tables: Pick<ReplicationHost['tables'], 'oldestNeeded'>
-    readonly archiver: ReplicationHost['archiver']
-    readonly logMemory: ReplicationHost['logMemory']
-  }
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'disk' | 'limits'>
-  readonly log: Pick<Log, 'last' | 'base' | 'bytes' | 'runsBetween' | 'dropTo'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly stable: Pick<StableIndex, 'index'>
+export interface RetentionNeeds extends LogParts {
   readonly downlink: Pick<Downlink, 'sentToAll'>
-  readonly projections: Pick<LogProjections, 'settle'>
-  readonly persistence: Pick<Persistence, 'dropped'>
 }
 
 export class Retention implements LogFollower {
-  readonly #needs: RetentionNeeds
   readonly #ages = new EntryAges()
   #nextDropMs = 0
   /** The last step has left entries that are due. */
   #hasMore = false
 
-  constructor(needs: RetentionNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: RetentionNeeds) {}
 
   truncateTo(end: LogIndex): void {
     this.#ages.truncateTo(end)
@@ -73,7 +52,7 @@ export class Retention implements LogFollower {
   }
 
   get isDue(): boolean {
-    const { time, host } = this.#needs
+    const { time, host } = this.needs
     return time.nowMs >= this.#nextDropMs || (this.#hasMore && !host.archiver.isBusy)
   }
 
@@ -83,18 +62,18 @@ export class Retention implements LogFollower {
 
   /** Backpressured publishers may be waiting for the log to shrink, with no other event to trigger a turn. */
   nextDeadlineMs(): number | undefined {
-    const { time, host } = this.#needs
+    const { time, host } = this.needs
     if (this.#hasMore && !host.archiver.isBusy) return time.nowMs
     return host.publishers.backpressured() > 0 ? this.#nextDropMs : undefined
   }
 
   /** Why the oldest entry is retained; undefined if the log is empty. */
   get hold(): LogHold | undefined {
-    const { log, options } = this.#needs
+    const { log, options } = this.needs
     const oldest = log.base + 1
     if (oldest > log.last) return undefined
     if (oldest > this.#droppableUpTo()) return { by: 'server' }
-    const backlog = this.#needs.host.tables.oldestNeeded()
+    const backlog = this.needs.host.tables.oldestNeeded()
     const isPending = oldest > backlog.from && oldest <= this.#ages.lastOlderThan(options.limits.retentionMs)
     return isPending && backlog.recipient !== undefined
       ? { by: 'reader', recipient: backlog.recipient }
@@ -102,7 +81,7 @@ export class Retention implements LogFollower {
   }
 
   #dropOld(): void {
-    const { host, log, time, options, persistence, projections } = this.#needs
+    const { host, log, time, options, persistence, projections } = this.needs
     // On a disk each drop costs an fsync, and a small excess costs no memory.
     const isFull =
       log.bytes > options.limits.retentionBytes + (options.disk === undefined ? 0 : stepBytes) ||
@@ -124,10 +103,10 @@ export class Retention implements LogFollower {
 
   /** The last index that every server has and that exceeds the age or size limit, within one step. */
   #nextStep({ oldUpTo, oldInBacklogUpTo }: OldEntries): { upTo: LogIndex; isAll: boolean } {
-    const { log, options } = this.#needs
+    const { log, options } = this.needs
     const droppable = this.#droppableUpTo()
-    const backlogFrom = this.#needs.host.tables.oldestNeeded().from
-    const { excessUpTo } = this.#needs.host.logMemory
+    const backlogFrom = this.needs.host.tables.oldestNeeded().from
+    const { excessUpTo } = this.needs.host.logMemory
     const excess = log.bytes - options.limits.retentionBytes
     const step =
       options.disk === undefined ? stepBytes : Math.max(2 * stepBytes, Math.min(excess / 4, maxDiskStepBytes))
@@ -153,7 +132,7 @@ export class Retention implements LogFollower {
 
   /** Every server has the log up to this index. */
   #droppableUpTo(): LogIndex {
-    const { commit, stable, downlink } = this.#needs
+    const { commit, stable, downlink } = this.needs
     return Math.min(stable.index, commit.applied, downlink.sentToAll())
   }
 }

@@ -6,22 +6,20 @@
  * One clock request is in flight at a time and covers all ready entries, which batches them. An unresponsive clock must
  * not stop the cluster: the root falls back to hybrid time and keeps retrying.
  */
-import type { ClockAddress, EntryRun, Epoch, PublisherId, Timestamp } from '@jwp/protocol'
-import { isTimestamp, LogRun, timestampAtUnixMs } from '@jwp/protocol'
-import type { ServerInputOf } from '../../inputs.js'
-import type { Outbox } from '../../outbox.js'
-import type { Persistence } from '../storage/persistence.js'
-import type { RoleKeeper } from '../tree/role.js'
-import type { Timers } from '../tree/timers.js'
+import {
+  type ClockAddress,
+  type EntryRun,
+  type Epoch,
+  type PublisherId,
+  type Timestamp,
+  isTimestamp,
+  LogRun,
+  timestampAtUnixMs,
+} from '@jwp/protocol'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { WallClock } from './wall-clock.js'
-import type { ClockChoice } from './clock-choice.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
 import type { SessionExpiry } from './session-expiry.js'
-import type { StabilityDemand } from './stability-demand.js'
 import { TimestampReserve } from './timestamp-reserve.js'
+import type { LogParts } from './parts.js'
 
 /** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy root for a dead one. */
 const maxPerTurn = 8_192
@@ -48,22 +46,25 @@ interface ReadyNumbers {
   count: number
 }
 
-export interface SequencerNeeds {
-  readonly time: TurnTime
-  readonly timers: Pick<Timers, 'clockTimeoutMs' | 'knownClockTimeoutMs'>
-  readonly role: Pick<RoleKeeper, 'now' | 'isRoot'>
-  readonly log: Pick<Log, 'append' | 'last' | 'lastNumber' | 'lastTimestamp' | 'marksOf'>
-  readonly queue: Pick<OutboundQueue, 'lastFrom' | 'publishers' | 'removeUpTo' | 'runFrom' | 'take'>
-  readonly calendar: Pick<WallClock, 'granted' | 'hybridMs'>
-  readonly clocks: Pick<ClockChoice, 'current' | 'isSilent' | 'pass' | 'ranOut' | 'served' | 'timeoutMs'>
+export type ClockAnswer =
+  | {
+      readonly type: 'clock-granted'
+      readonly nonce: number
+      readonly start: Timestamp
+      readonly count: number
+    }
+  /** The request was rejected, or the peer is not a clock server. */
+  | { readonly type: 'clock-refused'; readonly nonce: number; readonly info: string }
+  /** The clock server is a standby; `leader` is the leader that it knows of. */
+  | { readonly type: 'clock-elsewhere'; readonly nonce: number; readonly leader: ClockAddress | undefined }
+
+type AnswerOf<Type extends ClockAnswer['type']> = Extract<ClockAnswer, { type: Type }>
+
+export interface SequencerNeeds extends LogParts {
   readonly expiry: Pick<SessionExpiry, 'appended'>
-  readonly persistence: Pick<Persistence, 'isBehind'>
-  readonly demand: Pick<StabilityDemand, 'placed'>
-  readonly outbox: Pick<Outbox, 'push' | 'report'>
 }
 
 export class Sequencer implements TreeListener {
-  readonly #needs: SequencerNeeds
   /** In the order in which they became ready. */
   #ready: ReadyNumbers[] = []
   /** Total number of entries in `#ready`. */
@@ -77,9 +78,7 @@ export class Sequencer implements TreeListener {
   /** The reasons reported during the current clock outage. */
   readonly #lossesReported = new Set<string>()
 
-  constructor(needs: SequencerNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: SequencerNeeds) {}
 
   get isIdle(): boolean {
     return this.#readyCount === 0
@@ -91,10 +90,15 @@ export class Sequencer implements TreeListener {
 
   becameRoot(): void {
     this.#clear()
-    for (const publisher of this.#needs.queue.publishers()) this.arrived(publisher)
+    for (const publisher of this.needs.queue.publishers()) this.arrived(publisher)
   }
 
   parentFound(): void {
+    this.#clear()
+  }
+
+  /** A root that steps down. */
+  parentLost(): void {
     this.#clear()
   }
 
@@ -110,7 +114,7 @@ export class Sequencer implements TreeListener {
 
   /** Entries of this publisher came into the queue. */
   arrived(publisher: PublisherId): void {
-    const { queue, log } = this.#needs
+    const { queue, log } = this.needs
     const n = (this.#readyNumbers.get(publisher) ?? log.lastNumber(publisher)) + 1
     const last = queue.lastFrom(publisher, n)
     if (last < n) return
@@ -124,13 +128,13 @@ export class Sequencer implements TreeListener {
 
   /** On hybrid time, ready entries beyond the per-turn limit need another turn at once. */
   get hasMore(): boolean {
-    const { role, persistence } = this.#needs
+    const { role, persistence } = this.needs
     return role.isRoot && !this.#clockAnswers && this.#readyCount > 0 && !persistence.isBehind
   }
 
   /** End of a turn: stamps ready entries from the reserve, and asks the clock for the rest plus a prefetch. */
   order(): void {
-    const { role, persistence, time, log } = this.#needs
+    const { role, persistence, time, log } = this.needs
     // A lagging disk pauses sequencing, and the growing queues backpressure the publishers.
     if (!role.isRoot || this.#readyCount === 0 || persistence.isBehind) return
     if (!this.#clockAnswers) return this.#stampHybrid()
@@ -145,7 +149,7 @@ export class Sequencer implements TreeListener {
     if (asked > 0 && this.#request === undefined) this.#ask(asked)
   }
 
-  granted(fact: ServerInputOf<'clock-granted'>): void {
+  granted(fact: AnswerOf<'clock-granted'>): void {
     if (this.#request === undefined || fact.nonce !== this.#request.nonce) return
     const fault = this.#faultOf(fact)
     if (fault !== undefined) {
@@ -154,36 +158,36 @@ export class Sequencer implements TreeListener {
     }
     const { askedMs } = this.#request
     this.#request = undefined
-    this.#needs.calendar.granted(fact.start)
-    this.#needs.clocks.served(this.#needs.time.nowMs - askedMs)
+    this.needs.wallClock.granted(fact.start)
+    this.needs.clocks.served(this.needs.time.nowMs - askedMs)
     if (!this.#clockAnswers) {
       this.#clockAnswers = true
       this.#lossesReported.clear()
-      this.#needs.outbox.report({ event: 'clock-back' })
+      this.needs.outbox.report({ event: 'clock-back' })
     }
     const count = Math.min(fact.count, this.#readyCount)
     this.#append(count, fact.start)
-    this.#reserve.put(fact.start + count, fact.count - count, this.#needs.time.nowMs)
+    this.#reserve.put(fact.start + count, fact.count - count, this.needs.time.nowMs)
   }
 
   /** After a suspend, reserved timestamps are older than the monotonic clock shows. */
-  calendarMoved(): void {
+  wallClockMoved(): void {
     this.#reserve.clear()
   }
 
-  refused(fact: ServerInputOf<'clock-refused'>): void {
+  refused(fact: AnswerOf<'clock-refused'>): void {
     if (fact.nonce === this.#request?.nonce) this.#askAnother(fact.info, undefined)
   }
 
   /** The clock that we asked is a standby. */
-  elsewhere(fact: ServerInputOf<'clock-elsewhere'>): void {
+  elsewhere(fact: AnswerOf<'clock-elsewhere'>): void {
     if (fact.nonce !== this.#request?.nonce) return
-    const { host, port } = this.#needs.clocks.current
+    const { host, port } = this.needs.clocks.current
     this.#askAnother(`the clock at ${host}:${port} is on standby, and no leader is reachable`, fact.leader)
   }
 
   tick(): void {
-    const { time, clocks } = this.#needs
+    const { time, clocks } = this.needs
     if (this.#request === undefined || time.nowMs < this.#request.deadlineMs) return
     if (!this.#request.isOverdue) {
       // The delay may be ours: read pending input before treating this as a timeout.
@@ -208,8 +212,8 @@ export class Sequencer implements TreeListener {
   /**
    * Why the grant is unusable. Timestamps far ahead are accepted, since the local wall clock may be arbitrarily wrong.
    */
-  #faultOf({ start, count }: ServerInputOf<'clock-granted'>): string | undefined {
-    const { log } = this.#needs
+  #faultOf({ start, count }: AnswerOf<'clock-granted'>): string | undefined {
+    const { log } = this.needs
     const { asked } = this.#request!
     if (!(count >= 1 && count <= asked)) return `the clock returned ${count} timestamps instead of ${asked}`
     if (!isTimestamp(start) || !isTimestamp(start + count - 1))
@@ -220,12 +224,14 @@ export class Sequencer implements TreeListener {
 
   /** @param untilMs the deadline; defaults to the current clock's timeout */
   #ask(count: number, untilMs?: number): void {
-    const { log, outbox, clocks, time, timers } = this.#needs
+    const { log, outbox, clocks, time, timers } = this.needs
     const nonce = this.#nextNonce++
     const asked = Math.min(count, maxPerTurn)
     const askedMs = time.nowMs
+    const least = [timers.knownClockTimeoutMs(), timers.clockTimeoutMs()] as const
+    // Only retries in the background back off. Entries must not wait for the timeouts of an earlier term.
     const deadlineMs =
-      untilMs ?? askedMs + clocks.timeoutMs(timers.knownClockTimeoutMs(), timers.clockTimeoutMs())
+      untilMs ?? askedMs + (this.#clockAnswers ? clocks.expectedMs(...least) : clocks.timeoutMs(...least))
     const limitMs = deadlineMs - askedMs
     this.#request = { nonce, asked, askedMs, limitMs, deadlineMs, isOverdue: false, isBackoff: false }
     const atLeast = Math.max(log.lastTimestamp, this.#reserve.last)
@@ -236,7 +242,7 @@ export class Sequencer implements TreeListener {
   /** Tries another clock. While entries are waiting for it, the original deadline still applies. */
   #askAnother(info: string, leader: ClockAddress | undefined): void {
     const { asked, deadlineMs } = this.#request!
-    if (this.#needs.clocks.pass(leader)) this.#ask(asked, this.#clockAnswers ? deadlineMs : undefined)
+    if (this.needs.clocks.pass(leader)) this.#ask(asked, this.#clockAnswers ? deadlineMs : undefined)
     else if (this.#clockAnswers) this.#fallBackToHybrid(info)
     else {
       this.#reportLost(info)
@@ -257,12 +263,12 @@ export class Sequencer implements TreeListener {
   #reportLost(info: string): void {
     if (this.#lossesReported.has(info) || this.#lossesReported.size >= maxLossesReported) return
     this.#lossesReported.add(info)
-    this.#needs.outbox.report({ event: 'clock-lost', info })
+    this.needs.outbox.report({ event: 'clock-lost', info })
   }
 
   /** Delays the retry, so that clocks that refuse immediately are not asked in a tight loop. */
   #backOff(): void {
-    const { time, timers } = this.#needs
+    const { time, timers } = this.needs
     const askedMs = time.nowMs
     const limitMs = timers.clockTimeoutMs()
     const deadlineMs = askedMs + limitMs
@@ -270,14 +276,14 @@ export class Sequencer implements TreeListener {
   }
 
   #stampHybrid(): void {
-    const { calendar, log } = this.#needs
-    const start: Timestamp = Math.max(timestampAtUnixMs(calendar.hybridMs), log.lastTimestamp + 1)
+    const { wallClock, log } = this.needs
+    const start: Timestamp = Math.max(timestampAtUnixMs(wallClock.hybridMs), log.lastTimestamp + 1)
     this.#append(Math.min(this.#readyCount, maxPerTurn), start)
   }
 
   /** Entries that waited behind the skipped numbers become ready. */
   #skipped(run: LogRun): void {
-    const { log, queue } = this.#needs
+    const { log, queue } = this.needs
     for (const [publisher, upTo] of log.marksOf(run.pendingAt(0))) {
       queue.removeUpTo(publisher, upTo)
       this.arrived(publisher)
@@ -286,20 +292,21 @@ export class Sequencer implements TreeListener {
 
   /** A skip is sequenced after the ready entries of its publishers, or it would discard entries that still exist. */
   #mustWait(skip: EntryRun): boolean {
-    const marks = this.#needs.log.marksOf(skip.pendingAt(0))
+    const marks = this.needs.log.marksOf(skip.pendingAt(0))
     return marks.some(([other]) => this.#readyNumbers.has(other))
   }
 
   /** Appends the next `count` ready entries, with timestamps from `start`. */
   #append(count: number, start: Timestamp): void {
-    const { queue, role } = this.#needs
+    const { queue, role, options } = this.needs
     if (role.now.name !== 'root') return
+    const conditions = options.strict && this.needs.host.conditions
     let left = count
     while (left > 0 && this.#ready.length > 0) {
       const next = this.#ready[0]!
       const { publisher, n } = next
       const found = queue.runFrom(publisher, n, Math.min(left, next.count))!
-      const run = found.kind === 'skip' ? found.slice(0, 1) : found
+      const run = found.kind === 'skip' ? found.slice(0, 1) : (conditions?.nextOf(found) ?? found)
       const timestamp = start + count - left
       left -= run.count
       next.n += run.count
@@ -311,11 +318,11 @@ export class Sequencer implements TreeListener {
         this.#appendRun(run, role.now.epoch, timestamp)
       }
     }
-    this.#needs.demand.placed(this.#needs.log.last, this.isIdle)
+    this.needs.demand.placed(this.needs.log.last, this.isIdle)
   }
 
   #appendRun(waiting: EntryRun, epoch: Epoch, timestamp: Timestamp): void {
-    const { log, queue, expiry } = this.#needs
+    const { log, queue, expiry } = this.needs
     const { publisher, firstN, lastN, count } = waiting
     queue.take(publisher, firstN, count)
     const run = LogRun.ordered(waiting, epoch, timestamp)

@@ -6,18 +6,18 @@
  *
  * While the table is nearly full, the sessions of its heaviest users last only as long as the log's retention.
  */
-import type { LogRun, Platform, PublisherId, PublisherMark, Timestamp } from '@jwp/protocol'
-import { lineageEnd, noPublisher, unixMsOfTimestamp } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Self } from '../../self.js'
-import type { RoleKeeper } from '../tree/role.js'
+import {
+  type LogRun,
+  type PublisherId,
+  type PublisherMark,
+  type Timestamp,
+  lineageEnd,
+  noPublisher,
+  unixMsOfTimestamp,
+} from '@jwp/protocol'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { LogFollower } from './log-follower.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
-import type { OwnEntries } from './own-entries.js'
-import type { ReplicationHost } from '../host.js'
+import type { LogParts } from './parts.js'
 
 /** Publishers per entry, at about 100 bytes each. */
 const maxPerEntry = 1_000
@@ -36,23 +36,7 @@ interface LastSeen {
   atMs: number
 }
 
-export interface SessionExpiryNeeds {
-  readonly host: Pick<ReplicationHost, 'cursors' | 'publisherQuota' | 'publishers'>
-  readonly self: Pick<Self, 'publisher'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'limits' | 'timing'>
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly log: Pick<
-    Log,
-    'keepsOf' | 'last' | 'lastNumber' | 'lastTimestamp' | 'marksOf' | 'numbers' | 'publishers'
-  >
-  readonly queue: Pick<OutboundQueue, 'lowest' | 'publishers'>
-  readonly ownEntries: Pick<OwnEntries, 'publish' | 'skip'>
-  readonly platform: Pick<Platform, 'encodeUtf8'>
-}
-
 export class SessionExpiry implements LogFollower, TreeListener {
-  readonly #needs: SessionExpiryNeeds
   readonly #seen = new Map<PublisherId, LastSeen>()
   #nextScanMs = 0
   #nextKeepMs = 0
@@ -64,24 +48,22 @@ export class SessionExpiry implements LogFollower, TreeListener {
   /** Publishers whose entries went to a new parent before we had the root's log, and that log's end at the time. */
   #sentBlind: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
-  constructor(needs: SessionExpiryNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LogParts) {}
 
   parentFound({ answer }: ParentFound): void {
-    const publishers = new Set(this.#needs.queue.publishers())
+    const publishers = new Set(this.needs.queue.publishers())
     this.#sentBlind = { publishers, logEnd: lineageEnd(answer.rootLineage) }
   }
 
   appended(run: LogRun): void {
     if (run.publisher !== noPublisher) this.#touch(run.publisher, run.lastTimestamp)
     if (run.kind !== 'keep' && run.kind !== 'expire') return
-    if (this.#needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined
+    if (this.needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined
     for (let k = 0; k < run.count; k++) {
       const entry = run.entryAt(k)
       if (run.kind === 'keep')
-        for (const publisher of this.#needs.log.keepsOf(entry)) this.#touch(publisher, entry.timestamp)
-      else for (const [publisher, n] of this.#needs.log.marksOf(entry)) this.#expired(publisher, n)
+        for (const publisher of this.needs.log.keepsOf(entry)) this.#touch(publisher, entry.timestamp)
+      else for (const [publisher, n] of this.needs.log.marksOf(entry)) this.#expired(publisher, n)
     }
   }
 
@@ -96,7 +78,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   tick(): void {
-    const { time, role } = this.#needs
+    const { time, role } = this.needs
     if (time.nowMs >= this.#nextKeepMs) this.#keep()
     if (time.nowMs < this.#nextScanMs || !role.isRoot) return
     this.#nextScanMs = time.nowMs + this.#scanEveryMs()
@@ -104,18 +86,18 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   get #shortLifetimeMs(): number {
-    const { sessionLifetimeMs, retentionMs } = this.#needs.options.limits
+    const { sessionLifetimeMs, retentionMs } = this.needs.options.limits
     return Math.min(sessionLifetimeMs, Math.max(retentionMs, minShortLifetimeMs))
   }
 
   #scanEveryMs(): number {
-    const { sessionLifetimeMs } = this.#needs.options.limits
+    const { sessionLifetimeMs } = this.needs.options.limits
     return Math.floor(Math.min(maxScanIntervalMs, Math.max(minScanIntervalMs, sessionLifetimeMs / 20)))
   }
 
   /** Renews local publishers, including this server, that have been idle for a third of the lifetime. */
   #keep(): void {
-    const { self, time, log, host, ownEntries, platform, options } = this.#needs
+    const { self, time, log, host, ownEntries, options } = this.needs
     this.#nextKeepMs = time.nowMs + this.#scanEveryMs()
     const { isCrowded } = host.publisherQuota
     this.#crowdedSinceMs = isCrowded ? Math.min(this.#crowdedSinceMs, time.nowMs) : Infinity
@@ -129,14 +111,12 @@ export class SessionExpiry implements LogFollower, TreeListener {
       // The next renewal is another third later, whether or not this entry is logged.
       seen.atMs = time.nowMs
     }
-    for (let from = 0; from < silent.length; from += maxPerEntry) {
-      const body = platform.encodeUtf8(JSON.stringify(silent.slice(from, from + maxPerEntry)))
-      ownEntries.publish('keep', body)
-    }
+    for (let from = 0; from < silent.length; from += maxPerEntry)
+      ownEntries.publishJson('keep', silent.slice(from, from + maxPerEntry))
   }
 
   #expireSome(): void {
-    const { log, queue, time, options, ownEntries, platform, host } = this.#needs
+    const { log, queue, time, options, ownEntries, host } = this.needs
     const share = log.publishers > manyPublishers ? 2 : 1
     const isIdleFor = ({ atMs, timestamp }: LastSeen, ms: number): boolean =>
       atMs < time.nowMs - ms && unixMsOfTimestamp(timestamp) < unixMsOfTimestamp(log.lastTimestamp) - ms
@@ -160,31 +140,31 @@ export class SessionExpiry implements LogFollower, TreeListener {
     }
     if (old.length === 0) return
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
-    ownEntries.publish('expire', platform.encodeUtf8(JSON.stringify(old)), () => {
+    ownEntries.publishJson('expire', old, () => {
       this.#busyUntilMs = 0
     })
   }
 
   #touch(publisher: PublisherId, timestamp: Timestamp): void {
     const seen = this.#seen.get(publisher)
-    if (seen === undefined) this.#seen.set(publisher, { timestamp, atMs: this.#needs.time.nowMs })
+    if (seen === undefined) this.#seen.set(publisher, { timestamp, atMs: this.needs.time.nowMs })
     else {
       seen.timestamp = timestamp
-      seen.atMs = this.#needs.time.nowMs
+      seen.atMs = this.needs.time.nowMs
     }
   }
 
   #lastSeen(publisher: PublisherId): LastSeen {
     let seen = this.#seen.get(publisher)
     if (seen === undefined) {
-      seen = { timestamp: this.#needs.log.lastTimestamp, atMs: this.#needs.time.nowMs }
+      seen = { timestamp: this.needs.log.lastTimestamp, atMs: this.needs.time.nowMs }
       this.#seen.set(publisher, seen)
     }
     return seen
   }
 
   #expired(publisher: PublisherId, n: number): void {
-    const { self, log, queue, ownEntries, host } = this.#needs
+    const { self, log, queue, ownEntries, host } = this.needs
     // It has published since, so the expiry does not apply.
     if (log.lastNumber(publisher) > 0) return
     this.#seen.delete(publisher)

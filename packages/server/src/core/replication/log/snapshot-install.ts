@@ -1,48 +1,30 @@
 /**
  * Our log and the parent's have too little in common to go on from: what we lack is no longer kept. We install its
- * snapshot: its baseline and the tables under it take the place of all that we have, at once and as a whole.
+ * snapshot: its baseline and the tables under it replace all that we have, at once and as a whole.
  */
-import type { LogIndex, PublisherId, PublisherMark, ServerMessageOf } from '@jwp/protocol'
-import { lineageEnd, maxSnapshotBytes } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { LogProjections } from './log-projection.js'
-import type { Self } from '../../self.js'
-import type { Persistence } from '../storage/persistence.js'
-import type { Children } from '../tree/children.js'
-import type { Deadpool } from '../tree/deadpool.js'
+import {
+  type LogIndex,
+  type PublisherId,
+  type PublisherMark,
+  type ServerMessageOf,
+  lineageEnd,
+  maxSnapshotBytes,
+} from '@jwp/protocol'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { LogFollower } from './log-follower.js'
 import type { LogIntake } from './log-intake.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
-import type { OwnEntries } from './own-entries.js'
 import { SnapshotIntake } from './snapshot-intake.js'
 import type { Snapshot } from './snapshot-parts.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
-import type { ReplicationHost } from '../host.js'
+import type { LogParts } from './parts.js'
 
-export interface SnapshotInstallNeeds {
-  readonly host: Pick<ReplicationHost, 'publishers' | 'tables'>
-  readonly options: Pick<ServerOptions, 'limits'>
-  readonly self: Pick<Self, 'publisher'>
-  readonly log: Pick<Log, 'base' | 'baseline' | 'commonWith' | 'has' | 'lastNumber' | 'restart'>
-  readonly queue: Pick<OutboundQueue, 'publishers' | 'take'>
+export interface SnapshotInstallNeeds extends LogParts {
   readonly truncation: Pick<Truncation, 'truncateTo'>
-  readonly followers: Pick<LogFollower, 'restartAt'>
-  readonly projections: Pick<LogProjections, 'restart' | 'endRestart'>
-  readonly persistence: Pick<Persistence, 'restarted'>
   readonly intake: Pick<LogIntake, 'acknowledgeAll'>
   readonly uplink: Pick<Uplink, 'again'>
-  readonly children: Pick<Children, 'all' | 'drop'>
-  readonly deadpool: Pick<Deadpool, 'path'>
-  readonly ownEntries: Pick<OwnEntries, 'skip'>
-  readonly outbox: Pick<Outbox, 'report'>
 }
 
 export class SnapshotInstall implements TreeListener {
-  readonly #needs: SnapshotInstallNeeds
   #intake: SnapshotIntake
   /** What we keep begins beyond what we have in common with the root's log: only a snapshot can follow. */
   #isDue = false
@@ -50,14 +32,13 @@ export class SnapshotInstall implements TreeListener {
   #isLate = false
   #common: LogIndex = 0
 
-  constructor(needs: SnapshotInstallNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: SnapshotInstallNeeds) {
     this.#intake = this.#newIntake()
   }
 
   /** Tables within their quotas must fit, or a client could keep servers from joining. */
   #newIntake(): SnapshotIntake {
-    const { quotaMemoryBytes = 0, retainedBytes } = this.#needs.options.limits
+    const { quotaMemoryBytes = 0, retainedBytes } = this.needs.options.limits
     return new SnapshotIntake(Math.max(maxSnapshotBytes, quotaMemoryBytes + 2 * retainedBytes))
   }
 
@@ -73,7 +54,7 @@ export class SnapshotInstall implements TreeListener {
 
   parentFound({ common }: Pick<ParentFound, 'common'>): void {
     this.parentLost()
-    this.#isDue = common < this.#needs.log.base
+    this.#isDue = common < this.needs.log.base
     this.#isLate = false
     this.#common = common
   }
@@ -90,18 +71,18 @@ export class SnapshotInstall implements TreeListener {
     this.#isLate = true
   }
 
-  /** @throws RangeError when it has no place here */
+  /** @throws RangeError when it is unexpected */
   partReceived(message: ServerMessageOf<'SNAPSHOT_PART'>): void {
     this.#mayCome()
     this.#intake.add(message)
   }
 
-  /** @throws RangeError when it has no place here, or is not whole */
+  /** @throws RangeError when it is unexpected, or is not whole */
   snapshotReceived(message: ServerMessageOf<'SNAPSHOT'>): void {
     this.#mayCome()
     if (lineageEnd(message.lineage) !== message.index)
       throw new RangeError('SNAPSHOT ends elsewhere than its lineage')
-    const snapshot = this.#needs.host.tables.checked(this.#intake.complete(message))
+    const snapshot = this.needs.host.tables.checked(this.#intake.complete(message))
     this.#isDue = false
     this.#isLate = true
     this.#install(snapshot)
@@ -112,10 +93,10 @@ export class SnapshotInstall implements TreeListener {
   }
 
   #install(snapshot: Snapshot): void {
-    const { log, truncation, followers, projections, persistence, intake, children, uplink } = this.#needs
-    const { deadpool, host } = this.#needs
+    const { log, truncation, followers, projections, persistence, intake, children, uplink } = this.needs
+    const { deadpool, host } = this.needs
     const common = log.commonWith(snapshot.lineage)
-    const cut = truncation.truncateTo(common)
+    const truncated = truncation.truncateTo(common)
     const droppedBefore = log.baseline().marks
     const living = this.#numbersOfTheLiving()
     // What this server has dropped of the common part is lost to no server, even if its publisher is forgotten by
@@ -135,7 +116,7 @@ export class SnapshotInstall implements TreeListener {
     projections.endRestart(snapshot.index)
     this.#skipWhatOnlyWeHad(onlyOurs, living)
     republish()
-    uplink.again(cut)
+    uplink.again(truncated)
   }
 
   /**
@@ -143,14 +124,14 @@ export class SnapshotInstall implements TreeListener {
    * while this server was away and could not publish `keep`, they continue from there.
    */
   #numbersOfTheLiving(): Map<PublisherId, number> {
-    const { self, log, host, queue } = this.#needs
+    const { self, log, host, queue } = this.needs
     const living = new Set([self.publisher, ...host.publishers.all(), ...queue.publishers()])
     return new Map([...living].map((publisher) => [publisher, log.lastNumber(publisher)]))
   }
 
   /** What a snapshot brought into the log comes as no entry that would take it out of the queue. */
   #unqueueWhatIsIn(index: LogIndex): void {
-    const { log, queue, host } = this.#needs
+    const { log, queue, host } = this.needs
     for (const publisher of [...queue.publishers()]) {
       const gone = queue.take(publisher, 1, log.lastNumber(publisher))
       const last = gone.at(-1)?.lastN
@@ -167,7 +148,7 @@ export class SnapshotInstall implements TreeListener {
     dropped: ReadonlyMap<PublisherId, number>,
     living: ReadonlyMap<PublisherId, number>,
   ): void {
-    const { log, ownEntries, outbox } = this.#needs
+    const { log, ownEntries, outbox } = this.needs
     const isAhead = ([publisher, last]: PublisherMark): boolean => last > log.lastNumber(publisher)
     const lost = [...dropped].filter(isAhead)
     // A live publisher has come at least as far as what was dropped of it here.

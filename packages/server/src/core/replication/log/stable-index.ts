@@ -17,14 +17,11 @@ export interface StableIndexNeeds {
 }
 
 export class StableIndex implements TreeListener, LogFollower {
-  readonly #needs: StableIndexNeeds
   #index: LogIndex = 0
   /** The applied index of each child's subtree. */
   readonly #applied = new Map<LinkId, LogIndex>()
 
-  constructor(needs: StableIndexNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: StableIndexNeeds) {}
 
   /** May go back when a new server attaches. */
   get index(): LogIndex {
@@ -63,12 +60,12 @@ export class StableIndex implements TreeListener, LogFollower {
   moveTo(index: LogIndex): void {
     if (index === this.#index) return
     this.#index = index
-    this.#needs.onMoved(index)
+    this.needs.onMoved(index)
   }
 
   /** The lowest applied index in our subtree. */
   appliedBelow(): LogIndex {
-    const { commit, agreedUpTo } = this.#needs
+    const { commit, agreedUpTo } = this.needs
     let applied = Math.min(commit.applied, agreedUpTo())
     for (const below of this.#applied.values()) applied = Math.min(applied, below)
     return applied

@@ -2,31 +2,12 @@
  * Truncates the log and requeues the entries that the new root lacks. All healing is this one operation: attach,
  * truncate to the common prefix, resend.
  */
-import type { LogIndex, LogRun } from '@jwp/protocol'
-import { countOf, EntryRun, noPublisher } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { LogProjections } from './log-projection.js'
+import { type LogIndex, type LogRun, countOf, EntryRun, noPublisher } from '@jwp/protocol'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { Commit } from './commit.js'
-import type { LogFollower } from './log-follower.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
-
-export interface TruncationNeeds {
-  readonly log: Pick<Log, 'last' | 'truncateTo'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly queue: Pick<OutboundQueue, 'add'>
-  readonly followers: Pick<LogFollower, 'truncateTo'>
-  readonly projections: Pick<LogProjections, 'truncateTo'>
-  readonly outbox: Pick<Outbox, 'report'>
-}
+import type { TreeParts } from '../parts.js'
 
 export class Truncation implements TreeListener {
-  readonly #needs: TruncationNeeds
-
-  constructor(needs: TruncationNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: TreeParts) {}
 
   /** Against the root's log, not the parent's: the parent may merely lag. */
   parentFound({ common }: ParentFound): void {
@@ -35,7 +16,7 @@ export class Truncation implements TreeListener {
 
   /** Removes the entries after `end`; they become pending again. Returns them, oldest first. */
   truncateTo(end: LogIndex): EntryRun[] {
-    const { log, commit, followers, projections, outbox } = this.#needs
+    const { log, commit, followers, projections, outbox } = this.needs
     if (end >= log.last) return []
     const removed = log.truncateTo(end)
     if (removed.length === 0) return []
@@ -49,7 +30,7 @@ export class Truncation implements TreeListener {
 
   #requeue(removed: readonly LogRun[]): EntryRun[] {
     const pending = removed.filter(({ publisher }) => publisher !== noPublisher)
-    for (const run of pending) this.#needs.queue.add(EntryRun.cut(run))
+    for (const run of pending) this.needs.queue.add(EntryRun.cut(run))
     return pending
   }
 

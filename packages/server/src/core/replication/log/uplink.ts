@@ -2,21 +2,19 @@
  * Forwards entries towards the root. Until an entry is sequenced, it is queued at every server between its client and
  * the root, and each confirms that to its child (`batch-receipts.ts`).
  */
-import type { EntryRun, LinkId, NumberRange, ServerMessageOf } from '@jwp/protocol'
-import { inBatches, maxBatchBytes } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Children } from '../tree/children.js'
-import type { LinkTable } from '../tree/link-table.js'
-import type { RoleKeeper } from '../tree/role.js'
+import {
+  type EntryRun,
+  type LinkId,
+  type NumberRange,
+  type ServerMessageOf,
+  inBatches,
+  maxBatchBytes,
+} from '@jwp/protocol'
 import type { TreeListener } from '../tree/tree-listener.js'
 import type { BatchReceipts } from './batch-receipts.js'
-import type { WallClock } from './wall-clock.js'
 import type { LevelGuard } from './level-guard.js'
-import type { Log } from './log.js'
-import type { OutboundQueue } from './outbound-queue.js'
 import type { Sequencer } from './sequencer.js'
-import type { StabilityDemand } from './stability-demand.js'
-import type { ReplicationHost } from '../host.js'
+import type { TreeParts } from '../parts.js'
 
 /** An unconfirmed batch, with the number ranges of local publishers in it. */
 interface SentBatch {
@@ -24,27 +22,14 @@ interface SentBatch {
   readonly own: readonly NumberRange[]
 }
 
-export interface UplinkNeeds {
-  readonly host: { readonly publishers: Pick<ReplicationHost['publishers'], 'arrived' | 'held' | 'isLocal'> }
-  readonly queue: Pick<
-    OutboundQueue,
-    'add' | 'all' | 'hasPublished' | 'publish' | 'runFrom' | 'takePublished'
-  >
-  readonly log: Pick<Log, 'has' | 'lastNumber'>
-  readonly calendar: Pick<WallClock, 'published'>
-  readonly children: Pick<Children, 'get'>
+export interface UplinkNeeds extends TreeParts {
   readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
-  readonly links: Pick<LinkTable, 'get' | 'send'>
-  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'parentLink'>
   readonly sequencer: Pick<Sequencer, 'arrived'>
-  readonly demand: Pick<StabilityDemand, 'ask' | 'takePending'>
-  readonly options: Pick<ServerOptions, 'limits'>
   readonly levelGuard: Pick<LevelGuard, 'letsUp'>
   readonly quarantine: { readonly isOn: boolean }
 }
 
 export class Uplink implements TreeListener {
-  readonly #needs: UplinkNeeds
   /** What came in this turn and has not been sent to the parent. */
   #fresh: EntryRun[] = []
   #nextBatch = 1
@@ -52,26 +37,24 @@ export class Uplink implements TreeListener {
   /** A client is waiting for the parent to confirm the next batch. */
   #isHeldAwaited = false
 
-  constructor(needs: UplinkNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: UplinkNeeds) {}
 
   /** Whether the parent has confirmed everything that we have to send. */
   get isAllHeld(): boolean {
-    return !this.#needs.queue.hasPublished && this.#fresh.length === 0 && this.#unconfirmed.length === 0
+    return !this.needs.queue.hasPublished && this.#fresh.length === 0 && this.#unconfirmed.length === 0
   }
 
   /** Enqueues a local client's entries. Returns false, with no effect, if any is a duplicate. */
   publish(run: EntryRun): boolean {
-    const { queue, log } = this.#needs
+    const { queue, log } = this.needs
     if (log.has(run.publisher, run.firstN) || !queue.publish(run)) return false
-    this.#needs.calendar.published(run.publisher, run.firstN)
+    this.needs.wallClock.published(run.publisher, run.firstN)
     return true
   }
 
   /** First step at the end of a turn: forwards what local clients published during it. */
   takePublished(): void {
-    const { queue, host } = this.#needs
+    const { queue, host } = this.needs
     for (const run of queue.takePublished()) {
       host.publishers.arrived(run, 'client')
       this.#forward(run)
@@ -80,9 +63,9 @@ export class Uplink implements TreeListener {
 
   /** UP, from a child. */
   received(link: LinkId, message: ServerMessageOf<'UP'>): void {
-    const { queue, log, children, receipts, host } = this.#needs
+    const { queue, log, children, receipts, host } = this.needs
     if (children.get(link) === undefined) return
-    if (message.prompt === true) this.#needs.demand.ask()
+    if (message.prompt === true) this.needs.demand.ask()
     for (const run of message.runs) {
       const inLog = run.countUpTo(log.lastNumber(run.publisher))
       if (inLog === run.count) continue
@@ -102,13 +85,16 @@ export class Uplink implements TreeListener {
   /** The parent holds our batches up to this one. */
   held(batch: number): void {
     while (this.#unconfirmed.length > 0 && this.#unconfirmed[0]!.batch <= batch) {
-      for (const range of this.#unconfirmed.shift()!.own) this.#needs.host.publishers.held(range)
+      const { own } = this.#unconfirmed.shift()!
+      // In strict mode only a commit is acknowledged.
+      if (this.needs.options.strict === undefined)
+        for (const range of own) this.needs.host.publishers.held(range)
     }
   }
 
   /** Resends entries that a LOG truncated and did not restore. */
   again(runs: readonly EntryRun[]): void {
-    const { queue } = this.#needs
+    const { queue } = this.needs
     for (const { publisher, firstN, lastN } of runs)
       for (let n = firstN; n <= lastN;) {
         const run = queue.runFrom(publisher, n, lastN - n + 1)
@@ -120,9 +106,9 @@ export class Uplink implements TreeListener {
   /** A new parent holds none of our entries yet. */
   parentFound(): void {
     this.parentLost()
-    this.#fresh = this.#needs.queue.all()
+    this.#fresh = this.needs.queue.all()
     // The whole queue is resent, and a client may be waiting for any of it.
-    this.#needs.queue.takePublished()
+    this.needs.queue.takePublished()
     this.#isHeldAwaited = true
   }
 
@@ -139,20 +125,20 @@ export class Uplink implements TreeListener {
   /** End of a turn: sends UP to the parent and due receipts to the children. */
   flush(): void {
     this.#sendUp()
-    this.#needs.receipts.flush()
+    this.needs.receipts.flush()
   }
 
   #forward(run: EntryRun): void {
-    const { role, sequencer } = this.#needs
+    const { role, sequencer } = this.needs
     if (role.isRoot) sequencer.arrived(run.publisher)
     else if (!role.isOrphan) this.#fresh.push(run)
   }
 
   #sendUp(): void {
-    const { role, links, host, demand, options, levelGuard } = this.#needs
+    const { role, links, host, demand, options, levelGuard } = this.needs
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
-    if (parent === undefined || this.#fresh.length === 0 || this.#needs.quarantine.isOn) return
+    if (parent === undefined || this.#fresh.length === 0 || this.needs.quarantine.isOn) return
     // Leave them in the queue, which is bounded; the socket buffer would hold a second, unbounded copy.
     if (links.get(parent)?.blockedSinceMs !== undefined) return
     if (!levelGuard.letsUp(this.#fresh)) return

@@ -6,10 +6,8 @@
  * server's entries. It follows the wall clock forward, but never back.
  */
 import { unixMsOfTimestamp, type LogRun, type PublisherId, type Timestamp } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { Log } from './log.js'
+import type { ReplicationShared } from '../shared.js'
 
 /** A skew between wall clock and log time above this is reported… */
 const skewThresholdMs = 60_000
@@ -25,15 +23,11 @@ export interface Times {
   readonly logMs: number | undefined
 }
 
-export interface WallClockNeeds {
-  readonly self: Pick<Self, 'publisher'>
-  readonly time: TurnTime
+export interface WallClockNeeds extends Pick<ReplicationShared, 'outbox' | 'self' | 'time'> {
   readonly log: Pick<Log, 'lastTimestamp'>
-  readonly outbox: Pick<Outbox, 'report'>
 }
 
 export class WallClock {
-  readonly #needs: WallClockNeeds
   /** Offsets from `time.nowMs`: the wall clock… */
   #machineMs = 0
   /** …hybrid time… */
@@ -44,12 +38,10 @@ export class WallClock {
   #probe: { readonly n: number; readonly sentMs: number } | undefined
   #isSkewReported = false
 
-  constructor(needs: WallClockNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: WallClockNeeds) {}
 
   get times(): Times {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     return {
       machineMs: nowMs + this.#machineMs,
       logMs: this.#logMs === undefined ? undefined : nowMs + this.#logMs,
@@ -58,14 +50,13 @@ export class WallClock {
 
   /** Unix milliseconds. */
   get hybridMs(): number {
-    return this.#needs.time.nowMs + this.#hybridMs
+    return this.needs.time.nowMs + this.#hybridMs
   }
 
-  /** The wall clock has diverged from the monotonic clock. */
-  shows(unixMs: number): void {
-    const { time, outbox } = this.#needs
+  /** The wall clock has diverged from the monotonic clock. @returns how far it has jumped forward */
+  shows(unixMs: number): number {
     const before = this.#machineMs
-    this.#machineMs = unixMs - time.nowMs
+    this.#machineMs = unixMs - this.needs.time.nowMs
     const byMs = this.#machineMs - before
     if (byMs > 0) {
       // If it was behind, it may have been corrected; otherwise the machine was suspended while log time advanced.
@@ -75,20 +66,20 @@ export class WallClock {
     // After a suspend, our estimate of log time would be stale.
     this.#logMs = undefined
     this.#probe = undefined
-    if (Math.abs(byMs) >= jumpThresholdMs) outbox.report({ event: 'calendar-jumped', byMs })
+    if (Math.abs(byMs) >= jumpThresholdMs) this.needs.outbox.report({ event: 'calendar-jumped', byMs })
+    return byMs
   }
 
   /** A clock grant. One that directly follows our last timestamp may only reflect the log, not the clock's time. */
   granted(start: Timestamp): void {
-    const { log, time } = this.#needs
-    this.#logMs = unixMsOfTimestamp(start) - time.nowMs
-    if (start > log.lastTimestamp + 1) this.#hybridMs = this.#logMs
+    this.#logMs = unixMsOfTimestamp(start) - this.needs.time.nowMs
+    if (start > this.needs.log.lastTimestamp + 1) this.#hybridMs = this.#logMs
     this.#compare()
   }
 
   /** One of our entries was submitted for sequencing. */
   published(publisher: PublisherId, n: number): void {
-    const { self, time } = this.#needs
+    const { self, time } = this.needs
     if (publisher !== self.publisher) return
     // A probe this old is too imprecise to use.
     const isLate = this.#probe !== undefined && time.nowMs - this.#probe.sentMs > agreesMs
@@ -100,14 +91,14 @@ export class WallClock {
     if (run.kind === 'marker') return
     const { publisher, firstN, lastN, firstTimestamp, lastTimestamp } = run
     const n = this.#probe?.n
-    if (publisher === this.#needs.self.publisher && n !== undefined && n >= firstN && n <= lastN)
+    if (publisher === this.needs.self.publisher && n !== undefined && n >= firstN && n <= lastN)
       this.#answered(firstTimestamp + n - firstN)
     this.#noLessThan(lastTimestamp)
   }
 
   /** The probe was sequenced with this timestamp, at some time between its sending and its return. */
   #answered(timestamp: Timestamp): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     const unixMs = unixMsOfTimestamp(timestamp)
     const leastMs = unixMs - nowMs
     const mostMs = unixMs - this.#probe!.sentMs
@@ -119,7 +110,7 @@ export class WallClock {
 
   /** An entry is sequenced before it arrives, so its timestamp is a lower bound on log time. */
   #noLessThan(timestamp: Timestamp): void {
-    const leastMs = unixMsOfTimestamp(timestamp) - this.#needs.time.nowMs
+    const leastMs = unixMsOfTimestamp(timestamp) - this.needs.time.nowMs
     if (leastMs > (this.#logMs ?? this.#machineMs)) {
       this.#logMs = leastMs
       this.#hybridMs = Math.max(this.#hybridMs, leastMs)
@@ -132,6 +123,6 @@ export class WallClock {
     if (Math.abs(aheadMs) < agreesMs) this.#isSkewReported = false
     if (Math.abs(aheadMs) <= skewThresholdMs || this.#isSkewReported) return
     this.#isSkewReported = true
-    this.#needs.outbox.report({ event: 'time-differs', aheadMs })
+    this.needs.outbox.report({ event: 'time-differs', aheadMs })
   }
 }

@@ -2,31 +2,19 @@
  * State that outlives the process (`--data`). What has changed leaves as one `store` effect; a piece that is about to
  * claim that something is kept waits here until the disk has it.
  *
- * Each write costs more than what is in it. So a change is only given to the disk at once when somebody waits for it.
+ * Each write costs more than what is in it. So a change is only given to the disk at once when a client or server waits for it.
  * Else it waits for others; and what comes and goes meanwhile, as most of the queue does, is never written.
  *
  * Without a disk everything counts as stored at once, so no other piece has to ask which it is.
  */
 import { countOf, type LogIndex, type LogRun } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
-import type { Commit } from '../log/commit.js'
+import { earliest } from '../../base/earliest.js'
 import type { LogFollower } from '../log/log-follower.js'
-import type { Log } from '../log/log.js'
 import { entryOverheadBytes, sizeOfRun } from '../log/run-size.js'
-import type { OutboundQueue } from '../log/outbound-queue.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { NetworkLevel } from '../log/network-level.js'
-import type { LogProjections } from '../log/log-projection.js'
-import type { RoleKeeper } from '../tree/role.js'
-import type { SupportedLevels } from '../tree/supported-levels.js'
-import type { Terms } from '../tree/terms.js'
-import type { TurnChanges } from '../../turn-changes.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { LogStore } from './log-store.js'
 import { QueueJournal } from './queue-journal.js'
-import type { BaseAdvance, StoreChange, StoredBase, StoredState } from './store-change.js'
-import type { ReplicationHost } from '../host.js'
+import type { BaseAdvance, StoreChange, StoredBase, StoredState, StrictState } from './store-change.js'
+import type { TreeParts } from '../parts.js'
 
 /** Above this the disk is slower than the publishers: they are slowed, and a root orders nothing more. */
 const slowAtBytes = 8_388_608
@@ -34,11 +22,11 @@ const slowAtBytes = 8_388_608
 const failAtBytes = 536_870_912
 
 /**
- * How long a change waits that nobody waits for, in milliseconds. Raise: fewer writes. Lower: less is lost of what was
+ * How long a change that is not awaited stays unwritten, in milliseconds. Raise: fewer writes. Lower: less is lost of what was
  * not acknowledged when all servers are killed.
  */
 const laziestMs = 50
-/** The same where somebody is to be told by the way, in milliseconds: less than a receipt waits for a LOG. */
+/** The same where a receipt is pending, in milliseconds: less than a receipt waits for a LOG. */
 const receiptMs = 10
 /** How long the mark of what is committed waits for a change to ride along with, in milliseconds. */
 const markAloneMs = 500
@@ -46,49 +34,23 @@ const markAloneMs = 500
 interface ChangeInFlight {
   readonly number: number
   readonly bytes: number
-  /** The log ended here when the change was made, or was cut to here since. */
+  /** The log ended here when the change was made, or was truncated to here since. */
   last: LogIndex
 }
 
 type Writable<Of> = { -readonly [Key in keyof Of]: Of[Key] }
 
-export interface PersistenceNeeds {
-  readonly host: Pick<ReplicationHost, 'cursors' | 'tables'>
-  readonly time: TurnTime
-  readonly news: Pick<TurnChanges, 'note'>
-  readonly role: Pick<RoleKeeper, 'isRoot' | 'isLeaving'>
-  readonly options: Pick<ServerOptions, 'disk'>
-  readonly log: Pick<
-    Log,
-    | 'append'
-    | 'appendStored'
-    | 'base'
-    | 'baseline'
-    | 'baseNumber'
-    | 'last'
-    | 'lastEpochNumber'
-    | 'lastNumber'
-    | 'othersBetween'
-    | 'publishersOf'
-    | 'restart'
-    | 'runsBetween'
-    | 'stored'
-  >
-  readonly queue: Pick<OutboundQueue, 'journal' | 'restored'>
-  readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
-  readonly terms: Pick<Terms, 'highest' | 'saw'>
-  readonly networkLevel: Pick<NetworkLevel, 'at'>
-  readonly supportedLevels: Pick<SupportedLevels, 'oldest' | 'hadServerAt'>
-  readonly followers: Pick<LogFollower, 'restartAt'>
-  readonly projections: Pick<LogProjections, 'restart'>
-  readonly outbox: Pick<Outbox, 'push' | 'report'>
+export interface PersistenceNeeds extends TreeParts {
+  readonly logStore?: LogStore | undefined
   /** Nothing more will be stored. What we keep in memory is as good as that of a server without a disk. */
   readonly onFailed: (info: string) => void
 }
 
 export class Persistence implements LogFollower {
-  readonly #needs: PersistenceNeeds
   readonly isOn: boolean
+  /** A new value is stored with the next change. */
+  strict: StrictState | undefined
+  #storedStrict: StrictState | undefined
   readonly #journal = new QueueJournal()
   #number = 0
   #storedNumber = 0
@@ -105,7 +67,7 @@ export class Persistence implements LogFollower {
 
   /** The disk's log ends here, once everything in flight is written. */
   #end: LogIndex = 0
-  #isCut = false
+  #isTruncated = false
   /** Written for certain up to here. */
   #storedIndex: LogIndex
   #commit: LogIndex = 0
@@ -115,10 +77,9 @@ export class Persistence implements LogFollower {
   #restart: StoredBase | undefined
   #drop: Writable<BaseAdvance> | undefined
 
-  constructor(needs: PersistenceNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: PersistenceNeeds) {
     this.isOn = needs.options.disk !== undefined
-    this.#logStore = needs.options.disk?.log
+    this.#logStore = needs.logStore
     this.#storedIndex = this.isOn ? 0 : Infinity
   }
 
@@ -147,7 +108,7 @@ export class Persistence implements LogFollower {
    * able to leave memory with the log.
    */
   restore(state: StoredState | undefined): void {
-    const { log, queue, terms, commit, followers, projections, host, supportedLevels } = this.#needs
+    const { log, queue, terms, commit, followers, projections, host, supportedLevels } = this.needs
     if (!this.isOn) return
     if (state !== undefined) {
       const { base } = state
@@ -161,6 +122,7 @@ export class Persistence implements LogFollower {
       commit.learned(this.#commit)
       this.#highestEpochNumber = state.highestEpochNumber
       this.#oldestLevel = state.oldestLevel ?? 1
+      this.strict = this.#storedStrict = state.strict
       supportedLevels.hadServerAt(this.#oldestLevel)
       terms.saw(Math.max(state.highestEpochNumber, log.lastEpochNumber))
       for (const [publisher, index] of state.cursors)
@@ -168,7 +130,7 @@ export class Persistence implements LogFollower {
     }
     queue.journal = this.#journal
     for (const run of state?.queue ?? []) {
-      // On the disk it is both only if a change was torn in two, which the shell rules out; the log has the last word.
+      // On the disk it is both only if a change was torn in two, which the shell rules out; the log decides.
       const inLog = run.countUpTo(log.lastNumber(run.publisher))
       if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
       if (inLog < run.count) queue.restored(run.slice(inLog))
@@ -186,7 +148,7 @@ export class Persistence implements LogFollower {
     const changes = this.#awaitingCheckpoint
     let count = 0
     while (count < changes.length && changes[count]!.number <= this.#logStore.changeNumber) count++
-    this.#needs.log.stored(count === 0 ? 0 : changes.splice(0, count).at(-1)!.last)
+    this.needs.log.stored(count === 0 ? 0 : changes.splice(0, count).at(-1)!.last)
   }
 
   /** Does it as soon as everything so far is stored: now if it is. In the order of the calls. */
@@ -199,20 +161,20 @@ export class Persistence implements LogFollower {
   /** The same for what has time: no write is made for it alone. */
   whenStored(go: () => void): void {
     if (!this.isOn || !this.#hasChanged()) return this.onceStored(go)
-    this.#dueMs = earliest(this.#dueMs, this.#needs.time.nowMs + receiptMs)
+    this.#dueMs = earliest(this.#dueMs, this.needs.time.nowMs + receiptMs)
     this.#waiting.push({ number: this.#number + 1, go })
   }
 
-  /** The log was cut: what was stored beyond says nothing any more. */
+  /** The log was truncated: what was stored beyond is void. */
   truncateTo(end: LogIndex): void {
-    this.#needs.host.cursors.truncateTo(end)
+    this.needs.host.cursors.truncateTo(end)
     if (!this.isOn) return
     this.#storedIndex = Math.min(this.#storedIndex, end)
     for (const change of this.#inFlight) change.last = Math.min(change.last, end)
     for (const change of this.#awaitingCheckpoint) change.last = Math.min(change.last, end)
     if (end >= this.#end) return
     this.#end = end
-    this.#isCut = true
+    this.#isTruncated = true
   }
 
   restartAt(): void {
@@ -224,7 +186,7 @@ export class Persistence implements LogFollower {
     if (!this.isOn) return
     this.#restart = base
     this.#end = base.index
-    this.#isCut = false
+    this.#isTruncated = false
     this.#drop = undefined
     // Nothing that was stored of the old log counts for the new one; the baseline itself is about to be written.
     this.#storedIndex = 0
@@ -235,7 +197,7 @@ export class Persistence implements LogFollower {
   /** These entries, the oldest that we had, are dropped from the log. */
   dropped(runs: readonly LogRun[]): void {
     if (!this.isOn || runs.length === 0) return
-    const { log, host, networkLevel } = this.#needs
+    const { log, host, clusterLevel } = this.needs
     const { index, lineage, lastTimestamp } = log.baseline()
     const marks = new Map(this.#drop?.marks)
     for (const run of runs)
@@ -248,15 +210,15 @@ export class Persistence implements LogFollower {
       marks: [...marks],
       others: [...(this.#drop?.others ?? []), ...log.othersBetween(before, index)],
       ...host.tables.changes(this.#drop, runs, before, index),
-      ...(networkLevel.at(index) === 1 ? {} : { level: networkLevel.at(index) }),
+      ...(clusterLevel.at(index) === 1 ? {} : { level: clusterLevel.at(index) }),
     }
   }
 
   /** Gives the shell what has changed since the last call, if it is time. */
   collect(): void {
     if (!this.isOn || this.#failure !== undefined) return
-    const { time, role, log } = this.#needs
-    // Nobody hears of a root's entries before its own disk has them. A server that leaves has no later.
+    const { time, role, log } = this.needs
+    // A root sends no entry before its own disk has it. A leaving server cannot defer the write.
     const isAwaited = role.isLeaving || (role.isRoot && log.last > this.#end)
     if (isAwaited || time.nowMs >= (this.#dueMs ?? Infinity)) this.#store()
     else if (this.#dueMs === undefined && this.#hasChanged()) this.#dueMs = time.nowMs + laziestMs
@@ -273,17 +235,17 @@ export class Persistence implements LogFollower {
     if (change === undefined) return this.#nothingToStore()
     const number = ++this.#number
     const bytes = sizeOf(change)
-    this.#lastChangeMs = this.#needs.time.nowMs
+    this.#lastChangeMs = this.needs.time.nowMs
     this.#inFlight.push({ number, bytes, last: this.#end })
     this.#inFlightBytes += bytes
-    this.#needs.outbox.push({ type: 'store', change: { number, ...change } })
+    this.needs.outbox.push({ type: 'store', change: { number, ...change } })
     if (this.#inFlightBytes > failAtBytes)
       this.failed(
         `the disk is too slow: ${Math.round(this.#inFlightBytes / 1_048_576)} MiB are queued for writing`,
       )
   }
 
-  /** What somebody has waited for has come and gone. */
+  /** What was awaited has come and gone. */
   #nothingToStore(): void {
     for (const each of this.#waiting) each.number = Math.min(each.number, this.#number)
     this.#release()
@@ -291,7 +253,7 @@ export class Persistence implements LogFollower {
 
   /** The disk has everything up to this change. */
   stored(number: number): void {
-    const { news, commit } = this.#needs
+    const { turnChanges, commit } = this.needs
     const wasBehind = this.isBehind
     while (this.#inFlight.length > 0 && this.#inFlight[0]!.number <= number) {
       const change = this.#inFlight.shift()!
@@ -303,7 +265,7 @@ export class Persistence implements LogFollower {
     this.#evict()
     this.#release()
     commit.stored()
-    if (wasBehind && !this.isBehind) news.note()
+    if (wasBehind && !this.isBehind) turnChanges.note()
   }
 
   #release(): void {
@@ -315,20 +277,21 @@ export class Persistence implements LogFollower {
   failed(info: string): void {
     if (this.#failure !== undefined) return
     this.#failure = info
-    this.#needs.outbox.report({ event: 'disk-failed', info })
-    this.#needs.onFailed(info)
+    this.needs.outbox.report({ event: 'disk-failed', info })
+    this.needs.onFailed(info)
   }
 
   #hasChanged(): boolean {
-    const { log, terms, host, supportedLevels } = this.#needs
+    const { log, terms, host, supportedLevels } = this.needs
     return (
       log.last > Math.max(this.#end, log.base) ||
       !this.#journal.isEmpty ||
       this.#restart !== undefined ||
-      this.#isCut ||
+      this.#isTruncated ||
       this.#drop !== undefined ||
       terms.highest > this.#highestEpochNumber ||
       supportedLevels.oldest < (this.#oldestLevel ?? 0) ||
+      this.strict !== this.#storedStrict ||
       host.cursors.hasChanged ||
       this.#isMarkDue()
     )
@@ -336,20 +299,21 @@ export class Persistence implements LogFollower {
 
   /** The mark rides along; by itself it is worth a write only when no other is to be expected. */
   #isMarkDue(): boolean {
-    const { time, role, log, commit } = this.#needs
+    const { time, role, log, commit } = this.needs
     if (commit.index === this.#commit || this.#inFlight.length > 0 || commit.index !== log.last) return false
     return role.isLeaving || time.nowMs - this.#lastChangeMs >= markAloneMs
   }
 
   #changeSince(): Omit<StoreChange, 'number'> | undefined {
-    const { log, terms, commit: committed, host, supportedLevels } = this.#needs
+    const { log, terms, commit: committed, host, supportedLevels } = this.needs
     const change: Writable<Omit<StoreChange, 'number'>> = this.#journal.take()
     if (this.#restart !== undefined) change.restart = this.#restart
-    if (this.#isCut) change.cutTo = this.#end
+    if (this.#isTruncated) change.cutTo = this.#end
     const from = Math.max(this.#end, log.base) + 1
     if (log.last >= from) change.append = { from, runs: [...log.runsBetween(from, log.last)] }
     if (this.#drop !== undefined) change.drop = this.#drop
     if (terms.highest > this.#highestEpochNumber) change.highestEpochNumber = terms.highest
+    if (this.strict !== this.#storedStrict) change.strict = this.#storedStrict = this.strict!
     if (host.cursors.hasChanged) change.cursors = host.cursors.takeChanges()
     const commit = committed.index
     if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isMarkDue()))
@@ -359,7 +323,7 @@ export class Persistence implements LogFollower {
       change.oldestLevel = this.#oldestLevel = oldest
     if (Object.keys(change).length === 0) return undefined
     this.#restart = undefined
-    this.#isCut = false
+    this.#isTruncated = false
     this.#drop = undefined
     this.#end = log.last
     this.#highestEpochNumber = terms.highest

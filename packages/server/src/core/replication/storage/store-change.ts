@@ -13,7 +13,8 @@ import type {
   PublisherMark,
   SnapshotRows,
 } from '@jwp/protocol'
-import type { TableChanges } from '../../table-changes.js'
+import type { MemberId } from '@jwp/protocol/internal'
+import type { TableChanges } from '../../base/table-changes.js'
 import type { LogBase } from '../log/log.js'
 
 export type { TableChanges }
@@ -25,6 +26,17 @@ export type Tables = Omit<SnapshotRows, keyof LogBase>
 export interface StoredBase extends LogBase, Tables {
   /** The feature level at `index`; absent: 1. */
   readonly level?: number | undefined
+}
+
+/** What a folder remembers of its strict cluster. */
+export interface StrictState {
+  readonly member: MemberId
+  /** It authorises writes of the record. */
+  readonly key: string
+  /** The newest version of the record that it has seen. 0: none, and the key is its own proposal. */
+  readonly version: number
+  /** The highest that it has followed. */
+  readonly term: number
 }
 
 /** The base moves up: what that changes of the tables that lie under the log. */
@@ -55,9 +67,10 @@ export interface StoreChange {
   readonly commit?: LogIndex
   readonly highestEpochNumber?: number
   readonly oldestLevel?: number
+  readonly strict?: StrictState
   readonly queued?: readonly EntryRun[]
   readonly unqueued?: readonly NumberRange[]
-  /** How far sessions have confirmed (DELIVERED). Index 0: forget the session. */
+  /** How far sessions have confirmed delivery. Index 0: forget the session. */
   readonly cursors?: readonly (readonly [PublisherId, LogIndex])[]
 }
 
@@ -70,6 +83,7 @@ export interface StoredState {
   readonly highestEpochNumber: number
   /** The lowest feature level spoken by any server that the cluster has had. Absent: an older release wrote this state. */
   readonly oldestLevel?: number
+  readonly strict?: StrictState
   /** In rising order of n per publisher. */
   readonly queue: readonly EntryRun[]
   readonly cursors: readonly (readonly [PublisherId, LogIndex])[]

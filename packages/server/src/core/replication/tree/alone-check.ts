@@ -3,7 +3,7 @@
  * it was founded alone, if every known server refuses a liveness probe, or if none joins within the grace period.
  */
 import type { LinkId } from '@jwp/protocol'
-import type { TurnTime } from '../../turn-time.js'
+import type { TurnTime } from '../../base/turn-time.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { LinkOwner } from './link-owner.js'
@@ -22,19 +22,16 @@ export interface AloneCheckNeeds {
 }
 
 export class AloneCheck implements TreeListener, LinkOwner {
-  readonly #needs: AloneCheckNeeds
   #isCertain = false
   #aloneSinceMs = 0
   /** Open liveness probes. */
   #probes: Set<LinkId> | undefined
 
-  constructor(needs: AloneCheckNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: AloneCheckNeeds) {}
 
   becameRoot({ isCertainlyAlone }: BecameRoot): void {
     this.#isCertain = isCertainlyAlone
-    this.#aloneSinceMs = this.#needs.time.nowMs
+    this.#aloneSinceMs = this.needs.time.nowMs
   }
 
   parentFound(): void {
@@ -48,7 +45,7 @@ export class AloneCheck implements TreeListener, LinkOwner {
 
   /** After the last child is lost, only refused connections prove that no other server is left. */
   childLost(): void {
-    const { role, children, time, deadpool, links } = this.#needs
+    const { role, children, time, deadpool, links } = this.needs
     if (!role.isRoot || children.count > 0) return
     this.#aloneSinceMs = time.nowMs
     this.#isCertain = false
@@ -70,21 +67,27 @@ export class AloneCheck implements TreeListener, LinkOwner {
     if (how === 'unreachable') this.#endProbe()
     else if (this.#probes.size === 0) {
       this.#probes = undefined
-      this.#isCertain = this.#needs.role.isRoot && this.#needs.children.count === 0
+      this.#isCertain = this.needs.role.isRoot && this.needs.children.count === 0
     }
   }
 
   mayCommitAlone(): boolean {
-    return this.#isCertain || this.#needs.time.nowMs >= this.certainAtMs()
+    return this.#isCertain || this.needs.time.nowMs >= this.certainAtMs()
+  }
+
+  /** Undefined unless it is a root without children, and other servers may be running. */
+  get uncertainSinceMs(): number | undefined {
+    const { role, children } = this.needs
+    return role.isRoot && children.count === 0 && !this.#isCertain ? this.#aloneSinceMs : undefined
   }
 
   /** When the grace period ends. */
   certainAtMs(): number {
-    return this.#aloneSinceMs + this.#needs.timers.graceMs()
+    return this.#aloneSinceMs + this.needs.timers.graceMs()
   }
 
   #endProbe(): void {
-    for (const link of this.#probes ?? []) this.#needs.links.close(link)
+    for (const link of this.#probes ?? []) this.needs.links.close(link)
     this.#probes = undefined
   }
 }

@@ -1,69 +1,51 @@
 /** Attaches to a parent, tracks changes in the path to the root, and handles the parent's loss. */
-import type { Address, Ancestor, LinkId, ServerMessageOf } from '@jwp/protocol'
-import { serverNameOf } from '@jwp/protocol'
-import type { ClockChoice } from '../log/clock-choice.js'
-import type { Log } from '../log/log.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Deadpool } from './deadpool.js'
+import { type Address, type Ancestor, type LinkId, type ServerMessageOf, serverNameOf } from '@jwp/protocol'
 import type { JoinRequests } from './join-requests.js'
-import type { LinkTable } from './link-table.js'
 import type { ParentSearch } from './parent-search.js'
-import type { RoleKeeper } from './role.js'
 import { settingMismatches } from './setting-mismatches.js'
-import type { SupportedLevels } from './supported-levels.js'
-import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
-import type { TreeListener } from './tree-listener.js'
-import type { ReplicationHost } from '../host.js'
+import type { TreeParts } from '../parts.js'
+import type { StrictMode } from '../strict/strict-mode.js'
+import { modeMismatch } from '../strict/mode-mismatch.js'
 
-export interface AttachmentNeeds {
-  readonly host: Pick<ReplicationHost, 'stamps'>
-  readonly self: Pick<Self, 'id' | 'address' | 'seenAs'>
-  readonly options: Pick<ServerOptions, 'settings'>
-  readonly time: TurnTime
-  readonly role: Pick<RoleKeeper, 'now' | 'parentLink' | 'attach'>
-  readonly terms: Pick<Terms, 'saw'>
-  readonly log: Pick<Log, 'commonWith'>
-  readonly links: Pick<LinkTable, 'get' | 'close'>
-  readonly deadpool: Pick<Deadpool, 'path' | 'pathChanged'>
-  readonly clocks: Pick<ClockChoice, 'learn'>
+export interface AttachmentNeeds extends TreeParts {
+  readonly strict?: Pick<StrictMode, 'join' | 'learned' | 'wouldLose'> | undefined
   readonly topology: Pick<Topology, 'announce'>
   readonly search: Pick<ParentSearch, 'begin' | 'end' | 'lost' | 'backOff' | 'stayed'>
   readonly joinRequests: Pick<JoinRequests, 'orphaned'>
-  readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
-  readonly listeners: Required<Pick<TreeListener, 'parentFound' | 'parentLost'>>
-  readonly outbox: Pick<Outbox, 'report'>
   /** A merge request ended without success. */
   readonly onMergeLost: (link: LinkId) => void
 }
 
 export class Attachment {
-  readonly #needs: AttachmentNeeds
   /** When the parent accepted us. */
   #attachedMs = 0
 
-  constructor(needs: AttachmentNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: AttachmentNeeds) {}
 
   /** Handles AUTHENTICATION_SUCCESS for the pending join or merge request. */
   accepted(link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>): void {
-    const { self, time, role, terms, log, links, clocks, search, supportedLevels, listeners, outbox } =
-      this.#needs
+    const { self, time, role, terms, log, links, clocks, search, supportedLevels, treeListeners, outbox } =
+      this.needs
+    const { strict } = this.needs
     const peer = links.get(link)
     if (peer === undefined) return
     // Safety net behind the CHECK walk: neither a cycle nor incompatible feature levels may exist, even briefly.
     const whyNot = this.#hasSelf(answer.path)
       ? 'its path to the root leads through this server'
-      : supportedLevels.whyNotWith(answer.path[0]?.address.name ?? '', answer.levels)
+      : (supportedLevels.whyNotWith(answer.path[0]?.address.name ?? '', answer.levels) ??
+        modeMismatch(self.address.name, strict?.join, serverNameOf(answer.id), answer.strict?.record))
     if (whyNot !== undefined) {
       links.close(link)
       search.lost(link, 'gone', whyNot)
-      this.#needs.onMergeLost(link)
+      this.needs.onMergeLost(link)
       return
+    }
+    // Against the root's lineage, not the parent's: the parent may merely lag.
+    const common = log.commonWith(answer.rootLineage)
+    if (strict?.wouldLose(answer, common) === true) {
+      const info = `stopped: the root lacks committed entries after index ${common}. A data directory or the clock's record was rolled back. Keep this server's data: stop the other servers, start it, and run "jwp promote ${self.address.name} --accept-loss"`
+      return outbox.push({ type: 'stop', exitCode: 1, info })
     }
     peer.purpose = 'parent'
     this.#attachedMs = time.nowMs
@@ -72,16 +54,15 @@ export class Attachment {
     terms.saw(answer.epochNumber)
     clocks.learn(answer.clock)
     self.seenAs(answer.you.host)
-    // Against the root's lineage, not the parent's: the parent may merely lag.
-    listeners.parentFound({ link, answer, common: log.commonWith(answer.rootLineage) })
+    treeListeners.parentFound({ link, answer, common })
     outbox.report({ event: 'became-child', parent: answer.id })
     const name = serverNameOf(answer.id)
-    for (const warning of settingMismatches(name, this.#needs.options.settings, answer.settings))
+    for (const warning of settingMismatches(name, this.needs.options.settings, answer.settings))
       outbox.report(warning)
   }
 
-  pathChanged({ path, succession, epochNumber, resumedStamp, clock }: ServerMessageOf<'PATH'>): void {
-    const { terms, host, deadpool, clocks, topology, search } = this.#needs
+  pathChanged({ path, succession, epochNumber, resumedStamp, clock, strict }: ServerMessageOf<'PATH'>): void {
+    const { terms, host, deadpool, clocks, topology, search } = this.needs
     terms.saw(epochNumber)
     host.stamps.sawStamp(resumedStamp)
     if (this.#hasSelf(path)) {
@@ -91,45 +72,56 @@ export class Attachment {
     }
     deadpool.pathChanged(path, succession)
     clocks.learn(clock)
+    if (strict !== undefined) this.needs.strict?.learned(strict)
     topology.announce()
   }
 
   /** LEAVE: the parent is shutting down gracefully, and is treated as dead. */
   parentLeaves(link: LinkId): void {
-    const { deadpool, links } = this.#needs
-    const address = deadpool.path[0]?.address
-    links.close(link)
+    const address = this.needs.deadpool.path[0]?.address
+    this.needs.links.close(link)
     this.lost('it shut down gracefully', address)
   }
 
-  /** @param left the parent's address, if it sent LEAVE */
-  lost(why: string, left: Address | undefined): void {
-    const { time, role, search, joinRequests, listeners, outbox } = this.#needs
+  /**
+   * @param left the parent's address, if it sent LEAVE
+   * @param first is asked before any poll
+   */
+  lost(why: string, left: Address | undefined, first?: Address): void {
+    const { time, role, search, joinRequests, treeListeners, outbox } = this.needs
     const parent = role.now.name === 'child' ? role.now.parentId : undefined
     outbox.report({ event: 'orphaned', parent, why })
-    listeners.parentLost()
+    treeListeners.parentLost()
     if (left === undefined) search.stayed(time.nowMs - this.#attachedMs)
-    search.begin({ left })
+    search.begin({ left, first })
     joinRequests.orphaned()
   }
 
   /** This server stepped down as root; its children elect a successor among themselves. */
   steppedDown(): void {
-    const { search, joinRequests, listeners } = this.#needs
-    listeners.parentLost()
+    const { search, joinRequests, treeListeners } = this.needs
+    treeListeners.parentLost()
     search.begin({ left: undefined })
     joinRequests.orphaned()
   }
 
   /** Detaches from a parent that violates the protocol. */
   leaveParent(why: string): void {
-    const link = this.#needs.role.parentLink
+    const link = this.needs.role.parentLink
     if (link === undefined) return
-    this.#needs.links.close(link)
+    this.needs.links.close(link)
     this.lost(why, undefined)
   }
 
+  /** Leaves the parent for this server, and searches as usual if that fails. */
+  moveTo(address: Address, why: string): void {
+    const link = this.needs.role.parentLink
+    if (link === undefined) return
+    this.needs.links.close(link)
+    this.lost(why, undefined, address)
+  }
+
   #hasSelf(path: readonly Ancestor[]): boolean {
-    return path.some((ancestor) => ancestor.id === this.#needs.self.id)
+    return path.some((ancestor) => ancestor.id === this.needs.self.id)
   }
 }

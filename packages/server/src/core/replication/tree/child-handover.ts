@@ -1,50 +1,34 @@
 /**
  * Hands over the children of a draining server. They move to its parent, once that knows not to redirect them back. A
  * draining root steps down: its children elect a successor as if it had failed, and it joins the new root. It keeps its
- * log and queue throughout, so correctness does not depend on timing.
+ * log and queue throughout, so correctness does not depend on timing. A root that may have been replaced does the same.
  */
-import type { Commit } from '../log/commit.js'
 import type { InSyncChildren } from '../log/in-sync-children.js'
-import type { Log } from '../log/log.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { TurnTime } from '../../turn-time.js'
+import type { Truncation } from '../log/truncation.js'
 import type { Attachment } from './attachment.js'
-import type { Children } from './children.js'
+import type { Child } from './child.js'
 import type { Deadpool } from './deadpool.js'
-import type { LinkTable } from './link-table.js'
 import type { Membership } from './membership.js'
 import type { Merging } from './merging.js'
-import type { RoleKeeper } from './role.js'
+import type { TreeParts } from '../parts.js'
 
-export interface ChildHandoverNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly role: Pick<RoleKeeper, 'isOrphan' | 'isRoot' | 'search'>
-  readonly children: Pick<Children, 'all' | 'count' | 'drop'>
-  readonly deadpool: Pick<Deadpool, 'path'>
-  readonly links: Pick<LinkTable, 'send'>
+export interface ChildHandoverNeeds extends TreeParts {
   readonly inSync: Pick<InSyncChildren, 'hasSuccessor'>
-  readonly log: Pick<Log, 'last'>
-  readonly commit: Pick<Commit, 'index'>
   readonly membership: Pick<Membership, 'hasToldOfDraining'>
   readonly merging: Pick<Merging, 'isMerging'>
+  readonly truncation: Pick<Truncation, 'truncateTo'>
   readonly attachment: Pick<Attachment, 'steppedDown'>
-  readonly outbox: Pick<Outbox, 'report'>
 }
 
 export class ChildHandover {
-  readonly #needs: ChildHandoverNeeds
   /** Since when this root has been able to step down. */
   #readySinceMs: number | undefined
 
-  constructor(needs: ChildHandoverNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ChildHandoverNeeds) {}
 
   /** Called at the end of each turn while draining. */
   advance(): void {
-    const { role, children, deadpool, membership, merging, inSync } = this.#needs
+    const { role, children, deadpool, membership, merging, inSync } = this.needs
     const isReady = role.isRoot && inSync.hasSuccessor && !merging.isMerging
     if (!isReady) this.#readySinceMs = undefined
     if (children.count === 0 || role.isOrphan) return
@@ -54,22 +38,40 @@ export class ChildHandover {
 
   /** Prefers a fully committed log, so that nothing is truncated. A busy root may never have one. */
   #stepDownSoon(): void {
-    const { time, options, log, commit } = this.#needs
+    const { time, options, log, commit } = this.needs
     this.#readySinceMs ??= time.nowMs
     const mayWait = time.nowMs < this.#readySinceMs + options.timing.leaveWaitMs
     if (commit.index < log.last && mayWait) return
+    this.stepDown()
+  }
+
+  /**
+   * After a long stall, this child has given the root up, and may be taking over. Keeping the other children would give
+   * two orders. The uncommitted entries return to the queue, so that the heirs have the better position.
+   */
+  yieldTo(child: Child, why: string): void {
+    const { children, truncation, commit } = this.needs
+    this.stepDown(() => {
+      children.drop(child, why)
+      truncation.truncateTo(commit.rankedLength)
+    })
+  }
+
+  /** @param meanwhile runs when it is no longer root, and does not search yet */
+  stepDown(meanwhile?: () => void): void {
     this.#readySinceMs = undefined
-    this.#needs.outbox.report({ event: 'stepping-down' })
+    this.needs.outbox.report({ event: 'stepping-down' })
     // First, so that it stops sequencing and sends nothing more as root.
-    this.#needs.role.search()
+    this.needs.role.search()
+    meanwhile?.()
     this.#releaseChildren(undefined)
-    this.#needs.attachment.steppedDown()
+    this.needs.attachment.steppedDown()
   }
 
   #releaseChildren(to: Deadpool['path'][number]['address'] | undefined): void {
-    const { children, links } = this.#needs
+    const { children, links } = this.needs
     const all = [...children.all()]
     for (const { link } of all) links.send(link, { type: 'LEAVE', to })
-    for (const child of all) children.drop(child, 'handed on')
+    for (const child of all) children.drop(child, 'moved to another parent')
   }
 }

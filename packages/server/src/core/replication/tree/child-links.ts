@@ -1,53 +1,46 @@
 /** Dispatches messages from children. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
-import type { Commit } from '../log/commit.js'
-import type { Uplink } from '../log/uplink.js'
-import type { Children } from './children.js'
+import type { ChildHandover } from './child-handover.js'
 import type { JoinRequests } from './join-requests.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
-import type { LostServers } from './lost-servers.js'
+import type { Liveness } from './liveness.js'
 import type { Membership } from './membership.js'
-import type { NeighbourMessages } from './neighbour-messages.js'
-import type { ReplicationHost } from '../host.js'
+import type { Uplink } from '../log/uplink.js'
+import type { TreeParts } from '../parts.js'
 
-export interface ChildLinksNeeds {
-  readonly host: Pick<ReplicationHost, 'messages'>
-  readonly neighbours: Pick<NeighbourMessages, 'handle'>
-  readonly children: Pick<Children, 'get' | 'drop'>
+export interface ChildLinksNeeds extends TreeParts {
+  readonly membership: Membership
+  readonly uplink: Uplink
+  readonly liveness: Pick<Liveness, 'mayBeReplaced'>
+  readonly childHandover: Pick<ChildHandover, 'yieldTo'>
   readonly joinRequests: Pick<JoinRequests, 'checkAsked'>
-  readonly membership: Pick<Membership, 'received'>
-  readonly lostServers: Pick<LostServers, 'leaves'>
-  readonly uplink: Pick<Uplink, 'received'>
-  readonly commit: Pick<Commit, 'acknowledged'>
 }
 
 export class ChildLinks implements LinkOwner {
-  readonly #needs: ChildLinksNeeds
-
-  constructor(needs: ChildLinksNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ChildLinksNeeds) {}
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
     if (message.type === 'LEAVE') {
-      const { lostServers, children } = this.#needs
-      lostServers.leaves(children.get(peer.link)?.address.name, message)
+      this.needs.lostServers.leaves(this.needs.children.get(peer.link)?.address.name, message)
       return 'graceful shutdown'
     }
     return this.#dispatch(peer, message) ? undefined : `a child does not send ${message.type}`
   }
 
   lost(link: LinkId, _how: HowLost, why: string): void {
-    const { children } = this.#needs
+    const { children, role, options, liveness, childHandover } = this.needs
     const child = children.get(link)
-    if (child !== undefined) children.drop(child, why)
+    if (child === undefined) return
+    if (role.isRoot && liveness.mayBeReplaced && options.strict === undefined)
+      childHandover.yieldTo(child, why)
+    else children.drop(child, why)
   }
 
   /** @returns whether a child may send this message */
   #dispatch(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
-    const { joinRequests, membership, uplink, commit, neighbours, host } = this.#needs
+    const { joinRequests, membership, uplink, commit, host } = this.needs
     switch (message.type) {
       case 'UP':
         uplink.received(link, message)
@@ -61,8 +54,11 @@ export class ChildLinks implements LinkOwner {
       case 'CHECK':
         joinRequests.checkAsked(link, message)
         return true
+      case 'HEARTBEAT':
+        membership.heartbeat(peer, message)
+        return true
       default:
-        return neighbours.handle(peer, message) || host.messages.handle(link, message, 'child')
+        return host.messages.handle(link, message, 'child')
     }
   }
 }

@@ -1,12 +1,9 @@
 /** This server's children and their reported subtrees. No other component modifies either. */
-import type { Address, LinkId, TreeLevels } from '@jwp/protocol'
-import { levelsOf, maxSampledMembers } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
+import { type Address, type LinkId, type TreeLevels, levelsOf, maxSampledMembers } from '@jwp/protocol'
 import type { Child } from './child.js'
 import type { LinkTable } from './link-table.js'
 import type { TreeListener } from './tree-listener.js'
+import type { ReplicationShared } from '../shared.js'
 
 export interface Subtree {
   /** Number of servers, including the child. */
@@ -21,22 +18,16 @@ export interface Subtree {
   readonly levels: TreeLevels
 }
 
-export interface ChildrenNeeds {
-  readonly options: Pick<ServerOptions, 'limits'>
-  readonly self: Pick<Self, 'address'>
+export interface ChildrenNeeds extends Pick<ReplicationShared, 'options' | 'outbox' | 'self'> {
   readonly links: Pick<LinkTable, 'close'>
-  readonly outbox: Pick<Outbox, 'report'>
   readonly listeners: Required<Pick<TreeListener, 'childLost'>>
 }
 
 export class Children {
-  readonly #needs: ChildrenNeeds
   readonly #children = new Map<LinkId, Child>()
   readonly #subtrees = new Map<LinkId, Subtree>()
 
-  constructor(needs: ChildrenNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ChildrenNeeds) {}
 
   get count(): number {
     return this.#children.size
@@ -45,7 +36,7 @@ export class Children {
   /** The limit is ignored while all children are draining, because a join could not be redirected. */
   get isFull(): boolean {
     return (
-      this.#children.size >= this.#needs.options.limits.maxChildren &&
+      this.#children.size >= this.needs.options.limits.maxChildren &&
       [...this.#children.values()].some((child) => !this.subtreeOf(child).isDraining)
     )
   }
@@ -82,7 +73,7 @@ export class Children {
   }
 
   drop(child: Child, why: string): void {
-    const { links, outbox, listeners } = this.#needs
+    const { links, outbox, listeners } = this.needs
     this.#children.delete(child.link)
     links.close(child.link)
     outbox.report({ event: 'child-lost', child: child.id, why })
@@ -99,7 +90,7 @@ export class Children {
 
   /** A sample of our subtree: this server first, then round-robin from all branches. */
   sample(): Address[] {
-    const sample = [this.#needs.self.address]
+    const sample = [this.needs.self.address]
     const branches = [...this.#branches()].map(({ members }) => members)
     for (let row = 0; sample.length < maxSampledMembers; row++) {
       const before = sample.length

@@ -2,24 +2,13 @@
  * Tracks the configured parent (`-rp`) until this server first joins a tree. While a server at that address may be in a
  * tree, this one does not become root: that would create two clusters, each with clients.
  */
-import type { Address } from '@jwp/protocol'
-import { sameEndpoint } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { TurnTime } from '../../turn-time.js'
+import { type Address, sameEndpoint } from '@jwp/protocol'
 import type { PollAnswer } from './parent-poll.js'
-import type { Timers } from './timers.js'
+import type { TreeParts } from '../parts.js'
 
-export interface ConfiguredParentNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly timers: Pick<Timers, 'graceMs'>
-  readonly outbox: Pick<Outbox, 'report'>
-}
+export type ConfiguredParentNeeds = Pick<TreeParts, 'options' | 'outbox' | 'time' | 'timers'>
 
 export class ConfiguredParent {
-  readonly #needs: ConfiguredParentNeeds
-  readonly #address: Address
   /** When it last accepted a connection; undefined: never, or it is refusing them. */
   #acceptedMs: number | undefined
   /** Since when it has accepted connections without a JWP response. */
@@ -28,17 +17,17 @@ export class ConfiguredParent {
   /** It is an orphan too, or cannot accept this server: the one with the better position becomes root. */
   #cannotAcceptUs = false
 
-  constructor(needs: ConfiguredParentNeeds, address: Address) {
-    this.#needs = needs
-    this.#address = address
-  }
+  constructor(
+    private readonly needs: ConfiguredParentNeeds,
+    private readonly address: Address,
+  ) {}
 
   is(address: Address): boolean {
-    return sameEndpoint(address, this.#address)
+    return sameEndpoint(address, this.address)
   }
 
   took(): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     this.#acceptedMs = nowMs
     this.#silentSinceMs ??= nowMs
   }
@@ -59,7 +48,7 @@ export class ConfiguredParent {
 
   /** Whether to keep waiting for it, however long we have been an orphan. */
   isStillExpected(): boolean {
-    const { time, options, timers } = this.#needs
+    const { time, options, timers } = this.needs
     if (this.#acceptedMs === undefined || this.#cannotAcceptUs || this.#isLost) return false
     // Tolerates occasional packet loss.
     return time.nowMs - this.#acceptedMs <= options.timing.freshAloneMs + timers.graceMs()
@@ -67,10 +56,10 @@ export class ConfiguredParent {
 
   /** Called periodically. Reports once if it has been silent for too long. */
   check(): void {
-    const { time, options, outbox } = this.#needs
+    const { time, options, outbox } = this.needs
     const forMs = time.nowMs - (this.#silentSinceMs ?? time.nowMs)
     if (this.#isLost || forMs < options.timing.configuredParentSilenceMs) return
-    const { host, port } = this.#address
+    const { host, port } = this.address
     this.#isLost = true
     outbox.report({ event: 'parent-says-nothing', host, port, forMs })
   }

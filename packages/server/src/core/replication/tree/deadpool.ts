@@ -2,25 +2,18 @@
  * The servers to contact when the parent fails: all ancestors (nearest first), the root's heirs, and other contacts.
  * The original design kept a single fallback, with which two adjacent failures strand a subtree.
  */
-import type { Address, Ancestor } from '@jwp/protocol'
-import { sameEndpoint } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
+import { type Address, type Ancestor, sameEndpoint } from '@jwp/protocol'
 import type { Children } from './children.js'
 import { Contacts } from './contacts.js'
 import { endpointKey } from './endpoint-key.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
+import type { ReplicationShared } from '../shared.js'
 
-export interface DeadpoolNeeds {
-  readonly options: Pick<ServerOptions, 'contacts' | 'remote' | 'peers' | 'disk'>
-  readonly self: Pick<Self, 'address'>
+export interface DeadpoolNeeds extends Pick<ReplicationShared, 'options' | 'outbox' | 'self'> {
   readonly children: Pick<Children, 'sample'>
-  readonly outbox: Pick<Outbox, 'push'>
 }
 
 export class Deadpool implements TreeListener {
-  readonly #needs: DeadpoolNeeds
   #path: readonly Ancestor[] = []
   #heirs: readonly Ancestor[] = []
   #members: readonly Address[] = []
@@ -31,8 +24,7 @@ export class Deadpool implements TreeListener {
    */
   #remembered: readonly Address[]
 
-  constructor(needs: DeadpoolNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: DeadpoolNeeds) {
     const { contacts, remote, disk } = needs.options
     const isSameNetwork = disk !== undefined
     this.#contacts = new Contacts(isSameNetwork ? contacts : [], remote)
@@ -123,15 +115,15 @@ export class Deadpool implements TreeListener {
 
   /** All servers to poll, deduplicated: path, heirs, the configured parent and peers, contacts. */
   candidates(): Address[] {
-    const remote = this.#needs.options.remote
+    const remote = this.needs.options.remote
     const all = [
       ...this.#path.map((ancestor) => ancestor.address),
       ...this.#heirs.map((heir) => heir.address),
       ...(remote === undefined ? [] : [remote]),
-      ...(this.#needs.options.peers ?? []),
+      ...(this.needs.options.peers ?? []),
       ...this.contacts,
     ]
-    const mine = this.#needs.children.sample()
+    const mine = this.needs.children.sample()
     const isMine = (address: Address): boolean =>
       mine.some((member) => member.name === address.name || sameEndpoint(member, address))
     const variants = new Map<string, Address[]>()
@@ -145,6 +137,14 @@ export class Deadpool implements TreeListener {
     return [...variants.values()].map((known) => this.#contacts.bestOf(known))
   }
 
+  /** Known servers that do not seem to be in this tree. In a large tree, `members` leaves out some that are. */
+  absent(): Address[] {
+    const present = [...this.#members, ...[...this.#path, ...this.#heirs].map(({ address }) => address)]
+    return this.candidates().filter(
+      (known) => !present.some((each) => each.name === known.name || sameEndpoint(each, known)),
+    )
+  }
+
   /** `addresses` is ordered newest first. */
   #note(addresses: readonly Address[], note: (address: Address) => boolean): void {
     let changed = false
@@ -152,11 +152,11 @@ export class Deadpool implements TreeListener {
       const address = addresses[i]!
       if (!this.#isSelf(address) && note(address)) changed = true
     }
-    if (changed) this.#needs.outbox.push({ type: 'remember-contacts', contacts: [...this.contacts] })
+    if (changed) this.needs.outbox.push({ type: 'remember-contacts', contacts: [...this.contacts] })
   }
 
   #isSelf(address: Address): boolean {
-    const { self } = this.#needs
+    const { self } = this.needs
     return address.name === self.address.name || sameEndpoint(address, self.address)
   }
 }

@@ -6,6 +6,10 @@
 import type { Address } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
 
+/** Error text for a join rejected because one of the two clusters was restored from a backup. */
+export const restoredRefusal =
+  'one cluster was restored from a backup and the other has newer state, so they cannot merge (to move a server across, start it with an empty --data directory)'
+
 /** Initial backoff; doubles with each rejection that follows a completed pause. */
 const firstPauseMs = 2_000
 /** Maximum backoff: bounds how long a compatible replacement goes unnoticed. */

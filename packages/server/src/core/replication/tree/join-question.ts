@@ -1,29 +1,12 @@
 /** Builds AUTHENTICATE, the join request of an orphan or of a junior root. */
 import type { Address, ServerMessageOf } from '@jwp/protocol'
-import type { Log } from '../log/log.js'
-import type { ServerOptions } from '../../options.js'
-import type { Self } from '../../self.js'
-import type { Children } from './children.js'
-import type { Origins } from './origins.js'
-import type { RoleKeeper } from './role.js'
-import type { SupportedLevels } from './supported-levels.js'
-
-export interface JoinQuestionNeeds {
-  readonly self: Pick<Self, 'id' | 'address'>
-  readonly options: Pick<ServerOptions, 'settings'>
-  readonly origins: Pick<Origins, 'own'>
-  readonly log: Pick<Log, 'lineage' | 'base' | 'last'>
-  readonly children: Pick<Children, 'treeSize'>
-  readonly role: Pick<RoleKeeper, 'rootSinceMs'>
-  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'own' | 'below'>
-}
+import type { TreeParts } from '../parts.js'
+import type { StrictMode } from '../strict/strict-mode.js'
 
 export class JoinQuestion {
-  readonly #needs: JoinQuestionNeeds
-
-  constructor(needs: JoinQuestionNeeds) {
-    this.#needs = needs
-  }
+  constructor(
+    private readonly needs: TreeParts & { readonly strict?: Pick<StrictMode, 'join'> | undefined },
+  ) {}
 
   /**
    * @param kind.dry a poll: asks whether we would be accepted, without side effects
@@ -33,7 +16,7 @@ export class JoinQuestion {
     { secret }: Address,
     kind: { readonly dry: boolean; readonly root: boolean },
   ): ServerMessageOf<'AUTHENTICATE'> {
-    const { self, log, children, role, supportedLevels, origins, options } = this.#needs
+    const { self, log, children, role, supportedLevels, origins, options, strict } = this.needs
     return {
       type: 'AUTHENTICATE',
       secret,
@@ -44,7 +27,7 @@ export class JoinQuestion {
       id: self.id,
       lineage: log.lineage,
       base: log.base,
-      length: log.last,
+      length: kind.root ? this.needs.commit.rankedLength : log.last,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       root: kind.root,
@@ -53,6 +36,7 @@ export class JoinQuestion {
       levels: kind.root ? supportedLevels.below() : supportedLevels.own(),
       origin: origins.own(),
       settings: kind.dry ? undefined : options.settings,
+      ...(strict && { strict: strict.join }),
     }
   }
 }

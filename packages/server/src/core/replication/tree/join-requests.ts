@@ -6,32 +6,31 @@
  * "my check passed X before X sent its own" cannot hold all the way around a cycle. (Refusing at orphans alone is not
  * enough: 4 to 5% of single crashes then form a cycle.)
  */
-import type { Address, LinkId, Lineage, LogIndex, RefusalReason, ServerMessageOf } from '@jwp/protocol'
-import { commonPrefix, lineageEnd, restoredApart, sameEndpoint, versionsWithLevels } from '@jwp/protocol'
-import type { ReplicationHost } from '../host.js'
-import type { ClockChoice } from '../log/clock-choice.js'
-import type { Log } from '../log/log.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { NetworkLevel } from '../log/network-level.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
+import {
+  type Address,
+  type LinkId,
+  type Lineage,
+  type LogIndex,
+  type RefusalReason,
+  type ServerMessageOf,
+  commonPrefix,
+  epochNumber,
+  lineageEnd,
+  restoredApart,
+  sameEndpoint,
+  versionsWithLevels,
+} from '@jwp/protocol'
 import type { Child } from './child.js'
-import type { Children } from './children.js'
-import type { Deadpool } from './deadpool.js'
 import { endpointKey } from './endpoint-key.js'
-import type { ForeignServers } from './foreign-servers.js'
-import type { LinkTable } from './link-table.js'
+import { restoredRefusal, type ForeignServers } from './foreign-servers.js'
 import type { Merging } from './merging.js'
-import { originOf, type Origins } from './origins.js'
+import { originOf } from './origins.js'
 import type { OwnPosition } from './position.js'
-import { twoNetworks } from './restored-words.js'
-import type { RoleKeeper } from './role.js'
 import { settingMismatches } from './setting-mismatches.js'
-import type { SupportedLevels } from './supported-levels.js'
-import type { Terms } from './terms.js'
 import type { Topology } from './topology.js'
-import type { TreeListener } from './tree-listener.js'
+import type { TreeParts } from '../parts.js'
+import type { StrictMode } from '../strict/strict-mode.js'
+import { modeMismatch } from '../strict/mode-mismatch.js'
 
 type Authenticate = ServerMessageOf<'AUTHENTICATE'>
 type Check = ServerMessageOf<'CHECK'>
@@ -51,58 +50,46 @@ type Decision =
   | { readonly ok: true; readonly rootLineage: Lineage; readonly hasRules: boolean | undefined }
   | { readonly ok: false; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'>; readonly apart?: string }
 
-export interface JoinRequestsNeeds {
-  readonly self: Pick<Self, 'id' | 'address'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'limits' | 'settings'>
-  readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'hasRules'> }
-  readonly origins: Pick<Origins, 'ageOf' | 'senior'>
-  readonly role: Pick<RoleKeeper, 'isDraining' | 'isRoot' | 'isOrphan' | 'parentLink'>
-  readonly terms: Pick<Terms, 'highest' | 'saw'>
+export interface JoinRequestsNeeds extends TreeParts {
+  readonly strict?: Pick<StrictMode, 'join' | 'sawTerm' | 'standing'> | undefined
   readonly position: Pick<OwnPosition, 'now'>
-  readonly log: Pick<Log, 'lineage' | 'base' | 'commonWith'>
-  readonly links: Pick<LinkTable, 'get' | 'send' | 'admit' | 'close'>
-  readonly children: Pick<
-    Children,
-    'all' | 'named' | 'isFull' | 'add' | 'drop' | 'sample' | 'sendOneMoreBelow'
-  >
-  readonly deadpool: Pick<Deadpool, 'renewed' | 'met' | 'contacts' | 'path'>
   readonly topology: Pick<Topology, 'pathBelow' | 'heirs'>
-  readonly clocks: Pick<ClockChoice, 'known'>
-  readonly otherNetworks: Pick<ForeignServers, 'note'>
+  readonly otherClusters: Pick<ForeignServers, 'note'>
   readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge'>
-  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'whole' | 'whyNotWith'>
-  readonly networkLevel: Pick<NetworkLevel, 'saw'>
-  readonly listeners: Required<Pick<TreeListener, 'childJoined'>>
-  readonly outbox: Pick<Outbox, 'report'>
-  /** The session resumption stamp that a child needs. */
-  readonly resumedStamp: () => { readonly resumedStamp?: number }
   /** The highest log index that may be sent to children. */
   readonly logEnd: () => LogIndex
-  readonly stableIndex: () => LogIndex
+  /** Leaves the parent for this server. */
+  readonly moveTo: (address: Address, why: string) => void
   /** A snapshot is about to replace our log, or a quarantine is on. */
   readonly isSnapshotDue: () => boolean
 }
 
 export class JoinRequests {
-  readonly #needs: JoinRequestsNeeds
   readonly #openChecks = new Map<number, OpenCheck>()
   #nextNonce = 1
 
-  constructor(needs: JoinRequestsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: JoinRequestsNeeds) {}
 
   asked(link: LinkId, message: Authenticate): void {
+    const { self, strict, role, deadpool } = this.needs
+    const mismatch = modeMismatch(self.address.name, strict?.join, message.name, message.strict)
+    if (mismatch !== undefined) return this.#deny(link, message, mismatch)
+    strict?.sawTerm(message.strict!.term)
+    // A member takes over only if it reaches enough servers, and this one may never have been in the tree.
+    if (strict?.join.cluster !== undefined && role.isOrphan) deadpool.heardOf([addressOf(message)])
     const decision = this.#decideLocally(message)
-    if (decision === undefined)
-      this.#checkAbove(message, (result) => this.#respond(link, message, decisionOf(result)))
-    else this.#respond(link, message, decision)
+    if (decision !== undefined) return this.#respond(link, message, decision)
+    this.#checkAbove(message, (result) => {
+      this.#respond(link, message, decisionOf(result))
+      // A senior root that cannot reach ours: we join it, and ours follows through us.
+      if (message.root && result.why === 'senior')
+        this.needs.moveTo(addressOf(message), 'a tree with a longer log cannot reach its root')
+    })
   }
 
   /** Handles a CHECK forwarded by a child. */
   checkAsked(link: LinkId, check: Check): void {
-    const { terms, links } = this.#needs
+    const { terms, links } = this.needs
     const answer = (result: ServerMessageOf<'CHECK_RESULT'>): void =>
       links.send(link, { ...result, nonce: check.nonce })
     const decision = this.#decideAtHop(check)
@@ -111,7 +98,7 @@ export class JoinRequests {
   }
 
   checkAnswered(result: ServerMessageOf<'CHECK_RESULT'>): void {
-    this.#needs.terms.saw(result.epochNumber)
+    this.needs.terms.saw(result.epochNumber)
     const open = this.#openChecks.get(result.nonce)
     this.#openChecks.delete(result.nonce)
     open?.answer(result)
@@ -119,7 +106,7 @@ export class JoinRequests {
 
   /** The parent is lost: answers all pending checks with `orphan`. */
   orphaned(): void {
-    const { terms, position } = this.#needs
+    const { terms, position } = this.needs
     const open = [...this.#openChecks.values()]
     this.#openChecks.clear()
     const result = this.#resultOf(
@@ -131,7 +118,7 @@ export class JoinRequests {
 
   tick(): void {
     for (const [nonce, check] of this.#openChecks)
-      if (check.expiresMs <= this.#needs.time.nowMs) this.#openChecks.delete(nonce)
+      if (check.expiresMs <= this.needs.time.nowMs) this.#openChecks.delete(nonce)
   }
 
   nextDeadlineMs(): number | undefined {
@@ -142,7 +129,7 @@ export class JoinRequests {
 
   /** Decides locally if possible; undefined: the root must decide. */
   #decideLocally(message: Authenticate): Decision | undefined {
-    const { self, role, position, children, log } = this.#needs
+    const { self, role, position, children, log } = this.needs
     if (message.id === self.id) return refuse('cycle')
     // Must precede any merge request.
     if (restoredApart(log.lineage, message.lineage) !== undefined) return refuse('restored')
@@ -155,7 +142,7 @@ export class JoinRequests {
   }
 
   #decideAtHop(check: Check): Decision | undefined {
-    const { role, self, position } = this.#needs
+    const { role, self, position } = this.needs
     if (check.id === self.id) return refuse('cycle')
     const apart = this.#rejectIncompatible(check)
     if (apart !== undefined) return apart
@@ -166,7 +153,7 @@ export class JoinRequests {
 
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
-    const { merging, log, origins, host } = this.#needs
+    const { merging, log, origins, host } = this.needs
     if (merging.isMerging) return refuse('busy')
     const ranked = { ...requester, origin: originIn(requester) }
     // As our child, an orphan of an older cluster would have its log replaced by ours.
@@ -180,7 +167,7 @@ export class JoinRequests {
   }
 
   #respond(link: LinkId, message: Authenticate, decision: Decision): void {
-    const { links, role, position, deadpool, supportedLevels, isSnapshotDue } = this.#needs
+    const { links, role, position, deadpool, supportedLevels, isSnapshotDue } = this.needs
     const peer = links.get(link)
     if (peer === undefined || peer.purpose !== 'unknown') return
     // A requester with a duplicate name must not replace the contact of the name's live owner.
@@ -192,9 +179,10 @@ export class JoinRequests {
     if (isRestored) this.#refusePermanently(link, addressOf(message))
     else if (!decision.ok && decision.apart !== undefined) this.#deny(link, message, decision.apart)
     else if (!decision.ok) links.send(link, { type: 'REFUSE', ...decision.refusal })
-    else if (holdsMoreThan(decision.rootLineage, message)) links.send(link, { type: 'REFUSE', why: 'senior' })
+    else if (outranks(message, decision.rootLineage)) links.send(link, { type: 'REFUSE', why: 'senior' })
     // A snapshot is about to replace our log, so a new child would have to start over twice.
-    else if (isSnapshotDue()) links.send(link, { type: 'REFUSE', why: 'busy' })
+    else if (isSnapshotDue() || this.#wouldRewind(message, decision.rootLineage))
+      links.send(link, { type: 'REFUSE', why: 'busy' })
     else if (message.dry) links.send(link, { type: 'REFUSE', why: 'rooted', levels: supportedLevels.whole() })
     // The state may have changed while the check was in flight: revalidate.
     else if (role.isOrphan) links.send(link, { type: 'REFUSE', why: 'orphan', position: position.now() })
@@ -204,18 +192,22 @@ export class JoinRequests {
     } else this.#accept(link, message, decision)
   }
 
+  /** We lag behind its base, and our snapshot would take committed entries from a server that may be a member. */
+  #wouldRewind({ strict, base, lineage }: Authenticate, rootLineage: Lineage): boolean {
+    return strict !== undefined && this.needs.logEnd() < Math.min(base, commonPrefix(rootLineage, lineage))
+  }
+
   /** The two clusters can never merge, so we also back off from probing that one. */
   #refusePermanently(link: LinkId, address: Address): void {
-    const { links, otherNetworks, time, outbox } = this.#needs
+    const { links, otherClusters, time, outbox } = this.needs
     links.send(link, { type: 'REFUSE', why: 'restored' })
-    if (otherNetworks.note(address, twoNetworks, time.nowMs))
-      outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${twoNetworks}` })
+    if (otherClusters.note(address, restoredRefusal, time.nowMs))
+      outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${restoredRefusal}` })
   }
 
   #accept(link: LinkId, message: Authenticate, { rootLineage, hasRules }: Decision & { ok: true }): void {
-    const { self, options, terms, log, links, children, deadpool, topology, clocks } = this.#needs
-    const { listeners, outbox, logEnd, stableIndex, resumedStamp, supportedLevels, networkLevel } =
-      this.#needs
+    const { self, options, terms, log, links, children, deadpool, topology, clocks } = this.needs
+    const { treeListeners, outbox, logEnd, stable, host, supportedLevels, clusterLevel } = this.needs
     const old = children.named(message.name)
     if (old !== undefined) children.drop(old, 'restarted under the same name')
     const address = addressOf(message)
@@ -224,8 +216,14 @@ export class JoinRequests {
       commonPrefix(rootLineage, message.lineage),
       logEnd(),
     )
-    const child: Child = { link, id: message.id, address, speaks: message.speaks ?? 1 }
-    networkLevel.saw(message.levels?.log ?? 1)
+    const child: Child = {
+      link,
+      id: message.id,
+      address,
+      speaks: message.speaks ?? 1,
+      ...(message.strict && { member: message.strict.member }),
+    }
+    clusterLevel.saw(message.levels?.log ?? 1)
     children.add(child, message.size, message.levels)
     links.admit(links.get(link)!, {
       type: 'AUTHENTICATION_SUCCESS',
@@ -234,8 +232,8 @@ export class JoinRequests {
       succession: topology.heirs(),
       rootLineage,
       epochNumber: terms.highest,
-      ...resumedStamp(),
-      everywhere: stableIndex(),
+      ...host.stamps.stampForChildren(),
+      everywhere: stable.index,
       contacts: [...children.sample().slice(1), ...deadpool.contacts]
         .filter((a) => !sameEndpoint(a, address))
         .slice(0, options.limits.maxChildren + 32),
@@ -244,18 +242,19 @@ export class JoinRequests {
       levels: supportedLevels.whole(),
       you: address,
       hasRules,
-      age: this.#needs.origins.ageOf(rootLineage[0]?.[0]),
+      age: this.needs.origins.ageOf(rootLineage[0]?.[0]),
       settings: options.settings,
+      ...(this.needs.strict && { strict: this.needs.strict.standing }),
     })
     deadpool.met([address])
     outbox.report({ event: 'child-joined', child: child.id, size: message.size })
     for (const warning of settingMismatches(address.name, options.settings, message.settings))
       outbox.report(warning)
-    listeners.childJoined({ child, common, needsSnapshot: common < Math.max(log.base, message.base) })
+    treeListeners.childJoined({ child, common, needsSnapshot: common < Math.max(log.base, message.base) })
   }
 
   #checkAbove(requester: Authenticate | Check, answer: OpenCheck['answer']): void {
-    const { role, links, time } = this.#needs
+    const { role, links, time } = this.needs
     const parent = role.parentLink
     if (parent === undefined) return
     const nonce = this.#nextNonce++
@@ -295,7 +294,7 @@ export class JoinRequests {
 
   /** Rejects with an error if either side's software is too old for the other's log. */
   #rejectIncompatible({ name, levels }: Authenticate | Check): Decision | undefined {
-    const apart = this.#needs.supportedLevels.whyNotWith(name, levels)
+    const apart = this.needs.supportedLevels.whyNotWith(name, levels)
     return apart === undefined ? undefined : { ok: false, refusal: { why: 'busy' }, apart }
   }
 
@@ -304,25 +303,25 @@ export class JoinRequests {
    * mismatch, which it logs before backing off.
    */
   #deny(link: LinkId, { root }: Authenticate, info: string): void {
-    const { links } = this.#needs
+    const { links } = this.needs
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, ...(root ? { versions: versionsWithLevels } : {}) })
     links.close(link)
   }
 
   /** A returning child reuses its slot, so it never finds us full. */
   #hasNoRoomFor(message: Authenticate): boolean {
-    const { children } = this.#needs
+    const { children } = this.needs
     return this.#redirectsToParent || (children.isFull && children.named(message.name) === undefined)
   }
 
   /** A draining server redirects joins to its parent; a root has none. */
   get #redirectsToParent(): boolean {
-    const { role } = this.#needs
+    const { role } = this.needs
     return role.isDraining && !role.isRoot
   }
 
   #full(): Decision {
-    const { children, deadpool } = this.#needs
+    const { children, deadpool } = this.needs
     const redirect = this.#redirectsToParent
       ? deadpool.path[0]?.address
       : children.sendOneMoreBelow()?.address
@@ -331,7 +330,7 @@ export class JoinRequests {
 
   /** Whether another server in this subtree has the name. The same name and address mean a restarted server. */
   #nameIsTaken(requester: Authenticate | Check, childOfThatName: Address | undefined): boolean {
-    const { self, children } = this.#needs
+    const { self, children } = this.needs
     if (requester.name === self.address.name) return true
     const elsewhere = (other: Address | undefined): boolean =>
       other !== undefined && other.name === requester.name && other.port !== requester.port
@@ -344,6 +343,12 @@ const originIn = (requester: Authenticate | Check): Check['origin'] =>
 
 function addressOf(message: Authenticate): Address {
   return { name: message.name, host: message.hostname, port: message.port, secret: message.mysecret }
+}
+
+/** Whether the requester must not follow this root. In strict mode, that is one whose term it has left behind. */
+function outranks(requester: Authenticate, rootLineage: Lineage): boolean {
+  if (requester.strict === undefined) return holdsMoreThan(rootLineage, requester)
+  return requester.strict.term > epochNumber(rootLineage.at(-1)![0])
 }
 
 /**

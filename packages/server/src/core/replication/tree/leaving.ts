@@ -2,55 +2,31 @@
  * Graceful shutdown (SIGTERM, Ctrl-C): redirects clients, replicates the outbound queue, and tells the children to find
  * another parent before the sockets close. Polls go unanswered from the start.
  */
-import type { Commit } from '../log/commit.js'
 import type { Downlink } from '../log/downlink.js'
-import type { Log } from '../log/log.js'
-import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { Sequencer } from '../log/sequencer.js'
 import type { Uplink } from '../log/uplink.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Children } from './children.js'
-import type { Deadpool } from './deadpool.js'
-import type { LinkTable } from './link-table.js'
-import type { RoleKeeper } from './role.js'
-import type { ReplicationHost } from '../host.js'
+import type { TreeParts } from '../parts.js'
 
 export interface LeaveReason {
   readonly exitCode: number
   readonly info: string
 }
 
-export interface LeavingNeeds {
-  readonly host: Pick<ReplicationHost, 'shutdown'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'isLeaving' | 'leave'>
-  readonly log: Pick<Log, 'last'>
-  readonly queue: Pick<OutboundQueue, 'hasPublished' | 'size'>
+export interface LeavingNeeds extends TreeParts {
   readonly sequencer: Pick<Sequencer, 'isIdle'>
-  readonly commit: Pick<Commit, 'index'>
   readonly uplink: Pick<Uplink, 'isAllHeld'>
   readonly downlink: Pick<Downlink, 'committedAtAll'>
-  readonly children: Pick<Children, 'count'>
-  readonly deadpool: Pick<Deadpool, 'path'>
-  readonly links: Pick<LinkTable, 'all' | 'get' | 'send' | 'close'>
-  readonly outbox: Pick<Outbox, 'push' | 'report'>
 }
 
 export class Leaving {
-  readonly #needs: LeavingNeeds
   #deadlineMs: number | undefined
   #reason!: LeaveReason
 
-  constructor(needs: LeavingNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LeavingNeeds) {}
 
   /** Triggered by a request, or by a fatal error that still allows a graceful shutdown. */
-  begin(reason: LeaveReason = { exitCode: 0, info: 'left the network gracefully' }): void {
-    const { time, options, role, outbox, host } = this.#needs
+  begin(reason: LeaveReason = { exitCode: 0, info: 'left the cluster gracefully' }): void {
+    const { time, options, role, outbox, host } = this.needs
     if (role.isLeaving) return
     role.leave()
     this.#reason = reason
@@ -68,18 +44,18 @@ export class Leaving {
 
   /** End of a turn: stops as soon as all entries are safe. */
   advance(): void {
-    if (this.#deadlineMs === undefined || !this.#needs.host.shutdown.advance()) return
-    if (this.#isSafe() || this.#needs.time.nowMs >= this.#deadlineMs) this.#stop()
+    if (this.#deadlineMs === undefined || !this.needs.host.shutdown.advance()) return
+    if (this.#isSafe() || this.needs.time.nowMs >= this.#deadlineMs) this.#stop()
   }
 
   nextDeadlineMs(): number | undefined {
     // It does not stop before its clients are gone, which after a stall is later than its own deadline.
-    return this.#needs.host.shutdown.nextDeadlineMs() ?? this.#deadlineMs
+    return this.needs.host.shutdown.nextDeadlineMs() ?? this.#deadlineMs
   }
 
   /** A child's queue is safe once the parent holds it; a root's once all heirs have acknowledged it. */
   #isSafe(): boolean {
-    const { role, sequencer, log, commit, children, uplink, downlink, queue, host } = this.#needs
+    const { role, sequencer, log, commit, children, uplink, downlink, queue, host } = this.needs
     if (host.shutdown.isPublishing) return false
     // An orphan cannot replicate its queue, so it waits unless the queue is empty.
     if (role.isOrphan) return queue.size === 0
@@ -92,7 +68,7 @@ export class Leaving {
   }
 
   #stop(): void {
-    const { links, outbox, deadpool, role } = this.#needs
+    const { links, outbox, deadpool, role } = this.needs
     const to = role.isRoot ? undefined : deadpool.path[0]?.address
     const failure = this.#reason.exitCode === 0 ? {} : { hasFailed: true }
     for (const { link } of [...links.all()]) {

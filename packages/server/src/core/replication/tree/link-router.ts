@@ -2,39 +2,30 @@
  * Routes link events to the component that owns the link's purpose. A message that is invalid on its link closes the
  * link: the peer is faulty or hostile.
  */
-import { type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { TurnChanges } from '../../turn-changes.js'
-import type { TurnTime } from '../../turn-time.js'
+import type { ForeignMessage, LinkId, ServerMessage } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
 import type { ForeignServers } from './foreign-servers.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
-import type { LinkPurpose, LinkTable, PeerLink } from './link-table.js'
+import type { LinkPurpose, PeerLink } from './link-table.js'
 import type { Liveness } from './liveness.js'
-import type { RetryBudget } from './retry-budget.js'
 import { asSeenFrom } from './seen-addresses.js'
 import { versionRefusal } from './version-refusal.js'
+import type { TreeParts } from '../parts.js'
 
-export interface LinkRouterNeeds {
-  readonly time: TurnTime
-  readonly links: Pick<LinkTable, 'get' | 'forget' | 'close'>
-  readonly retry: Pick<RetryBudget, 'settled' | 'answered'>
+export interface LinkRouterNeeds extends Pick<
+  TreeParts,
+  'links' | 'turnChanges' | 'outbox' | 'retry' | 'time'
+> {
   readonly liveness: Pick<Liveness, 'heard' | 'progressed' | 'tick' | 'nextDeadlineMs'>
   readonly foreign: Pick<ForeignServers, 'note'>
   readonly owners: Readonly<Record<LinkPurpose, LinkOwner>>
-  readonly outbox: Pick<Outbox, 'report'>
-  readonly news: Pick<TurnChanges, 'note'>
 }
 
 export class LinkRouter {
-  readonly #needs: LinkRouterNeeds
-
-  constructor(needs: LinkRouterNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LinkRouterNeeds) {}
 
   opened(link: LinkId, roundTripMs: number | undefined): void {
-    const { links, time, retry } = this.#needs
+    const { links, time, retry } = this.needs
     const peer = links.get(link)
     if (peer === undefined) return
     peer.open = true
@@ -45,18 +36,18 @@ export class LinkRouter {
   }
 
   failed(link: LinkId, why: 'refused' | 'unreachable', info: string): void {
-    const { links, retry } = this.#needs
+    const { links, retry } = this.needs
     const peer = links.get(link)
     if (peer !== undefined && why === 'refused') retry.settled(peer)
     this.#lost(links.forget(link), why === 'refused' ? 'gone' : 'unreachable', info)
   }
 
   closed(link: LinkId, info: string): void {
-    this.#lost(this.#needs.links.forget(link), 'gone', info)
+    this.#lost(this.needs.links.forget(link), 'gone', info)
   }
 
   message(link: LinkId, message: ServerMessage | ForeignMessage): void {
-    const { links, liveness, retry, time } = this.#needs
+    const { links, liveness, retry, time } = this.needs
     const peer = links.get(link)
     if (peer === undefined) return
     // The dialler sends its request as soon as its side opens, so it arrives one round trip after our accept.
@@ -72,30 +63,29 @@ export class LinkRouter {
   }
 
   progressed(link: LinkId): void {
-    const peer = this.#needs.links.get(link)
-    if (peer !== undefined) this.#needs.liveness.progressed(peer)
+    const peer = this.needs.links.get(link)
+    if (peer !== undefined) this.needs.liveness.progressed(peer)
   }
 
   blocked(link: LinkId, blocked: boolean): void {
-    const { links, time } = this.#needs
-    const peer = links.get(link)
-    if (peer !== undefined) peer.blockedSinceMs = blocked ? time.nowMs : undefined
+    const peer = this.needs.links.get(link)
+    if (peer !== undefined) peer.blockedSinceMs = blocked ? this.needs.time.nowMs : undefined
   }
 
   tick(): void {
-    for (const { link, why } of this.#needs.liveness.tick()) {
-      const peer = this.#needs.links.get(link)
+    for (const { link, why } of this.needs.liveness.tick()) {
+      const peer = this.needs.links.get(link)
       if (peer !== undefined) this.#drop(peer, why)
     }
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#needs.liveness.nextDeadlineMs()
+    return this.needs.liveness.nextDeadlineMs()
   }
 
   /** No common protocol version: an incoming peer gets an error, and a dialled one is unusable. */
   #foreign(peer: PeerLink, message: ForeignMessage): void {
-    const { foreign, outbox, time } = this.#needs
+    const { foreign, outbox, time } = this.needs
     const owner = this.#ownerOf(peer)
     const info = versionRefusal('that one', message.versions)
     const at = peer.dialled
@@ -106,17 +96,17 @@ export class LinkRouter {
   }
 
   #drop(peer: PeerLink, why: string): void {
-    this.#needs.links.close(peer.link)
+    this.needs.links.close(peer.link)
     this.#lost(peer, 'gone', why)
   }
 
   /** Notifies the owner of a link that is already out of the table. */
   #lost(peer: PeerLink | undefined, how: HowLost, why: string): void {
-    this.#needs.news.note()
+    this.needs.turnChanges.note()
     if (peer !== undefined) this.#ownerOf(peer).lost(peer.link, how, why)
   }
 
   #ownerOf({ purpose }: PeerLink): LinkOwner {
-    return this.#needs.owners[purpose]
+    return this.needs.owners[purpose]
   }
 }

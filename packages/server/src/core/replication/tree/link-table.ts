@@ -1,9 +1,9 @@
 /** All links to other servers, with their purposes. A link that is not in the table is closed. */
-import type { Address, LinkId, ServerMessage } from '@jwp/protocol'
-import { asLinkId, maxUnprovedLinks } from '@jwp/protocol'
-import type { Outbox } from '../../outbox.js'
-import type { TurnTime } from '../../turn-time.js'
+import { type Address, type LinkId, type ServerMessage, asLinkId, maxUnprovedLinks } from '@jwp/protocol'
+import type { TurnTime } from '../../base/turn-time.js'
 import { LatencySamples } from './latency-samples.js'
+import type { Effects } from '../../base/outbox.js'
+import type { ReplicationEffect } from '../effects.js'
 
 export type LinkPurpose =
   /** Incoming; it has sent no request yet, or its request is pending. */
@@ -54,14 +54,13 @@ export interface PeerLink {
 }
 
 export interface LinkTableNeeds {
-  readonly outbox: Pick<Outbox, 'dial' | 'send' | 'push'>
+  readonly outbox: Effects<ReplicationEffect>
   readonly time: TurnTime
   /** Called whichever side closed the link. */
   readonly onGone: (link: LinkId) => void
 }
 
 export class LinkTable {
-  readonly #needs: LinkTableNeeds
   readonly #links = new Map<LinkId, PeerLink>()
   /** Unauthenticated incoming links, oldest first. */
   readonly #unauthenticated = new Set<LinkId>()
@@ -71,10 +70,10 @@ export class LinkTable {
    * measure, yet its timeouts depend on latency.
    */
   #lostParentLatencyMs = 0
+  /** When the parent or child that was lost last had last been heard. */
+  lostHeardMs = 0
 
-  constructor(needs: LinkTableNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LinkTableNeeds) {}
 
   get(link: LinkId): PeerLink | undefined {
     return this.#links.get(link)
@@ -101,29 +100,29 @@ export class LinkTable {
     const link = asLinkId(this.#nextDialled)
     this.#nextDialled += 2
     this.#add(link, address, undefined, purpose)
-    this.#needs.outbox.dial(link, address)
+    this.needs.outbox.push({ type: 'dial', link, address })
     return link
   }
 
   send(link: LinkId, message: ServerMessage): void {
     const peer = this.#links.get(link)
     if (peer === undefined) return
-    peer.sentMs = this.#needs.time.nowMs
-    this.#needs.outbox.send(link, message)
+    peer.sentMs = this.needs.time.nowMs
+    this.needs.outbox.push({ type: 'send', link, message })
   }
 
   /** Sends the message that makes the peer a child. */
   admit(peer: PeerLink, message: ServerMessage): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     peer.purpose = 'child'
     peer.heardMs = nowMs
     peer.sentMs = nowMs
-    this.#needs.outbox.push({ type: 'send', link: peer.link, message, admits: true })
+    this.needs.outbox.push({ type: 'send', link: peer.link, message, admits: true })
   }
 
   /** Closes a link from our side, without notifying its owner. */
   close(link: LinkId): void {
-    if (this.forget(link) !== undefined) this.#needs.outbox.push({ type: 'close', link })
+    if (this.forget(link) !== undefined) this.needs.outbox.push({ type: 'close', link })
   }
 
   /** Removes a link that the peer or the network has closed. */
@@ -131,7 +130,8 @@ export class LinkTable {
     const peer = this.#links.get(link)
     this.#links.delete(link)
     this.#unauthenticated.delete(link)
-    this.#needs.onGone(link)
+    this.needs.onGone(link)
+    if (peer?.purpose === 'parent' || peer?.purpose === 'child') this.lostHeardMs = peer.heardMs
     if (peer?.purpose === 'parent') this.#lostParentLatencyMs = peer.latencyMs ?? this.#lostParentLatencyMs
     return peer
   }
@@ -154,7 +154,7 @@ export class LinkTable {
     remoteHost: string | undefined,
     purpose: LinkPurpose,
   ): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     this.#links.set(link, {
       link,
       dialled,

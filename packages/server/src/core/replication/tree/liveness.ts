@@ -8,16 +8,18 @@
  * Heartbeats go to all neighbours at once and run down the tree as a wave: a server sends its own on receiving its
  * parent's. In an idle cluster each server therefore wakes with its parent and needs no timer wakeup.
  */
-import type { LinkId, LogIndex, ServerMessageOf } from '@jwp/protocol'
-import { firstByteTimeoutMs, unprovedLinkLimitMs } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { TurnChanges } from '../../turn-changes.js'
-import type { TurnTime } from '../../turn-time.js'
+import {
+  type LinkId,
+  type LogIndex,
+  type ServerMessageOf,
+  firstByteTimeoutMs,
+  unprovedLinkLimitMs,
+} from '@jwp/protocol'
+import { earliest } from '../../base/earliest.js'
 import { latencyCapMs } from './latency-samples.js'
-import type { LinkTable, PeerLink } from './link-table.js'
+import type { PeerLink } from './link-table.js'
 import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
+import type { TreeParts } from '../parts.js'
 
 /**
  * A send buffer that stays full for this long means a live peer that does not read: any realistic link would have
@@ -38,24 +40,20 @@ const batchWindow = 0.5
 /** A smaller relative change in latency barely affects any timeout. */
 const significantChange = 0.25
 
-export interface LivenessNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly links: Pick<LinkTable, 'get' | 'all' | 'send'>
-  readonly outbox: Pick<Outbox, 'report'>
-  readonly news: Pick<TurnChanges, 'note'>
+export interface LivenessNeeds extends Pick<
+  TreeParts,
+  'links' | 'turnChanges' | 'options' | 'outbox' | 'time' | 'timers'
+> {
   /** The applied index to report to this neighbour. */
   readonly appliedFor: (peer: PeerLink) => LogIndex
 }
 
 export class Liveness implements TreeListener {
-  readonly #needs: LivenessNeeds
   /** When we last detected that this process had stalled. */
   #wokeMs = -Infinity
+  #mayBeReplacedUntilMs = -Infinity
 
-  constructor(needs: LivenessNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LivenessNeeds) {}
 
   /** Sends a heartbeat at once, to measure the latency that the timeouts scale with. */
   parentFound({ link }: ParentFound): void {
@@ -68,16 +66,36 @@ export class Liveness implements TreeListener {
 
   /** Detects a stall of this process; call first on every input. `promisedMs` is the requested wakeup time. */
   wake(promisedMs: number | undefined): void {
-    const { time, links, outbox, options, news } = this.#needs
+    const { time, links, outbox, options, turnChanges } = this.needs
     if (promisedMs === undefined || time.nowMs - promisedMs < options.timing.silenceLimitMs / 4) return
     this.#wokeMs = time.nowMs
-    news.note()
+    turnChanges.note()
     for (const peer of links.all()) peer.heardMs = time.nowMs
     outbox.report({ event: 'late-timers', lateMs: Math.round(time.nowMs - promisedMs) })
+    this.stalled(0)
+  }
+
+  /** @param unseenMs how long the monotonic clock may have stood still too, as in a suspended machine */
+  stalled(unseenMs: number): void {
+    const { time, links, timers } = this.needs
+    for (const peer of links.all()) {
+      const timeoutMs = this.#timeoutMs(peer)
+      // An heir takes over after two polls, so until its first has ended there is time to answer.
+      if (
+        peer.purpose === 'child' &&
+        time.nowMs + unseenMs - peer.sentMs >= timeoutMs + timers.attachTimeoutMs()
+      )
+        this.#mayBeReplacedUntilMs = time.nowMs + 2 * timeoutMs
+    }
+  }
+
+  /** This server has just been silent for so long that its children may have elected another root. */
+  get mayBeReplaced(): boolean {
+    return this.needs.time.nowMs <= this.#mayBeReplacedUntilMs
   }
 
   heard(peer: PeerLink): void {
-    peer.heardMs = this.#needs.time.nowMs
+    peer.heardMs = this.needs.time.nowMs
   }
 
   /** Heartbeats queue behind data in transit. Tree links only: an unauthenticated one must not survive on a trickle. */
@@ -86,7 +104,7 @@ export class Liveness implements TreeListener {
   }
 
   beat(peer: PeerLink, message: ServerMessageOf<'HEARTBEAT'>): void {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     peer.peerBeat = { sentMs: message.sentMs, atMs: nowMs }
     // An echo that sat in our socket during a stall is not a valid latency sample.
     if (message.echoMs !== undefined && message.echoMs >= this.#wokeMs)
@@ -107,12 +125,12 @@ export class Liveness implements TreeListener {
       return
     // Other components' deadlines scale with the latency.
     peer.notedLatencyMs = latencyMs
-    this.#needs.news.note()
+    this.needs.turnChanges.note()
   }
 
   /** Sends due heartbeats and returns the links that have timed out. */
   tick(): { link: LinkId; why: string }[] {
-    const { time, links } = this.#needs
+    const { time, links } = this.needs
     const maxIdleMs = this.#maxIdleMs()
     const lost: { peer: PeerLink; why: string }[] = []
     let isBeatDue = false
@@ -132,7 +150,7 @@ export class Liveness implements TreeListener {
 
   /** Batches heartbeats into one wakeup, here and at the neighbours. @param ahead in heartbeat intervals */
   #sendDueWithin(ahead: number, except: readonly PeerLink[] = []): void {
-    const { time, links, options } = this.#needs
+    const { time, links, options } = this.needs
     const { heartbeatEveryMs } = options.timing
     const untilMs = time.nowMs + ahead * heartbeatEveryMs
     for (const peer of links.all())
@@ -141,12 +159,12 @@ export class Liveness implements TreeListener {
   }
 
   #sendHeartbeatOn(link: LinkId): void {
-    const peer = this.#needs.links.get(link)
+    const peer = this.needs.links.get(link)
     if (peer !== undefined) this.#sendHeartbeat(peer)
   }
 
   #sendHeartbeat(peer: PeerLink): void {
-    const { time, links, appliedFor } = this.#needs
+    const { time, links, appliedFor } = this.needs
     const echoMs =
       peer.peerBeat === undefined ? undefined : peer.peerBeat.sentMs + (time.nowMs - peer.peerBeat.atMs)
     peer.peerBeat = undefined
@@ -155,7 +173,7 @@ export class Liveness implements TreeListener {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { links } = this.#needs
+    const { links } = this.needs
     const maxIdleMs = this.#maxIdleMs()
     let next: number | undefined
     for (const peer of links.all()) {
@@ -168,7 +186,7 @@ export class Liveness implements TreeListener {
 
   /** How long a link may be idle before this server sends a heartbeat on its own timer. */
   #maxIdleMs(): number {
-    const { time, links, options } = this.#needs
+    const { time, links, options } = this.needs
     const { heartbeatEveryMs } = options.timing
     for (const { purpose, heardMs, sentMs } of links.all()) {
       if (purpose !== 'parent') continue
@@ -181,13 +199,13 @@ export class Liveness implements TreeListener {
   #beatDueMs(peer: PeerLink, maxIdleMs: number): number {
     return Math.min(
       peer.sentMs + maxIdleMs,
-      peer.beatMs + measureEvery * this.#needs.options.timing.heartbeatEveryMs,
+      peer.beatMs + measureEvery * this.needs.options.timing.heartbeatEveryMs,
     )
   }
 
   /** Non-tree links have their own deadlines; for them this only keeps an unauthenticated link from idling forever. */
   #timeoutMs(peer: PeerLink): number {
-    const { silenceLimitMs, heartbeatEveryMs } = this.#needs.options.timing
+    const { silenceLimitMs, heartbeatEveryMs } = this.needs.options.timing
     // A retransmission takes at least one more round trip.
     if (isTreeLink(peer)) return Math.max(silenceLimitMs, Math.ceil(4 * roundTripMs(peer)) + heartbeatEveryMs)
     return peer.purpose === 'unknown' && !peer.hasProved ? unprovedLinkLimitMs : firstByteTimeoutMs

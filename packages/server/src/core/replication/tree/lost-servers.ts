@@ -5,14 +5,12 @@
  * refutes a note about itself with a higher version. So a server that has only changed its parent is soon cleared.
  */
 import type { ServerMessageOf, ServerName, ServerStatus } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { Child } from './child.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { RoleKeeper } from './role.js'
 import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
+import type { Shared } from '../../base/shared.js'
 
 type MemberState = NonNullable<ServerMessageOf<'REPORT'>['states']>[number]
 
@@ -21,10 +19,7 @@ const memberStates: readonly MemberState['state'][] = ['present', 'lost', 'left'
 /** Peers reject more than 1,024. */
 const maxMemberStates = 128
 
-export interface LostServersNeeds {
-  readonly self: Pick<Self, 'address'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'timing'>
+export interface LostServersNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
   readonly role: Pick<RoleKeeper, 'now'>
   readonly children: Pick<Children, 'sample' | 'subtreeOf'>
   readonly deadpool: Pick<Deadpool, 'members' | 'path'>
@@ -32,15 +27,12 @@ export interface LostServersNeeds {
 }
 
 export class LostServers implements TreeListener {
-  readonly #needs: LostServersNeeds
   readonly #states = new Map<ServerName, MemberState>()
 
-  constructor(needs: LostServersNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: LostServersNeeds) {}
 
   get status(): NonNullable<ServerStatus['lost']> {
-    const { nowMs } = this.#needs.time
+    const { nowMs } = this.needs.time
     return this.#current()
       .filter(({ state }) => state === 'lost')
       .map(({ name, atMs }) => ({ name, agoMs: Math.max(0, nowMs - atMs) }))
@@ -58,7 +50,7 @@ export class LostServers implements TreeListener {
       if (known !== undefined && (heard.version - known.version || rankOf(heard) - rankOf(known)) <= 0)
         continue
       this.#keep(heard)
-      if (heard.name === this.#needs.self.address.name) this.#returned(heard.name)
+      if (heard.name === this.needs.self.address.name) this.#returned(heard.name)
     }
   }
 
@@ -70,7 +62,7 @@ export class LostServers implements TreeListener {
   /** Its subtree may have failed with it. */
   childLost(child: Child): void {
     this.#lost(child.address.name)
-    for (const { name } of this.#needs.children.subtreeOf(child).members) this.#lost(name)
+    for (const { name } of this.needs.children.subtreeOf(child).members) this.#lost(name)
   }
 
   childJoined({ child }: ChildJoined): void {
@@ -82,13 +74,13 @@ export class LostServers implements TreeListener {
   }
 
   parentLost(): void {
-    const { role, deadpool } = this.#needs
+    const { role, deadpool } = this.needs
     if (role.now.name === 'child' && deadpool.path[0] !== undefined) this.#lost(deadpool.path[0].address.name)
   }
 
   /** The old root's other children may have failed with it. Must run before the deadpool forgets its path. */
   becameRoot(): void {
-    const { deadpool, children } = this.#needs
+    const { deadpool, children } = this.needs
     const below = new Set(children.sample().map(({ name }) => name))
     for (const { name } of [...deadpool.path.map(({ address }) => address), ...deadpool.members])
       if (!below.has(name)) this.#lost(name)
@@ -104,7 +96,7 @@ export class LostServers implements TreeListener {
 
   #note(name: ServerName, state: MemberState['state']): void {
     const version = (this.#states.get(name)?.version ?? 0) + 1
-    this.#keep({ name, state, version, atMs: this.#needs.time.nowMs })
+    this.#keep({ name, state, version, atMs: this.needs.time.nowMs })
   }
 
   #keep(state: MemberState): void {
@@ -114,7 +106,7 @@ export class LostServers implements TreeListener {
       const kept = new Set(this.#current())
       for (const [name, each] of this.#states) if (!kept.has(each)) this.#states.delete(name)
     }
-    this.#needs.onChanged()
+    this.needs.onChanged()
   }
 
   /** Newest first, in the same order at every server. */
@@ -126,9 +118,8 @@ export class LostServers implements TreeListener {
   }
 
   #isCurrent({ atMs }: MemberState): boolean {
-    const { time, options } = this.#needs
-    const { lostForMs } = options.timing
-    return lostForMs !== undefined && time.nowMs - atMs < lostForMs
+    const { lostForMs } = this.needs.options.timing
+    return lostForMs !== undefined && this.needs.time.nowMs - atMs < lostForMs
   }
 }
 

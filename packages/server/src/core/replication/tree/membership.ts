@@ -2,23 +2,19 @@
  * Tree membership. Reports go up with the subtree's applied index, size and a sample of its members. The stable index
  * and a sample of all members come down.
  */
-import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
-import { levelsOf, maxReportedStrangers, maxSampledMembers, sameEndpoint } from '@jwp/protocol'
-import type { Commit } from '../log/commit.js'
-import type { StabilityDemand } from '../log/stability-demand.js'
-import type { StableIndex } from '../log/stable-index.js'
-import type { ServerOptions } from '../../options.js'
-import type { Self } from '../../self.js'
-import type { TurnChanges } from '../../turn-changes.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Children } from './children.js'
-import type { Deadpool } from './deadpool.js'
-import type { LinkTable, PeerLink } from './link-table.js'
-import type { LostServers } from './lost-servers.js'
-import type { RoleKeeper } from './role.js'
-import type { SupportedLevels } from './supported-levels.js'
-import type { Timers } from './timers.js'
+import {
+  type Address,
+  type LinkId,
+  type ServerMessageOf,
+  levelsOf,
+  maxReportedStrangers,
+  maxSampledMembers,
+  sameEndpoint,
+} from '@jwp/protocol'
+import type { PeerLink } from './link-table.js'
+import type { Liveness } from './liveness.js'
 import type { TreeListener } from './tree-listener.js'
+import type { TreeParts } from '../parts.js'
 
 /**
  * Applied entries that justify an explicit report. Fewer ride on heartbeats, unless a client is waiting: the log is
@@ -28,30 +24,13 @@ const reportThreshold = 64
 /** Caps the size that a child reports, so that sums stay safe integers. */
 const maxTreeSize = 1_000_000
 
-export interface MembershipNeeds {
-  readonly time: TurnTime
-  readonly timers: Pick<Timers, 'reportEveryMs'>
-  readonly options: Pick<ServerOptions, 'remote'>
-  readonly self: Pick<Self, 'address'>
-  readonly role: Pick<RoleKeeper, 'isDraining' | 'isRoot' | 'parentLink'>
-  readonly children: Pick<
-    Children,
-    'all' | 'get' | 'isDraining' | 'reported' | 'subtreeOf' | 'sample' | 'treeSize'
-  >
-  readonly deadpool: Pick<Deadpool, 'met' | 'heardOf' | 'members' | 'membersAre' | 'path'>
-  readonly lostServers: Pick<LostServers, 'forReport' | 'learned'>
-  readonly links: Pick<LinkTable, 'send'>
-  readonly stable: Pick<StableIndex, 'index' | 'moveTo' | 'reported' | 'appliedBy' | 'appliedBelow'>
-  readonly demand: Pick<StabilityDemand, 'upTo'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly news: Pick<TurnChanges, 'noteTraffic'>
+export interface MembershipNeeds extends TreeParts {
+  readonly liveness: Pick<Liveness, 'beat'>
   /** A child started or stopped draining, which may reorder the heirs. */
   readonly onDrainingChanged: () => void
-  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'whole' | 'learned' | 'heardOf'>
 }
 
 export class Membership implements TreeListener {
-  readonly #needs: MembershipNeeds
   #sentStable = 0
   #reported = ''
   #sentMembers = ''
@@ -64,26 +43,30 @@ export class Membership implements TreeListener {
   /** The parent knows that we are draining. */
   hasToldOfDraining = false
 
-  constructor(needs: MembershipNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MembershipNeeds) {}
 
   /** The applied index has advanced. */
   applied(): void {
-    const { commit, demand, stable } = this.#needs
+    const { commit, demand, stable } = this.needs
     // The difference is negative after a truncation.
     const isMuch = Math.abs(commit.applied - this.#reportedApplied) >= reportThreshold
     if (isMuch || demand.upTo > stable.index) this.changed()
   }
 
-  /** HEARTBEAT, from parent or child. */
-  learnedApplied(peer: PeerLink, { applied }: ServerMessageOf<'HEARTBEAT'>): void {
-    const { stable, demand, news } = this.#needs
+  /** From parent or child. */
+  heartbeat(peer: PeerLink, message: ServerMessageOf<'HEARTBEAT'>): void {
+    // First, so that the heartbeats triggered by this one carry the new index.
+    this.#learnedApplied(peer, message)
+    this.needs.liveness.beat(peer, message)
+  }
+
+  #learnedApplied(peer: PeerLink, { applied }: ServerMessageOf<'HEARTBEAT'>): void {
+    const { stable, demand, turnChanges } = this.needs
     if (applied === undefined) return
     const isParent = peer.purpose === 'parent'
     const isAwaited = demand.upTo > stable.index
     if (applied === (isParent ? stable.index : stable.appliedBy(peer.link)) && !isAwaited) return
-    news.noteTraffic()
+    turnChanges.noteTraffic()
     if (isParent) return stable.moveTo(applied)
     stable.reported(peer.link, applied)
     this.#hasChildProgress = true
@@ -113,7 +96,7 @@ export class Membership implements TreeListener {
 
   /** REPORT, from a child. */
   received(link: LinkId, message: ServerMessageOf<'REPORT'>): void {
-    const { children, deadpool, stable, supportedLevels, onDrainingChanged } = this.#needs
+    const { children, deadpool, stable, supportedLevels, onDrainingChanged } = this.needs
     const child = children.get(link)
     if (child === undefined) return
     const { applied, members, strangers = [], draining: isDraining = false } = message
@@ -126,20 +109,20 @@ export class Membership implements TreeListener {
     if (isDraining !== wasDraining) onDrainingChanged()
     deadpool.met(members)
     deadpool.heardOf(strangers)
-    this.#needs.lostServers.learned(message.states)
+    this.needs.lostServers.learned(message.states)
     this.changed()
   }
 
   /** EVERYWHERE, from the parent. */
   learnedStable({ index }: ServerMessageOf<'EVERYWHERE'>): void {
-    this.#needs.stable.moveTo(index)
+    this.needs.stable.moveTo(index)
     this.changed()
   }
 
   /** SOME, from the parent. */
   learnedMembers({ members, levels, states }: ServerMessageOf<'SOME'>): void {
-    const { deadpool, supportedLevels } = this.#needs
-    this.#needs.lostServers.learned(states)
+    const { deadpool, supportedLevels } = this.needs
+    this.needs.lostServers.learned(states)
     deadpool.membersAre(members)
     deadpool.met(members)
     supportedLevels.learned(deadpool.path[0]?.address.name ?? '', levels)
@@ -147,7 +130,7 @@ export class Membership implements TreeListener {
   }
 
   tick(): void {
-    const { time, timers, commit, role } = this.#needs
+    const { time, timers, commit, role } = this.needs
     if (!this.#isDue && !this.#hasChildProgress && !role.isRoot) return
     if (time.nowMs < this.#lastReportMs + timers.reportEveryMs()) return
     this.#hasChildProgress = false
@@ -161,18 +144,18 @@ export class Membership implements TreeListener {
 
   nextDeadlineMs(): number | undefined {
     return this.#isDue || this.#hasChildProgress
-      ? this.#lastReportMs + this.#needs.timers.reportEveryMs()
+      ? this.#lastReportMs + this.needs.timers.reportEveryMs()
       : undefined
   }
 
   /** A root recomputes the stable index from its children's heartbeats; its own heartbeats propagate it. */
   #updateStable(): void {
-    const { role, stable } = this.#needs
+    const { role, stable } = this.needs
     if (role.isRoot) stable.moveTo(stable.appliedBelow())
   }
 
   #reportUp(): void {
-    const { role, links, children, deadpool, stable, supportedLevels } = this.#needs
+    const { role, links, children, deadpool, stable, supportedLevels } = this.needs
     const applied = stable.appliedBelow()
     if (role.isRoot) {
       deadpool.membersAre(children.sample())
@@ -189,7 +172,7 @@ export class Membership implements TreeListener {
       ...(strangers.length > 0 ? { strangers } : {}),
       ...(role.isDraining ? { draining: true } : {}),
       levels: supportedLevels.below(),
-      ...this.#needs.lostServers.forReport(),
+      ...this.needs.lostServers.forReport(),
     }
     const text = JSON.stringify(report)
     if (text === this.#reported) return
@@ -204,7 +187,7 @@ export class Membership implements TreeListener {
    * would never merge.
    */
   #unknownPeers(): Address[] {
-    const { children, deadpool, options, self } = this.#needs
+    const { children, deadpool, options, self } = this.needs
     const configured = options.remote === undefined ? [] : [options.remote]
     for (const child of children.all()) configured.push(...children.subtreeOf(child).unknownPeers)
     const seen = [
@@ -219,10 +202,10 @@ export class Membership implements TreeListener {
   }
 
   #sendDown(): void {
-    const { children, links, deadpool, stable, supportedLevels } = this.#needs
+    const { children, links, deadpool, stable, supportedLevels } = this.needs
     const members = deadpool.members.slice(0, maxSampledMembers)
     const levels = supportedLevels.whole()
-    const states = this.#needs.lostServers.forReport()
+    const states = this.needs.lostServers.forReport()
     const text = JSON.stringify([members, levels, states, [...children.all()].map((child) => child.link)])
     const sendMembers = text !== this.#sentMembers
     this.#sentMembers = text

@@ -2,29 +2,29 @@
  * A root's discovery of other trees, and merging with them.
  *
  * A merge is the ordinary healing operation: the junior root attaches to the senior one, truncates its log to the
- * common prefix, and resends the truncated entries. The shorter log is junior, unless the two are unrelated (`origins.ts`).
+ * common prefix, and resends the truncated entries. The shorter committed log is junior, unless the two are unrelated
+ * (`origins.ts`). Roots that cannot reach each other merge through a server that reaches both.
  */
-import type { Address, LinkId, ServerId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import { sameEndpoint, versionsWithLevels } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
-import type { Log } from '../log/log.js'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Children } from './children.js'
-import type { Deadpool } from './deadpool.js'
+import {
+  type Address,
+  type LinkId,
+  type ServerId,
+  type ServerMessage,
+  type ServerMessageOf,
+  sameEndpoint,
+  versionsWithLevels,
+} from '@jwp/protocol'
+import { earliest } from '../../base/earliest.js'
 import { endpointKey } from './endpoint-key.js'
-import type { ForeignServers } from './foreign-servers.js'
+import { restoredRefusal, type ForeignServers } from './foreign-servers.js'
 import type { JoinQuestion } from './join-question.js'
 import type { LinkOwner } from './link-owner.js'
-import type { LinkTable, PeerLink } from './link-table.js'
-import type { Origin, Origins } from './origins.js'
-import { twoNetworks } from './restored-words.js'
-import type { RetryBudget } from './retry-budget.js'
-import type { RoleKeeper } from './role.js'
-import type { SupportedLevels } from './supported-levels.js'
-import type { Timers } from './timers.js'
+import type { PeerLink } from './link-table.js'
+import type { Origin } from './origins.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
+import type { TreeParts } from '../parts.js'
+import type { StrictMode } from '../strict/strict-mode.js'
+import { modeMismatch } from '../strict/mode-mismatch.js'
 
 interface TreeSize {
   readonly length: number
@@ -46,50 +46,61 @@ interface Request {
   readonly hidesLength: boolean
 }
 
-export interface MergingNeeds {
-  readonly self: Pick<Self, 'id' | 'address'>
-  readonly time: TurnTime
-  readonly timers: Pick<Timers, 'probeEveryMs'>
-  readonly retry: Pick<RetryBudget, 'longestOpeningMs' | 'longestAnswerMs' | 'ranOut'>
-  readonly role: Pick<RoleKeeper, 'isRoot' | 'isOrphan' | 'rootSinceMs'>
-  readonly log: Pick<Log, 'last'>
-  readonly children: Pick<Children, 'treeSize' | 'sample'>
-  readonly deadpool: Pick<Deadpool, 'candidates' | 'met' | 'path' | 'refused'>
+interface Probe {
+  readonly address: Address
+  deadlineMs: number
+  /** The server that has named this address as its root. */
+  namedBy: Address | undefined
+}
+
+export interface MergingNeeds extends TreeParts {
+  /** A strict root probes only to learn who is alive and to be found; it never merges. */
+  readonly strict?: Pick<StrictMode, 'join' | 'sawTerm'> | undefined
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
-  readonly otherNetworks: Pick<ForeignServers, 'isPausing' | 'note'>
-  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'whyNotWith'>
-  readonly origins: Pick<Origins, 'own' | 'senior'>
+  readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
   readonly question: Pick<JoinQuestion, 'to'>
-  readonly links: Pick<LinkTable, 'dial' | 'get' | 'send' | 'close'>
-  readonly outbox: Pick<Outbox, 'report'>
   /** The senior root has accepted us. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
 
 export class Merging implements TreeListener, LinkOwner {
-  readonly #needs: MergingNeeds
   #request: Request | undefined
-  readonly #probes = new Map<LinkId, { readonly address: Address; deadlineMs: number }>()
+  readonly #probes = new Map<LinkId, Probe>()
   #nextProbeMs = Infinity
   /** Last probe time by endpoint. The least recently probed goes first, so that none is starved. */
   readonly #probedMs = new Map<string, number>()
+  /** The endpoints that have refused their last probe. */
+  readonly #refusing = new Set<string>()
 
-  constructor(needs: MergingNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: MergingNeeds) {}
 
   get isMerging(): boolean {
     return this.#request?.isAsked === true
   }
 
+  /** For a root: the known servers outside its tree that may be running. */
+  silent(): Address[] {
+    return this.needs.deadpool.candidates().filter((address) => !this.#refusing.has(endpointKey(address)))
+  }
+
   becameRoot(): void {
-    const { time, timers } = this.#needs
+    const { time, timers } = this.needs
+    this.#refusing.clear()
     this.#nextProbeMs = time.nowMs + timers.probeEveryMs() / 2
   }
 
-  parentFound({ link: parent }: Pick<ParentFound, 'link'>): void {
-    const { links } = this.#needs
+  parentFound({ link }: Pick<ParentFound, 'link'>): void {
+    this.#end(link)
+  }
+
+  /** A root that steps down. */
+  parentLost(): void {
+    this.#end(undefined)
+  }
+
+  #end(parent: LinkId | undefined): void {
+    const { links } = this.needs
     if (this.#request !== undefined && this.#request.link !== parent) links.close(this.#request.link)
     for (const link of this.#probes.keys()) links.close(link)
     this.#request = undefined
@@ -99,10 +110,10 @@ export class Merging implements TreeListener, LinkOwner {
 
   /** Junior: by origin, then shorter log, then smaller tree, then younger, then higher id. */
   weAreJuniorTo(other: TreeSize): boolean {
-    const { log, children, role, self } = this.#needs
-    const senior = this.#needs.origins.senior(other)
+    const { commit, children, role, self } = this.needs
+    const senior = this.needs.origins.senior(other)
     if (senior !== undefined) return senior === 'they'
-    if (log.last !== other.length) return log.last < other.length
+    if (commit.rankedLength !== other.length) return commit.rankedLength < other.length
     const size = children.treeSize()
     if (size !== other.size) return size < other.size
     if (role.rootSinceMs !== other.sinceMs) return role.rootSinceMs > other.sinceMs
@@ -111,15 +122,16 @@ export class Merging implements TreeListener, LinkOwner {
 
   /** @param hidesLength the other root is senior by origin, but of a release that accepts only a shorter log */
   askToMerge(address: Address, hidesLength = false): void {
-    const { role, links, time, retry, otherNetworks } = this.#needs
-    if (!role.isRoot || this.#request !== undefined || otherNetworks.isPausing(address, time.nowMs)) return
+    const { role, links, time, retry, otherClusters } = this.needs
+    if (this.needs.strict !== undefined) return
+    if (!role.isRoot || this.#request !== undefined || otherClusters.isPausing(address, time.nowMs)) return
     const link = links.dial(address, 'merge')
     const deadlineMs = time.nowMs + retry.longestOpeningMs(address)
     this.#request = { link, address, deadlineMs, isAsked: false, hidesLength }
   }
 
   opened(link: LinkId): void {
-    const { links, question, time, retry } = this.#needs
+    const { links, question, time, retry } = this.needs
     const peer = links.get(link)
     const probe = this.#probes.get(link)
     if (peer === undefined) return
@@ -136,7 +148,7 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
-    const { deadpool, onAccepted } = this.#needs
+    const { deadpool, onAccepted } = this.needs
     const { link, purpose, dialled } = peer
     const isRequest = purpose === 'merge'
     if (!isRequest && message.type === 'PROBE_RESULT') return this.#probeAnswered(link, message)
@@ -148,7 +160,12 @@ export class Merging implements TreeListener, LinkOwner {
       if (message.versions === undefined) deadpool.refused(dialled)
       else this.#cannotMergeWith(dialled, message.info)
     }
-    if (!isRequest) return 'no answer to a probe'
+    if (!isRequest) {
+      // It is reachable, so no other server can do better.
+      const probe = this.#probes.get(link)
+      if (probe !== undefined) probe.namedBy = undefined
+      return 'no answer to a probe'
+    }
     if (message.type === 'REFUSE' && message.why === 'restored' && dialled !== undefined)
       this.#noteRestoredCluster(dialled)
     // The senior root refused this time; probing continues.
@@ -157,45 +174,59 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   #noteRestoredCluster(address: Address): void {
-    const { otherNetworks, outbox, time } = this.#needs
-    if (otherNetworks.note(address, twoNetworks, time.nowMs))
-      outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${twoNetworks}` })
+    const { otherClusters, outbox, time } = this.needs
+    if (otherClusters.note(address, restoredRefusal, time.nowMs))
+      outbox.report({ event: 'warning', info: `${endpointKey(address)}: ${restoredRefusal}` })
   }
 
-  lost(link: LinkId): void {
+  childJoined(): void {
+    this.#refusing.clear()
+  }
+
+  lost(link: LinkId, how?: 'gone' | 'unreachable'): void {
     if (this.#request?.link === link) this.#request = undefined
+    const { address: probed, namedBy } = this.#probes.get(link) ?? {}
+    if (probed !== undefined && how === 'gone') this.#refusing.add(endpointKey(probed))
+    else if (probed !== undefined) this.#refusing.delete(endpointKey(probed))
     this.#probes.delete(link)
+    if (namedBy !== undefined) this.askToMerge(namedBy)
   }
 
   /** The condition is persistent: log it once and back off. */
   #cannotMergeWith(address: Address, info: string): void {
-    const { foreign, outbox, time } = this.#needs
+    const { foreign, outbox, time } = this.needs
     if (foreign.note(address, info, time.nowMs))
       outbox.report({ event: 'warning', info: `${endpointKey(address)} belongs to another cluster: ${info}` })
   }
 
   #giveUp(link: LinkId): void {
     this.lost(link)
-    this.#needs.links.close(link)
+    this.needs.links.close(link)
   }
 
   /** Answers another root's PROBE. */
   probed(link: LinkId, message: ServerMessageOf<'PROBE'>): void {
-    const { role, self, log, children, deadpool, links, supportedLevels } = this.#needs
-    deadpool.met([message.address])
-    const apart = role.isRoot ? supportedLevels.whyNotWith(message.address.name, message.levels) : undefined
+    const { role, self, commit, children, deadpool, links, supportedLevels } = this.needs
+    const { strict } = this.needs
+    const mismatch = modeMismatch(self.address.name, strict?.join, message.address.name, message.strict)
+    if (mismatch === undefined) {
+      deadpool.met([message.address])
+      strict?.sawTerm(message.strict!.term)
+    }
+    const apart =
+      mismatch ?? (role.isRoot ? supportedLevels.whyNotWith(message.address.name, message.levels) : undefined)
     if (apart !== undefined) {
       links.send(link, { type: 'AUTHENTICATION_FAIL', info: apart, versions: versionsWithLevels })
       links.close(link)
     } else if (role.isRoot) {
-      const own = { length: log.last, size: children.treeSize(), sinceMs: role.rootSinceMs }
+      const own = { length: commit.rankedLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
       const root = { id: self.id, address: self.address }
       links.send(link, {
         type: 'PROBE_RESULT',
         root,
         own,
         levels: supportedLevels.below(),
-        origin: this.#needs.origins.own(),
+        origin: this.needs.origins.own(),
       })
       if (message.id !== self.id && this.weAreJuniorTo(message)) this.askToMerge(message.address)
     } else {
@@ -206,18 +237,18 @@ export class Merging implements TreeListener, LinkOwner {
 
   #probeAnswered(link: LinkId, message: ServerMessageOf<'PROBE_RESULT'>): undefined {
     if (!this.#probes.delete(link)) return
-    const { links, self, role, outbox, foreign, otherNetworks, supportedLevels, time } = this.#needs
+    const { links, self, role, outbox, foreign, otherClusters, supportedLevels, time } = this.needs
     const dialled = links.get(link)?.dialled
     links.close(link)
     const { root, own, levels, origin } = message
     const isOther = role.isRoot && root !== undefined && root.id !== self.id
     const apart = isOther && own !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
     if (dialled !== undefined && typeof apart !== 'string') foreign.forget(dialled)
-    if (!isOther) return
-    if (otherNetworks.isPausing(root.address, time.nowMs)) {
-      if (dialled !== undefined) otherNetworks.note(dialled, twoNetworks, time.nowMs)
+    if (!isOther || this.needs.strict !== undefined) return
+    if (otherClusters.isPausing(root.address, time.nowMs)) {
+      if (dialled !== undefined) otherClusters.note(dialled, restoredRefusal, time.nowMs)
     } else if (typeof apart === 'string') this.#cannotMergeWith(root.address, apart)
-    else if (own === undefined) this.#startProbe(root.address)
+    else if (own === undefined) this.#startProbe(root.address, dialled)
     else if (this.weAreJuniorTo({ ...own, id: root.id, origin })) {
       outbox.report({ event: 'merging', withRoot: root.id })
       this.askToMerge(root.address)
@@ -225,7 +256,7 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   tick(): void {
-    const { time, role, retry } = this.#needs
+    const { time, role, retry } = this.needs
     if (!role.isRoot) return
     if (this.#request !== undefined && time.nowMs >= this.#request.deadlineMs) {
       retry.ranOut(this.#request.address)
@@ -237,27 +268,27 @@ export class Merging implements TreeListener, LinkOwner {
       this.#giveUp(link)
     }
     if (time.nowMs < this.#nextProbeMs) return
-    this.#nextProbeMs = time.nowMs + this.#needs.timers.probeEveryMs()
+    this.#nextProbeMs = time.nowMs + this.needs.timers.probeEveryMs()
     const contact = this.#leastRecentlyProbed()
     if (contact !== undefined && this.#request === undefined) this.#startProbe(contact)
   }
 
   nextDeadlineMs(): number | undefined {
-    if (!this.#needs.role.isRoot) return undefined
+    if (!this.needs.role.isRoot) return undefined
     let nextMs = earliest(this.#request?.deadlineMs, this.#nextProbeMs)
     for (const { deadlineMs } of this.#probes.values()) nextMs = earliest(nextMs, deadlineMs)
     return nextMs
   }
 
   #leastRecentlyProbed(): Address | undefined {
-    const { children, deadpool, foreign, otherNetworks, time } = this.#needs
+    const { children, deadpool, foreign, otherClusters, time } = this.needs
     const mine = children.sample()
     let oldest: Address | undefined
     let oldestMs = Infinity
     for (const address of deadpool.candidates()) {
       // An unanswered probe must not block the other contacts.
-      const isPausing = [foreign, otherNetworks].some((servers) => servers.isPausing(address, time.nowMs))
-      if (isPausing || this.#isProbed(address)) continue
+      const isPausing = [foreign, otherClusters].some((servers) => servers.isPausing(address, time.nowMs))
+      if (isPausing || this.#probeOf(address) !== undefined) continue
       const probedMs = this.#probedMs.get(endpointKey(address)) ?? 0
       if (probedMs < oldestMs && !mine.some((member) => sameEndpoint(member, address))) {
         oldest = address
@@ -267,22 +298,24 @@ export class Merging implements TreeListener, LinkOwner {
     return oldest
   }
 
-  #isProbed(address: Address): boolean {
-    return [...this.#probes.values()].some((probe) => sameEndpoint(probe.address, address))
+  #probeOf(address: Address): Probe | undefined {
+    return [...this.#probes.values()].find((probe) => sameEndpoint(probe.address, address))
   }
 
-  #startProbe(address: Address): void {
-    const { links, time, retry } = this.#needs
-    if (this.#isProbed(address) || this.#probes.size >= maxProbes) return
+  #startProbe(address: Address, namedBy?: Address): void {
+    const { links, time, retry } = this.needs
+    const open = this.#probeOf(address)
+    if (open !== undefined) open.namedBy ??= namedBy
+    if (open !== undefined || this.#probes.size >= maxProbes) return
     // Bounds the map, which would otherwise accumulate former contacts.
-    if (this.#probedMs.size > 256) this.#probedMs.clear()
+    if (this.#probedMs.size > 256) for (const each of [this.#probedMs, this.#refusing]) each.clear()
     this.#probedMs.set(endpointKey(address), time.nowMs)
     const deadlineMs = time.nowMs + retry.longestOpeningMs(address)
-    this.#probes.set(links.dial(address, 'probe'), { address, deadlineMs })
+    this.#probes.set(links.dial(address, 'probe'), { address, deadlineMs, namedBy })
   }
 
   #sendProbe(link: LinkId): void {
-    const { links, self, log, children, role, supportedLevels } = this.#needs
+    const { links, self, commit, children, role, supportedLevels } = this.needs
     const to = links.get(link)?.dialled
     if (to === undefined) return
     links.send(link, {
@@ -290,11 +323,12 @@ export class Merging implements TreeListener, LinkOwner {
       secret: to.secret,
       id: self.id,
       address: self.address,
-      length: log.last,
+      length: commit.rankedLength,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       levels: supportedLevels.below(),
-      origin: this.#needs.origins.own(),
+      origin: this.needs.origins.own(),
+      ...(this.needs.strict && { strict: this.needs.strict.join }),
     })
   }
 }

@@ -2,24 +2,16 @@
  * Gives the configured parent priority over stored contacts. Until this server first joins a tree, it prefers that
  * parent as long as it responds, and reports why it cannot be joined.
  */
-import type { Address } from '@jwp/protocol'
-import { sameEndpoint } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Deadpool } from './deadpool.js'
+import { type Address, sameEndpoint } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
 import type { Candidate, Poll, PollAnswer } from './parent-poll.js'
 import { ConfiguredParent, type ConfiguredParentNeeds } from './configured-parent.js'
 import type { StopCode } from './stop-code.js'
+import type { TreeParts } from '../parts.js'
 
-export interface NamedParentNeeds extends ConfiguredParentNeeds {
-  readonly options: Pick<ServerOptions, 'remote' | 'timing'>
-  readonly deadpool: Pick<Deadpool, 'hasRemembered' | 'recall' | 'forgetRemembered'>
-  readonly outbox: Pick<Outbox, 'report' | 'push'>
-}
+export type NamedParentNeeds = ConfiguredParentNeeds & Pick<TreeParts, 'deadpool' | 'options' | 'outbox'>
 
 export class NamedParent {
-  readonly #needs: NamedParentNeeds
   /** Undefined: none is configured. */
   readonly #configured: ConfiguredParent | undefined
   /** After the first join, the configured parent is an ordinary contact. */
@@ -29,8 +21,7 @@ export class NamedParent {
   /** The last reported reason why it was unreachable. */
   #reportedReason: string | undefined
 
-  constructor(needs: NamedParentNeeds) {
-    this.#needs = needs
+  constructor(private readonly needs: NamedParentNeeds) {
     const { remote } = needs.options
     this.#configured = remote && new ConfiguredParent(needs, remote)
   }
@@ -42,12 +33,12 @@ export class NamedParent {
   /** Once in a tree, the previous run's contacts are irrelevant. */
   joined(): void {
     this.#hasJoined = true
-    this.#needs.deadpool.forgetRemembered()
+    this.needs.deadpool.forgetRemembered()
   }
 
   /** Whether this is the configured parent's address and it still has priority. */
   is(address: Address | undefined): boolean {
-    const { remote } = this.#needs.options
+    const { remote } = this.needs.options
     return !this.#hasJoined && remote !== undefined && address !== undefined && sameEndpoint(address, remote)
   }
 
@@ -64,7 +55,7 @@ export class NamedParent {
 
   /** A server sent any response. */
   spoke(address: Address | undefined): void {
-    if (this.is(address)) this.#respondedMs = this.#needs.time.nowMs
+    if (this.is(address)) this.#respondedMs = this.needs.time.nowMs
   }
 
   /** The connection was refused. */
@@ -93,11 +84,11 @@ export class NamedParent {
    * @param windowEndsMs until when its answer can be expected
    */
   mayTakeUs({ address, answer }: Candidate, sinceMs: number, windowEndsMs: number): boolean {
-    const { time } = this.#needs
+    const { time } = this.needs
     if (answer.is === 'dialling' || answer.is === 'silent')
       return time.nowMs < this.waitsUntilMs(sinceMs, windowEndsMs)
     if (!isNotReady(answer)) return false
-    if (time.nowMs < sinceMs + this.#needs.options.timing.rememberedAfterMs) return true
+    if (time.nowMs < sinceMs + this.needs.options.timing.rememberedAfterMs) return true
     this.reportUnreachable(address, 'it is not attached to a tree, but other servers are')
     return false
   }
@@ -105,7 +96,7 @@ export class NamedParent {
   /** A server that accepts the connection may just have high latency. */
   waitsUntilMs(sinceMs: number, windowEndsMs: number): number {
     if (this.#configured?.isStillExpected() !== true) return windowEndsMs
-    return Math.max(windowEndsMs, sinceMs + this.#needs.options.timing.rememberedAfterMs)
+    return Math.max(windowEndsMs, sinceMs + this.needs.options.timing.rememberedAfterMs)
   }
 
   /** Tells the operator why this server does not join. */
@@ -114,19 +105,19 @@ export class NamedParent {
     if (!this.is(address) || this.#reportedReason === info) return
     this.#reportedReason = info
     const { host, port } = address
-    this.#needs.outbox.report({ event: 'parent-unreachable', host, port, info })
+    this.needs.outbox.report({ event: 'parent-unreachable', host, port, info })
   }
 
   /** Stops the server on a permanent rejection by the configured parent. @returns whether it stops */
   stopIf(address: Address, info: string, code: StopCode | undefined): boolean {
     if (!this.is(address)) return false
-    this.#needs.outbox.push({ type: 'stop', exitCode: 4, info, ...(code && { code }) })
+    this.needs.outbox.push({ type: 'stop', exitCode: 4, info, ...(code && { code }) })
     return true
   }
 
   /** The configured parent may be gone permanently: fall back to the previous run's contacts. */
   #askRememberedIfDue(): void {
-    const { time, deadpool, options, outbox } = this.#needs
+    const { time, deadpool, options, outbox } = this.needs
     this.#respondedMs ??= time.nowMs
     const { remote, timing } = options
     if (this.#hasJoined || remote === undefined || !deadpool.hasRemembered) return

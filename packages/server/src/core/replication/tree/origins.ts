@@ -3,14 +3,12 @@
  * that grows. So between unrelated logs, length and term do not count: the older one is senior, if it is established.
  */
 import { asServerId, serverNameOf, type Epoch, type ServerId, type ServerMessageOf } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
 import type { ReplicationHost } from '../host.js'
 import type { Log } from '../log/log.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
+import type { Shared } from '../../base/shared.js'
 
 export type Origin = NonNullable<ServerMessageOf<'PROBE'>['origin']>
 type Age = Origin['age']
@@ -28,29 +26,22 @@ interface Side {
  */
 const marginMs = (ageMs: number): number => 500 + ageMs / 100
 
-export interface OriginsNeeds {
+export interface OriginsNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
   readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'hasRules'> }
-  readonly self: Pick<Self, 'id'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'startedAtMs'>
   readonly log: Pick<Log, 'epochAt' | 'lastEpoch'>
   readonly children: Pick<Children, 'count'>
   readonly deadpool: Pick<Deadpool, 'path'>
 }
 
 export class Origins implements TreeListener {
-  readonly #needs: OriginsNeeds
   /** When the logs that this process has held were founded, at the latest; by first term. */
   readonly #founded = new Map<Epoch, { readonly atMs: number; readonly isExact: boolean }>()
 
-  constructor(needs: OriginsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: OriginsNeeds) {}
 
   becameRoot(): void {
-    const { log, self } = this.#needs
-    const term = log.epochAt(1)
-    if (term !== undefined) this.#note(term, { ms: 0, isExact: founderOf(term) === self.id })
+    const term = this.needs.log.epochAt(1)
+    if (term !== undefined) this.#note(term, { ms: 0, isExact: founderOf(term) === this.needs.self.id })
   }
 
   parentFound({ answer }: Pick<ParentFound, 'answer'>): void {
@@ -61,12 +52,12 @@ export class Origins implements TreeListener {
   /** Of the log that begins with this term. Undefined: this process has not held it. */
   ageOf(term: Epoch | undefined): Age {
     const founded = term === undefined ? undefined : this.#founded.get(term)
-    return founded && { ms: this.#needs.time.nowMs - founded.atMs, isExact: founded.isExact }
+    return founded && { ms: this.needs.time.nowMs - founded.atMs, isExact: founded.isExact }
   }
 
   /** Undefined: the log is empty. */
   own(): Origin | undefined {
-    const { log, children, deadpool, host } = this.#needs
+    const { log, children, deadpool, host } = this.needs
     const term = log.epochAt(1)
     if (term === undefined) return undefined
     this.#note(term)
@@ -79,7 +70,7 @@ export class Origins implements TreeListener {
   senior(other: { readonly id: ServerId; readonly origin?: Origin | undefined }): 'we' | 'they' | undefined {
     const [ours, theirs] = [this.own(), other.origin]
     if (ours === undefined || theirs === undefined) return undefined
-    const we = { ...ours, id: this.#needs.self.id }
+    const we = { ...ours, id: this.needs.self.id }
     const they = { ...theirs, id: other.id }
     if (ours.isEstablished && this.isOlder(we, they)) return 'we'
     return theirs.isEstablished && this.isOlder(they, we) ? 'they' : undefined
@@ -97,14 +88,14 @@ export class Origins implements TreeListener {
       return b.id === founderOfB
     if (predates(a.age, b.age)) return true
     if (predates(b.age, a.age)) return false
-    const { startedAtMs } = this.#needs.options
+    const { startedAtMs } = this.needs.options
     const [startOfA, startOfB] = [startedAtMs?.(founderOfA), startedAtMs?.(founderOfB)]
     return startOfA !== undefined && startOfB !== undefined && startOfA < startOfB
   }
 
   #note(term: Epoch, age: Age = { ms: 0, isExact: false }): void {
     const known = this.#founded.get(term)
-    const atMs = Math.min(known?.atMs ?? Infinity, this.#needs.time.nowMs - age.ms)
+    const atMs = Math.min(known?.atMs ?? Infinity, this.needs.time.nowMs - age.ms)
     this.#founded.set(term, { atMs, isExact: age.isExact || known?.isExact === true })
   }
 }

@@ -3,38 +3,25 @@ import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { LogIntake } from '../log/log-intake.js'
 import { LogGap } from '../log/log.js'
 import type { SnapshotInstall } from '../log/snapshot-install.js'
-import type { Uplink } from '../log/uplink.js'
-import type { Outbox } from '../../outbox.js'
 import type { Attachment } from './attachment.js'
-import type { Deadpool } from './deadpool.js'
 import type { JoinRequests } from './join-requests.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
-import type { LostServers } from './lost-servers.js'
 import type { Membership } from './membership.js'
-import type { NeighbourMessages } from './neighbour-messages.js'
-import type { ReplicationHost } from '../host.js'
+import type { Uplink } from '../log/uplink.js'
+import type { TreeParts } from '../parts.js'
 
-export interface ParentLinkNeeds {
-  readonly host: Pick<ReplicationHost, 'messages'>
-  readonly neighbours: Pick<NeighbourMessages, 'handle'>
+export interface ParentLinkNeeds extends TreeParts {
+  readonly membership: Membership
+  readonly uplink: Uplink
   readonly attachment: Pick<Attachment, 'pathChanged' | 'parentLeaves' | 'lost'>
   readonly joinRequests: Pick<JoinRequests, 'checkAnswered'>
-  readonly membership: Pick<Membership, 'learnedStable' | 'learnedMembers'>
   readonly intake: Pick<LogIntake, 'received'>
   readonly snapshots: Pick<SnapshotInstall, 'partReceived' | 'snapshotReceived'>
-  readonly deadpool: Pick<Deadpool, 'path'>
-  readonly lostServers: Pick<LostServers, 'leaves'>
-  readonly uplink: Pick<Uplink, 'held'>
-  readonly outbox: Pick<Outbox, 'report'>
 }
 
 export class ParentLink implements LinkOwner {
-  readonly #needs: ParentLinkNeeds
-
-  constructor(needs: ParentLinkNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ParentLinkNeeds) {}
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
     // The parent has found that we cannot read its next entries.
@@ -44,8 +31,7 @@ export class ParentLink implements LinkOwner {
     } catch (error) {
       if (!(error instanceof LogGap) && !(error instanceof RangeError)) throw error
       // Its log does not continue ours. Reattaching finds the common prefix again.
-      const { outbox } = this.#needs
-      outbox.report({
+      this.needs.outbox.report({
         event: 'warning',
         info: `the parent sent entries that contradict this server's log: ${error.message}`,
       })
@@ -54,7 +40,7 @@ export class ParentLink implements LinkOwner {
   }
 
   lost(_link: LinkId, _how: HowLost, why: string): void {
-    this.#needs.attachment.lost(why, undefined)
+    this.needs.attachment.lost(why, undefined)
   }
 
   /**
@@ -63,7 +49,7 @@ export class ParentLink implements LinkOwner {
    */
   #dispatch(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
-    const { attachment, joinRequests, membership, intake, snapshots, uplink, neighbours, host } = this.#needs
+    const { attachment, joinRequests, membership, intake, snapshots, uplink, host } = this.needs
     switch (message.type) {
       case 'LOG':
         intake.received(message)
@@ -90,14 +76,17 @@ export class ParentLink implements LinkOwner {
         snapshots.snapshotReceived(message)
         return true
       case 'LEAVE':
-        this.#needs.lostServers.leaves(this.#needs.deadpool.path[0]?.address.name, message)
+        this.needs.lostServers.leaves(this.needs.deadpool.path[0]?.address.name, message)
         attachment.parentLeaves(link)
         return true
       // A late answer to a request sent before this became the parent link.
       case 'REFUSE':
         return true
+      case 'HEARTBEAT':
+        membership.heartbeat(peer, message)
+        return true
       default:
-        return neighbours.handle(peer, message) || host.messages.handle(link, message, 'parent')
+        return host.messages.handle(link, message, 'parent')
     }
   }
 }

@@ -28,6 +28,8 @@ export interface Candidate {
   readonly address: Address
   readonly link: LinkId
   readonly dialledMs: number
+  /** Its host has accepted the connection, so the process exists. */
+  isConnected: boolean
   /** When the request was sent. */
   askedMs: number | undefined
   answer: PollAnswer
@@ -49,6 +51,7 @@ export class Poll {
       address,
       link,
       dialledMs: this.startedMs,
+      isConnected: false,
       askedMs: undefined,
       answer: { is: 'dialling' },
     })

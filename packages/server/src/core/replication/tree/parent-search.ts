@@ -5,32 +5,30 @@
  * position, or becomes root once it can account for all servers or the grace period ends; that takes two consecutive
  * polls with the same result. Meanwhile it queues messages and applies nothing.
  */
-import type { Address, ForeignMessage, LinkId, Random, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import { sameEndpoint } from '@jwp/protocol'
-import { earliest } from '../../earliest.js'
-import type { Log } from '../log/log.js'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Deadpool } from './deadpool.js'
+import {
+  type Address,
+  type ForeignMessage,
+  type LinkId,
+  type ServerMessage,
+  type ServerMessageOf,
+  sameEndpoint,
+} from '@jwp/protocol'
+import { earliest } from '../../base/earliest.js'
 import { judgePoll } from './election.js'
 import { endpointKey } from './endpoint-key.js'
 import type { Founding } from './founding.js'
 import type { JoinQuestion } from './join-question.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
-import type { LinkTable, PeerLink } from './link-table.js'
+import type { PeerLink } from './link-table.js'
 import { isNotReady, type NamedParent } from './named-parent.js'
 import { Poll, type Candidate, type PollAnswer } from './parent-poll.js'
 import type { Peers } from './peers.js'
 import type { PollWindows } from './poll-windows.js'
 import type { OwnPosition } from './position.js'
-import { twoNetworks } from './restored-words.js'
-import type { RetryBudget } from './retry-budget.js'
-import type { RoleKeeper } from './role.js'
-import type { SupportedLevels } from './supported-levels.js'
-import type { Timers } from './timers.js'
+import { restoredRefusal } from './foreign-servers.js'
 import { denialCode, type StopCode } from './stop-code.js'
+import type { TreeParts } from '../parts.js'
+import type { StrictMode } from '../strict/strict-mode.js'
 
 interface Attempt {
   readonly link: LinkId
@@ -69,45 +67,31 @@ const longEnoughMs = 1_000
 /** Maximum backoff between short-lived attachments; bounds the delay to healing. */
 const longestPauseMs = 2_000
 
-export interface ParentSearchNeeds {
-  readonly self: Pick<Self, 'id' | 'address'>
-  readonly time: TurnTime
-  readonly random: Pick<Random, 'between'>
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly timers: Pick<Timers, 'retryMs' | 'nearerAncestorMs' | 'graceMs'>
-  readonly retry: Pick<RetryBudget, 'ranOut' | 'longestOpeningMs' | 'longestAnswerMs'>
+export interface ParentSearchNeeds extends TreeParts {
+  readonly strict?: Pick<StrictMode, 'availability' | 'takeover'> | undefined
   readonly windows: PollWindows
-  readonly role: Pick<RoleKeeper, 'search' | 'allows'>
   readonly position: Pick<OwnPosition, 'now' | 'lostParentAs'>
-  readonly log: Pick<Log, 'last'>
   readonly quarantine: { readonly isOn: boolean }
-  readonly links: Pick<LinkTable, 'get' | 'dial' | 'send' | 'close'>
-  readonly deadpool: Pick<Deadpool, 'path' | 'heirs' | 'candidates' | 'refused'>
   readonly named: NamedParent
   readonly peers: Pick<Peers, 'judge'>
   readonly question: Pick<JoinQuestion, 'to'>
-  readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
   readonly founding: Pick<Founding, 'found'>
-  readonly outbox: Pick<Outbox, 'push' | 'report'>
   /** Our join request was accepted. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
 
 export class ParentSearch implements LinkOwner {
-  readonly #needs: ParentSearchNeeds
   #search: Search | undefined
   /** Set after a cycle, or after repeated short-lived attachments. */
   #backOffUntilMs = 0
   /** Consecutive short-lived attachments. */
   #shortAttachments = 0
 
-  constructor(needs: ParentSearchNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: ParentSearchNeeds) {}
 
   /** Called when the parent is lost, or at startup with a configured parent. */
-  begin(why: { readonly left: Address | undefined }): void {
-    const { deadpool, role, position, self, time, options, named } = this.#needs
+  begin(why: { readonly left: Address | undefined; readonly first?: Address | undefined }): void {
+    const { deadpool, role, position, self, time, options, named, links } = this.needs
     const rank = deadpool.heirs.findIndex((heir) => heir.id === self.id)
     position.lostParentAs(rank)
     role.search()
@@ -129,12 +113,13 @@ export class ParentSearch implements LinkOwner {
       nextPollMs: startMs,
       picture: undefined,
     }
+    if (why.first !== undefined) this.#attempt(this.#search, links.dial(why.first, 'inquiry'), why.first, 0)
     this.tick()
   }
 
   /** Our own id appeared in the path: skip a few retries, so that the cycle can dissolve elsewhere. */
   backOff(): void {
-    const { random, timers, time } = this.#needs
+    const { random, timers, time } = this.needs
     this.#backOffUntilMs = time.nowMs + random.between(1, 5) * timers.retryMs()
   }
 
@@ -145,7 +130,7 @@ export class ParentSearch implements LinkOwner {
   stayed(stayedMs: number): void {
     if (stayedMs >= longEnoughMs) this.#shortAttachments = 0
     else if (++this.#shortAttachments > 1) {
-      const { random, time, timers } = this.#needs
+      const { random, time, timers } = this.needs
       const pauseMs = Math.min(2 ** (this.#shortAttachments - 2) * timers.retryMs(), longestPauseMs)
       const untilMs = time.nowMs + pauseMs * random.between(0.75, 1.25)
       this.#backOffUntilMs = Math.max(this.#backOffUntilMs, untilMs)
@@ -156,30 +141,32 @@ export class ParentSearch implements LinkOwner {
   end(keep: LinkId | undefined): void {
     const search = this.#search
     this.#search = undefined
-    this.#needs.named.joined()
+    this.needs.named.joined()
     if (search === undefined) return
     this.#closePoll(search, keep)
     if (search.attempt !== undefined && search.attempt.link !== keep)
-      this.#needs.links.close(search.attempt.link)
+      this.needs.links.close(search.attempt.link)
   }
 
   /** A dialled server has accepted the connection; the handshake is still pending. */
   connected(link: LinkId): void {
-    this.#needs.named.connected(this.#addressAt(link))
+    this.needs.named.connected(this.#addressAt(link))
+    const candidate = this.#candidateAt(link)
+    if (candidate !== undefined) candidate.isConnected = true
   }
 
   opened(link: LinkId): void {
     const search = this.#search
     if (search === undefined) return
-    const { named, time } = this.#needs
     this.connected(link)
-    named.spoke(this.#addressAt(link))
+    this.needs.strict?.availability.serverReached()
+    this.needs.named.spoke(this.#addressAt(link))
     if (search.attempt?.link === link) this.#sendJoin(search.attempt)
     else {
       const candidate = this.#candidateAt(link)
       if (candidate === undefined) return
       candidate.answer = { is: 'silent' }
-      candidate.askedMs = time.nowMs
+      candidate.askedMs = this.needs.time.nowMs
       this.#ask(link, candidate.address, { dry: true })
     }
   }
@@ -188,7 +175,7 @@ export class ParentSearch implements LinkOwner {
     if (message.type === 'REFUSE') this.#refused(link, message)
     else if (message.type === 'AUTHENTICATION_FAIL') this.#denied(link, message.info)
     else if (message.type === 'AUTHENTICATION_SUCCESS' && this.#search?.attempt?.link === link)
-      this.#needs.onAccepted(link, message)
+      this.needs.onAccepted(link, message)
     // A late SUCCESS is void: the link closes, and the peer drops us as a child.
     else return `unexpected ${message.type}`
     return undefined
@@ -197,7 +184,7 @@ export class ParentSearch implements LinkOwner {
   lost(link: LinkId, how: HowLost, why: string): void {
     const search = this.#search
     if (search === undefined) return
-    const { named } = this.#needs
+    const { named } = this.needs
     const candidate = this.#candidateAt(link)
     if (search.attempt?.link === link) this.#attemptFailed(search, why)
     else if (candidate !== undefined) {
@@ -216,14 +203,14 @@ export class ParentSearch implements LinkOwner {
     const address = this.#addressAt(link)
     if (this.#search === undefined || address === undefined) return
     const key = endpointKey(address)
-    if (this.#needs.named.stopIf(address, `cannot join ${key}: ${info}`, code)) return
+    if (this.needs.named.stopIf(address, `cannot join ${key}: ${info}`, code)) return
     this.#useless(this.#search, link, info)
   }
 
   tick(): void {
     const search = this.#search
     if (search === undefined) return
-    const { time, retry, links } = this.#needs
+    const { time, retry, links } = this.needs
     if (search.attempt !== undefined) {
       if (time.nowMs < search.attempt.deadlineMs) return
       retry.ranOut(search.attempt.address)
@@ -239,7 +226,7 @@ export class ParentSearch implements LinkOwner {
     if (search.attempt !== undefined) return search.attempt.deadlineMs
     const poll = search.poll
     if (poll === undefined) return search.nextPollMs
-    const { timers, named, windows } = this.#needs
+    const { named, windows } = this.needs
     const preferred = named.in(poll)
     const isRooted = poll.rooted().length > 0
     // No other parent is chosen before then.
@@ -248,9 +235,7 @@ export class ParentSearch implements LinkOwner {
     const endsMs = earliest(
       isRooted ? windows.leastEndsMs(poll) : windows.endsMs(poll),
       // If the rooted server has since died, its deadline lies in the past and would cause a busy loop.
-      poll.firstRootedMs === undefined || !isRooted
-        ? undefined
-        : poll.firstRootedMs + timers.nearerAncestorMs(),
+      isRooted ? this.#nearestAncestor(search, poll).untilMs : undefined,
     )
     return earliest(
       endsMs,
@@ -263,11 +248,11 @@ export class ParentSearch implements LinkOwner {
   #refused(link: LinkId, message: ServerMessageOf<'REFUSE'>): void {
     const search = this.#search
     if (search === undefined) return
-    const { named, outbox } = this.#needs
+    const { named, outbox } = this.needs
     named.spoke(this.#addressAt(link))
     const apart = this.#whyNotBelow(link, message)
     if (apart !== undefined) return this.#cannotJoin(link, apart, 'level')
-    if (message.why === 'restored') return this.#cannotJoin(link, twoNetworks, 'restored')
+    if (message.why === 'restored') return this.#cannotJoin(link, restoredRefusal, 'restored')
     if (message.why === 'taken' && !named.hasJoined && this.#isNameConflictPermanent(search, link)) {
       outbox.push({ type: 'stop', exitCode: 4, info: this.#nameIsInUse(), code: 'name-taken' })
     } else if (search.attempt?.link === link) this.#attemptRefused(search, search.attempt, message)
@@ -278,13 +263,13 @@ export class ParentSearch implements LinkOwner {
   #whyNotBelow(link: LinkId, { why, levels }: ServerMessageOf<'REFUSE'>): string | undefined {
     const name = this.#addressAt(link)?.name
     return why === 'rooted' && name !== undefined
-      ? this.#needs.supportedLevels.whyNotWith(name, levels)
+      ? this.needs.supportedLevels.whyNotWith(name, levels)
       : undefined
   }
 
   /** The name may be held by this server's previous run on another port, whose failure has not yet propagated. */
   #isNameConflictPermanent(search: Search, link: LinkId): boolean {
-    const { time, options, named } = this.#needs
+    const { time, options, named } = this.needs
     const { silenceLimitMs, attachTimeoutMs } = options.timing
     if (time.nowMs - search.sinceMs >= silenceLimitMs + attachTimeoutMs) return true
     const address = this.#addressAt(link)
@@ -293,14 +278,14 @@ export class ParentSearch implements LinkOwner {
   }
 
   #nameIsInUse(): string {
-    return `the name ${this.#needs.self.address.name} is in use in that cluster`
+    return `the name ${this.needs.self.address.name} is in use in that cluster`
   }
 
   /** Our secret was rejected. */
   #denied(link: LinkId, info: string): void {
     const address = this.#addressAt(link)
     if (this.#search === undefined || address === undefined) return
-    const { deadpool, named } = this.#needs
+    const { deadpool, named } = this.needs
     deadpool.refused(address)
     if (named.stopIf(address, `${endpointKey(address)} refused this server: ${info}`, denialCode(info)))
       return
@@ -310,11 +295,11 @@ export class ParentSearch implements LinkOwner {
   #useless(search: Search, link: LinkId, why: string): void {
     if (search.attempt?.link === link) this.#attemptFailed(search, why)
     else this.#note(search, link, { is: 'useless', why })
-    this.#needs.links.close(link)
+    this.needs.links.close(link)
   }
 
   #startPoll(search: Search): void {
-    const { deadpool, links, time, named } = this.#needs
+    const { deadpool, links, time, named } = this.needs
     named.beginPoll()
     const poll = new Poll(time.nowMs)
     const unanswered = new Set(search.unanswered)
@@ -344,13 +329,13 @@ export class ParentSearch implements LinkOwner {
   #note(search: Search, link: LinkId, answer: PollAnswer): void {
     const candidate = this.#candidateAt(link)
     if (candidate === undefined) return
-    this.#needs.named.answered(candidate.address, answer)
+    this.needs.named.answered(candidate.address, answer)
     const poll = search.poll
     if (poll === undefined) {
       candidate.answer = answer
       return
     }
-    poll.answered(link, answer, this.#needs.time.nowMs)
+    poll.answered(link, answer, this.needs.time.nowMs)
     if (search.attempt === undefined) this.#evaluate(search, poll)
   }
 
@@ -360,15 +345,15 @@ export class ParentSearch implements LinkOwner {
     if (chosen !== undefined) this.#attempt(search, chosen.link, chosen.address, 0)
     else if (poll.rooted().length === 0) {
       if (this.#isOver(search, poll)) this.#runElection(search, poll)
-    } else if (isNotReady(this.#needs.named.in(poll)?.answer)) {
+    } else if (isNotReady(this.needs.named.in(poll)?.answer)) {
       this.#closePoll(search, undefined)
       search.picture = undefined
-      search.nextPollMs = this.#needs.time.nowMs + this.#needs.timers.retryMs()
+      search.nextPollMs = this.needs.time.nowMs + this.needs.timers.retryMs()
     }
   }
 
   #chooseParent(search: Search, poll: Poll): Candidate | undefined {
-    const { named, windows } = this.#needs
+    const { named, windows } = this.needs
     const rooted = poll.rooted()
     const preferred = named.in(poll)
     if (preferred?.answer.is === 'rooted') return preferred
@@ -378,25 +363,29 @@ export class ParentSearch implements LinkOwner {
     }
     // An heir takes the first: waiting widens the window in which a second crash can produce two orders.
     if (rooted.length === 0 || !search.prefersAncestors) return rooted[0]
-    return this.#nearestAncestor(search, poll, rooted)
+    const { ancestor, untilMs } = this.#nearestAncestor(search, poll)
+    return untilMs === undefined ? (ancestor ?? rooted[0]) : undefined
   }
 
-  #nearestAncestor(search: Search, poll: Poll, rooted: readonly Candidate[]): Candidate | undefined {
-    const { time, timers, windows } = this.#needs
+  /** The nearest ancestor that has answered `rooted`, or until when a nearer one is waited for. */
+  #nearestAncestor({ pathKeys }: Search, poll: Poll): { ancestor?: Candidate; untilMs?: number } {
+    const { time, timers, windows } = this.needs
+    const pollEndsMs = windows.leastEndsMs(poll)
     // On a slow link the wait for ancestors may outlast the poll; the poll's end then takes precedence.
-    const hasWaited =
-      time.nowMs >= poll.firstRootedMs! + timers.nearerAncestorMs() || time.nowMs >= windows.leastEndsMs(poll)
-    for (const key of search.pathKeys) {
+    const briefEndsMs = Math.min(pollEndsMs, poll.firstRootedMs! + timers.nearerAncestorMs())
+    for (const [k, key] of pathKeys.entries()) {
       const ancestor = poll.all().find((candidate) => candidate.key === key)
-      if (ancestor?.answer.is === 'rooted') return ancestor
-      const mayStillAnswer = ancestor?.answer.is === 'dialling' || ancestor?.answer.is === 'silent'
-      if (mayStillAnswer && !hasWaited) return undefined
+      if (ancestor?.answer.is === 'rooted') return { ancestor }
+      if (ancestor?.answer.is !== 'dialling' && ancestor?.answer.is !== 'silent') continue
+      // One that accepts connections is probably just busy, unless it is the parent that has fallen silent.
+      const untilMs = k > 0 && ancestor.isConnected ? pollEndsMs : briefEndsMs
+      if (time.nowMs < untilMs) return { untilMs }
     }
-    return rooted[0]
+    return {}
   }
 
   #isOver(search: Search, poll: Poll): boolean {
-    const { time, windows } = this.#needs
+    const { time, windows } = this.needs
     if (windows.isOver(poll)) return true
     return (
       search.wasHeir &&
@@ -415,11 +404,13 @@ export class ParentSearch implements LinkOwner {
   }
 
   #runElection(search: Search, poll: Poll): void {
-    const { time, timers, options, role, position, log, named, founding } = this.#needs
-    const ofPeers = this.#needs.peers.judge(poll.all(), position.now())
+    const { time, timers, options, role, position, log, named, founding, strict } = this.needs
+    const ofPeers = this.needs.peers.judge(poll.all(), position.now())
     // A peer that has left may return with the cluster's data.
-    if (ofPeers !== undefined) search.left = undefined
+    // In strict mode it may be needed to fill the in-sync set.
+    if (ofPeers !== undefined || strict !== undefined) search.left = undefined
     const verdict =
+      strict?.takeover.judge(poll.all(), position.now(), ofPeers) ??
       ofPeers ??
       judgePoll({
         candidates: poll.all(),
@@ -429,11 +420,14 @@ export class ParentSearch implements LinkOwner {
         heirKeys: search.heirKeys,
         ageMs: time.nowMs - search.sinceMs,
         graceMs: timers.graceMs(),
-        freshAloneMs: log.last === 0 || this.#needs.quarantine.isOn ? options.timing.freshAloneMs : 0,
+        freshAloneMs: log.last === 0 || this.needs.quarantine.isOn ? options.timing.freshAloneMs : 0,
         isExpectedElsewhere: named.isStillExpected(),
       })
     this.#leavePoll(search, poll)
-    if (verdict.is === 'take-over' && role.allows('found')) {
+    // The search goes on until the clock has granted a term.
+    if (strict !== undefined && verdict.is === 'take-over' && search.picture !== undefined)
+      strict.takeover.claim()
+    else if (verdict.is === 'take-over' && role.allows('found')) {
       if (search.picture === verdict.picture) {
         this.end(undefined)
         founding.found({ isCertainlyAlone: verdict.allGone })
@@ -451,14 +445,14 @@ export class ParentSearch implements LinkOwner {
   }
 
   #attempt(search: Search, link: LinkId, address: Address, hops: number): void {
-    const { time, retry, links } = this.#needs
+    const { time, retry, links } = this.needs
     search.attempt = { link, address, deadlineMs: time.nowMs + retry.longestOpeningMs(address), hops }
     if (links.get(link)?.open === true) this.#sendJoin(search.attempt)
   }
 
   /** Sends the join request on an open link. */
   #sendJoin(attempt: Attempt): void {
-    const { time, retry, links } = this.#needs
+    const { time, retry, links } = this.needs
     const peer = links.get(attempt.link)
     if (peer === undefined) return
     attempt.deadlineMs = time.nowMs + retry.longestAnswerMs(peer)
@@ -466,7 +460,7 @@ export class ParentSearch implements LinkOwner {
   }
 
   #attemptRefused(search: Search, attempt: Attempt, message: ServerMessageOf<'REFUSE'>): void {
-    const { links, outbox } = this.#needs
+    const { links, outbox } = this.needs
     links.close(attempt.link)
     if (message.why === 'full' && message.redirect !== undefined && attempt.hops < maxRedirects) {
       this.#closePoll(search, undefined)
@@ -478,7 +472,7 @@ export class ParentSearch implements LinkOwner {
   }
 
   #attemptFailed(search: Search, why: string): void {
-    const { named, time, timers } = this.#needs
+    const { named, time, timers } = this.needs
     named.reportUnreachable(search.attempt!.address, why)
     search.attempt = undefined
     search.picture = undefined
@@ -488,14 +482,14 @@ export class ParentSearch implements LinkOwner {
 
   #closePoll(search: Search, keep: LinkId | undefined): void {
     const all = [...(search.poll?.all() ?? []), ...search.unanswered]
-    for (const { link } of all) if (link !== keep) this.#needs.links.close(link)
+    for (const { link } of all) if (link !== keep) this.needs.links.close(link)
     search.poll = undefined
     search.unanswered = []
   }
 
   /** Ends a poll. Unanswered requests stay open until their own timeouts, since the server may just be distant. */
   #leavePoll(search: Search, poll: Poll): void {
-    const { links, retry, time, windows } = this.#needs
+    const { links, retry, time, windows } = this.needs
     const open = new Set(poll.open())
     for (const candidate of poll.all()) {
       const untilMs = open.has(candidate) ? windows.givenUpAtMs(candidate) : undefined
@@ -511,7 +505,7 @@ export class ParentSearch implements LinkOwner {
   }
 
   #ask(link: LinkId, address: Address, { dry }: { readonly dry: boolean }): void {
-    this.#needs.links.send(link, this.#needs.question.to(address, { dry, root: false }))
+    this.needs.links.send(link, this.needs.question.to(address, { dry, root: false }))
   }
 }
 

@@ -4,40 +4,25 @@
  * them. A server that is not on the list never founds one, since the peers do not ask it.
  */
 import { sameEndpoint, type Address, type Position } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { Outbox } from '../../outbox.js'
-import type { Self } from '../../self.js'
-import type { TurnTime } from '../../turn-time.js'
-import type { Log } from '../log/log.js'
 import type { Verdict } from './election.js'
 import { endpointKey } from './endpoint-key.js'
 import { pictureOf, type Candidate, type PollAnswer } from './parent-poll.js'
 import { isBetterPosition } from './position.js'
+import type { TreeParts } from '../parts.js'
 
 /** Servers that start together find each other within this time, and log nothing. */
 const quietMs = 1_000
 /** An unchanged reason is repeated at this interval. */
 const repeatEveryMs = 60_000
 
-export interface PeersNeeds {
-  readonly self: Pick<Self, 'address'>
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'peers'>
-  readonly log: Pick<Log, 'last'>
-  readonly outbox: Pick<Outbox, 'report'>
-}
-
 export class Peers {
-  readonly #needs: PeersNeeds
   #reported: { readonly why: string; readonly atMs: number } | undefined
 
-  constructor(needs: PeersNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: Pick<TreeParts, 'log' | 'options' | 'outbox' | 'self' | 'time'>) {}
 
   /** Undefined: the ordinary election applies. */
   judge(candidates: readonly Candidate[], own: Position): Verdict | undefined {
-    const { options, log } = this.#needs
+    const { options, log } = this.needs
     if (options.peers === undefined || log.last > 0) return undefined
     const why = this.#whyWait(options.peers, candidates, own)
     if (why === undefined)
@@ -50,7 +35,7 @@ export class Peers {
     const holder = candidates.find(({ answer }) => answer.is === 'orphan' && answer.position.index > 0)
     if (holder !== undefined) return `${holder.key} has the cluster's data, and is looking for a root`
     const others = peers
-      .filter((peer) => !sameEndpoint(peer, this.#needs.self.address))
+      .filter((peer) => !sameEndpoint(peer, this.needs.self.address))
       .map(
         (peer) =>
           [endpointKey(peer), candidates.find(({ key }) => key === endpointKey(peer))?.answer] as const,
@@ -65,11 +50,11 @@ export class Peers {
     const first = others.find(
       ([, answer]) => answer?.is === 'orphan' && isBetterPosition(answer.position, own),
     )
-    return first && `${first[0]} founds it once it reaches all of its peers`
+    return first && `${first[0]} will start it once it reaches all of its peers`
   }
 
   #report(why: string): void {
-    const { time, outbox } = this.#needs
+    const { time, outbox } = this.needs
     this.#reported ??= { why: '', atMs: time.nowMs }
     if (time.nowMs < this.#reported.atMs + (why === this.#reported.why ? repeatEveryMs : quietMs)) return
     this.#reported = { why, atMs: time.nowMs }

@@ -1,25 +1,26 @@
 /** A server's position in the log, which decides the election among orphans. */
 import { notAnHeir, type Position } from '@jwp/protocol'
-import type { Log } from '../log/log.js'
-import type { Self } from '../../self.js'
+import type { TreeParts } from '../parts.js'
 
-export interface OwnPositionNeeds {
-  readonly log: Pick<Log, 'last' | 'lastEpochNumber'>
-  readonly self: Pick<Self, 'id'>
+export interface OwnPositionNeeds extends Pick<TreeParts, 'log' | 'self'> {
+  readonly ofStrictMode?: () => Pick<Position, 'mayClaim' | 'recordVersion'> | undefined
 }
 
 export class OwnPosition {
-  readonly #needs: OwnPositionNeeds
   /** Our rank among the heirs when we lost our parent. */
   #rank = notAnHeir
 
-  constructor(needs: OwnPositionNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: OwnPositionNeeds) {}
 
   now(): Position {
-    const { log, self } = this.#needs
-    return { epochNumber: log.lastEpochNumber, index: log.last, rank: this.#rank, id: self.id }
+    const { log, self, ofStrictMode } = this.needs
+    return {
+      epochNumber: log.lastEpochNumber,
+      index: log.last,
+      rank: this.#rank,
+      id: self.id,
+      ...ofStrictMode?.(),
+    }
   }
 
   /** @param rank -1 if this server was not an heir */

@@ -4,7 +4,7 @@
  * some attempt is long enough even for a distant peer.
  */
 import type { Address } from '@jwp/protocol'
-import type { TurnTime } from '../../turn-time.js'
+import type { TurnTime } from '../../base/turn-time.js'
 import type { Deadpool } from './deadpool.js'
 import { endpointKey } from './endpoint-key.js'
 import { latencyCapMs } from './latency-samples.js'
@@ -35,17 +35,14 @@ export interface RetryBudgetNeeds {
 }
 
 export class RetryBudget {
-  readonly #needs: RetryBudgetNeeds
   readonly #known = new Map<string, Known>()
 
-  constructor(needs: RetryBudgetNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: RetryBudgetNeeds) {}
 
   /** Expected connection time of a live server. */
   openingMs(address: Address): number {
     const settledInMs = this.#known.get(endpointKey(address))?.settledInMs ?? 0
-    return Math.max(this.#needs.timers.attachTimeoutMs(), Math.min(longestOpeningMs, 2 * settledInMs))
+    return Math.max(this.needs.timers.attachTimeoutMs(), Math.min(longestOpeningMs, 2 * settledInMs))
   }
 
   /** The connect timeout. */
@@ -57,7 +54,7 @@ export class RetryBudget {
 
   /** Expected response time on an open link: to the peer, on to the root, and back. */
   answerMs(peer: PeerLink): number {
-    const { timers, deadpool } = this.#needs
+    const { timers, deadpool } = this.needs
     const oneWayMs = Math.min(latencyCapMs, (peer.roundTripMs ?? 0) / 2)
     return Math.max(timers.attachTimeoutMs(), Math.ceil((4 + 2 * deadpool.path.length) * 4 * oneWayMs))
   }
@@ -71,7 +68,7 @@ export class RetryBudget {
 
   /** Opened or refused. A distant refusal takes just as long, and consecutive polls must be able to agree. */
   settled({ dialled, dialledMs }: PeerLink): void {
-    if (dialled !== undefined) this.#of(dialled).settledInMs = this.#needs.time.nowMs - dialledMs
+    if (dialled !== undefined) this.#of(dialled).settledInMs = this.needs.time.nowMs - dialledMs
   }
 
   answered(address: Address): void {

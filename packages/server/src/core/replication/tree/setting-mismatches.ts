@@ -1,6 +1,6 @@
 /** Compares the options that must match on all servers with those of a new neighbour. */
 import type { ServerStatus } from '@jwp/protocol'
-import type { ServerEvent } from '../../effects.js'
+import type { ServerEvent } from '../../base/events.js'
 
 type Settings = ServerStatus['settings']
 

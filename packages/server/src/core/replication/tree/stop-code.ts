@@ -8,6 +8,8 @@ export type StopCode =
   | 'outdated'
   /** One of the two clusters was restored from a backup. */
   | 'restored'
+  /** One is in strict mode and the other is not, or they are of two strict clusters. */
+  | 'mode'
   | 'name-taken'
   | 'tls'
   | 'secret'
@@ -16,6 +18,7 @@ export type StopCode =
 const denials: readonly (readonly [RegExp, StopCode])[] = [
   [/no protocol version in common/, 'version'],
   [/a log at level \d+ cannot go to/, 'outdated'],
+  [/runs with --strict and|different strict clusters/, 'mode'],
   [/TLS|certificate/, 'tls'],
   [/secret/, 'secret'],
 ]

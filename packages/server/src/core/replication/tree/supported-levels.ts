@@ -3,34 +3,28 @@
  * up, and the root's aggregate comes down.
  */
 import { levelsOf, levelsTogether, newestLevel, whyApart, type TreeLevels } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
-import type { NetworkLevel } from '../log/network-level.js'
-import type { Self } from '../../self.js'
+import type { ClusterLevel } from '../log/cluster-level.js'
 import type { Children } from './children.js'
 import type { RoleKeeper } from './role.js'
 import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
+import type { Shared } from '../../base/shared.js'
 
-export interface SupportedLevelsNeeds {
-  readonly self: Pick<Self, 'address'>
-  readonly options: Pick<ServerOptions, 'newestLevel'>
+export interface SupportedLevelsNeeds extends Pick<Shared, 'options' | 'self'> {
   readonly role: Pick<RoleKeeper, 'now' | 'isOrphan'>
   readonly children: Pick<Children, 'all' | 'subtreeOf'>
-  readonly networkLevel: Pick<NetworkLevel, 'now' | 'saw'>
+  readonly clusterLevel: Pick<ClusterLevel, 'now' | 'saw'>
 }
 
 export class SupportedLevels implements TreeListener {
-  readonly #needs: SupportedLevelsNeeds
   /** The whole tree's levels, as reported by the parent. */
   #above: TreeLevels | undefined
   #oldest = Infinity
 
-  constructor(needs: SupportedLevelsNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: SupportedLevelsNeeds) {}
 
   /** The highest level that this software supports. */
   get newest(): number {
-    return this.#needs.options.newestLevel ?? newestLevel
+    return this.needs.options.newestLevel ?? newestLevel
   }
 
   /** The highest level supported by the oldest server that this cluster is known to have had. It never rises. */
@@ -45,23 +39,23 @@ export class SupportedLevels implements TreeListener {
 
   /** This server only. */
   own(): TreeLevels {
-    const { self, networkLevel } = this.#needs
-    return this.#withOldest(levelsOf(self.address.name, { log: networkLevel.now, speaks: this.newest }))
+    const { self, clusterLevel } = this.needs
+    return this.#withOldest(levelsOf(self.address.name, { log: clusterLevel.now, speaks: this.newest }))
   }
 
   /** This server's subtree. */
   below(): TreeLevels {
-    const { children, networkLevel } = this.#needs
+    const { children, clusterLevel } = this.needs
     const branches = [...children.all()].map((child) => children.subtreeOf(child).levels)
-    return this.#withOldest(levelsTogether(networkLevel.now, [this.own(), ...branches]))
+    return this.#withOldest(levelsTogether(clusterLevel.now, [this.own(), ...branches]))
   }
 
   /** The whole tree, as far as known here. */
   whole(): TreeLevels {
-    const { role, networkLevel } = this.#needs
+    const { role, clusterLevel } = this.needs
     const below = this.below()
     if (role.now.name !== 'child' || this.#above === undefined) return below
-    return this.#withOldest(levelsTogether(networkLevel.now, [this.#above, below]))
+    return this.#withOldest(levelsTogether(clusterLevel.now, [this.#above, below]))
   }
 
   #withOldest(levels: TreeLevels): TreeLevels {
@@ -70,7 +64,7 @@ export class SupportedLevels implements TreeListener {
   }
 
   childJoined({ child }: ChildJoined): void {
-    this.heardOf(this.#needs.children.subtreeOf(child).levels)
+    this.heardOf(this.needs.children.subtreeOf(child).levels)
   }
 
   parentFound({ answer: { levels, path } }: ParentFound): void {
@@ -86,7 +80,7 @@ export class SupportedLevels implements TreeListener {
   /** Records a neighbour's log level, capped at what we support: as root we would write it to our own log. */
   heardOf({ log, speaks, oldest = speaks }: TreeLevels): void {
     this.hadServerAt(oldest)
-    this.#needs.networkLevel.saw(Math.min(log, this.newest))
+    this.needs.clusterLevel.saw(Math.min(log, this.newest))
   }
 
   /**
@@ -94,7 +88,7 @@ export class SupportedLevels implements TreeListener {
    * any that cannot read the log are rejected when it arrives.
    */
   whyNotWith(name: string, levels: TreeLevels | undefined): string | undefined {
-    const { role } = this.#needs
+    const { role } = this.needs
     return whyApart(role.isOrphan ? this.own() : this.whole(), levelsOf(name, levels))
   }
 }

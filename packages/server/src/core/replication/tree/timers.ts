@@ -5,80 +5,72 @@
  * Values are whole milliseconds: with fractions, `now - since >= limit` can still be false at `since + limit`, and the
  * core would request the same wakeup repeatedly.
  */
-import type { Random } from '@jwp/protocol'
-import type { ServerOptions } from '../../options.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { LinkTable } from './link-table.js'
+import type { Shared } from '../../base/shared.js'
 
-export interface TimersNeeds {
-  readonly options: Pick<ServerOptions, 'timing'>
-  readonly random: Pick<Random, 'between'>
+export interface TimersNeeds extends Pick<Shared, 'options' | 'random'> {
   readonly links: Pick<LinkTable, 'slowestLatencyMs'>
   readonly deadpool: Pick<Deadpool, 'path' | 'members'>
   readonly children: Pick<Children, 'treeSize'>
 }
 
 export class Timers {
-  readonly #needs: TimersNeeds
-
-  constructor(needs: TimersNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: TimersNeeds) {}
 
   get #latencyMs(): number {
-    return this.#needs.links.slowestLatencyMs()
+    return this.needs.links.slowestLatencyMs()
   }
 
   /** Timeout for a join or poll: must exceed four one-way delays plus the walk to the root and back. */
   attachTimeoutMs(): number {
-    const depth = this.#needs.deadpool.path.length
+    const depth = this.needs.deadpool.path.length
     return Math.max(
-      this.#needs.options.timing.attachTimeoutMs,
+      this.needs.options.timing.attachTimeoutMs,
       Math.ceil((4 + 2 * depth) * 4 * this.#latencyMs),
     )
   }
 
   pollMinMs(): number {
-    return Math.max(this.#needs.options.timing.pollMinMs, Math.ceil(10 * this.#latencyMs))
+    return Math.max(this.needs.options.timing.pollMinMs, Math.ceil(10 * this.#latencyMs))
   }
 
   /** Jittered, so that orphans of one crash do not retry in lockstep. */
   retryMs(): number {
     return Math.ceil(
-      Math.max(this.#needs.options.timing.retryMs, 6 * this.#latencyMs) *
-        this.#needs.random.between(0.5, 1.5),
+      Math.max(this.needs.options.timing.retryMs, 6 * this.#latencyMs) * this.needs.random.between(0.5, 1.5),
     )
   }
 
   graceMs(): number {
-    const base = this.#needs.options.timing.graceMs
+    const base = this.needs.options.timing.graceMs
     return Math.max(base, Math.min(5 * base, Math.ceil(150 * this.#latencyMs)))
   }
 
   /** How long to wait for nearer ancestors after the first `rooted` answer. */
   nearerAncestorMs(): number {
-    return Math.max(this.#needs.options.timing.nearerAncestorMs, Math.ceil(3 * this.#latencyMs))
+    return Math.max(this.needs.options.timing.nearerAncestorMs, Math.ceil(3 * this.#latencyMs))
   }
 
   probeEveryMs(): number {
-    return Math.ceil(this.#needs.options.timing.probeEveryMs * this.#needs.random.between(0.5, 1.5))
+    return Math.ceil(this.needs.options.timing.probeEveryMs * this.needs.random.between(0.5, 1.5))
   }
 
   /** For a clock that has answered before, so that its latency is known. */
   knownClockTimeoutMs(): number {
-    return this.#needs.options.timing.clockTimeoutMs
+    return this.needs.options.timing.clockTimeoutMs
   }
 
   /** For a clock that has not; it may be as distant as the other servers. */
   clockTimeoutMs(): number {
-    return Math.max(this.#needs.options.timing.clockTimeoutMs, Math.ceil(20 * this.#latencyMs))
+    return Math.max(this.needs.options.timing.clockTimeoutMs, Math.ceil(20 * this.#latencyMs))
   }
 
   /** Larger trees batch reports for longer: a hundred servers do not need ten updates a second. */
   reportEveryMs(): number {
-    const size = Math.max(this.#needs.children.treeSize(), this.#needs.deadpool.members.length)
-    const base = this.#needs.options.timing.reportEveryMs
+    const size = Math.max(this.needs.children.treeSize(), this.needs.deadpool.members.length)
+    const base = this.needs.options.timing.reportEveryMs
     return Math.ceil(Math.min(10 * base, base * Math.max(1, size / 50)))
   }
 }

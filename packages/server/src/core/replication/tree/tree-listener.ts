@@ -36,35 +36,26 @@ export interface TreeListener {
 }
 
 export class TreeListeners implements Required<TreeListener> {
-  readonly #ordered: () => readonly TreeListener[]
-  #list: readonly TreeListener[] | undefined
-
-  /** @param ordered evaluated lazily, once, so that the listeners can be constructed after this object */
-  constructor(ordered: () => readonly TreeListener[]) {
-    this.#ordered = ordered
-  }
-
-  get #all(): readonly TreeListener[] {
-    return (this.#list ??= this.#ordered())
-  }
+  /** @param ordered evaluated lazily, so that the listeners can be constructed after this object */
+  constructor(private readonly ordered: () => readonly TreeListener[]) {}
 
   parentFound(found: ParentFound): void {
-    for (const listener of this.#all) listener.parentFound?.(found)
+    for (const listener of this.ordered()) listener.parentFound?.(found)
   }
 
   parentLost(): void {
-    for (const listener of this.#all) listener.parentLost?.()
+    for (const listener of this.ordered()) listener.parentLost?.()
   }
 
   becameRoot(how: BecameRoot): void {
-    for (const listener of this.#all) listener.becameRoot?.(how)
+    for (const listener of this.ordered()) listener.becameRoot?.(how)
   }
 
   childJoined(joined: ChildJoined): void {
-    for (const listener of this.#all) listener.childJoined?.(joined)
+    for (const listener of this.ordered()) listener.childJoined?.(joined)
   }
 
   childLost(child: Child): void {
-    for (const listener of this.#all) listener.childLost?.(child)
+    for (const listener of this.ordered()) listener.childLost?.(child)
   }
 }

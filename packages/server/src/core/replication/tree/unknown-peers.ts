@@ -1,35 +1,25 @@
 /** Handles incoming links whose peer has not yet authenticated with this server's secret. */
 import { serverProtocolVersions, type ForeignMessage, type LinkId, type ServerMessage } from '@jwp/protocol'
-import { equalInConstantTime } from '../../equal-in-constant-time.js'
-import type { Self } from '../../self.js'
+import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import type { JoinRequests } from './join-requests.js'
 import type { LinkOwner } from './link-owner.js'
-import type { LinkTable, PeerLink } from './link-table.js'
+import type { PeerLink } from './link-table.js'
 import type { Merging } from './merging.js'
-import type { RoleKeeper } from './role.js'
 import { versionRefusal } from './version-refusal.js'
-import type { ReplicationHost } from '../host.js'
+import type { TreeParts } from '../parts.js'
 
 const questionsExpected = 'expected AUTHENTICATE, PROBE, OFFER or STATUS first'
 
-export interface UnknownPeersNeeds {
-  readonly host: Pick<ReplicationHost, 'messages'>
-  readonly self: Pick<Self, 'address'>
-  readonly role: Pick<RoleKeeper, 'isLeaving'>
-  readonly links: Pick<LinkTable, 'send' | 'close' | 'proved'>
+export interface UnknownPeersNeeds extends Pick<TreeParts, 'host' | 'links' | 'role' | 'self'> {
   readonly joinRequests: Pick<JoinRequests, 'asked'>
   readonly merging: Pick<Merging, 'probed'>
 }
 
 export class UnknownPeers implements LinkOwner {
-  readonly #needs: UnknownPeersNeeds
-
-  constructor(needs: UnknownPeersNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: UnknownPeersNeeds) {}
 
   message(peer: PeerLink, message: ServerMessage): undefined {
-    const { links, role, joinRequests, merging, host } = this.#needs
+    const { links, role, joinRequests, merging, host } = this.needs
     if (
       message.type !== 'AUTHENTICATE' &&
       message.type !== 'PROBE' &&
@@ -52,7 +42,7 @@ export class UnknownPeers implements LinkOwner {
   foreign({ link }: PeerLink, { versions, secret }: ForeignMessage): void {
     if (secret === undefined) return this.#deny(link, questionsExpected)
     if (!this.#isSecret(secret)) return this.#deny(link, 'wrong secret')
-    const { links } = this.#needs
+    const { links } = this.needs
     const info = versionRefusal('you', versions)
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: serverProtocolVersions })
     links.close(link)
@@ -63,11 +53,11 @@ export class UnknownPeers implements LinkOwner {
   }
 
   #isSecret(secret: string): boolean {
-    return equalInConstantTime(secret, this.#needs.self.address.secret)
+    return equalInConstantTime(secret, this.needs.self.address.secret)
   }
 
   #deny(link: LinkId, info: string): undefined {
-    const { links } = this.#needs
+    const { links } = this.needs
     links.send(link, { type: 'AUTHENTICATION_FAIL', info })
     links.close(link)
   }

@@ -1,29 +1,40 @@
 /** A process of its own that reads the whole history index: see `check-process.ts`. */
 import { setPriority } from 'node:os'
+import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { ABORT } from 'lmdb'
+import { checkPages } from '../check-pages.js'
 import { endCheck, releaseServer } from '../check-process.js'
+import { LmdbPages } from '../lmdb-pages.js'
+import { probeWrite } from '../probe-write.js'
 import { DamagedData, isDamage } from '../record.js'
-import { IndexTables, tableNames } from './index-tables.js'
+import { segmentSizeIn } from './chunk-index.js'
+import { checkDirectory } from './index-directory.js'
+import { IndexTables, sparedTables, spareKey, tableNames, type Row, type TableName } from './index-tables.js'
+import { epochKeyOf, topicKeyOf } from './rows.js'
 
 const [folder, foregroundRows] = process.argv.slice(2)
 // Its standard input ends with the server.
 process.stdin.on('end', () => endCheck()).resume()
 
 try {
+  const path = join(folder!, 'data.mdb')
+  checkDirectory(path)
   const index = await IndexTables.open(folder!, { sync: false })
-  // A write that needs a new page walks the list of free pages.
-  index.root.transactionSync(() => {
-    for (const name of tableNames) index.tables[name].putSync(Buffer.of(0xff), Buffer.alloc(20_000))
-    return ABORT
-  })
+  probeWrite(
+    index.root,
+    tableNames.map((name) => index.tables[name]),
+  )
+  const chunks = [...index.rows('segments')].reduce((sum, [, row]) => sum + segmentSizeIn(row).liveChunks, 0)
+  const { entryCount } = index.tables['by-topic'].getStats() as { entryCount: number }
+  if (chunks !== entryCount) throw new DamagedData('its tables disagree')
   let count = 0
   for (const name of tableNames) {
     let previous: Buffer | undefined
-    for (const [key] of index.rows(name)) {
-      if (previous !== undefined && previous.compare(key) >= 0)
+    for (const row of index.rows(name)) {
+      if (previous !== undefined && previous.compare(row[0]) >= 0)
         throw new DamagedData('its rows are out of order')
-      previous = key
+      previous = row[0]
+      checkTwin(index, name, row)
       if (++count === Number(foregroundRows)) {
         releaseServer()
         setPriority(10)
@@ -32,9 +43,32 @@ try {
       if (count % 4_096 === 0) await setImmediate().then(() => index.root.resetReadTxn())
     }
   }
+  // This takes a small part of the time, so the server may do without its free pages meanwhile.
+  const snapshot = index.snapshot()
+  checkPages(new LmdbPages(path))
+  snapshot.release()
   index.root.resetReadTxn()
   endCheck({})
 } catch (error) {
   const { message } = error as Error
   endCheck(error instanceof RangeError || isDamage(error) ? { flaw: message } : { failure: message })
+}
+
+/** Finds rows that have vanished, or have returned with an old page. */
+function checkTwin(index: IndexTables, name: TableName, [key, content]: Row): void {
+  const twin = twinOf(name, key, content)
+  if (twin === undefined) return
+  const found = index.get(...twin)
+  if (found?.equals(content) === true) return
+  // The server has changed the row meanwhile, or an older release has left the spare copies behind.
+  const now = index.get(name, key)
+  if (now === undefined ? found === undefined : found?.equals(now) === true) return
+  if (name.startsWith('by-') || index.isSpareCurrent) throw new DamagedData('its tables disagree')
+}
+
+function twinOf(name: TableName, key: Buffer, content: Buffer): [TableName, Buffer] | undefined {
+  if (name === 'by-topic') return ['by-epoch', epochKeyOf(key, content)]
+  if (name === 'by-epoch') return ['by-topic', topicKeyOf(key, content)]
+  if (name === 'spare') return [sparedTables[key[0]!]!, key.subarray(1)]
+  return sparedTables.includes(name) ? ['spare', spareKey(name, key)] : undefined
 }

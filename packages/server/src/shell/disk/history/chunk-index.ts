@@ -11,6 +11,8 @@ export interface SegmentSize {
   readonly length: number
   readonly liveBytes: number
   readonly liveChunks: number
+  /** Of removed chunks, and overwritten since. Older releases reset it. */
+  readonly erasedBytes: number
 }
 
 /** Chunks that were appended together: the unit of compaction and scrubbing. */
@@ -36,8 +38,13 @@ export const topicRow = (topic: string, record: TopicRecord | undefined): RowCha
 export const segmentRow = (id: number, size: SegmentSize | undefined): RowChange => [
   'segments',
   rows.idKey(id),
-  size && pack([size.length, size.liveBytes, size.liveChunks]),
+  size && pack([size.length, size.liveBytes, size.liveChunks, size.erasedBytes]),
 ]
+
+export function segmentSizeIn(row: Buffer): SegmentSize {
+  const [length, liveBytes, liveChunks, erasedBytes = 0] = unpack(row) as [number, number, number, number?]
+  return { length, liveBytes, liveChunks, erasedBytes }
+}
 
 export class ChunkIndex {
   readonly #tables: IndexTables
@@ -66,10 +73,8 @@ export class ChunkIndex {
   }
 
   *segments(): Generator<readonly [number, SegmentSize]> {
-    for (const [key, content] of this.#tables.rows('segments')) {
-      const [length, liveBytes, liveChunks] = unpack(content) as [number, number, number]
-      yield [key.readUInt32BE(0), { length, liveBytes, liveChunks }]
-    }
+    for (const [key, content] of this.#tables.rows('segments'))
+      yield [key.readUInt32BE(0), segmentSizeIn(content)]
   }
 
   *ofTopic(topic: string, timestamp: number, reverse: boolean): Generator<Chunk> {
@@ -90,8 +95,11 @@ export class ChunkIndex {
   }
 
   *all(): Generator<StoredChunk> {
-    for (const [key, row] of this.#tables.rows('by-epoch'))
-      yield rows.decodeChunk(row, rows.topicInEpochKey(key), this.#epochOf)
+    for (const [key, row] of this.#tables.rows('by-epoch')) yield this.decode(row, rows.topicInEpochKey(key))
+  }
+
+  decode(row: Buffer, topic: string): StoredChunk {
+    return rows.decodeChunk(row, topic, this.#epochOf)
   }
 
   find(chunk: Chunk): StoredChunk | undefined {
@@ -116,7 +124,7 @@ export class ChunkIndex {
     return { segment, offset, live }
   }
 
-  /** @param chunks adjacent in one segment; at least one */
+  /** @param chunks of one segment, in file order; at least one */
   additions(chunks: readonly StoredChunk[]): RowChange[] {
     const changes: RowChange[] = []
     const keys = chunks.map((stored) => {
@@ -159,14 +167,14 @@ export class ChunkIndex {
   }
 
   #chunkIn(row: Buffer, topic: string): Chunk {
-    const stored = rows.decodeChunk(row, topic, this.#epochOf)
+    const stored = this.decode(row, topic)
     this.#scanned.set(stored.chunk, stored)
     return stored.chunk
   }
 
   #at(key: Buffer): StoredChunk | undefined {
     const row = this.#tables.get('by-topic', key)
-    return row && rows.decodeChunk(row, rows.topicInTopicKey(key), this.#epochOf)
+    return row && this.decode(row, rows.topicInTopicKey(key))
   }
 
   #idOf(epoch: Epoch): number {

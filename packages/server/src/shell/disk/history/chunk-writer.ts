@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { Chunk } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
 import { segmentRow, type ChunkIndex, type SegmentSize } from './chunk-index.js'
+import { DeadBytes } from './dead-bytes.js'
 import type { RowChange } from './index-tables.js'
 import type { Location, StoredChunk } from './rows.js'
 import type { SegmentFiles } from './segment-files.js'
@@ -14,7 +15,10 @@ export type Addition = readonly [Chunk, content: Uint8Array, checksum?: number]
 const extentChunks = 256
 const extentBytes = 1_048_576
 
-const emptySegment: SegmentSize = { length: 0, liveBytes: 0, liveChunks: 0 }
+export const emptySegment: SegmentSize = { length: 0, liveBytes: 0, liveChunks: 0, erasedBytes: 0 }
+
+export const isFullExtent = (extent: readonly StoredChunk[], end: number): boolean =>
+  extent.length === extentChunks || end - extent[0]!.offset >= extentBytes
 
 const identityOf = ({ topic, lastTimestamp, batch }: Chunk): string =>
   `${lastTimestamp} ${batch.epoch}\0${topic}`
@@ -23,6 +27,7 @@ const identityOf = ({ topic, lastTimestamp, batch }: Chunk): string =>
 interface Draft {
   readonly rows: RowChange[]
   readonly sizes: Map<number, SegmentSize>
+  readonly removed: StoredChunk[]
 }
 
 export class ChunkWriter {
@@ -30,6 +35,7 @@ export class ChunkWriter {
   readonly #index: ChunkIndex
   readonly #files: SegmentFiles
   readonly #segmentBytes: number
+  readonly #dead: DeadBytes
   /** The segment that is appended to. It need not exist yet. */
   #active = 1
   #holds = 0
@@ -41,6 +47,7 @@ export class ChunkWriter {
     this.#files = files
     this.#segmentBytes = segmentBytes
     this.sizes = new Map(index.segments())
+    this.#dead = new DeadBytes(index, this.sizes)
     for (const id of this.sizes.keys()) this.#active = id
   }
 
@@ -49,7 +56,7 @@ export class ChunkWriter {
     if (segment === this.#active) this.#active++
   }
 
-  /** Deletes no segment file until the result is called. */
+  /** Neither deletes nor overwrites a segment until the result is called. */
   hold(): () => void {
     this.#holds++
     return () => {
@@ -59,7 +66,7 @@ export class ChunkWriter {
 
   /** An addition replaces a stored chunk of the same identity. Calls must not overlap. */
   async write(remove: readonly Chunk[], add: readonly Addition[], rows: readonly RowChange[]): Promise<void> {
-    const draft: Draft = { rows: [...rows], sizes: new Map() }
+    const draft: Draft = { rows: [...rows], sizes: new Map(), removed: [] }
     const additions = new Map(add.map((addition) => [identityOf(addition[0]), addition]))
     await this.#remove(draft, [...remove, ...add.map(([chunk]) => chunk)])
     const end = additions.size === 0 ? undefined : await this.#end()
@@ -74,9 +81,23 @@ export class ChunkWriter {
       if (end !== undefined) await this.#files.cut(end.segment, end.offset)
       throw error
     }
+    for (const stored of draft.removed) this.#dead.add(stored)
     for (const [id, size] of draft.sizes)
       if (size.liveChunks > 0) this.sizes.set(id, size)
       else await this.#delete(id)
+  }
+
+  /** Overwrites the removed chunks of one segment. Not during a write. @returns whether any were due */
+  async erase(): Promise<boolean> {
+    const segment = this.#dead.due
+    if (segment === undefined || this.#holds > 0) return false
+    const before = this.sizes.get(segment)!
+    await this.#files.erase(segment, await this.#dead.rangesIn(segment, before))
+    const size = { ...before, erasedBytes: before.length - before.liveBytes }
+    await this.#index.commit([segmentRow(segment, size)])
+    this.sizes.set(segment, size)
+    this.#dead.forget(segment)
+    return true
   }
 
   async #remove(draft: Draft, chunks: readonly Chunk[]): Promise<void> {
@@ -87,6 +108,7 @@ export class ChunkWriter {
       if (stored === undefined || removed.has(identityOf(chunk))) continue
       removed.add(identityOf(chunk))
       draft.rows.push(...this.#index.removal(stored.chunk))
+      draft.removed.push(stored)
       this.#count(draft, stored, -1)
     }
   }
@@ -109,8 +131,7 @@ export class ChunkWriter {
       offset += content.length
       extent.push(stored)
       this.#count(draft, stored, 1)
-      const isFull = extent.length === extentChunks || offset - extent[0]!.offset >= extentBytes
-      if (!isFull && k < additions.length - 1) continue
+      if (!isFullExtent(extent, offset) && k < additions.length - 1) continue
       draft.rows.push(...this.#index.additions(extent))
       extent = []
       await setImmediate()
@@ -127,17 +148,20 @@ export class ChunkWriter {
   }
 
   #count({ sizes }: Draft, { chunk, segment, offset }: StoredChunk, sign: 1 | -1): void {
-    const { length, liveBytes, liveChunks } = sizes.get(segment) ?? this.sizes.get(segment) ?? emptySegment
+    const { length, liveBytes, liveChunks, erasedBytes } =
+      sizes.get(segment) ?? this.sizes.get(segment) ?? emptySegment
     sizes.set(segment, {
       length: Math.max(length, offset + chunk.length),
       liveBytes: liveBytes + sign * chunk.length,
       liveChunks: liveChunks + sign,
+      erasedBytes,
     })
   }
 
   async #delete(segment: number): Promise<void> {
     this.seal(segment)
     this.sizes.delete(segment)
+    this.#dead.forget(segment)
     if (this.#holds > 0) this.#held.push(segment)
     else await this.#files.cut(segment, 0)
   }

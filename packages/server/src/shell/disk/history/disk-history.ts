@@ -4,6 +4,7 @@ import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
 import { describeTrouble } from '../disk-trouble.js'
+import { DamagedData } from '../record.js'
 import { ChunkIndex, factRow, topicRow } from './chunk-index.js'
 import { ChunkWriter, type Addition } from './chunk-writer.js'
 import { currentMoment, downtimeBetween, type Moment } from './downtime.js'
@@ -49,6 +50,7 @@ export class DiskHistory implements HistoryStore {
   #listener: HistoryListener | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #freeBytes = Infinity
+  #diskBytes: number | undefined
   #deadBytes = 0
   #isClosed = false
 
@@ -79,7 +81,7 @@ export class DiskHistory implements HistoryStore {
     return history
   }
 
-  /** Starts compaction and scrubbing. */
+  /** Starts compaction, erasure and scrubbing. */
   start(listener: HistoryListener): void {
     this.#listener = listener
     const upkeep = new Upkeep({
@@ -97,6 +99,9 @@ export class DiskHistory implements HistoryStore {
       const liveShare = this.#deadBytes > this.#freeBytes ? 0.95 : 0.5
       return (await upkeep.compact(liveShare)) ? compactionPauseMs : idlePauseMs
     })
+    this.#repeat('erase removed messages from', 0, async () =>
+      (await this.#writer.erase()) ? 0 : idlePauseMs,
+    )
     this.#repeat('verify', 0, async () => {
       const [suspect] = this.#suspects
       if (suspect === undefined) return undefined
@@ -112,6 +117,10 @@ export class DiskHistory implements HistoryStore {
 
   get spareBytes(): number {
     return this.#freeBytes + this.#deadBytes
+  }
+
+  get diskBytes(): number | undefined {
+    return this.#diskBytes
   }
 
   state(): unknown {
@@ -201,9 +210,11 @@ export class DiskHistory implements HistoryStore {
       this.#timers.delete(timer)
       void this.#inTurn(step)
         .catch((error: unknown) => {
-          this.#listener?.warn(
-            `cannot ${verb} the history in ${this.#options.folder}: ${describeTrouble(error)}`,
-          )
+          if (error instanceof DamagedData) this.#tables.onDamage(error)
+          else
+            this.#listener?.warn(
+              `cannot ${verb} the history in ${this.#options.folder}: ${describeTrouble(error)}`,
+            )
           return retryPauseMs
         })
         .then((nextMs) => {
@@ -216,7 +227,10 @@ export class DiskHistory implements HistoryStore {
   async #measure(): Promise<void> {
     const space = await statfs(this.#options.folder).catch(() => undefined)
     // Some network file systems report no size at all.
-    if (space !== undefined && space.blocks > 0) this.#freeBytes = space.bavail * space.bsize
+    if (space !== undefined && space.blocks > 0) {
+      this.#freeBytes = space.bavail * space.bsize
+      this.#diskBytes = space.blocks * space.bsize
+    }
     this.#deadBytes = 0
     for (const { length, liveBytes } of this.#writer.sizes.values()) this.#deadBytes += length - liveBytes
   }

@@ -11,8 +11,9 @@ import { segmentsIn } from './segment-files.js'
 
 /** Exists while a check runs in the background. If the server dies meanwhile, the next start waits for a full check. */
 const uncheckedFile = 'unchecked'
-/** Holds the reason why the next start must set the history aside. */
+/** Holds the reason why the next start must repair the index. */
 const damagedFile = 'damaged'
+export const markerFiles = [uncheckedFile, damagedFile]
 
 const defaultForegroundRows = 20_000
 
@@ -35,7 +36,7 @@ export class IndexCheck {
     this.beforeOpening = Promise.race([released, this.finished])
   }
 
-  /** Makes the next start set the history aside. */
+  /** Makes the next start repair the index. */
   condemn(flaw: string): void {
     this.#mark(damagedFile, flaw)
   }

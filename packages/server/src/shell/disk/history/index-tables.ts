@@ -2,18 +2,28 @@
 import type { Database, RootDatabase, Transaction } from 'lmdb'
 import { openEnvironment, reasonOf, type TablesOptions } from '../environment.js'
 import { DamagedData } from '../record.js'
-import { seal, unseal } from './rows.js'
+import { nameKey, seal, unseal } from './rows.js'
 
 export const tableNames = [
   'facts',
   'epochs',
   'segments',
   'topics',
+  'spare',
   'extents',
   'by-topic',
   'by-epoch',
 ] as const
 export type TableName = (typeof tableNames)[number]
+
+/** `spare` has a copy of their rows, for repairs. */
+export const sparedTables: readonly TableName[] = ['facts', 'epochs', 'topics']
+
+export const spareKey = (table: TableName, key: Buffer): Buffer =>
+  Buffer.concat([Buffer.of(sparedTables.indexOf(table)), key])
+
+/** The fact that every write of the core changes, in older releases too. */
+export const writtenKey = nameKey('written')
 
 /** Without content, it deletes the row. */
 export type RowChange = readonly [table: TableName, key: Buffer, content?: Uint8Array | undefined]
@@ -26,7 +36,7 @@ export interface KeyRange {
   readonly reverse?: boolean
 }
 
-type Row = readonly [key: Buffer, content: Buffer]
+export type Row = readonly [key: Buffer, content: Buffer]
 
 const brokenOrder = (): Error => new DamagedData('rows are missing or out of order')
 
@@ -97,8 +107,25 @@ export class IndexTables {
     }
   }
 
+  /** False after an older release has written, since it keeps no spare copies. */
+  get isSpareCurrent(): boolean {
+    const [own, spare] = [this.get('facts', writtenKey), this.get('spare', spareKey('facts', writtenKey))]
+    return own !== undefined && spare?.equals(own) === true
+  }
+
+  async updateSpare(): Promise<void> {
+    if (this.isSpareCurrent) return
+    await this.commit([
+      ...Array.from(this.rows('spare'), ([key]): RowChange => ['spare', key]),
+      ...sparedTables.flatMap((table) => Array.from(this.rows(table), (row): RowChange => [table, ...row])),
+    ])
+  }
+
   /** One transaction, which LMDB's own thread applies. */
-  async commit(changes: readonly RowChange[]): Promise<void> {
+  async commit(own: readonly RowChange[]): Promise<void> {
+    const changes = [...own]
+    for (const [table, key, content] of own)
+      if (sparedTables.includes(table)) changes.push(['spare', spareKey(table, key), content])
     // Everything that can throw comes first: a batch cannot be aborted.
     const values = changes.map(([, key, content]) => content && seal(key, content))
     try {

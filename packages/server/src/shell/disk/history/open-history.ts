@@ -1,4 +1,4 @@
-/** Opens `DATA/history`. A history whose index is unusable is set aside: other servers have copies of it. */
+/** Opens `DATA/history`. A corrupt index is repaired. Failing that, the history is set aside: other servers have copies. */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DamagedData, isDamage } from '../record.js'
@@ -7,6 +7,7 @@ import { ChunkIndex, factRow } from './chunk-index.js'
 import { DiskHistory, type DiskHistoryOptions } from './disk-history.js'
 import { IndexCheck } from './index-check.js'
 import { IndexTables } from './index-tables.js'
+import { repairIndex } from './repair-index.js'
 import { segmentsIn } from './segment-files.js'
 
 const format = 1
@@ -18,9 +19,9 @@ export interface OpenHistoryOptions extends Omit<DiskHistoryOptions, 'folder'> {
 
 export interface OpenHistory {
   readonly store: DiskHistory
-  /** For the log, if the previous history was set aside. */
+  /** For the log, if the history was repaired or set aside. */
   readonly warning?: string
-  /** Resolves with the flaw if the index proves damaged while it is open. The next opening sets it aside. */
+  /** Resolves with the flaw if the index proves damaged while it is open. The next opening repairs it. */
   readonly failed: Promise<string>
   readonly close: () => Promise<void>
 }
@@ -45,14 +46,31 @@ export async function openHistory(
   return replaceHistory(options, flaw)
 }
 
-/** Sets the closed history aside, and opens an empty one. */
+/** Repairs the closed history, or else sets it aside and opens an empty one. */
 export async function replaceHistory(options: OpenHistoryOptions, flaw: string): Promise<OpenHistory> {
   const { path } = options
+  const folder = join(path, historyFolder)
+  if (await repairIndex(folder))
+    try {
+      return {
+        ...(await open(options, await finished(checkHistory(path)))),
+        warning: `the history index in ${folder} was corrupt (${flaw}) and has been repaired: check the disk`,
+      }
+    } catch (error) {
+      if (!isDamage(error)) throw error
+    }
   const aside = moveAside(path, [historyFolder], Date.now())
   return {
     ...(await open(options, checkHistory(path))),
-    warning: `the history index in ${join(path, historyFolder)} is unusable (${flaw}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
+    warning: `the history index in ${folder} is unusable (${flaw}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
   }
+}
+
+/** Waits for all of it, so that a repair that has not helped is not repeated for ever. @throws DamagedData */
+async function finished(check: IndexCheck): Promise<IndexCheck> {
+  const flaw = await check.finished
+  if (flaw !== undefined) throw new DamagedData(flaw)
+  return check
 }
 
 async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<OpenHistory> {
@@ -61,6 +79,7 @@ async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<Ope
   const tables = await IndexTables.open(folder, options)
   try {
     await claimFormat(tables, folder)
+    await tables.updateSpare()
     const store = await DiskHistory.recover(tables, { ...options, folder })
     const failed = new Promise<string>((resolve) => {
       const fail = (flaw: string | undefined): void => {

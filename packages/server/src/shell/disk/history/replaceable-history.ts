@@ -1,8 +1,11 @@
-/** The history of a running server. If its index proves corrupt, it is set aside and an empty one takes its place. */
+/** The history of a running server. If its index proves corrupt, a repaired or an empty one takes its place. */
+import { join } from 'node:path'
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Chunk, HistoryStore, HistoryWrite, ServerInput, TopicRecord } from '@jwp/server/core'
+import { whyNoGrowth } from '../data-folder.js'
 import { describeTrouble } from '../disk-trouble.js'
 import { isDamage } from '../record.js'
+import { historyFolder } from '../set-aside.js'
 import type { HistoryCopy } from './history-copy.js'
 import { replaceHistory, type OpenHistory, type OpenHistoryOptions } from './open-history.js'
 
@@ -11,9 +14,6 @@ export interface HistoryOwner {
   readonly warn: (info: string) => void
 }
 
-/** A full disk also makes commits fail with LMDB's codes, and must not cost the history. */
-const corruptPage = /MDB_(?:CORRUPTED|PAGE_NOTFOUND)/
-
 export class ReplaceableHistory implements HistoryStore {
   readonly #options: OpenHistoryOptions
   #open: OpenHistory
@@ -21,6 +21,8 @@ export class ReplaceableHistory implements HistoryStore {
   /** Set from the discovery of damage until the core has the new store. */
   #flaw: string | undefined
   #replacing: Promise<void> | undefined
+  /** No write has succeeded since the last replacement, so another would not help. */
+  #isUnproven = false
   /** Once for each store. */
   #closing: Promise<void> | undefined
 
@@ -50,6 +52,10 @@ export class ReplaceableHistory implements HistoryStore {
 
   get spareBytes(): number {
     return this.#open.store.spareBytes
+  }
+
+  get diskBytes(): number | undefined {
+    return this.#open.store.diskBytes
   }
 
   get downtimeMs(): number {
@@ -85,12 +91,16 @@ export class ReplaceableHistory implements HistoryStore {
     if (this.isLost) return
     void this.#open.store.write(write).then(
       () => {
+        this.#isUnproven = false
         if (!this.isLost) this.#owner?.handle({ type: 'history-stored' })
       },
       (error: unknown) => {
-        const { message } = error as Error
-        if (corruptPage.test(message)) this.#lose(message)
-        else if (!this.isLost) this.#fail('write', error)
+        if (this.isLost) return
+        // A full disk also makes commits fail with LMDB's codes.
+        const folder = join(this.#options.path, historyFolder)
+        if (isDamage(error) && !this.#isUnproven && whyNoGrowth(folder) === undefined)
+          this.#lose(error.message)
+        else this.#fail('write', error)
       },
     )
   }
@@ -135,6 +145,7 @@ export class ReplaceableHistory implements HistoryStore {
     } catch (error) {
       return this.#fail('replace the corrupt index of', error)
     }
+    this.#isUnproven = true
     this.#flaw = this.#replacing = this.#closing = undefined
     const owner = this.#owner
     if (owner === undefined) return

@@ -16,6 +16,7 @@ export interface StoredChunk extends Location {
 }
 
 export const maxId = 0xffff_ffff
+export const chunkRowBytes = 88
 
 /** Non-negative doubles sort bytewise in big-endian order. */
 const writeSortable = (key: Buffer, value: number, at: number): number =>
@@ -38,6 +39,17 @@ export function epochKey(epochId: number, to: number, lastTimestamp: number, top
 
 export const topicInTopicKey = (key: Buffer): string => key.toString('utf8', 2, key.length - 12)
 export const topicInEpochKey = (key: Buffer): string => key.toString('utf8', 20)
+
+/** A chunk's key in one table, from its key and row in the other. */
+export const epochKeyOf = (key: Buffer, row: Buffer): Buffer =>
+  epochKey(row.readUInt32LE(64), row.readDoubleLE(8), row.readDoubleLE(56), topicInTopicKey(key))
+export const topicKeyOf = (key: Buffer, row: Buffer): Buffer =>
+  topicKey(topicInEpochKey(key), row.readDoubleLE(56), row.readUInt32LE(64))
+
+export const placeIn = (row: Buffer): Location => ({
+  segment: row.readUInt32LE(76),
+  offset: row.readUInt32LE(80),
+})
 
 export function idKey(...ids: readonly number[]): Buffer {
   const key = Buffer.allocUnsafe(4 * ids.length)
@@ -65,7 +77,7 @@ export function unseal(key: Buffer, value: Buffer): Buffer {
 
 export function encodeChunk({ chunk, segment, offset, checksum }: StoredChunk, epochId: number): Buffer {
   const { batch } = chunk
-  const row = Buffer.allocUnsafe(88)
+  const row = Buffer.allocUnsafe(chunkRowBytes)
   let at = 0
   for (const value of [batch.from, batch.to, batch.firstTimestamp, batch.lastTimestamp])
     at = row.writeDoubleLE(value, at)

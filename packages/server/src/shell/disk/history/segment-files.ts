@@ -1,7 +1,8 @@
-/** The append-only files that hold chunk contents. The index says how much of each is committed. */
+/** The files that hold chunk contents. The index says how much of each is committed. */
 import { closeSync, constants, openSync, readdirSync, readSync } from 'node:fs'
 import { open, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
+import { overwrite, type ByteRange } from '../overwrite.js'
 import { Prefetcher } from './prefetcher.js'
 import type { Location } from './rows.js'
 
@@ -100,6 +101,10 @@ export class SegmentFiles {
     if (offset > 0 || !this.#sync || process.platform === 'win32') return
     const folder = await open(this.#folder)
     await folder.sync().finally(() => folder.close())
+  }
+
+  async erase(segment: number, ranges: readonly ByteRange[]): Promise<void> {
+    if ((await this.lengthOf(segment)) > 0) await overwrite(this.pathOf(segment), ranges, this.#sync)
   }
 
   /** Cuts the file to a length; 0 deletes it. A failure only wastes space until the next start, which tries again. */

@@ -1,6 +1,7 @@
 /** Background work on segments, one extent per step: compaction, and scrubbing for damage. */
 import type { Chunk } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
+import { DamagedData } from '../record.js'
 import type { ChunkIndex, Extent } from './chunk-index.js'
 import type { Addition, ChunkWriter } from './chunk-writer.js'
 import type { Location } from './rows.js'
@@ -48,7 +49,7 @@ export class Upkeep {
     ) {
       const extent: Extent | undefined = index.extentFrom(from)
       if (extent?.segment !== from.segment) {
-        if (extents === 0) throw new Error(`the index lacks chunks of segment ${from.segment}`)
+        if (extents === 0) throw new DamagedData(`it lacks chunks of segment ${from.segment}`)
         break
       }
       moves.push(...(await this.#load(extent)))

@@ -2,20 +2,19 @@
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { asSessionToken, type Lineage } from '@jwp/protocol'
+import { asSessionToken, type ReplayStart } from '@jwp/protocol'
 import {
   EventSession,
   parseEventId,
   sse,
   valuesIn,
   type EventRequest,
-  type LogPosition,
+  type ServerCore,
 } from '@jwp/server/core'
 import { liveStreamHeaders, type HttpAnswer } from '@jwp/transport'
 import type { ClientConnection } from '../../client-connection.js'
 import { nodePlatform } from '../../platform.js'
 import { HttpClient } from './http-client.js'
-import { pastWishOf } from './past-wish.js'
 import { badAddress, refusalOf } from './refusals.js'
 import { respond } from './respond.js'
 
@@ -28,12 +27,7 @@ const catchUpPollMs = 20
 
 export interface EventStreamNeeds {
   readonly open: (connection: ClientConnection) => void
-  /** The log that leads to this position, as far as this server has it. */
-  readonly lineageTo: (position: LogPosition) => Lineage
-  /** This server's log may still grow to include the position. */
-  readonly isBehind: (position: LogPosition) => boolean
-  /** It is behind, and has no parent to catch up from. */
-  readonly isStranded: (position: LogPosition) => boolean
+  readonly core: () => Pick<ServerCore, 'lineageTo' | 'isBehind' | 'isStranded'>
 }
 
 export async function streamEvents(
@@ -46,7 +40,7 @@ export async function streamEvents(
   response.setHeader('connection', 'close')
   const filters = valuesIn(request.url ?? '', 'subscribe')
   if (filters === undefined) return respond(response, badAddress)
-  const from = pastWishOf(request.url ?? '')
+  const from = replayStartIn(request.url ?? '')
   if (typeof from === 'string') return respond(response, { code: 400, text: `${from}\n` })
   if (from !== undefined && filters.length === 0)
     return respond(response, { code: 400, text: 'last and from need a topic: add subscribe=team/red\n' })
@@ -54,16 +48,16 @@ export async function streamEvents(
   const lastId = Buffer.from(String(request.headers['last-event-id'] ?? ''), 'latin1').toString()
   const cursor = parseEventId(lastId)
   const untilMs = performance.now() + catchUpTimeoutMs
-  while (cursor !== undefined && needs.isBehind(cursor) && performance.now() < untilMs)
+  while (cursor !== undefined && needs.core().isBehind(cursor) && performance.now() < untilMs)
     await sleep(catchUpPollMs)
   if (response.destroyed) return
-  if (cursor !== undefined && needs.isStranded(cursor))
+  if (cursor !== undefined && needs.core().isStranded(cursor))
     return rejectStream(response, {
       code: 503,
       text: 'this server has no parent, and is behind the stream\n',
     })
   const session = asSessionToken(randomBytes(16).toString('hex'))
-  const resume = cursor && { cursor, lineage: needs.lineageTo(cursor), session }
+  const resume = cursor && { cursor, lineage: needs.core().lineageTo(cursor), session }
   serve(request, response, { credentials, filters, from, resume }, needs)
 }
 
@@ -128,4 +122,17 @@ function serve(
   })
   needs.open(client)
   session.start(nodePlatform)
+}
+
+/** `?last=10`, or `?from=2026-12-24T18:00Z`. A string is an error message. Undefined: only retained messages. */
+function replayStartIn(address: string): ReplayStart | string | undefined {
+  const [last, from] = [valuesIn(address, 'last')?.[0], valuesIn(address, 'from')?.[0]]
+  if (last !== undefined && from !== undefined) return 'last and from cannot be used together'
+  if (last !== undefined)
+    return /^[1-9]\d{0,14}$/.test(last)
+      ? { last: Number(last) }
+      : 'last must be a number of messages, 1 or more'
+  if (from === undefined) return undefined
+  const time = /^\d{1,15}$/.test(from) ? Number(from) : Date.parse(from)
+  return Number.isNaN(time) ? 'from must be a date such as 2026-12-24T18:00Z, or Unix milliseconds' : { time }
 }

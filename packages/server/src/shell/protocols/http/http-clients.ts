@@ -2,14 +2,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { anonymous, maxLineBytes, refusal, type Refusal } from '@jwp/protocol'
+import type { ServerCore, ServerInput } from '@jwp/server/core'
 import { failRequest, Pace, type HttpAnswer } from '@jwp/transport'
-import type { ClientConnection } from '../../client-connection.js'
+import type { ClientShell } from '../../client-shell.js'
 import type { OpenFeeds } from '../../open-feeds.js'
 import { allowOrigin, answerOptions } from './cors.js'
 import { credentialsOf, type Credentials } from './credentials.js'
-import { rejectStream, streamEvents, type EventStreamNeeds } from './event-stream.js'
+import { rejectStream, streamEvents } from './event-stream.js'
 import { answerHistory } from './history-page.js'
-import type { IdempotencyNeeds } from './idempotency.js'
 import { isRawBody } from './published-body.js'
 import { Publisher } from './publisher.js'
 import { RequestBodies } from './request-bodies.js'
@@ -31,8 +31,10 @@ const noRoom: HttpAnswer = {
   headers: { connection: 'close' },
 }
 
-export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, IdempotencyNeeds {
-  readonly open: (connection: ClientConnection, options: { isVisitor: boolean; isPinned: boolean }) => void
+export interface HttpClientsNeeds {
+  readonly core: () => ServerCore
+  readonly handle: (input: ServerInput) => void
+  readonly clients: Pick<ClientShell, 'opened'>
   /** Users may log in with tokens. */
   readonly takesTokens: boolean
   /** `--http-token`, which counts as `anonymous` here. */
@@ -49,7 +51,7 @@ export interface HttpClientsNeeds extends Omit<EventStreamNeeds, 'open'>, Idempo
     isStream: boolean,
   ) => string | undefined
   /** Messages per second per connection; undefined: unlimited. */
-  readonly maxRate: number | undefined
+  readonly maxRate: () => number | undefined
   /** What the bodies that are being received may take together. */
   readonly bodyBytes: number
 }
@@ -60,14 +62,12 @@ interface Sender {
 }
 
 export class HttpClients {
-  readonly #needs: HttpClientsNeeds
   /** By the connection that their requests come over. */
   readonly #senders = new WeakMap<Socket, Sender>()
   readonly #bodies: RequestBodies
 
-  constructor(needs: HttpClientsNeeds) {
+  constructor(private readonly needs: HttpClientsNeeds) {
     this.#bodies = new RequestBodies(needs.bodyBytes)
-    this.#needs = needs
   }
 
   /** False: not one of these routes. */
@@ -81,7 +81,7 @@ export class HttpClients {
   }
 
   async #answer(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { whyNot, whyFull, takesTokens, httpToken, onRefused, open } = this.#needs
+    const { whyNot, whyFull, takesTokens, httpToken, onRefused, clients } = this.needs
     const isStream = path === '/events'
     const reject = (answer: HttpAnswer): void => {
       request.resume()
@@ -108,17 +108,17 @@ export class HttpClients {
     if (full !== undefined) return refuseLogin(503, refusal('unavailable', full))
     if (path === '/history')
       return answerHistory(request, response, credentials, (connection) =>
-        open(connection, { isVisitor: true, isPinned: true }),
+        clients.opened(connection, { isVisitor: true, isPinned: true }),
       )
     if (!isStream) return this.#publish(request, response, credentials)
     if (credentials.username === anonymous)
-      this.#needs.feeds.add(response, () => {
+      this.needs.feeds.add(response, () => {
         const now = credentialsOf(request, false, httpToken())
         return typeof now === 'string' ? now : undefined
       })
     return streamEvents(request, response, credentials, {
-      ...this.#needs,
-      open: (connection) => open(connection, { isVisitor: false, isPinned: true }),
+      ...this.needs,
+      open: (connection) => clients.opened(connection, { isVisitor: false, isPinned: true }),
     })
   }
 
@@ -142,10 +142,11 @@ export class HttpClients {
   #senderOf(socket: Socket): Sender {
     const known = this.#senders.get(socket)
     if (known !== undefined) return known
-    const { open, maxRate } = this.#needs
-    const publisher = new Publisher((connection) => {
-      open(connection, { isVisitor: true, isPinned: true })
-    }, this.#needs)
+    const maxRate = this.needs.maxRate()
+    const publisher = new Publisher(
+      (connection) => this.needs.clients.opened(connection, { isVisitor: true, isPinned: true }),
+      this.needs,
+    )
     socket.once('close', () => {
       publisher.end()
     })

@@ -9,20 +9,17 @@ import {
   asSessionToken,
   publisherOf,
   sessionIdOf,
-  type LogEntry,
   type LogIndex,
   type PublisherId,
   type SessionToken,
 } from '@jwp/protocol'
+import type { ServerCore, ServerInput } from '@jwp/server/core'
 import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 
 export interface IdempotencyNeeds {
-  /** Undefined: the log does not keep it. */
-  readonly entryAt: (index: LogIndex) => LogEntry | undefined
-  readonly hasPublisher: (publisher: PublisherId) => boolean
-  /** Logs an empty first entry of this publisher, unless there is one. */
-  readonly recordPublisher: (publisher: PublisherId) => void
+  readonly core: () => Pick<ServerCore, 'inspect' | 'hasPublisher'>
+  readonly handle: (input: ServerInput) => void
 }
 
 export interface KeyedMessage {
@@ -49,11 +46,12 @@ export function isSameMessage(
   index: LogIndex | undefined,
 ): boolean {
   const fingerprint = fingerprintOf(publisher, requested)
-  const entry = index === undefined ? undefined : needs.entryAt(index)
-  if (entry?.publisher !== publisher) return needs.hasPublisher(fingerprint)
+  const entry = index === undefined ? undefined : needs.core().inspect().entryAt(index)
+  if (entry?.publisher !== publisher) return needs.core().hasPublisher(fingerprint)
   const logged = { line: entry.body, topic: entry.topic, isRetained: entry.retain !== undefined }
   if (fingerprintOf(publisher, logged) !== fingerprint) return false
-  needs.recordPublisher(fingerprint)
+  // Logs an empty first entry of this publisher, unless there is one.
+  needs.handle({ type: 'record-publisher', publisher: fingerprint })
   return true
 }
 

@@ -37,8 +37,6 @@ interface Answered extends Told {
 }
 
 export class Publisher {
-  readonly #open: (connection: ClientConnection) => void
-  readonly #log: IdempotencyNeeds
   #publisher: PublisherId | undefined
   #client: HttpClient | undefined
   /** Identifies the session's credentials and token. */
@@ -48,10 +46,10 @@ export class Publisher {
   #before: Promise<unknown> = Promise.resolve()
   #hear: ((told: Answered | undefined) => void) | undefined
 
-  constructor(open: (connection: ClientConnection) => void, log: IdempotencyNeeds) {
-    this.#open = open
-    this.#log = log
-  }
+  constructor(
+    private readonly open: (connection: ClientConnection) => void,
+    private readonly log: IdempotencyNeeds,
+  ) {}
 
   /**
    * Two requests may be here at once, if the second one came with the end of the first.
@@ -74,6 +72,9 @@ export class Publisher {
     const retain = valuesIn(request.url ?? '', 'retain')?.[0]
     if (retain !== undefined && !['', 'true', 'false'].includes(retain))
       return { code: 400, text: 'retain must be true or false\n' }
+    // Ignoring it would turn a compare-and-set into a plain write.
+    if (valuesIn(request.url ?? '', 'ifLast')?.length !== 0)
+      return { code: 400, text: 'ifLast is not available over HTTP: use the client library\n' }
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
     // A retry under one key is the first message of its session each time.
@@ -87,11 +88,11 @@ export class Publisher {
       return httpError(503, 'outcome-unknown', unknownFate)
     const rejection = refusalOf(told)
     if (rejection !== undefined) return rejection
-    const place = placeOf(told)
+    const position = positionOf(told)
     const message = () => ({ line: content.line(), topic: topics[0], isRetained })
-    if (hasKey(request) && !isSameMessage(this.#log, message(), this.#publisher!, place?.index))
+    if (hasKey(request) && !isSameMessage(this.log, message(), this.#publisher!, position?.index))
       return { code: 422, text: reusedKey }
-    return jsonAnswer(place ?? { repeated: true })
+    return jsonAnswer(position ?? { repeated: true })
   }
 
   /** The connection is gone. */
@@ -112,7 +113,7 @@ export class Publisher {
       onEnd: () => this.#hear?.(undefined),
       unsentBytes: () => 0,
     })
-    this.#open(this.#client)
+    this.open(this.#client)
     const told = await this.#ask(
       loginCommand({
         credentials,
@@ -152,7 +153,7 @@ export class Publisher {
 }
 
 /** Of the message that was asked about; undefined: it was logged too long ago. */
-function placeOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'count'> | undefined {
+function positionOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'count'> | undefined {
   const last = places.at(-1)
   if (last === undefined || last.id + last.count - 1 !== id) return undefined
   return { epoch: last.epoch, index: last.index + last.count - 1, timestamp: last.timestamp + last.count - 1 }

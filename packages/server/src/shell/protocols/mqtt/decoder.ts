@@ -38,6 +38,8 @@ const reasonCodes = {
 }
 /** A CONNECT is read before its client has logged in. This leaves room for a token and a will of 64 KiB each. */
 const maxConnectBytes = 262_144
+/** In the protocol level: Mosquitto's `try_private`, by which a bridge says what it is before version 5. */
+const bridgeBit = 0x80
 
 export class Decoder {
   /** 3 is MQTT 3.1, which is served like 3.1.1. */
@@ -48,6 +50,7 @@ export class Decoder {
   /** The heap that the client's own aliases take. */
   aliasBytes = 0
   #isConnected = false
+  #isBridge = false
   #isBroken = false
   /** The start of a packet. */
   #partial: Buffer | undefined
@@ -99,7 +102,10 @@ export class Decoder {
       if (byte === 0 && k > 1 && this.version === 5) throw malformed('a length is not in its shortest form')
       const limit = this.#isConnected ? this.maxPacketBytes : maxConnectBytes
       if (k + 1 + length > limit)
-        throw new Violation(mqtt.reasons.tooLarge, `a packet has at most ${limit} bytes`)
+        throw new Violation(
+          mqtt.reasons.tooLarge,
+          `a packet of ${k + 1 + length} bytes exceeds the limit of ${limit} ${this.#isConnected ? '(--mqtt-max-packet)' : 'for CONNECT'}`,
+        )
       return at + k + 1 + length <= bytes.length ? [at + k + 1, at + k + 1 + length] : undefined
     }
     return undefined
@@ -175,11 +181,13 @@ export class Decoder {
 
   #connect(reader: PacketReader, whole: Buffer): mqtt.Connect {
     if (this.#isConnected) throw protocolError('a second CONNECT')
-    const [name, version] = [reader.text(), reader.uint(1)]
+    const [name, level] = [reader.text(), reader.uint(1)]
+    const version = level & ~bridgeBit
     if (name !== 'MQTT' && name !== 'MQIsdp') throw malformed('the protocol name is not MQTT')
     if ((version !== 3 && version !== 4 && version !== 5) || (version === 3) !== (name === 'MQIsdp'))
       throw new Violation(mqtt.reasons.unsupportedVersion, 'unsupported version')
     this.version = version
+    this.#isBridge = level !== version && version < 5
     const {
       clientId,
       clean = false,
@@ -225,6 +233,7 @@ export class Decoder {
       receiveMaximum: numbers.get(p.receiveMaximum),
       maximumPacketSize: numbers.get(p.maximumPacketSize),
       hasAuthenticationMethod: numbers.has(p.authenticationMethod),
+      ...(this.#isBridge && { isBridge: true }),
     }
   }
 
@@ -237,12 +246,12 @@ export class Decoder {
     } while (!reader.isAtEnd)
     const subscriptions = (this.#parse(whole) as ISubscribePacket).subscriptions.map(
       ({ topic, qos, nl, rap, rh = 0 }) => {
-        if (nl === true && topic.startsWith('$share/'))
-          throw protocolError('No Local on a shared subscription')
+        const isShared = topic.startsWith('$share/')
+        if (nl === true && isShared) throw protocolError('No Local on a shared subscription')
         return {
           ...{ filter: topic, qos, retainHandling: rh },
-          ...(nl === true && { noLocal: true }),
-          ...(rap === true && { retainAsPublished: true }),
+          ...((nl === true || (this.#isBridge && !isShared)) && { noLocal: true }),
+          ...((rap === true || this.#isBridge) && { retainAsPublished: true }),
           ...(identifier !== undefined && { identifier }),
         }
       },
@@ -273,6 +282,6 @@ export class Decoder {
 function topicFrom(name: string): string {
   if (name === '') throw protocolError('the topic is empty')
   if (name.includes('+') || name.includes('#'))
-    throw new Violation(mqtt.reasons.badTopic, 'a topic has no wildcards')
+    throw new Violation(mqtt.reasons.badTopic, 'a topic must not contain + or #')
   return name
 }

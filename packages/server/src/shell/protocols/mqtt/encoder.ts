@@ -119,7 +119,8 @@ function encodeControl(
   }
   const bytes = encode(packet)
   if (bytes.length <= maximumPacketSize || !('info' in packet)) return bytes
-  return encode({ type: packet.type, reason: packet.reason })
+  const { info: _info, ...rest } = packet
+  return encode(rest)
 }
 
 function inVersion3(packet: Control): Packet | undefined {
@@ -170,6 +171,6 @@ function inVersion5(packet: Control, maximumPacketSize: number): Packet {
     cmd: 'connack',
     reasonCode: inConnack.get(reason) ?? reason,
     sessionPresent,
-    properties: reason === 0 ? limits : why,
+    properties: reason === 0 ? { ...limits, ...why } : why,
   }
 }

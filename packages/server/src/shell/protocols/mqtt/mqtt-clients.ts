@@ -6,30 +6,43 @@ import {
   storedMessagesOf,
   type mqtt,
   type ServerEffectOf,
+  type ServerFigures,
   type ServerInput,
 } from '@jwp/server/core'
 import type { ClientShell } from '../../client-shell.js'
 import { nodePlatform } from '../../platform.js'
 import { Decoder } from './decoder.js'
 import { encodePackets } from './encoder.js'
+import { SysTopics } from './sys-topics.js'
 
 export class MqttClients {
   readonly #decoders = new WeakMap<object, Decoder>()
+  readonly #sys = new SysTopics(performance.now())
 
   constructor(
     private readonly clients: Pick<ClientShell, 'buffers' | 'connectionOf' | 'counters' | 'opened' | 'took'>,
     private readonly handle: (input: ServerInput) => void,
     private readonly maxPacketBytes: number,
+    private readonly figures: () => ServerFigures,
   ) {}
 
   opened(connection: LineConnection): void {
     const decoder = new Decoder(this.maxPacketBytes)
     this.#decoders.set(connection, decoder)
     const client = this.clients.opened(connection, { isPinned: true })
+    const { traffic, payloadBytes } = this.#sys
+    traffic.sockets++
     connection.onBytes = (bytes) => {
       // Also without a complete packet: a long one may take longer than the keep-alive interval.
       const packets = decoder.take(bytes)
       if (packets.length > 0) this.clients.buffers.completed(connection)
+      traffic['bytes/received'] += bytes.length
+      traffic['messages/received'] += packets.length
+      for (const packet of packets)
+        if (packet.type === 'publish') {
+          traffic['publish/received']++
+          payloadBytes.received += packet.payload.length
+        } else if (packet.type === 'connect') traffic.connections++
       this.handle({ type: 'mqtt-packets', client, packets, aliasBytes: decoder.aliasBytes })
       for (const { type } of packets) if (type === 'publish') this.clients.took(client)
     }
@@ -38,7 +51,12 @@ export class MqttClients {
   }
 
   send({ client, packets }: ServerEffectOf<'mqtt-send'>): void {
+    this.#countSent(packets, 1)
     this.#write(client, (decoder) => encodePackets(packets, decoder, this.maxPacketBytes))
+  }
+
+  sample(effect: ServerEffectOf<'mqtt-sample'>): void {
+    this.handle({ type: 'mqtt-sampled', sample: this.#sys.sample(effect, this.figures(), performance.now()) })
   }
 
   deliver({ clients, batches, unixMs }: ServerEffectOf<'mqtt-deliver'>): void {
@@ -47,7 +65,7 @@ export class MqttClients {
       for (const message of storedMessagesOf(batch, nodePlatform)) {
         const { topic, payload, properties } = message
         const expirySeconds = expirySecondsOf(message, unixMs)
-        if ((expirySeconds ?? 1) > 0)
+        if ((expirySeconds ?? 0) >= 0)
           packets.push({
             type: 'publish',
             id: 0,
@@ -69,7 +87,18 @@ export class MqttClients {
         { version, maximumPacketSize: Infinity },
         this.maxPacketBytes,
       ))
+    this.#countSent(packets, clients.length)
     for (const client of clients) this.#write(client, encode, clients.length)
+  }
+
+  #countSent(packets: readonly mqtt.ServerPacket[], clients: number): void {
+    const { traffic, payloadBytes } = this.#sys
+    traffic['messages/sent'] += clients * packets.length
+    for (const packet of packets) {
+      if (packet.type !== 'publish') continue
+      traffic['publish/sent'] += clients
+      payloadBytes.sent += clients * packet.payload.length
+    }
   }
 
   #write(client: ClientId, encode: (decoder: Decoder) => Buffer, sharers = 1): void {
@@ -79,6 +108,7 @@ export class MqttClients {
     if (bytes.length === 0) return
     this.clients.counters.writes++
     this.clients.counters.bytesOut += bytes.length
+    this.#sys.traffic['bytes/sent'] += bytes.length
     const { unsentBytes } = connection
     connection.write(bytes)
     this.clients.buffers.wrote(connection, unsentBytes, sharers)

@@ -122,7 +122,9 @@ export class LiveJudge implements Observer {
     const why =
       names.length === 0 ? 'electing a new root' : `${names.join(' and ')} are roots of separate trees`
     const sinceMs = this.#notOneRootSinceMs ?? this.#world().elapsedMs
-    const isLate = !this.#isDisturbed() && this.#world().elapsedMs - sinceMs > rootWithinMs
+    // A strict cluster waits for its members, however long they are dead.
+    const mayWait = names.length === 0 && this.#world().plan.minInSync !== undefined
+    const isLate = !mayWait && !this.#isDisturbed() && this.#world().elapsedMs - sinceMs > rootWithinMs
     return { state: isLate ? 'broken' : 'open', why }
   }
 }

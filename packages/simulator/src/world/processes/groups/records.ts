@@ -9,19 +9,40 @@ export interface Membership {
   confirmedAtMs?: number
   /** When it ended other than by UNCONSUMED. */
   lostAtMs?: number
+  /** It ended with a REDIRECT. */
+  isMoved?: boolean
+  /** A second CONSUME has lowered its concurrency. If its lease had just expired, that has joined again. */
+  isStopping?: boolean
+  /** The group's missed jobs, as JOBS_MISSED has told it. */
+  missed: number
   /** The unsettled jobs, by their numbers. */
   readonly held: Map<number, JobRun>
   /** The most that it has held at once. */
   mostHeld: number
 }
 
-/** One delivery of a job. */
+/** One run of a job. A delivery under the same lease continues it. */
 export interface JobRun {
   /** `publisher:n` of its message. */
   readonly key: string
   readonly attempt: number
+  /** When the job arrived. A worker that hangs starts it later. */
   readonly atMs: number
-  readonly membership: Membership
+  readonly lease: string | undefined
+  /** The worker held no other job when it began. */
+  readonly beganAlone: boolean
+  /** An earlier run of this job, whose handler was still running in this worker. */
+  readonly overlaps: JobRun | undefined
+  /** The last one that has held it. */
+  membership: Membership
   /** Absent: it was lost with its membership, or still runs. */
   outcome?: 'done' | 'failed' | 'returned'
+}
+
+/** A worker that was redirected has resumed. */
+export interface Move {
+  readonly from: Membership
+  readonly tookMs: number
+  /** The jobs that it ran when it was redirected, and has not got back. */
+  readonly dropped: readonly JobRun[]
 }

@@ -1,14 +1,14 @@
 /**
  * A member of a consumer group that speaks JSON lines without the client library. It renews its lease, joins again
- * when it has lost it, and reconnects to any server. The checkers judge its records afterwards.
+ * when it has lost it, and reconnects to any server, where it may resume. The checkers judge its records afterwards.
  */
-import { anonymous, isTemporary, type ClientCommand, type ServerCommand } from '@jwp/protocol'
+import { anonymous, isTemporary, type ClientCommand, type Resume, type ServerCommand } from '@jwp/protocol'
 import type { WorkerPlan } from '../../plan/worker-plan.js'
 import type { SeenBy } from '../../surroundings.js'
 import { Dialler } from '../dialler.js'
 import type { Directory } from '../directory.js'
 import type { ServerProcess } from '../server-process.js'
-import type { JobRun, Membership } from './records.js'
+import type { JobRun, Membership, Move } from './records.js'
 
 type Said<Name> = Extract<ServerCommand, { command: Name }>
 
@@ -24,6 +24,7 @@ const retryWithinMs = 100
 export class Worker {
   readonly memberships: Membership[] = []
   readonly runs: JobRun[] = []
+  readonly moves: Move[] = []
   /** Lines that the protocol does not allow. */
   readonly complaints: string[] = []
   /** Every worker is back once the world heals. */
@@ -31,6 +32,11 @@ export class Worker {
   membership: Membership | undefined
   #dialler: Dialler | undefined
   #heardMs = 0
+  #session: Resume | undefined
+  /** If it resumes: the latest run of each job since its process or its session began. */
+  #known = new Map<string, JobRun>()
+  /** A redirect that it has not resumed from, with the jobs that were running. */
+  #move: { readonly from: Membership; readonly runs: readonly JobRun[] } | undefined
   /** What is left of the last JOBS. */
   #batch: Said<'JOBS'> | undefined
   /** By the nonce of the PING that follows their SETTLE. */
@@ -70,9 +76,15 @@ export class Worker {
     const absence = {}
     this.#absences.add(absence)
     if (how === 'crash') this.#dialler?.crash()
+    if (how === 'crash' || (how === 'stop' && this.membership === undefined)) this.#forget()
     if (how === 'stop' && this.membership !== undefined) this.#run(() => this.#stop())
     else this.#disconnect()
     return () => void this.#absences.delete(absence)
+  }
+
+  #forget(): void {
+    this.#session = this.#move = undefined
+    this.#known = new Map()
   }
 
   #dial(name: string): void {
@@ -87,9 +99,18 @@ export class Worker {
       opened: () => {
         server = parts.serverAt(endpoint)
         const features = ['resume', 'topics', 'groups'] as const
-        handle(() => this.#send({ command: 'LOGIN', username: anonymous, features, broadcasts: false }))
+        handle(() => {
+          const session = this.plan.resumes === true && {
+            holder: this.plan.name,
+            ...(this.#session && { resume: this.#session }),
+          }
+          this.#send({ command: 'LOGIN', username: anonymous, features, broadcasts: false, ...session })
+        })
       },
-      line: (text) => handle(() => server && this.#receive(JSON.parse(text) as ServerCommand, server)),
+      line: (text) => {
+        const arrivedMs = parts.queue.nowMs
+        handle(() => server && this.#receive(JSON.parse(text) as ServerCommand, server, arrivedMs))
+      },
       closed: () => handle(() => this.#disconnect()),
       failed: () => handle(() => this.#disconnect()),
     })
@@ -115,17 +136,26 @@ export class Worker {
     this.#settling.clear()
   }
 
-  #receive(said: ServerCommand, server: ServerProcess): void {
+  #receive(said: ServerCommand, server: ServerProcess, arrivedMs: number): void {
     const { queue, observers } = this.parts
     this.#heardMs = queue.nowMs
-    if (said.command === 'ACTIVITY_BROADCAST' && said.job === true) return this.#take(said)
+    if (said.command === 'ACTIVITY_BROADCAST' && said.job === true) return this.#take(said, arrivedMs)
     if (this.#batch !== undefined) this.complaints.push(`${said.command} interrupts JOBS`)
     switch (said.command) {
       case 'LOGIN_SUCCESS':
+        this.#session = { session: said.session!, publisher: said.publisher!, lineage: said.lineage }
         return this.#join(server)
+      case 'LOGIN_FAILED':
+        return isTemporary(said.code) ? undefined : this.#forget()
+      case 'JOBS_MISSED':
+        if (said.id === this.membership?.id) this.membership.missed = said.total
+        return
       case 'CONSUMING':
         if (said.id !== this.membership?.id) return void this.complaints.push('CONSUMING has an unknown id')
+        if (this.#isStopping && this.plan.resumes === true && this.membership.confirmedAtMs === undefined)
+          this.#stopConsuming(this.membership)
         this.membership.confirmedAtMs = queue.nowMs
+        this.#endMove()
         return this.#report(`consumes at ${server.host}`)
       case 'JOBS':
         this.#batch = said
@@ -135,6 +165,7 @@ export class Worker {
       case 'UNCONSUMED':
         this.#report('has stopped')
         this.membership = undefined
+        this.#forget()
         return this.#disconnect()
       case 'PING':
         return this.#send({ command: 'PONG' })
@@ -144,6 +175,7 @@ export class Worker {
         return run && observers.workerSettled(run)
       }
       case 'REDIRECT':
+        this.#beginMove()
         return this.#disconnect()
       case 'INVALID_MESSAGE':
         if (said.code !== 'messages-missed') this.complaints.push(said.info)
@@ -153,8 +185,24 @@ export class Worker {
     }
   }
 
+  #beginMove(): void {
+    const from = this.membership
+    if (from === undefined) return
+    from.isMoved = true
+    if (this.plan.resumes === true && from.confirmedAtMs !== undefined)
+      this.#move = { from, runs: [...from.held.values()] }
+  }
+
+  #endMove(): void {
+    if (this.#move === undefined) return
+    const { from, runs } = this.#move
+    this.#move = undefined
+    const dropped = runs.filter(({ membership }) => membership === from)
+    this.moves.push({ from, tookMs: this.parts.queue.nowMs - from.lostAtMs!, dropped })
+  }
+
   #join(server: ServerProcess): void {
-    this.membership = { id: this.memberships.length + 1, server, held: new Map(), mostHeld: 0 }
+    this.membership = { id: this.memberships.length + 1, server, held: new Map(), mostHeld: 0, missed: 0 }
     this.memberships.push(this.membership)
     this.#consume(this.membership, this.plan.concurrency)
   }
@@ -162,7 +210,18 @@ export class Worker {
   #consume({ id }: Membership, concurrency: number): void {
     const { group, leaseMs } = this.plan
     const { name, filter, maxAttempts, backoffMs } = group
-    this.#send({ command: 'CONSUME', id, group: name, filter, concurrency, maxAttempts, backoffMs, leaseMs })
+    const resuming = this.plan.resumes === true && { consumer: 1, resumes: this.plan.concurrency }
+    this.#send({
+      command: 'CONSUME',
+      id,
+      group: name,
+      filter,
+      concurrency,
+      maxAttempts,
+      backoffMs,
+      leaseMs,
+      ...resuming,
+    })
   }
 
   #refused({ code, info }: Said<'CONSUME_FAILED'>, server: ServerProcess): void {
@@ -170,42 +229,62 @@ export class Worker {
     // `GroupRights` judges whether it was rightly forbidden.
     if (!isTemporary(code) && code !== 'forbidden') this.complaints.push(info)
     this.#lose()
+    this.#move = undefined
     if (this.#isStopping) return this.#disconnect()
     const dialler = this.#dialler
     this.#after(retryWithinMs, () => this.#dialler === dialler && this.#join(server))
   }
 
-  #take({ publisher, n = 0, activity }: Said<'ACTIVITY_BROADCAST'>): void {
-    const { queue, random } = this.parts
+  #take({ publisher, n = 0, activity }: Said<'ACTIVITY_BROADCAST'>, atMs: number): void {
+    const { random } = this.parts
     const { membership } = this
     const batch = this.#batch
-    if (batch === undefined || membership?.id !== batch.id || membership.confirmedAtMs === undefined)
+    const isExpected = membership?.confirmedAtMs !== undefined || this.plan.resumes === true
+    if (batch === undefined || membership?.id !== batch.id || !isExpected)
       return void this.complaints.push('a job belongs to no membership')
-    const { first: job, count, attempt } = batch
+    const { first: job, count, attempt, lease } = batch
     this.#batch = count > 1 ? { ...batch, first: job + 1, count: count - 1 } : undefined
-    const run: JobRun = { key: `${publisher}:${n}`, attempt, atMs: queue.nowMs, membership }
-    this.runs.push(run)
+    const key = `${publisher}:${n}`
+    const known = this.#known
+    const earlier = known.get(key)
+    const isKept = earlier !== undefined && earlier.lease === lease && earlier.membership !== membership
+    const overlaps = earlier?.outcome === undefined ? earlier : undefined
+    const beganAlone = membership.held.size === 0
+    const run: JobRun = isKept ? earlier : { key, attempt, atMs, lease, beganAlone, overlaps, membership }
+    run.membership = membership
     membership.held.set(job, run)
     membership.mostHeld = Math.max(membership.mostHeld, membership.held.size)
+    if (isKept) {
+      this.#report(`keeps ${JSON.stringify(activity.text)}`)
+      return run.outcome && this.#settle(membership, job, run)
+    }
+    this.runs.push(run)
+    if (this.plan.resumes === true) known.set(key, run)
     const text = JSON.stringify(activity.text)
     this.#report(`got ${text}, attempt ${attempt}`)
     const { failsOnceEvery = Infinity, failsAlwaysEvery = Infinity } = this.plan.group
     const fails = n % failsAlwaysEvery === 0 || (attempt === 1 && n % failsOnceEvery === 0)
     const outcome = this.#isStopping ? 'returned' : fails ? 'failed' : 'done'
     this.#after(this.#isStopping ? 0 : random.between(...this.plan.jobMs), () => {
-      if (this.membership !== membership) return
+      const holder = run.membership
+      if (this.membership !== holder) {
+        // The handler of a worker that resumes goes on without a connection.
+        if (this.plan.resumes === true && this.#known === known) run.outcome = outcome
+        return
+      }
       this.#report(`settles ${text} as ${outcome}`)
       run.outcome = outcome
-      this.#settle(membership, job, run)
+      this.#settle(holder, [...holder.held].find(([, each]) => each === run)![0], run)
     })
   }
 
-  #settle({ id, held }: Membership, job: number, run: JobRun): void {
+  #settle({ id, held, confirmedAtMs }: Membership, job: number, run: JobRun): void {
     held.delete(job)
     this.#send({ command: 'SETTLE', id, [run.outcome!]: [job] })
     this.#settling.set(++this.#nonce, run)
     this.#send({ command: 'PING', nonce: this.#nonce })
-    if (this.#isStopping && held.size === 0) this.#send({ command: 'UNCONSUME', id })
+    if (this.#isStopping && held.size === 0 && confirmedAtMs !== undefined)
+      this.#send({ command: 'UNCONSUME', id })
   }
 
   #stop(): void {
@@ -213,8 +292,15 @@ export class Worker {
     if (membership === undefined) return this.#disconnect()
     if (this.#isStopping) return
     this.#isStopping = true
-    if (membership.held.size === 0) this.#send({ command: 'UNCONSUME', id: membership.id })
-    else this.#consume(membership, 0)
+    // As in the library: the jobs that it has kept come before the confirmation, and must be settled first.
+    if (this.plan.resumes === true && membership.confirmedAtMs === undefined) return
+    this.#stopConsuming(membership)
+  }
+
+  #stopConsuming(membership: Membership): void {
+    if (membership.held.size === 0) return this.#send({ command: 'UNCONSUME', id: membership.id })
+    membership.isStopping = true
+    this.#consume(membership, 0)
   }
 
   #renew(): void {

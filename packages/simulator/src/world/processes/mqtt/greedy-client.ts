@@ -5,6 +5,7 @@ import type { Account } from '../account.js'
 import { Dialler } from '../dialler.js'
 import type { Directory } from '../directory.js'
 import { Registration } from '../registration.js'
+import type { ServerProcess } from '../server-process.js'
 import { lineOf, packetsOf } from './wire.js'
 
 export const greedyUser = 'greedy'
@@ -22,12 +23,18 @@ export interface GreedyVisit {
 }
 
 const staysMs = 400
+/** What the store counts for a simulated client's message beside its payload. */
+const maxOverheadBytes = 460
 
 export class GreedyClient {
   /** Retained messages that a server has acknowledged. */
   accepted = 0
   /** CONNECTs, filters and messages that a quota has refused. */
   refused = 0
+  /** Those among them that came when the users other than the greedy one had filled the reserve of the retained store. */
+  refusedBeyondReserve = 0
+  /** The server that it has connected to. */
+  server: ServerProcess | undefined
 
   constructor(
     private readonly parts: WorldParts & Directory,
@@ -70,6 +77,7 @@ export class GreedyClient {
     const ignore = (): void => undefined
     dialler.dial(parts.endpointOf(visit.server), {
       opened: (socket) => {
+        this.server = parts.serverAt(parts.endpointOf(visit.server))
         socket.writeLine(lineOf(packets, platform))
         socket.flush()
       },
@@ -84,6 +92,18 @@ export class GreedyClient {
     const reasons =
       packet.type === 'suback' ? packet.reasons : ['reason' in packet ? packet.reason : undefined]
     this.refused += reasons.filter((reason) => reason === mqtt.reasons.quotaExceeded).length
-    if (packet.type === 'puback' && packet.reason === undefined) this.accepted++
+    if (packet.type !== 'puback') return
+    if (packet.reason === undefined) this.accepted++
+    else if (
+      packet.reason === mqtt.reasons.quotaExceeded &&
+      isReserveUsed(this.server!, this.visit.retains.bytes)
+    )
+      this.refusedBeyondReserve++
   }
+}
+
+/** Whether a message no longer fits into the reserve: a sixteenth of the limit, for all users but the greedy one. */
+export function isReserveUsed({ core }: ServerProcess, payloadBytes: number): boolean {
+  const { used, limit, users } = core.usage(greedyUser).find(({ name }) => name === 'retained-bytes')!
+  return used - users[0]!.used + payloadBytes + maxOverheadBytes > limit / 16
 }

@@ -46,7 +46,13 @@ export class MqttClient {
   lostSessions = 0
   isAlive = true
   #isPublishing = true
+  /** Its last CONNECT was refused by a quota. The quota checker judges whether that was right. */
+  #isOverQuota = false
   #isSubscribed = false
+  /** The last level of its newest filters. */
+  #wildcard: '#' | '+' = '#'
+  /** To unsubscribe from once this connection's SUBSCRIBE is acknowledged. */
+  #replaced: string[] | undefined
   #dialler: Dialler | undefined
   /** Absent while it dials or waits. */
   #connection: MqttConnection | undefined
@@ -60,10 +66,13 @@ export class MqttClient {
     this.outbound = new Outbound(
       (packet) => this.#send(packet),
       (text) => parts.platform.encodeUtf8(text),
+      plan.publishes?.retains,
     )
     this.#dial(plan.servers[0]!)
     this.#keepAlive()
     if (plan.publishes !== undefined) this.#keepPublishing(plan.publishes)
+    if (plan.switchesEveryMs !== undefined) this.#keepSwitching(plan.switchesEveryMs)
+    if (plan.readingEveryMs !== undefined) this.#keepReading(plan.readingEveryMs)
   }
 
   /** The server that has accepted its present connection. */
@@ -95,7 +104,7 @@ export class MqttClient {
   }
 
   whyWaiting(): string | undefined {
-    if (!this.isAlive) return undefined
+    if (!this.isAlive || this.#isOverQuota) return undefined
     if (this.server?.isAlive !== true || !this.#isSubscribed) return 'has no session'
     const [id] = this.outbound.inFlight.keys()
     return id === undefined ? undefined : `waits for an answer to its packet ${id}`
@@ -154,11 +163,15 @@ export class MqttClient {
     observers.mqttReceives(this, packet)
     switch (packet.type) {
       case 'connack':
+        this.#isOverQuota = packet.reason === mqtt.reasons.quotaExceeded
         if (packet.reason === mqtt.reasons.success) this.#accepted(packet.sessionPresent === true)
         return
       case 'suback':
         this.#isSubscribed = true
         this.subscribedAtMs ??= queue.nowMs
+        if (this.#replaced !== undefined && packet.reasons.every((code) => code < mqtt.reasons.unspecified))
+          this.#send({ type: 'unsubscribe', id: 65_534, filters: this.#replaced })
+        this.#replaced = undefined
         return
       case 'publish': {
         const { id, topic, qos, payload } = packet
@@ -193,9 +206,38 @@ export class MqttClient {
     }
     this.#connection!.isAccepted = true
     this.outbound.resend()
-    const subscriptions = this.plan.subscriptions.map((each) => ({ ...each, retainHandling: 0 }))
-    if (subscriptions.length === 0) this.#isSubscribed = true
-    if (!this.#isSubscribed) this.#send({ type: 'subscribe', id: 65_535, subscriptions })
+    this.#replaced = undefined
+    if (this.plan.subscriptions.length === 0) this.#isSubscribed = true
+    else if (!this.#isSubscribed) this.#subscribe()
+    else if (this.plan.switchesEveryMs !== undefined) this.#switchFilters()
+  }
+
+  get #subscriptions(): MqttClientPlan['subscriptions'] {
+    return this.plan.subscriptions.map(({ filter, qos }) => ({
+      filter: filter.replace('#', this.#wildcard),
+      qos,
+    }))
+  }
+
+  #subscribe(): void {
+    const subscriptions = this.#subscriptions.map((each) => ({ ...each, retainHandling: 2 }))
+    this.#send({ type: 'subscribe', id: 65_535, subscriptions })
+  }
+
+  /** The old and the new filters overlap, so the client is owed what it would be without the change. */
+  #switchFilters(): void {
+    this.#replaced = this.#subscriptions.map(({ filter }) => filter)
+    this.#wildcard = this.#wildcard === '#' ? '+' : '#'
+    this.#subscribe()
+  }
+
+  #keepSwitching(everyMs: number): void {
+    this.parts.queue.after(everyMs, () => {
+      if (!this.isAlive || !this.#isPublishing || this.plan.subscriptions.length === 0) return
+      if (this.server !== undefined && this.#isSubscribed && this.#replaced === undefined)
+        this.#switchFilters()
+      this.#keepSwitching(everyMs)
+    })
   }
 
   /** Only PUBACK is delayed: PUBREC out of order would reorder the messages of a client that delivers on PUBREL. */
@@ -223,6 +265,17 @@ export class MqttClient {
       if (queue.nowMs - this.#heardMs > keepAliveMs) this.reconnect('close', 0)
       else if (this.server !== undefined) this.#send({ type: 'pingreq' })
       if (this.isAlive) this.#keepAlive()
+    })
+  }
+
+  #keepReading(everyMs: number): void {
+    const { queue, platform } = this.parts
+    queue.after(everyMs, () => {
+      if (!this.isAlive || !this.#isPublishing) return
+      const [topic, payload] = [this.plan.publishes!.topic, platform.encodeUtf8('reading '.repeat(50))]
+      if (this.server !== undefined)
+        this.#send({ type: 'publish', id: 0, topic, qos: 0, retain: false, payload })
+      this.#keepReading(everyMs)
     })
   }
 

@@ -20,6 +20,7 @@ export class Outbound {
   constructor(
     private readonly send: (packet: mqtt.ClientPacket) => void,
     private readonly encode: (text: string) => Uint8Array,
+    private readonly retains = false,
   ) {}
 
   /** Takes the lowest free id, so that ids are reused as soon as the protocol allows. */
@@ -48,6 +49,6 @@ export class Outbound {
 
   #transmit(id: number, { text, topic, qos, isAcknowledged }: Published): void {
     if (isAcknowledged) this.send({ type: 'pubrel', id })
-    else this.send({ type: 'publish', id, topic, qos, retain: false, payload: this.encode(text) })
+    else this.send({ type: 'publish', id, topic, qos, retain: this.retains, payload: this.encode(text) })
   }
 }

@@ -1,37 +1,26 @@
 /** Copies the history that this server lacks from the others: newest first, one request at a time. */
 import { lineageEnd, type LinkId, type LogIndex, type ServerMessage, type ServerStatus } from '@jwp/protocol'
-import type { ServerOptions } from '../../../options.js'
-import type { Outbox } from '../../../outbox.js'
-import type { Commit } from '../../../replication/log/commit.js'
-import type { LiveTraffic } from '../../../replication/log/live-traffic.js'
-import type { Log } from '../../../replication/log/log.js'
-import type { SnapshotInstall } from '../../../replication/log/snapshot-install.js'
-import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/tree/tree-listener.js'
-import type { TurnTime } from '../../../turn-time.js'
+import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/services.js'
 import type { Archiver } from '../archiver.js'
 import type { LooseChunk } from '../chunks.js'
+import type { AbsentServers } from './absent-servers.js'
+import type { RemoteReads } from './remote-reads.js'
 import type { Losses } from '../losses.js'
 import { rangesOf, union, within, without, type Range } from '../ranges.js'
-import type { PolicyTable } from '../rules.js'
-import { chunksIn, importPart, type ImportNeeds, type Part } from './parts.js'
-import { noOffer, Sources, type SourcesNeeds } from './sources.js'
+import { chunksIn, importPart, type Part } from './parts.js'
+import { noOffer, type Sources } from './sources.js'
+import type { ArchiveParts } from '../archive-parts.js'
 
-export interface CopierNeeds extends ImportNeeds, SourcesNeeds {
-  readonly time: TurnTime
-  readonly options: Pick<ServerOptions, 'contacts' | 'disk' | 'newestLevel' | 'remote'>
-  readonly log: Pick<Log, 'base' | 'epochAt' | 'lastEpoch' | 'lastTimestamp' | 'lineage'>
-  readonly commit: Pick<Commit, 'applied'>
-  readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
-  readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>
-  readonly policies: Pick<PolicyTable, 'isSettled' | 'purgedUpTo'>
-  readonly archiver: Pick<Archiver, 'capacity' | 'isBusy' | 'write'>
+export interface CopierNeeds extends ArchiveParts {
+  readonly archiver: Pick<Archiver, 'capacity' | 'disk' | 'isBusy' | 'write'>
   readonly losses: Pick<Losses, 'holes' | 'missing'>
-  readonly outbox: Pick<Outbox, 'report'>
+  readonly sources: Sources
+  readonly absent: AbsentServers
+  readonly remoteReads: Pick<RemoteReads, 'advance' | 'outdate'>
 }
 
 const level = 3
-/** How long readers wait for other servers after a start or the loss of a neighbour. */
-const graceMs = 5_000
+const levelOfReads = 4
 const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100
@@ -43,7 +32,6 @@ const writeParts = 32
 const maxOmitted = 1_024
 
 export class Copier implements TreeListener {
-  readonly #needs: CopierNeeds
   readonly #sources: Sources
   /** Ranges outside the lineage that any server is known to have had. */
   #foreign: readonly Range[] = []
@@ -56,7 +44,8 @@ export class Copier implements TreeListener {
   #nextRequestMs = 0
   /** The middle of the pause, so that no live message waits for both a part and its write. */
   #nextWriteMs = 0
-  #graceUntilMs: number | undefined
+  /** As of the last turn, servers that may have the lacking ranges can still return. */
+  #isAwaiting = true
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
   #received: (readonly [Part, LooseChunk[]])[] = []
@@ -64,22 +53,27 @@ export class Copier implements TreeListener {
   #progress: { entries: number; bytes: number } | undefined
   #cache: { readonly key: readonly unknown[]; readonly lacking: Range[]; readonly news: Range[] } | undefined
 
-  constructor(needs: CopierNeeds) {
-    this.#needs = needs
-    this.#sources = new Sources(needs)
+  constructor(private readonly needs: CopierNeeds) {
+    this.#sources = needs.sources
   }
 
   /** The lacking ranges that are on their way, or may be. */
   get expected(): readonly Range[] {
     const { lacking } = this.#view
-    if (lacking.length === 0 || this.#graceUntilMs !== 0) return lacking
+    if (lacking.length === 0 || this.#isAwaiting) return lacking
     const unknown = this.#sources.hasNeighbours ? without(lacking, this.#surveyed) : []
     return [...unknown, ...this.#coming]
   }
 
+  /** Until then, another server counts as copying from this one. */
+  get servesUntilMs(): number {
+    return this.#sources.servesUntilMs
+  }
+
   get status(): NonNullable<ServerStatus['history']> {
-    const { archive, archiver, losses } = this.#needs
+    const { archive, archiver, losses } = this.needs
     const { bytes, count: messages } = archive.topics
+    const { disk } = archiver
     const left = entriesIn(this.#coming)
     const toCopy = left === 0 ? 0 : left / (left + (this.#progress?.entries ?? 0))
     return {
@@ -88,11 +82,12 @@ export class Copier implements TreeListener {
       capacity: Math.floor(archiver.capacity),
       toCopy,
       missing: losses.missing.length,
+      ...(disk && { disk }),
     }
   }
 
   parentFound({ link, answer }: ParentFound): void {
-    if (this.#needs.quarantine.isOn) this.#forgetUnscreened()
+    if (this.needs.quarantine.isOn) this.#forgetUnscreened()
     this.#caughtUpAt = lineageEnd(answer.rootLineage)
     this.#attached(link, answer.speaks ?? 1)
   }
@@ -107,7 +102,8 @@ export class Copier implements TreeListener {
 
   linkGone(link: LinkId): void {
     if (!this.#sources.remove(link)) return
-    if (this.#coming.length > 0) this.#graceUntilMs = this.#needs.time.nowMs + graceMs
+    this.needs.absent.neighbourLost()
+    this.#isAwaiting = true
     this.#outdate()
   }
 
@@ -122,14 +118,13 @@ export class Copier implements TreeListener {
 
   /** Runs before delivery, so that waiting readers continue in the same turn. */
   advance(): void {
-    const { time, options, policies, archiver, commit } = this.#needs
-    const hasPeers = options.remote !== undefined || options.contacts.length > 0
-    this.#graceUntilMs ??= hasPeers && this.#view.lacking.length > 0 ? time.nowMs + graceMs : 0
-    if (time.nowMs >= this.#graceUntilMs) this.#graceUntilMs = 0
+    const { time, policies, archiver, commit, absent, remoteReads } = this.needs
+    this.#isAwaiting = absent.mayReturn(true)
+    remoteReads.advance()
     if (commit.applied >= this.#caughtUpAt) this.#caughtUpAt = 0
     if (time.nowMs >= (this.#request?.untilMs ?? Infinity)) this.#giveUp('a request timed out')
     this.#sources.flush()
-    if (this.#view.news.length > 0 && policies.isSettled && !this.#needs.quarantine.isOn) {
+    if (this.#view.news.length > 0 && policies.isSettled && !this.needs.quarantine.isOn) {
       this.#foreign = union(this.#foreign, this.#view.news)
       this.#sources.flood({ type: 'HISTORY_NEWS', foreign: this.#foreign })
     }
@@ -139,16 +134,16 @@ export class Copier implements TreeListener {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { time, archiver } = this.#needs
+    const { time, archiver } = this.needs
     if (this.#isWriteDue && !archiver.isBusy) return Math.max(time.nowMs, this.#nextWriteMs)
     const askMs = this.#hasRequest ? Math.max(time.nowMs, this.#nextRequestMs) : Infinity
-    const nextMs = Math.min(askMs, this.#request?.untilMs ?? Infinity, this.#graceUntilMs || Infinity)
+    const nextMs = Math.min(askMs, this.#request?.untilMs ?? Infinity, this.needs.absent.nextChangeMs)
     return nextMs === Infinity ? undefined : nextMs
   }
 
   /** `news`: foreign ranges of this server that the others do not know of. */
   get #view(): { readonly lacking: Range[]; readonly news: Range[] } {
-    const { archive, log, losses } = this.#needs
+    const { archive, log, losses } = this.needs
     const key = [archive.coverage, this.#foreign, log.base, log.lastEpoch]
     if (this.#cache?.key.every((value, k) => value === key[k]) === true) return this.#cache
     const ours = rangesOf(log.lineage, 0, Infinity)
@@ -184,15 +179,14 @@ export class Copier implements TreeListener {
   /** Nothing is fetched during a write, which leaves the log's own archiving its turn. */
   get #hasRequest(): boolean {
     if (this.#request !== undefined || this.#view.lacking.length === 0) return false
-    return (
-      this.#isSurveyDue || (!this.#needs.archiver.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
-    )
+    return this.#isSurveyDue || (!this.needs.archiver.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
   }
 
   #attached(link: LinkId, speaks: number): void {
-    const { options, links, log } = this.#needs
-    if (Math.min(speaks, options.newestLevel ?? level) < level) return
-    this.#sources.add(link)
+    const { options, links, log } = this.needs
+    const common = Math.min(speaks, options.newestLevel ?? Infinity)
+    if (common < level) return
+    this.#sources.add(link, common >= levelOfReads)
     this.#outdate()
     if (log.base > 0 || this.#foreign.length > 0)
       links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign })
@@ -207,10 +201,12 @@ export class Copier implements TreeListener {
   #outdate(): void {
     this.#surveyed = []
     this.#changes++
+    this.needs.absent.treeChanged()
+    this.needs.remoteReads.outdate()
   }
 
   #ask(): void {
-    const { time, snapshotInstall } = this.#needs
+    const { time, snapshotInstall } = this.needs
     if (this.#isSurveyDue) return this.#survey()
     if (this.#caughtUpAt > 0 || snapshotInstall.isWaiting) this.#nextRequestMs = time.nowMs + pollMs
     else this.#fetch()
@@ -218,7 +214,7 @@ export class Copier implements TreeListener {
 
   #survey(): void {
     const [{ lacking }, changes] = [this.#view, this.#changes]
-    const request = (this.#request = { untilMs: this.#needs.time.nowMs + timeoutMs })
+    const request = (this.#request = { untilMs: this.needs.time.nowMs + timeoutMs })
     this.#sources.survey((offer) => {
       if (this.#request !== request) return
       this.#request = undefined
@@ -228,7 +224,7 @@ export class Copier implements TreeListener {
   }
 
   #fetch(): void {
-    const { time, liveTraffic } = this.#needs
+    const { time, liveTraffic } = this.needs
     const [wanted, { disk }] = [this.#toFetch, this.#offer]
     const onDisk = within(wanted, disk)
     const range = [...onDisk, ...without(wanted, disk)].reduce((a, b) => (b.to > a.to ? b : a))
@@ -250,11 +246,11 @@ export class Copier implements TreeListener {
 
   /** Near its capacity, a server skips the topics of which it has already evicted newer messages. */
   #evictedIn({ epoch, to, toTimestamp }: Range): string[] {
-    const { archive, archiver, log } = this.#needs
+    const { archive, archiver, log } = this.needs
     if (archive.topics.bytes < 0.9 * archiver.capacity) return []
     const index = log.epochAt(to) === epoch ? to : 0
     return [...archive.topics.withRemovals]
-      .filter((row) => row.removedTimestamp >= toTimestamp && row.removedIndex >= index)
+      .filter((row) => row.removedTimestamp >= toTimestamp && row.removedReliableIndex >= index)
       .sort((a, b) => b.bytes - a.bytes)
       .slice(0, maxOmitted)
       .map(({ topic }) => topic)
@@ -262,16 +258,16 @@ export class Copier implements TreeListener {
 
   /** Until the tree changes. */
   #giveUp(why: string): void {
-    this.#needs.outbox.report({ event: 'warning', info: `cannot copy history: ${why}` })
+    this.needs.outbox.report({ event: 'warning', info: `cannot copy history: ${why}` })
     this.#request = undefined
     this.#offer = noOffer
     this.#surveyed = this.#view.lacking
   }
 
   #write(): void {
-    const { archive, archiver } = this.#needs
+    const { archive, archiver } = this.needs
     for (const [part, chunks] of this.#received)
-      if (within([part.range], archive.coverage).length === 0) importPart(this.#needs, part, chunks)
+      if (within([part.range], archive.coverage).length === 0) importPart(this.needs, part, chunks)
     if (this.#progress !== undefined) {
       this.#progress.entries += entriesIn(this.#receivedRanges)
       this.#progress.bytes += this.#receivedBytes
@@ -282,7 +278,7 @@ export class Copier implements TreeListener {
   }
 
   #report(): void {
-    const { outbox, losses } = this.#needs
+    const { outbox, losses } = this.needs
     if (this.#progress === undefined) {
       const entries = this.#view.lacking.length === 0 ? 0 : entriesIn(this.#coming)
       if (entries === 0) return

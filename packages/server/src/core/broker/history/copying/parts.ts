@@ -1,13 +1,12 @@
 /** Exports a bounded part of an archived range, and imports it elsewhere. */
-import { MalformedBytes, type ServerMessageOf } from '@jwp/protocol'
-import type { Log } from '../../../replication/log/log.js'
+import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import { batchesOf } from '../archive-scan.js'
 import { DamagedChunk, type Archive } from '../archive.js'
-import { chunkOf, cut, decodeSlices, lastOf, type LooseChunk, type Slice } from '../chunks.js'
+import { chunkOf, cut, decodeSlices, lastOf, slicesAfter, type LooseChunk, type Slice } from '../chunks.js'
 import { later, origin, type Position } from '../forgotten.js'
 import { within, type Range } from '../ranges.js'
-import type { PolicyTable } from '../rules.js'
 import type { Chunk } from '../store.js'
+import type { ArchiveParts } from '../archive-parts.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 
@@ -30,7 +29,7 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
   for (const chunks of batchesOf(archive.store, range.epoch, newest, true)) {
     const { from, to, firstTimestamp } = chunks[0]!.batch
     if (to <= range.from) break
-    const kept = chunks.filter(({ topic }) => !omit.has(topic))
+    const kept = chunks.filter((chunk) => !omit.has(chunk.topic) && archive.topics.counts(chunk))
     const isFirst = rows === 0
     bytes += kept.reduce((sum, { length }) => sum + length, 0)
     rows += chunks.length
@@ -75,13 +74,18 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   const removed: [string, Position][] = []
   const forgotten = archive.forgotten.copy()
   let others = origin
-  for (const { topic, removedIndex: index, removedTimestamp: timestamp } of archive.topics.withRemovals)
+  const removedReliable: [string, LogIndex][] = []
+  for (const row of archive.topics.withRemovals) {
+    const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex } = row
     if (timestamp <= range.fromTimestamp) continue
-    else if (removed.length < maxMarks) removed.push([topic, { index, timestamp }])
-    else {
+    if (removed.length < maxMarks) {
+      removed.push([topic, { index, timestamp }])
+      if (removedReliableIndex < index) removedReliable.push([topic, removedReliableIndex])
+    } else {
       others = later(others, { index, timestamp })
-      forgotten.add(topic, { index, timestamp })
+      forgotten.add(topic, { index, timestamp }, removedReliableIndex)
     }
+  }
   const { rows } = archive.forgotten
   const tracked = forgotten.tracked.slice(0, maxMarks)
   return {
@@ -89,6 +93,8 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
     removed,
     forgotten: [['', origin] as const, ...rows].map(([policy, at]) => [policy, later(at, others)]),
     ...(tracked.length > 0 && { tracked }),
+    ...(removedReliable.length > 0 && { removedReliable }),
+    byName: forgotten.byName,
     untracked: Math.max(archive.untracked, others.timestamp),
     skips: archive.skips
       .filter(([epoch, index]) => epoch === range.epoch && index > range.from && index <= range.to)
@@ -132,15 +138,9 @@ export function chunksIn({ range, chunks }: Part, wanted: Range): LooseChunk[] |
   }
 }
 
-export interface ImportNeeds {
-  readonly archive: Archive
-  readonly log: Pick<Log, 'epochAt' | 'lastTimestamp'>
-  readonly policies: Pick<PolicyTable, 'purgedUpTo'>
-}
-
 /** Stages a part whose range is not covered. */
 export function importPart(
-  { archive, log, policies }: ImportNeeds,
+  { archive, log, policies }: ArchiveParts,
   part: Part,
   chunks: readonly LooseChunk[],
 ): void {
@@ -148,19 +148,19 @@ export function importPart(
   const kept = chunks.flatMap(([chunk, content]): LooseChunk[] => {
     const purgedUpTo = policies.purgedUpTo(chunk.topic || undefined)
     if (purgedUpTo < chunk.firstTimestamp) return [[chunk, content]]
-    const slices = decodeSlices(content)
-      .filter(({ run }) => run.lastTimestamp > purgedUpTo)
-      .map((slice) => cut(slice, Math.max(0, purgedUpTo + 1 - slice.run.firstTimestamp)))
+    const slices = slicesAfter(decodeSlices(content), purgedUpTo)
     return slices.length === 0 ? [] : [chunkOf(slices)]
   })
   archive.add(part.range, kept)
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
+  const reliable = new Map(part.removedReliable)
   for (const [topic, { index, timestamp }] of part.removed)
-    archive.topics.markRemoved(topic, {
-      index: Math.min(index, end.index),
-      timestamp: Math.min(timestamp, end.timestamp),
-    })
-  archive.forgotten.merge(part.forgotten, part.tracked, end)
+    archive.topics.markRemoved(
+      topic,
+      { index: Math.min(index, end.index), timestamp: Math.min(timestamp, end.timestamp) },
+      Math.min(reliable.get(topic) ?? index, index, end.index),
+    )
+  archive.forgotten.merge(part.forgotten, part.tracked, end, part.byName)
   archive.untracked = Math.max(archive.untracked, Math.min(part.untracked, toTimestamp))
   archive.addSkips(part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]))
   archive.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))

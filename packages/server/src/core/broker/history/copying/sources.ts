@@ -1,55 +1,68 @@
 /** Finds ranges of history in the tree and fetches them, for this server and on behalf of its neighbours. */
 import type { LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import type { ServerOptions } from '../../../options.js'
-import type { LinkTable } from '../../../replication/tree/link-table.js'
 import type { Archive } from '../archive.js'
 import { union, type Range } from '../ranges.js'
 import { exportPart, type Part } from './parts.js'
+import type { CommonParts } from '../../common/parts.js'
 
-export interface SourcesNeeds {
-  readonly options: Pick<ServerOptions, 'disk'>
-  readonly links: Pick<LinkTable, 'get' | 'send'>
+export interface SourcesNeeds extends Pick<CommonParts, 'links' | 'options' | 'time'> {
   readonly archive: Archive
   /** Meanwhile the archive has not been screened, and is offered to no other server. */
   readonly quarantine: { readonly isOn: boolean }
+  readonly onRead: (link: LinkId, request: ServerMessageOf<'HISTORY_READ'>) => void
 }
 
 export type Offer = Pick<ServerMessageOf<'HISTORY_RANGES'>, 'disk' | 'memory'>
-type Wish = Omit<ServerMessageOf<'HISTORY_FETCH'>, 'nonce' | 'type'>
+type FetchRequest = Omit<ServerMessageOf<'HISTORY_FETCH'>, 'nonce' | 'type'>
+type Request<Type extends ServerMessage['type']> = Type extends unknown
+  ? Omit<ServerMessageOf<Type>, 'nonce'>
+  : never
+/** Without a reply, the link has been lost. */
+type OnReply = (reply?: ServerMessage) => void
 
 export const noOffer: Offer = { disk: [], memory: [] }
 
+/** Longer than the pause between two parts of a copy. */
+const nextFetchWithinMs = 2_000
+
 export class Sources {
-  readonly #needs: SourcesNeeds
+  /** Until then, another server counts as copying from this one. */
+  servesUntilMs = 0
   /** What each neighbour's branch had when it was last asked. */
   readonly #offers = new Map<LinkId, Offer>()
   /** Unanswered requests, by nonce. The loss of a link answers them too. */
-  readonly #open = new Map<number, { readonly link: LinkId; readonly then: (part?: Part) => void }>()
+  readonly #open = new Map<number, { readonly link: LinkId; readonly then: OnReply }>()
+  /** The neighbours that serve remote reads. */
+  readonly #readers = new Set<LinkId>()
   #nonce = 0
   /** Replies that wait for their link to drain. */
   #held: (readonly [LinkId, ServerMessage])[] = []
 
-  constructor(needs: SourcesNeeds) {
-    this.#needs = needs
-  }
+  constructor(private readonly needs: SourcesNeeds) {}
 
   get hasNeighbours(): boolean {
     return this.#offers.size > 0
   }
 
-  add(link: LinkId): void {
+  readers(except?: LinkId): LinkId[] {
+    return [...this.#readers].filter((link) => link !== except)
+  }
+
+  add(link: LinkId, servesReads: boolean): void {
+    if (servesReads) this.#readers.add(link)
     this.#offers.set(link, noOffer)
   }
 
   /** @returns whether it was a neighbour */
   remove(link: LinkId): boolean {
     if (!this.#offers.delete(link)) return false
+    this.#readers.delete(link)
     for (const [nonce, open] of [...this.#open]) if (open.link === link) this.#answered(link, nonce)
     return true
   }
 
   flood(message: ServerMessage, except?: LinkId): void {
-    for (const link of this.#others(except)) this.#needs.links.send(link, message)
+    for (const link of this.#others(except)) this.needs.links.send(link, message)
   }
 
   /** Asks all branches but one what they have. */
@@ -61,26 +74,36 @@ export class Sources {
       const offers = this.#others(except).map((link) => this.#offers.get(link)!)
       then({ disk: union(...offers.map((it) => it.disk)), memory: union(...offers.map((it) => it.memory)) })
     }
-    for (const link of links)
-      this.#needs.links.send(link, { type: 'HISTORY_QUERY', nonce: this.#expect(link, answered) })
+    for (const link of links) this.ask(link, { type: 'HISTORY_QUERY' }, answered)
     answered()
   }
 
-  fetch({ range, disk, omit }: Wish, then: (part?: Part) => void, except?: LinkId): void {
+  fetch({ range, disk, omit }: FetchRequest, then: (part?: Part) => void, except?: LinkId): void {
     const link = this.#others(except).find((it) => hasEnd(this.#offers.get(it)![mediumOf(disk)], range))
     if (link === undefined) return then()
-    this.#needs.links.send(link, {
-      type: 'HISTORY_FETCH',
-      nonce: this.#expect(link, then),
-      range,
-      disk,
-      omit,
-    })
+    this.ask(link, { type: 'HISTORY_FETCH', range, disk, omit }, (reply) =>
+      then(reply?.type === 'HISTORY_PART' ? reply.part : undefined),
+    )
+  }
+
+  ask(
+    link: LinkId,
+    request: Request<'HISTORY_FETCH' | 'HISTORY_QUERY' | 'HISTORY_READ'>,
+    then: OnReply,
+  ): void {
+    if (!this.#offers.has(link)) return then()
+    this.#open.set(++this.#nonce, { link, then })
+    this.needs.links.send(link, { ...request, nonce: this.#nonce })
+  }
+
+  /** It is sent with the next `flush` at which its link has drained. */
+  reply(link: LinkId, message: ServerMessage): void {
+    this.#held.push([link, message])
   }
 
   /** @returns whether it is a request or reply from a neighbour */
   handle(link: LinkId, message: ServerMessage): boolean {
-    const { archive, links, options, quarantine } = this.#needs
+    const { archive, links, options, quarantine, time } = this.needs
     if (!this.#offers.has(link)) return false
     const own = mediumOf(options.disk?.history !== undefined)
     if (message.type === 'HISTORY_QUERY') {
@@ -98,18 +121,23 @@ export class Sources {
       this.#answered(link, message.nonce)
     } else if (message.type === 'HISTORY_FETCH') {
       const { nonce, range, disk, omit } = message
-      const reply = (part?: Part): void => void this.#held.push([link, { type: 'HISTORY_PART', nonce, part }])
-      const part =
-        own === mediumOf(disk) && !quarantine.isOn ? exportPart(archive, range, new Set(omit)) : undefined
+      const reply = (part?: Part): void => this.reply(link, { type: 'HISTORY_PART', nonce, part })
+      const mayServe = own === mediumOf(disk) && !quarantine.isOn && !archive.isScreening
+      const part = mayServe ? exportPart(archive, range, new Set(omit)) : undefined
       if (part === undefined) this.fetch(message, reply, link)
-      else reply(part)
-    } else if (message.type === 'HISTORY_PART') this.#answered(link, message.nonce, message.part)
+      else {
+        this.servesUntilMs = time.nowMs + nextFetchWithinMs
+        reply(part)
+      }
+    } else if (message.type === 'HISTORY_READ') this.needs.onRead(link, message)
+    else if (message.type === 'HISTORY_PART' || message.type === 'HISTORY_EXCERPT')
+      this.#answered(link, message.nonce, message)
     else return false
     return true
   }
 
   flush(): void {
-    const { links } = this.#needs
+    const { links } = this.needs
     if (this.#held.length === 0) return
     const isBlocked = (link: LinkId): boolean => links.get(link)?.blockedSinceMs !== undefined
     for (const [link, message] of this.#held) if (!isBlocked(link)) links.send(link, message)
@@ -120,16 +148,11 @@ export class Sources {
     return [...this.#offers.keys()].filter((link) => link !== except)
   }
 
-  #expect(link: LinkId, then: (part?: Part) => void): number {
-    this.#open.set(++this.#nonce, { link, then })
-    return this.#nonce
-  }
-
-  #answered(link: LinkId, nonce: number, part?: Part): void {
+  #answered(link: LinkId, nonce: number, reply?: ServerMessage): void {
     const open = this.#open.get(nonce)
     if (open?.link !== link) return
     this.#open.delete(nonce)
-    open.then(part)
+    open.then(reply)
   }
 }
 

@@ -1,0 +1,12 @@
+/** Why a dead letter has failed, to follow its line on a terminal. */
+import type { Broadcast } from '@jwp/client'
+import { unixMsOfTimestamp, visibleText } from '@jwp/protocol'
+
+/** Empty for any other message. */
+export function drawDeadLetter({ deadLetter }: Broadcast): string {
+  if (deadLetter === undefined) return ''
+  const { reason, error, attempts, publisher, n, timestamp } = deadLetter
+  const why = error === undefined ? reason : `${reason}: ${error}`
+  const original = `message ${n} of ${publisher}, ${new Date(unixMsOfTimestamp(timestamp)).toISOString()}`
+  return visibleText(` (${why}; ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}; ${original})`)
+}

@@ -1,0 +1,36 @@
+/** What `jwp doctor` says about lost messages. */
+import test from 'ava'
+import { asServerName, type LossStatus } from '@jwp/protocol'
+import { historyFindings, lossFindings } from '#dist/doctor/loss-findings.js'
+
+const found = (...losses: LossStatus[]) => lossFindings({ name: asServerName('a'), losses })
+
+test('a loss is reported for a day, with its cause and a remedy', (t) => {
+  const loss = { kind: 'pending', cause: 'backlog-bytes', count: 7 }
+  t.deepEqual(found({ ...loss, agoMs: 180_000 }, { ...loss, agoMs: 86_400_000 }), [
+    {
+      kind: 'risk',
+      what: 'a dropped up to 7 messages that a backlog, session or group waited for, most recently 3 minutes ago: a backlog exceeded --backlog-bytes',
+      next: 'raise --backlog-bytes, or consume faster',
+    },
+  ])
+})
+
+test('kinds and causes of a newer server are shown too', (t) => {
+  const [{ what } = { what: '' }] = found({ kind: 'constructor', cause: 'new', count: 2, agoMs: 0 })
+  t.is(what, 'a lost 2 messages, most recently just now: new')
+})
+
+test('a disk is reported before the history stops growing, and is an error once pending work is at risk', (t) => {
+  const withFree = (free: number) => {
+    const disk = { free, floor: 100, reserve: 10 }
+    const history = { bytes: 0, messages: 0, capacity: 0, toCopy: 0, missing: 0, disk }
+    return historyFindings({ name: asServerName('a'), history }).map(({ kind, what }) => `${kind}: ${what}`)
+  }
+  t.deepEqual([200, 199, 99, 9].map(withFree), [
+    [],
+    ['risk: the disk of a has 199 B free: the history stops growing at --history-min-free (100 B)'],
+    ['risk: the disk of a has 99 B free: below --history-min-free (100 B), new history replaces the oldest'],
+    ['wrong: the disk of a has 9 B free: backlogs, MQTT sessions and groups can lose messages'],
+  ])
+})

@@ -1,0 +1,91 @@
+/**
+ * The handlers of one consumer, across its memberships. A server delivers a member's jobs again when it resumes, and
+ * this tells them from new ones.
+ */
+import type { Broadcast } from './effects.js'
+import type { JobResult } from './inputs.js'
+
+/** One delivery of a job. */
+export interface Delivery {
+  readonly membership: number
+  readonly job: number
+  readonly attempt: number
+  /** Undefined: the server is of an earlier release. */
+  readonly lease: string | undefined
+  readonly broadcast: Broadcast
+}
+
+interface Run {
+  readonly key: string
+  /** The deliveries that its result settles. They belong to the latest membership that has had the job. */
+  deliveries: readonly Delivery[]
+}
+
+type Result = Pick<JobResult, 'error' | 'isDone'> & Pick<Delivery, 'lease'> & Pick<Broadcast, 'index'>
+
+const keyOf = ({ broadcast: { publisher, n } }: Delivery): string => `${n} ${publisher}`
+const idOf = ({ membership, job }: Delivery | JobResult): string => `${membership}.${job}`
+
+export class JobRuns {
+  readonly #byMessage = new Map<string, Run>()
+  /** By the delivery that started them. */
+  readonly #byStart = new Map<string, Run>()
+  /**
+   * The latest results, in two generations. Settlements are committed in order, and a member holds at most its
+   * concurrency, so no older one can be lost with a connection. Twice that allows for handlers that have lost their jobs.
+   */
+  #results = new Map<string, Result>()
+  #olderResults = new Map<string, Result>()
+
+  constructor(private readonly concurrency: number) {}
+
+  get count(): number {
+    return this.#byStart.size
+  }
+
+  get isUsed(): boolean {
+    return this.count + this.#results.size > 0
+  }
+
+  start(delivery: Delivery): void {
+    const run = { key: keyOf(delivery), deliveries: [delivery] }
+    this.#byMessage.set(run.key, run)
+    this.#byStart.set(idOf(delivery), run)
+  }
+
+  /** Lets a running handler stand for this delivery. @returns how many it stands for; 0: none runs */
+  attach(delivery: Delivery): number {
+    const run = this.#byMessage.get(keyOf(delivery))
+    if (run === undefined) return 0
+    run.deliveries = [...run.deliveries.filter((each) => each.membership === delivery.membership), delivery]
+    return run.deliveries.length
+  }
+
+  /** The result that stands for this delivery. A retried dead letter has another index, and runs again. */
+  resultFor(delivery: Delivery): Result | undefined {
+    const key = keyOf(delivery)
+    const result = this.#results.get(key) ?? this.#olderResults.get(key)
+    if (result?.index !== delivery.broadcast.index) return undefined
+    if (!result.isDone && (result.lease === undefined || result.lease !== delivery.lease)) return undefined
+    this.#remember(key, result)
+    return result
+  }
+
+  /** @returns the deliveries that the result settles */
+  finish(result: JobResult): readonly Delivery[] {
+    const id = idOf(result)
+    const run = this.#byStart.get(id)
+    if (run === undefined) return []
+    this.#byStart.delete(id)
+    this.#byMessage.delete(run.key)
+    const { lease, broadcast } = run.deliveries.at(-1)!
+    this.#remember(run.key, { isDone: result.isDone, error: result.error, lease, index: broadcast.index })
+    return run.deliveries
+  }
+
+  #remember(key: string, result: Result): void {
+    if (this.#results.size >= 2 * this.concurrency)
+      [this.#olderResults, this.#results] = [this.#results, new Map<string, Result>()]
+    this.#results.set(key, result)
+  }
+}

@@ -1,0 +1,32 @@
+/** What the clocks keep in etcd. */
+import { leaseRecordFromWire, type LeaseRecord } from '@jwp/clock-server/core'
+import { clusterRecordShape } from '@jwp/protocol/internal'
+import type { RecordStore } from '../record-keeper.js'
+import { EtcdRecord, type EtcdRecordOptions } from './etcd-record.js'
+
+type Place = Omit<EtcdRecordOptions<unknown>, 'describeDamage' | 'parse'>
+
+export const etcdLease = (options: Place): EtcdRecord<LeaseRecord> =>
+  new EtcdRecord({
+    ...options,
+    parse: leaseRecordFromWire,
+    describeDamage: (why) =>
+      `etcd key ${options.key} does not hold a clock record (${why}): use another --key, or delete it if no server has ever used these clocks`,
+  })
+
+/** The record of a strict cluster. Any clock serves it, leader or not: the transaction decides. */
+export function etcdRecords(options: Place): RecordStore {
+  const etcd = new EtcdRecord({
+    ...options,
+    parse: (value) => clusterRecordShape(value, 'the record'),
+    describeDamage: (why) =>
+      `etcd key ${options.key} does not hold a cluster record (${why}): delete it, and run "jwp promote"`,
+  })
+  return {
+    read: () => etcd.read(),
+    write: async (ifRevision, record) => {
+      const outcome = await etcd.write(ifRevision, record)
+      return 'instead' in outcome ? outcome.instead : { ...outcome, record }
+    },
+  }
+}

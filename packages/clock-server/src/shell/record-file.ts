@@ -1,0 +1,53 @@
+/** The record of a strict cluster, in a file beside the ceiling. A damaged file is an error, never a missing record. */
+import { readFileSync } from 'node:fs'
+import { crc32 } from 'node:zlib'
+import { clusterRecordShape, type ClusterRecord } from '@jwp/protocol/internal'
+import { CeilingFileError } from './ceiling-file.js'
+import type { RecordStore, StoredRecord } from './record-keeper.js'
+import { replaceFile } from './replace-file.js'
+
+const checksumOf = (record: unknown): number => crc32(JSON.stringify(record))
+
+export class RecordFile implements RecordStore {
+  #record: ClusterRecord | undefined
+  #failure: Error | undefined
+
+  /**
+   * @param onFailure the clock must end, since it does not know what the file holds
+   * @throws CeilingFileError
+   */
+  constructor(
+    private readonly path: string,
+    private readonly onFailure: (info: string) => void,
+  ) {
+    try {
+      const { record, checksum } = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>
+      if (checksum !== checksumOf(record ?? null)) throw new Error('it does not match its checksum')
+      this.#record = clusterRecordShape(record, 'the record')
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
+      throw new CeilingFileError(
+        'unreadable',
+        `cannot use the cluster record ${path}: ${(error as Error).message}. Never restore an older copy: remove it, start the clock, and run "jwp promote"`,
+      )
+    }
+  }
+
+  read(): Promise<StoredRecord> {
+    return this.#failure
+      ? Promise.reject(this.#failure)
+      : Promise.resolve({ revision: 0, record: this.#record })
+  }
+
+  /** The clock holds the file's lock, so nothing has changed since `read`. */
+  async write(_ifRevision: number, record: ClusterRecord): Promise<StoredRecord> {
+    try {
+      await replaceFile(this.path, JSON.stringify({ record, checksum: checksumOf(record) }))
+      this.#record = record
+    } catch (error) {
+      this.#failure = new Error(`cannot write the cluster record ${this.path}: ${(error as Error).message}`)
+      this.onFailure(this.#failure.message)
+    }
+    return this.read()
+  }
+}

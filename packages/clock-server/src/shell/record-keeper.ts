@@ -1,0 +1,90 @@
+/** Serves the record of a strict cluster. Requests that arrive together share one read, so a flood of reads delays no write. */
+import { createHash, timingSafeEqual } from 'node:crypto'
+import {
+  appliesTo,
+  recordProofText,
+  type ClusterRecord,
+  type RecordRequest,
+  type RecordResult,
+  type RecordWrite,
+} from '@jwp/protocol/internal'
+
+export interface StoredRecord {
+  /** Whatever the store compares. */
+  readonly revision: number
+  readonly record: ClusterRecord | undefined
+}
+
+/** Both calls reject with an error for people. */
+export interface RecordStore {
+  read(): Promise<StoredRecord>
+  /** @returns what the store holds afterwards, durably */
+  write(ifRevision: number, record: ClusterRecord): Promise<StoredRecord>
+}
+
+export interface RecordAsker {
+  /** It has shown a certificate of the cluster's CA, or runs on this machine. */
+  readonly isTrusted: boolean
+  answer(result: RecordResult): void
+}
+
+/** A server has one request open. */
+const maxWaiting = 4_096
+
+const sha256Hex = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+export class RecordKeeper {
+  #waiting: (readonly [RecordRequest, RecordAsker])[] = []
+  #serving: Promise<void> | undefined
+
+  /** @param secret lets a server on another machine create the record without TLS */
+  constructor(
+    private readonly store: RecordStore,
+    private readonly secret: string | undefined,
+  ) {}
+
+  ask(request: RecordRequest, asker: RecordAsker): void {
+    const { nonce, write } = request
+    const info =
+      this.#waiting.length >= maxWaiting
+        ? 'too many requests are waiting'
+        : write?.ifVersion === 0 && !asker.isTrusted && !this.#isProved(write)
+          ? "only an authenticated server may create it: use TLS, or start the clock with that server's secret (JWP_SECRET)"
+          : undefined
+    if (info !== undefined) return asker.answer({ type: 'RECORD_RESULT', nonce, info })
+    this.#waiting.push([request, asker])
+    this.#serving ??= this.#serve()
+  }
+
+  /** Resolves when no write is under way. */
+  async settled(): Promise<void> {
+    await this.#serving
+  }
+
+  #isProved({ proof = '' }: RecordWrite): boolean {
+    if (this.secret === undefined) return false
+    const expected = sha256Hex(recordProofText(this.secret))
+    return timingSafeEqual(Buffer.from(sha256Hex(proof)), Buffer.from(sha256Hex(expected)))
+  }
+
+  async #serve(): Promise<void> {
+    while (this.#waiting.length > 0) {
+      const batch = this.#waiting.splice(0)
+      let answered = 0
+      try {
+        let stored = await this.store.read()
+        for (const [{ nonce, write }, asker] of batch) {
+          if (write !== undefined && appliesTo(stored.record, write, sha256Hex))
+            stored = await this.store.write(stored.revision, write.record)
+          asker.answer({ type: 'RECORD_RESULT', nonce, record: stored.record })
+          answered++
+        }
+      } catch (error) {
+        const info = (error as Error).message
+        for (const [{ nonce }, asker] of batch.slice(answered))
+          asker.answer({ type: 'RECORD_RESULT', nonce, info })
+      }
+    }
+    this.#serving = undefined
+  }
+}

@@ -1,0 +1,139 @@
+/** Strict mode: the record that the clock keeps for a cluster, and what servers say about it. */
+import type { ServerId } from './ids.js'
+import { count, flag, list, maybe, oneOf, port, record, text, type Check } from './shape.js'
+
+/** A data folder: the id of the first run that used it in strict mode. */
+export type MemberId = ServerId
+
+/** It changes only by compare-and-set on `version`. */
+export interface ClusterRecord {
+  /** The SHA-256 of the cluster's key, which only its servers know. */
+  readonly cluster: string
+  readonly version: number
+  readonly term: number
+  readonly root: {
+    readonly id: ServerId
+    readonly member: MemberId
+    readonly host: string
+    readonly port: number
+  }
+  /** Each has every committed entry. */
+  readonly members: readonly MemberId[]
+  /** The last term that an operator began. What was committed before it may be missing from its log. */
+  readonly promotedTerm: number
+}
+
+export interface RecordWrite {
+  readonly key: string
+  /** 0: there is no record. */
+  readonly ifVersion: number
+  readonly record: ClusterRecord
+  /** With `ifVersion` 0: `recordProofText` of the server's secret, hashed. */
+  readonly proof?: string | undefined
+}
+
+/** Server → clock, answered by `RECORD_RESULT`. */
+export interface RecordRequest {
+  readonly type: 'RECORD'
+  readonly nonce: number
+  readonly write?: RecordWrite | undefined
+}
+
+export interface RecordResult {
+  readonly type: 'RECORD_RESULT'
+  readonly nonce: number
+  /** As it is after the request; absent: there is none. */
+  readonly record?: ClusterRecord | undefined
+  /** The request has failed. A write may still be applied. */
+  readonly info?: string | undefined
+}
+
+/** `paused`: logins are refused. `off`: clients are disconnected too. */
+export type Service = 'on' | 'paused' | 'off'
+
+/** Parent → child. */
+export interface Standing {
+  readonly key: string
+  readonly record: ClusterRecord
+  readonly service: Service
+  /** What keeps the tree from committing, or from changing its record. */
+  readonly trouble?: string | undefined
+  /** The root has too few children to fill its in-sync set. */
+  readonly wantsChildren: boolean
+}
+
+/** A strict server's part of a join request. */
+export interface StrictJoin {
+  readonly member: MemberId
+  /** Absent: it has not belonged to a strict cluster yet. */
+  readonly cluster?: string | undefined
+  /** The highest that it has followed. */
+  readonly term: number
+}
+
+/** A strict server's part of its status. */
+export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
+  readonly minInSync: number
+  readonly term: number
+  /** Server names, as far as this server knows. */
+  readonly members: readonly string[]
+}
+
+export const recordProofText = (secret: string): string => `jwp cluster record ${secret}`
+
+/** Whether the clock applies this write. It does not say why not: the record in its answer shows that. */
+export function appliesTo(
+  current: ClusterRecord | undefined,
+  { key, ifVersion, record }: RecordWrite,
+  sha256Hex: (text: string) => string,
+): boolean {
+  if (ifVersion !== (current?.version ?? 0) || record.version <= ifVersion) return false
+  if (record.cluster !== sha256Hex(key)) return false
+  return current === undefined || (current.cluster === record.cluster && record.term >= current.term)
+}
+
+const id = text(320) as Check<ServerId>
+const digest = text(64)
+const info = maybe(text(4_096))
+const service = oneOf<Service>(['on', 'paused', 'off'])
+const maxMembers = 1_024
+
+export const clusterRecordShape: Check<ClusterRecord> = record({
+  cluster: digest,
+  version: count,
+  term: count,
+  root: record({ id, member: id, host: text(256), port }),
+  members: list(id, maxMembers),
+  promotedTerm: count,
+})
+
+export const recordRequestShape: Check<RecordRequest> = record({
+  type: oneOf(['RECORD'] as const),
+  nonce: count,
+  write: maybe(record({ key: digest, ifVersion: count, record: clusterRecordShape, proof: maybe(digest) })),
+})
+
+export const recordResultShape: Check<RecordResult> = record({
+  type: oneOf(['RECORD_RESULT'] as const),
+  nonce: count,
+  record: maybe(clusterRecordShape),
+  info,
+})
+
+export const standingShape = record({
+  key: digest,
+  record: clusterRecordShape,
+  service,
+  trouble: info,
+  wantsChildren: flag,
+})
+
+export const strictJoinShape = record({ member: id, cluster: maybe(digest), term: count })
+
+export const strictStatusShape = record({
+  service,
+  trouble: info,
+  minInSync: count,
+  term: count,
+  members: list(id, maxMembers),
+})

@@ -1,0 +1,28 @@
+/** A position in the history for clients: a timestamp with a checksum, which every server understands. */
+import type { Timestamp } from './ids.js'
+import { isTimestamp } from './timestamp.js'
+
+export interface Cursor {
+  readonly timestamp: Timestamp
+  /** Removals up to here preceded the cursor, so they do not make it stale. At least `timestamp`. */
+  readonly goneUpTo: Timestamp
+}
+
+export function cursorAt(timestamp: Timestamp, goneUpTo: Timestamp = 0): string {
+  const digits = timestamp.toString(36) + (goneUpTo > timestamp ? `.${goneUpTo.toString(36)}` : '')
+  let checksum = 0x811c9dc5
+  for (let k = 0; k < digits.length; k++)
+    checksum = Math.imul(checksum ^ digits.charCodeAt(k), 0x01000193) >>> 0
+  return `c${digits}-${checksum.toString(36)}`
+}
+
+/** Undefined: no server or library has issued this. */
+export function parseCursor(cursor: string): Cursor | undefined {
+  const [timestamp, goneUpTo = timestamp] = cursor
+    .slice(1, 32)
+    .split('.')
+    .map((digits) => Number.parseInt(digits, 36))
+  return isTimestamp(timestamp) && isTimestamp(goneUpTo) && cursorAt(timestamp, goneUpTo) === cursor
+    ? { timestamp, goneUpTo }
+    : undefined
+}

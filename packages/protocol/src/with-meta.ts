@@ -1,0 +1,25 @@
+/** Replaces the `meta` of a stored message, and leaves its activity as it is. */
+import { firstMemberAt, maxPlaceBytes, membersAt } from './finished-line.js'
+import { jsonForOneLine } from './json-line.js'
+import { maxFinishedLineBytes } from './limits.js'
+import type { Platform } from './machine.js'
+import type { MessageMeta } from './message-record.js'
+
+/** The room for a position is far more than one needs, so a message of the largest size can still get a `meta`. */
+const maxBytes = maxFinishedLineBytes - maxPlaceBytes / 2
+
+/** Undefined: the line would be too long for subscribers. */
+export function withMeta(
+  body: Uint8Array,
+  meta: MessageMeta,
+  { encodeUtf8 }: Pick<Platform, 'encodeUtf8'>,
+): Uint8Array | undefined {
+  const members = jsonForOneLine(meta).slice(1, -1).replaceAll('}', '\\u007d')
+  const head = encodeUtf8(`${members === '' ? '' : `"meta":{${members}},`}"activity":{`)
+  const rest = body.subarray(membersAt(body))
+  const line = new Uint8Array(firstMemberAt + head.length + rest.length)
+  line.set(body.subarray(0, firstMemberAt))
+  line.set(head, firstMemberAt)
+  line.set(rest, firstMemberAt + head.length)
+  return line.length <= maxBytes ? line : undefined
+}

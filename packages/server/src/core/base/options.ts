@@ -1,0 +1,150 @@
+/** The startup options, as the layers see them. */
+import type { Address, ClockAddresses, ServerId, ServerStatus } from '@jwp/protocol'
+import type { CoreSection } from '@jwp/protocol/options'
+import type { ServerOptionValues } from '../flags/server-options.js'
+
+export interface CoreOptions {
+  /** This server's name and advertised address. */
+  readonly self: Address
+  /** Unique to each start of this server. */
+  readonly incarnation: string
+  /** The server to join (`-rh`, `-rp`, `-s`). Undefined, without `peers`: become root at once. */
+  readonly remote: Address | undefined
+  /** The same list on all servers, which may include this one (`--peers`). It decides who may found a cluster. */
+  readonly peers?: readonly Address[] | undefined
+  /** When that run of a server began, in Unix milliseconds. Absent or undefined: unknown. */
+  readonly startedAtMs?: ((id: ServerId) => number | undefined) | undefined
+  /** The options that must match on all servers, to compare with neighbours. */
+  readonly settings?: ServerStatus['settings']
+  /**
+   * Contacts from the previous run, newest first. With `disk` they belong to the same cluster; without it, they are
+   * polled only when `remote` is gone.
+   */
+  readonly contacts: readonly Address[]
+  /** Undefined: no persistence. Without `history`, the history stays in memory. */
+  readonly disk?: { readonly history?: object } | undefined
+  /** Used while we are root; a child learns its root's. */
+  readonly clock: ClockAddresses
+  /** Seeds jitter, so that a simulated run can be replayed. */
+  readonly seed: number
+  /**
+   * Redirects clients to less loaded servers at login, and when servers join or leave (default: true). If false, this
+   * server moves no clients, but still announces its load and may receive clients from others.
+   */
+  readonly balance?: boolean | undefined
+  /**
+   * External authentication: users not registered in the log are checked externally, and registration is disabled. Must
+   * be the same on all servers. Default: built-in accounts.
+   */
+  readonly outsideAccounts?: boolean | undefined
+  readonly timing: Timing
+  readonly limits: Limits
+  /** Client limit and autoscaling. Default: unlimited. */
+  readonly growth?: GrowthOptions | undefined
+  /** Strict mode, which needs `disk`. `freshKey` is random, and becomes the key of a cluster that this server founds. */
+  readonly strict?: { readonly minInSync: number; readonly freshKey: string } | undefined
+  /** Caps the supported feature level (`levels.ts`), for simulated upgrades. */
+  readonly newestLevel?: number | undefined
+}
+
+export interface GrowthOptions {
+  /**
+   * Maximum clients logged in here (`--max-clients`); further ones are redirected. Undefined: unlimited. Raise: fewer,
+   * busier servers. Lower: more servers, each with a copy of the log.
+   */
+  readonly maxClients?: number | undefined
+  /**
+   * When all servers are full, start another (`--autoscale`) while the cluster has fewer than this (`--autoscale-max`).
+   * Undefined: no autoscaling. Raise: more capacity. Lower: less cost.
+   */
+  readonly maxServers?: number | undefined
+  /**
+   * An autoscaled server shuts down gracefully after being idle for this long (`--end-when-idle`). Undefined: never.
+   * Raise: less churn. Lower: idle servers cost less.
+   */
+  readonly endWhenIdleMs?: number | undefined
+}
+
+/** The user-configurable timings are in `server-options.ts`; these are internal. */
+export interface Timing extends CoreSection<ServerOptionValues, 'timing'> {
+  /**
+   * Minimum timeout for a join or poll; grows with measured latency and depth. Raise: one order survives longer
+   * partitions. Lower: a silently failed root is replaced sooner, after the heartbeat timeout plus twice this: 1.8 s by
+   * default.
+   */
+  readonly attachTimeoutMs: number
+  /** An orphaned heir waits at least this long for contacts whose connection does not open. */
+  readonly pollMinMs: number
+  /**
+   * How long to wait for a nearer, connected ancestor after the first `rooted` answer. Its check takes more hops than
+   * the root's, so on a busy machine this must exceed the network latency. Raise: the tree keeps its shape under load.
+   * Lower: a hung ancestor delays healing less.
+   */
+  readonly nearerAncestorMs: number
+  /** Pause between polls, ±50%. Lower: faster healing, more requests. */
+  readonly retryMs: number
+  /** How long an orphan that cannot account for all known servers waits to become root; up to 5× with latency. */
+  readonly graceMs: number
+  /** A server with an empty log and a configured parent becomes root only after this plus `graceMs`. */
+  readonly freshAloneMs: number
+  /**
+   * A server without a log polls its stored contacts once its configured parent has been silent for this long. Raise:
+   * servers started together get their configured parents. Lower: a server whose parent is permanently gone joins
+   * sooner.
+   */
+  readonly rememberedAfterMs: number
+  /**
+   * A server does not become root while its configured parent accepts connections and may be in a tree. After this long
+   * without a JWP response, it reports that and continues as if the parent were down. Raise: a hung parent is waited
+   * for longer. Lower: a merely slow parent may be abandoned.
+   */
+  readonly configuredParentSilenceMs: number
+  /** Interval at which a root probes for other trees, ±50%. */
+  readonly probeEveryMs: number
+  /** After this timeout the root falls back to hybrid time, and keeps retrying the clock. */
+  readonly clockTimeoutMs: number
+  /** Minimum batching interval for membership reports and stable index updates; grows with the size of the tree. */
+  readonly reportEveryMs: number
+  /** An in-sync child whose ACK lags longer leaves the heirs until it has caught up. */
+  readonly coreLagLimitMs: number
+  /** How long a graceful shutdown waits at most for its entries to be replicated. */
+  readonly leaveWaitMs: number
+  /**
+   * Under traffic, a server logs its users' delivery positions at this interval plus 5 ms per server. Raise: fewer
+   * entries. Lower: plain clients get fewer duplicates when their server is killed.
+   */
+  readonly confirmEveryMs: number
+  /**
+   * Delay between the loss of a server and the root's membership sweep. Raise: servers that only change their parent
+   * are not declared gone. Lower: a dead server's users go offline sooner.
+   */
+  readonly rollCallAfterMs: number
+  /**
+   * How long a redirected user stays online while reconnecting. Raise: tolerates higher latency and slower logins.
+   * Lower: a user who never arrives goes offline sooner.
+   */
+  readonly movedWithinMs: number
+  /** A login or registration that is still undecided after this timeout is rejected with an error. */
+  readonly decideWithinMs: number
+  /** Timeout for an autoscaled server to join the tree. Must exceed the slowest startup. */
+  readonly startWithinMs: number
+  /** Backoff after a server fails to start; meanwhile requesters get the failure's reason. */
+  readonly startPauseMs: number
+  /** How long a lost server is reported. Absent: not at all. */
+  readonly lostForMs?: number
+}
+
+/** The user-configurable limits are in `server-options.ts`; these are internal. */
+export interface Limits extends CoreSection<ServerOptionValues, 'limits'> {
+  /** Entries per LOG or UP; peers reject more than 4,096. Lower: shorter but more frames. */
+  readonly batchEntries: number
+  /** Rows per SNAPSHOT part; peers reject more than 4,096. Lower: shorter but more turns on both sides. */
+  readonly snapshotRows: number
+  /**
+   * Concurrent pending logins and registrations per address. Raise: one address can delay other logins more. Lower:
+   * many users behind one address may be told to retry.
+   */
+  readonly decidingPerAddress: number
+  /** Replaces the share of the quota memory for messages to MQTT clients, so that simulations can exhaust it alone. */
+  readonly mqttQueueBytes?: number | undefined
+}

@@ -1,0 +1,15 @@
+/** What all layers of a server share. */
+import type { Platform, Random } from '@jwp/protocol'
+import type { CoreOptions } from './options.js'
+import type { Self } from './self.js'
+import type { TurnChanges } from './turn-changes.js'
+import type { TurnTime } from './turn-time.js'
+
+export interface Shared {
+  readonly self: Self
+  readonly options: CoreOptions
+  readonly platform: Platform
+  readonly random: Random
+  readonly time: TurnTime
+  readonly turnChanges: TurnChanges
+}

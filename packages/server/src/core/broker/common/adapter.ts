@@ -1,0 +1,29 @@
+/** The protocol adapters, as the broker sees them. */
+import type { ClientId, LogIndex } from '@jwp/protocol'
+import type { ClientEvent, StreamNotice } from './client-events.js'
+import type { StreamItem } from './stream-event.js'
+import type { SessionListener } from './session-listener.js'
+
+/** Turns the output for all clients that no `Adapter` owns into effects. */
+export interface DefaultAdapter<Effect> extends SessionListener {
+  send(client: ClientId, event: ClientEvent): Effect
+  encode(notice: StreamNotice): StreamItem
+  deliver(clients: readonly ClientId[], events: readonly StreamItem[]): Effect
+}
+
+/** Keeps state per client in the core, and so gets its clients' output itself. */
+export interface Adapter extends SessionListener {
+  /** The number of its clients. */
+  readonly count: number
+  owns(client: ClientId): boolean
+  send(client: ClientId, event: ClientEvent): void
+  deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void
+  /** The filters whose messages its client must not lose; undefined: it is not one of its clients. */
+  reliableFiltersOf(client: ClientId): readonly string[] | undefined
+  /** The client's socket has closed. @returns true: the adapter closes the client once it has handled its input */
+  lingers(client: ClientId): boolean
+  /** The client has output to send, or its socket takes data again. */
+  wake(client: ClientId): void
+  /** Applied entries after this index were truncated, or replaced by a snapshot. */
+  truncateTo(end: LogIndex): void
+}

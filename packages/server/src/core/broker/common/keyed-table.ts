@@ -1,0 +1,135 @@
+/**
+ * The base of projections that are one map of rows. Their rows travel in the generic `records` list of snapshots, journals
+ * and backups, which exists from feature level 3 on: no row may be added below that level.
+ */
+import {
+  list,
+  MalformedMessage,
+  oneOf,
+  record,
+  type Check,
+  type LogEntry,
+  type LogIndex,
+  type Platform,
+  type TableRecord,
+} from '@jwp/protocol'
+import type { Restart, TableChanges, Tables } from '../../replication/services.js'
+import type { DroppedEntries, StoredTable, TableProjection } from './projection.js'
+import { UndoMap } from './undo-map.js'
+
+/** Name and key together must fit an LMDB key: 1,978 bytes. Rows must survive MessagePack, and are never mutated. */
+export function keyedTable<Row>(name: string, shape: Check<Row>): StoredTable<Row> {
+  const own = ({ records = [] }: Pick<Tables, 'records'>): (readonly [string, Row])[] =>
+    records.filter(([table]) => table === name).map(([, key, row]) => [key, row as Row])
+  return {
+    name,
+    layout: 'records',
+    label: `the ${name} record`,
+    check: (value) => shape(value, name),
+    toRecords: own,
+    fromRecords: (rows) => asRecords(name, rows),
+    writes: own,
+  }
+}
+
+/** Sorted, so that equal tables give equal snapshots. */
+function asRecords(name: string, rows: Iterable<readonly [string, unknown]>): Pick<Tables, 'records'> {
+  const records = Array.from(rows, ([key, row]): TableRecord => [name, key, row])
+  return records.length === 0 ? {} : { records: records.sort(([, a], [, b]) => (a < b ? -1 : 1)) }
+}
+
+export abstract class KeyedTable<Row> implements TableProjection {
+  readonly #map = new UndoMap<string, Row>((key, row) => {
+    this.#revision++
+    this.written?.(key, row)
+  })
+  #revision = 0
+
+  constructor(private readonly stored: StoredTable<Row>) {}
+
+  abstract apply(entry: LogEntry, index: LogIndex): void
+
+  /** In no particular order. */
+  get rows(): ReadonlyMap<string, Row> {
+    return this.#map.rows
+  }
+
+  /** Changes whenever the rows do. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** The rows as they were at `index`, or at the start of the retained log if that is later. */
+  rowsAt(index: LogIndex): Map<string, Row> {
+    return new Map(this.#map.at(index))
+  }
+
+  truncateTo(end: LogIndex): void {
+    this.#map.truncateTo(end)
+  }
+
+  settle(settled: LogIndex): void {
+    this.#map.settle(settled)
+  }
+
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return asRecords(this.stored.name, this.#map.at(index))
+  }
+
+  changesFor({ upTo }: DroppedEntries, unstored: Partial<TableChanges>): Partial<TableChanges> {
+    const changes = [...this.stored.writes(unstored as TableChanges), ...this.#map.changesUpTo(upTo)]
+    return asRecords(this.stored.name, new Map(changes))
+  }
+
+  restart({ base }: Restart): void {
+    this.#map.replace(this.stored.toRecords(base))
+    this.#revision++
+  }
+
+  /** Records the effect of the entry at `index`. An undefined row deletes. */
+  protected put(index: LogIndex, key: string, row: Row | undefined): void {
+    this.#map.put(index, key, row)
+  }
+
+  /** Deletes all but the `kept` newest rows, once a tenth more have gathered. */
+  protected keepNewest(index: LogIndex, kept: number, indexOf: (row: Row) => LogIndex): void {
+    if (this.rows.size <= kept + kept / 10) return
+    const oldestFirst = [...this.rows].sort(
+      ([a, one], [b, other]) => indexOf(one) - indexOf(other) || (a < b ? -1 : 1),
+    )
+    for (const [key] of oldestFirst.slice(0, -kept)) this.put(index, key, undefined)
+  }
+
+  /** Called for each change of a row, for tables that keep an index. */
+  protected written?(key: string, row: Row | undefined): void
+}
+
+/** An entry's JSON body. Every server skips a malformed one, so that it cannot break the log. */
+export function bodyOf<Body>(
+  { kind, body }: Pick<LogEntry, 'kind' | 'body'>,
+  shape: Check<Body>,
+  platform: Pick<Platform, 'decodeUtf8'>,
+): Body | undefined {
+  try {
+    return shape(JSON.parse(platform.decodeUtf8(body)), kind)
+  } catch (error) {
+    if (error instanceof MalformedMessage || error instanceof SyntaxError) return undefined
+    throw error
+  }
+}
+
+/** A body of operations: each has the `common` fields, and those of what it `does`. */
+export function operationList<Operation extends { readonly does: string }>(
+  common: Check<object>,
+  fieldsOf: Readonly<Record<Operation['does'], Check<object>>>,
+): Check<Operation[]> {
+  const kind = record({ does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
+  return list((value, where) => {
+    const head = { ...common(value, where), ...kind(value, where) }
+    return { ...head, ...fieldsOf[head.does](value, where) } as Operation
+  }, Infinity)
+}
+
+/** Leaves out undefined fields, since a row must equal its stored form. */
+export const defined = <Row extends object>(row: Row): Row =>
+  Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined)) as Row

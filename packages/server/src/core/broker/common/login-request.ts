@@ -1,0 +1,50 @@
+/** A login request, as a protocol adapter has decoded it. */
+import type { AckLevel, Resume, VersionRange } from '@jwp/protocol'
+import type { ClientFeatures } from './client-state.js'
+
+/** A client's initial subscriptions. */
+export interface TopicChoice {
+  readonly filters: readonly string[]
+  /** Also receive messages without a topic. */
+  readonly broadcasts: boolean
+  /** Maximum lines in flight; undefined: the client relies on socket backpressure. */
+  readonly window: number | undefined
+}
+
+export interface LoginCredentials {
+  /** Empty: taken from the token. */
+  readonly username: string
+  /** Undefined for `anonymous`, whose password is ignored. */
+  readonly secret: string | undefined
+  /** From an external provider; undefined for a password login. */
+  readonly token: string | undefined
+  /** A provider's cached answer must be younger than this. */
+  readonly maxAgeMs?: number | undefined
+}
+
+export interface LoginRequest extends LoginCredentials {
+  /** From an earlier login with this password, at any server. */
+  readonly ticket: string | undefined
+  readonly features: ClientFeatures
+  readonly ackLevel: AckLevel
+  /** Undefined: a new session, or none. */
+  readonly resume: Resume | undefined
+  /** The client's id as holder of the session; empty if not given. */
+  readonly holder: string
+  /** The client knows the log positions of its messages up to this id; undefined: it needs no earlier ones. */
+  readonly placedUpTo: number | undefined
+  /** Undefined without `usesTopics`. */
+  readonly choice: TopicChoice | undefined
+  /** The device whose backlog is used; empty: the one shared by unnamed devices. Needs `usesTopics`. */
+  readonly device: string
+  /** The MQTT client id, or else the device; empty: neither. */
+  readonly clientId: string
+  /** The client's protocol versions, and the negotiated one (undefined: none in common). */
+  readonly versions: VersionRange
+  readonly version: number | undefined
+}
+
+/** Whether the client has a session: it numbers its messages or confirms deliveries. */
+export function isNumbered(features: ClientFeatures): boolean {
+  return features.numbersMessages || features.confirmsDelivery
+}

@@ -1,0 +1,102 @@
+/** The stored form of a message: a body that holds its payload and its user. No other broker module knows the layout. */
+import * as stored from '@jwp/protocol'
+import type {
+  ActivityLines,
+  DeadLetter,
+  FinishedLines,
+  MessageMeta,
+  Platform,
+  RetainMark,
+} from '@jwp/protocol'
+import { deadLetterIn, metaOfDeadLetter, withMeta } from '@jwp/protocol/internal'
+
+/** A message ready for the log. */
+export interface StoredMessage {
+  readonly body: Uint8Array
+  /** Undefined: a broadcast. */
+  readonly topic: string | undefined
+  /** The effect on the topic's retained message. */
+  readonly retain: RetainMark | undefined
+}
+
+/** Where a conditional message stays unless its condition holds: the inbox of a session that cannot exist. */
+export const conflictsTopic = '$session/$conflict'
+
+interface User {
+  readonly username: string
+}
+
+const republished: readonly string[] = ['qos', 'props', 'in', 'raw'] satisfies (keyof MessageMeta)[]
+
+export class MessageCodec {
+  readonly #suffixes = new WeakMap<User, Uint8Array>()
+
+  constructor(private readonly platform: Platform) {}
+
+  /** @param payload the members of a JSON object, without its braces */
+  build(user: User, payload: Uint8Array): Uint8Array {
+    return stored.finishLine(payload, this.#suffixOf(user))
+  }
+
+  /** For a payload of any bytes. Undefined: it is too large. */
+  buildRaw(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
+    return stored.buildRecord(payload, meta, this.#suffixOf(user), this.platform)
+  }
+
+  /** For a message from `build`. */
+  withTimeout(body: Uint8Array, timeoutMs: number): Uint8Array {
+    return withMeta(body, { timeoutMs }, this.platform) ?? body
+  }
+
+  /** For a retained message from `build`. Undefined: it is too large. */
+  conditional({ body, topic, retain }: StoredMessage, replaces: number): StoredMessage | undefined {
+    const marked = withMeta(body, { ifLast: [replaces, topic!, retain!] }, this.platform)
+    return marked && { body: marked, topic: conflictsTopic, retain: undefined }
+  }
+
+  timeoutOf(body: Uint8Array): number | undefined {
+    return stored.metaOf(body, this.platform).timeoutMs
+  }
+
+  /**
+   * The same message without its expiry, and without the marks by which a session's messages are judged.
+   * @param dead makes it a dead letter. One of the largest size has room for less.
+   */
+  forRepublishing(body: Uint8Array, dead?: DeadLetter): Uint8Array {
+    const all = Object.entries(stored.metaOf(body, this.platform))
+    const meta: MessageMeta = Object.fromEntries(all.filter(([name]) => republished.includes(name)))
+    const build = (details: DeadLetter | undefined): Uint8Array | undefined =>
+      withMeta(body, { ...meta, ...(details && metaOfDeadLetter(details)) }, this.platform)
+    return build(dead) ?? build(dead && { ...dead, error: '…' }) ?? build(undefined) ?? body
+  }
+
+  /** Undefined: it is no dead letter, or one of an earlier release. */
+  deadLetterOf(body: Uint8Array): DeadLetter | undefined {
+    return deadLetterIn(stored.metaOf(body, this.platform))
+  }
+
+  buildBatch(user: User, payloads: ActivityLines): FinishedLines {
+    return stored.finishLines(payloads, this.#suffixOf(user))
+  }
+
+  /** Undefined: a payload of this size fits. */
+  whyTooLong(user: User, payloadBytes: number): string | undefined {
+    return stored.whyTooLong(payloadBytes, this.#suffixOf(user).length)
+  }
+
+  userOf(body: Uint8Array): string {
+    return stored.userOfLine(body, this.platform)
+  }
+
+  /** The payload as JSON, including `authenticated_user`. A longer one is truncated and ends in an ellipsis. */
+  payloadOf(body: Uint8Array, maxBytes: number): string {
+    return stored.activityOfLine(body, maxBytes, this.platform)
+  }
+
+  #suffixOf(user: User): Uint8Array {
+    let suffix = this.#suffixes.get(user)
+    if (suffix === undefined)
+      this.#suffixes.set(user, (suffix = stored.endingFor(user.username, this.platform)))
+    return suffix
+  }
+}

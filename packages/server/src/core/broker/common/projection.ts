@@ -1,0 +1,83 @@
+/** What a projection declares, beside applying and undoing entries, so that its table outlives the retained log. */
+import type {
+  AccessRow,
+  AccountBody,
+  LogIndex,
+  LogRun,
+  PolicyRow,
+  RegisterBody,
+  Tombstone,
+} from '@jwp/protocol'
+import type { LogProjection } from '../../replication/services.js'
+import type { TableChanges, Tables } from '../../replication/services.js'
+import type { UnmergedChanges } from './retained-change.js'
+
+type RequiredHooks = Required<Pick<LogProjection, 'apply' | 'truncateTo' | 'settle' | 'restart'>>
+
+export interface TableProjection extends Omit<LogProjection, keyof RequiredHooks>, RequiredHooks {
+  /** Its part of a snapshot at `index`. */
+  snapshotAt(index: LogIndex): Partial<Tables>
+  /** Its part of the change for the disk: what was not stored yet, and what dropping these entries adds. */
+  changesFor(dropped: DroppedEntries, unstored: Partial<TableChanges>): Partial<TableChanges>
+  /**
+   * The merge rule. Called before a snapshot replaces the table; the result is called afterwards and republishes what
+   * must not be lost. Absent: the snapshot wins.
+   */
+  beforeSnapshot?(republish: Republish): () => void
+}
+
+/** The entries after `after`, up to `upTo`. */
+export interface DroppedEntries {
+  readonly after: LogIndex
+  readonly upTo: LogIndex
+  has(...kinds: readonly LogRun['kind'][]): boolean
+}
+
+/** The components through which merge rules publish. */
+export interface Republish {
+  readonly registration: { enterAgain(account: RegisterBody): void }
+  readonly accountChanges: { republish(change: AccountBody): void }
+  readonly accessChanges: { keep(before: readonly AccessRow[]): void }
+  readonly retainedMerge: { keep(table: UnmergedChanges): void }
+  readonly retentionChanges: {
+    keepPolicies(before: ReadonlyMap<string, PolicyRow>): void
+    keepTombstones(before: ReadonlyMap<string, Tombstone>): void
+  }
+}
+
+/** A projection's table as key-value records. */
+export interface StoredTable<Value = unknown> {
+  /** Its name in the data folder. */
+  readonly name: string
+  /**
+   * `value`: one record, whose key is the table's name. `map`: a record per key. `sequence`: records in insertion order,
+   * stored without their keys; the first record of a key stays until it is deleted. `records`: a map that shares
+   * its storage with others, and leaves no trace while it is empty (`keyed-table.ts`).
+   */
+  readonly layout: 'value' | 'map' | 'sequence' | 'records'
+  /** What error messages call a record, before its key. */
+  readonly label?: string
+  /** @throws MalformedMessage */
+  check(value: unknown, key: string): Value
+  toRecords(tables: Tables): Iterable<readonly [key: string, value: Value]>
+  fromRecords(records: readonly (readonly [key: string, value: Value])[]): Partial<Tables>
+  /** In order. An undefined value deletes the record. */
+  writes(changes: TableChanges): Iterable<readonly [key: string, value: Value | undefined]>
+}
+
+/** Joins the projections' parts of a snapshot or change. All of them may contribute to `records`. */
+export function joinParts<Whole extends Pick<Tables, 'records'>>(parts: readonly Partial<Whole>[]): Whole {
+  const records = parts.flatMap((part) => part.records ?? [])
+  return Object.assign({}, ...parts, records.length === 0 ? {} : { records }) as Whole
+}
+
+/** Lazy, since a table may have a million rows. */
+export function* keyed<Row>(
+  rows: Iterable<Row>,
+  keyOf: (row: Row) => string,
+): Generator<readonly [string, Row]> {
+  for (const row of rows) yield [keyOf(row), row]
+}
+
+export const unlessEmpty = <Row>(rows: readonly Row[]): readonly Row[] | undefined =>
+  rows.length === 0 ? undefined : rows

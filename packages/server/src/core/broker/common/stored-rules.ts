@@ -1,0 +1,59 @@
+/** How rules are logged, so that servers below feature level 4 get only those that they read correctly. */
+import type { AccessKey, AccessKind, Verdict } from '@jwp/protocol'
+import { isSysFilter, presenceFilter } from '@jwp/protocol/internal'
+
+/**
+ * Stands for `$presence`. Older servers accept it as the inbox of a session that cannot exist, so a closed cluster can
+ * allow presence during a rolling upgrade.
+ */
+export const storedPresenceFilter = '$session/$presence'
+
+/** Filters under `$SYS` are logged behind this prefix, for the same reason. */
+const sysPrefix = '$session/'
+
+/** They are evaluated without it, so that a rule for `$session/#` does not cover them. */
+export const withoutSysPrefix = (filter: string): string =>
+  filter.startsWith(sysPrefix) && isSysFilter(filter.slice(sysPrefix.length))
+    ? filter.slice(sysPrefix.length)
+    : filter
+
+export const isPlaceholder = (level: string): boolean => level === '{user}' || level === '{client}'
+
+export const hasPlaceholderIn = (filter: string): boolean => filter.split('/').some(isPlaceholder)
+
+/** A rule as operators write and see it. */
+export interface ShownRule {
+  readonly who: string
+  readonly may: AccessKind
+  readonly filter: string
+  readonly verdict: Verdict
+  /** Its levels `{user}` and `{client}` are text. */
+  readonly literal?: boolean | undefined
+}
+
+export const storedFilterOf = ({ may, filter }: Pick<AccessKey, 'filter' | 'may'>): string =>
+  may === 'subscribe' && filter === presenceFilter
+    ? storedPresenceFilter
+    : may !== 'group' && isSysFilter(filter)
+      ? sysPrefix + filter
+      : filter
+
+export function storedKeyOf({ who, may, filter, literal }: ShownRule): AccessKey {
+  const hasPlaceholders = literal !== true && hasPlaceholderIn(filter)
+  return { who, may, filter: storedFilterOf({ may, filter }), ...(hasPlaceholders && { hasPlaceholders }) }
+}
+
+export function shownRuleOf({ who, may, filter, hasPlaceholders }: AccessKey, verdict: Verdict): ShownRule {
+  const literal = hasPlaceholders !== true && hasPlaceholderIn(filter)
+  const isPresence = may === 'subscribe' && filter === storedPresenceFilter
+  return {
+    who,
+    may,
+    filter: isPresence ? presenceFilter : withoutSysPrefix(filter),
+    verdict,
+    ...(literal && { literal }),
+  }
+}
+
+export const entryKindFor = ({ who, may, hasPlaceholders }: AccessKey): 'access' | 'rule' =>
+  who === 'users' || may === 'group' || hasPlaceholders === true ? 'rule' : 'access'

@@ -1,0 +1,78 @@
+/** A map whose changes within the retained log can be undone, and read as of an earlier index. Rows are never mutated. */
+import type { LogIndex } from '@jwp/protocol'
+import { firstWhere } from './first-where.js'
+
+interface Step<Key, Row> {
+  readonly index: LogIndex
+  readonly key: Key
+  readonly row: Row | undefined
+  readonly before: Row | undefined
+}
+
+export class UndoMap<Key, Row> {
+  readonly #rows = new Map<Key, Row>()
+  /** Oldest first. */
+  #steps: Step<Key, Row>[] = []
+
+  /** @param onWrite called after each change of a row, also an undone one, for tables that keep an index */
+  constructor(private readonly onWrite?: (key: Key, row: Row | undefined, before: Row | undefined) => void) {}
+
+  get rows(): ReadonlyMap<Key, Row> {
+    return this.#rows
+  }
+
+  /** Records the effect of the entry at `index`. An undefined row deletes. */
+  put(index: LogIndex, key: Key, row: Row | undefined): void {
+    this.#steps.push({ index, key, row, before: this.#rows.get(key) })
+    this.#write(key, row)
+  }
+
+  /** The rows at `index`, or at the start of the retained log if that is later. Copies once, since there may be millions. */
+  at(index: LogIndex): (readonly [Key, Row])[] {
+    const undone = new Map<Key, Row | undefined>()
+    for (const { key, before } of this.#steps.slice(this.#stepsUpTo(index)).reverse()) undone.set(key, before)
+    const rows: (readonly [Key, Row])[] = []
+    for (const pair of this.#rows) {
+      const before = undone.get(pair[0])
+      if (!undone.delete(pair[0])) rows.push(pair)
+      else if (before !== undefined) rows.push([pair[0], before])
+    }
+    for (const [key, row] of undone) if (row !== undefined) rows.push([key, row])
+    return rows
+  }
+
+  /** The rows that changed between the last `settle` and `index`, as of `index`. */
+  changesUpTo(index: LogIndex): Map<Key, Row | undefined> {
+    return new Map(this.#steps.slice(0, this.#stepsUpTo(index)).map(({ key, row }) => [key, row]))
+  }
+
+  /** Infinity if there is none. */
+  firstChangeAfter(index: LogIndex): LogIndex {
+    return this.#steps[this.#stepsUpTo(index)]?.index ?? Infinity
+  }
+
+  truncateTo(end: LogIndex): void {
+    for (const { key, before } of this.#steps.splice(this.#stepsUpTo(end)).reverse()) this.#write(key, before)
+  }
+
+  settle(settled: LogIndex): void {
+    if ((this.#steps[0]?.index ?? Infinity) <= settled) this.#steps.splice(0, this.#stepsUpTo(settled))
+  }
+
+  replace(rows: Iterable<readonly [Key, Row]>): void {
+    this.#steps = []
+    for (const key of [...this.#rows.keys()]) this.#write(key, undefined)
+    for (const [key, row] of rows) this.#write(key, row)
+  }
+
+  #write(key: Key, row: Row | undefined): void {
+    const before = this.#rows.get(key)
+    if (row === undefined) this.#rows.delete(key)
+    else this.#rows.set(key, row)
+    this.onWrite?.(key, row, before)
+  }
+
+  #stepsUpTo(index: LogIndex): number {
+    return firstWhere(this.#steps, (step) => step.index > index)
+  }
+}

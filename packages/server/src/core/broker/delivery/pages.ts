@@ -1,0 +1,215 @@
+/** Answers requests for pages of history, in order per client, within a budget per turn. */
+import {
+  anonymous,
+  defaultHistoryLimit,
+  refusal,
+  timestampAtUnixMs,
+  type ClientId,
+  type HistoryGap,
+  type Refusal,
+  type Timestamp,
+} from '@jwp/protocol'
+import { cursorAt, parseCursor, type Cursor } from '@jwp/protocol/internal'
+import type { CommandOf } from '../common/commands.js'
+import { InvalidCommand } from '../common/invalid-command.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { Slice } from '../history/chunks.js'
+import { stepBytes, type Budget, type Reader } from '../history/reader.js'
+import { timestampOf } from '../history/scan.js'
+import type { DeliveryParts } from './parts.js'
+
+interface Request {
+  readonly command: CommandOf<'history'>
+  readonly isBackward: boolean
+  /** Exclusive, as is the position. */
+  readonly start: Timestamp
+  /** Removals up to here do not make the request's cursor stale. */
+  readonly knownGoneUpTo: Timestamp
+  /** Until then it waits for a lagging log or a copy. */
+  readonly deadlineMs: number
+  position: Timestamp
+  /** In scan order. */
+  slices: Slice[]
+  count: number
+  bytes: number
+  hiddenUpTo: Timestamp
+  /** The applied timestamp when the scan reached the end of the log; later messages are not on the page. */
+  newest?: Timestamp
+  isWaiting: boolean
+  /** Its last scan needs a copy of what lies between these timestamps. */
+  awaited?: readonly [after: Timestamp, before: Timestamp]
+}
+
+const maxPageBytes = 4_194_304
+const maxPending = 1_024
+const waitMs = 3_000
+/** The budget per turn for all clients. */
+const turnBytes = 2_048 * stepBytes
+
+export class Pages implements SessionListener {
+  /** The longest-waiting client comes first. */
+  readonly #pending = new Map<ClientId, Request[]>()
+
+  constructor(private readonly needs: DeliveryParts) {}
+
+  /** @throws InvalidCommand */
+  request(client: ClientState, command: CommandOf<'history'>): void {
+    const { time, outbox, readingRights, quotas, connectionUsage } = this.needs
+    const requests = this.#pending.get(client.id) ?? []
+    if (requests.length >= maxPending)
+      throw new InvalidCommand(`at most ${maxPending} history requests may be unanswered`)
+    const fail = (why: Refusal): void =>
+      outbox.sendToClient(client.id, { type: 'refused', request: 'history', id: command.id, ...why })
+    const { before, after, filters, broadcasts } = command
+    if (!filters.every((filter) => readingRights.mayUseFilter(client, filter)))
+      return fail(refusal('forbidden', 'no permission to read this filter'))
+    if (broadcasts && !readingRights.mayReadPast(client.id, undefined, Infinity))
+      return fail(refusal('forbidden', 'no permission to read broadcasts'))
+    const isBackward = after === undefined
+    const cursor = startOf(after ?? before, isBackward)
+    if (cursor === undefined)
+      return fail(refusal('malformed', 'invalid cursor: pass it as a page or a message has it'))
+    const bytes = heapCosts.request(filters)
+    const whyNot = quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes)
+    if (whyNot !== undefined) return fail(refusal('no-room', whyNot))
+    connectionUsage.add(client.id, bytes)
+    const { timestamp: start, goneUpTo: knownGoneUpTo } = cursor
+    const empty = { slices: [], count: 0, bytes: 0, hiddenUpTo: 0, isWaiting: false }
+    requests.push({
+      command,
+      isBackward,
+      start,
+      knownGoneUpTo,
+      position: start,
+      deadlineMs: time.nowMs + waitMs,
+      ...empty,
+    })
+    this.#pending.set(client.id, requests)
+  }
+
+  clientLeft({ id }: ClientState): void {
+    this.#pending.delete(id)
+  }
+
+  flush(): void {
+    if (this.#pending.size === 0) return
+    const budget = { bytes: turnBytes }
+    for (const [client, requests] of [...this.#pending]) {
+      if (budget.bytes <= 0) return
+      if (this.needs.streams.isBlocked(client)) continue
+      this.#pending.delete(client)
+      if (this.#advance(client, requests[0]!, budget))
+        this.needs.connectionUsage.add(client, -heapCosts.request(requests.shift()!.command.filters))
+      if (requests.length > 0) this.#pending.set(client, requests)
+    }
+  }
+
+  nextDeadlineMs(): number | undefined {
+    let nextMs = Infinity
+    for (const [client, [request]] of this.#pending)
+      if (!this.needs.streams.isBlocked(client))
+        nextMs = Math.min(nextMs, request!.isWaiting ? request!.deadlineMs : this.needs.time.nowMs)
+    return nextMs === Infinity ? undefined : nextMs
+  }
+
+  /** The timestamp up to which the log is applied. */
+  get #newest(): Timestamp {
+    const { log, commit } = this.needs
+    const next = log.at(commit.applied + 1)
+    return next === undefined ? log.lastTimestamp : (log.at(commit.applied)?.timestamp ?? next.timestamp - 1)
+  }
+
+  /** @returns whether it was answered */
+  #advance(client: ClientId, request: Request, budget: Budget): boolean {
+    const { time, log, openReader } = this.needs
+    const { command, isBackward, start } = request
+    const mayWait = time.nowMs < request.deadlineMs
+    const isCursor = typeof (command.after ?? command.before) === 'string'
+    // Each turn has its own reader, so that current ACLs and policies apply.
+    const reader = openReader({
+      ...{ client, filters: command.filters, broadcasts: command.broadcasts, isBackward, isByTime: true },
+      ...{ start: request.position, end: Infinity, policiesUpTo: Infinity },
+    })
+    const isAhead = isCursor && start > this.#newest + 1 && !reader.isArchived(start)
+    const isCopying = request.awaited !== undefined && reader.isAwaited(...request.awaited)
+    request.isWaiting = mayWait && (isAhead || log.last === 0 || isCopying)
+    if (request.isWaiting) return false
+    if (request.position === start || !isBackward) request.newest = this.#newest
+    const more = collect(request, reader, budget)
+    // The next page must not take removals that have happened by now for new ones.
+    request.hiddenUpTo = Math.max(request.hiddenUpTo, reader.hiddenUpTo(more === true && !isBackward))
+    if (more === undefined) return false
+    const end = more ? request.position : isBackward ? 0 : Infinity
+    const [after, before] = isBackward ? [end, start] : [start, end]
+    const gap = reader.gapBetween(after, before)
+    if (gap === 'catching-up' && mayWait) {
+      Object.assign(request, { position: start, slices: [], count: 0, bytes: 0, isWaiting: true })
+      request.awaited = [after, before]
+      return false
+    }
+    request.hiddenUpTo = Math.max(request.hiddenUpTo, reader.goneUpTo)
+    const isStale = !isBackward && Math.min(request.newest!, request.hiddenUpTo) > request.knownGoneUpTo
+    this.#answer(client, request, more, isAhead ? 'catching-up' : (gap ?? (isStale ? 'removed' : undefined)))
+    return true
+  }
+
+  #answer(client: ClientId, request: Request, more: boolean, gap: HistoryGap | undefined): void {
+    const { outbox } = this.needs
+    const { command, isBackward, slices, start } = request
+    if (isBackward) slices.reverse()
+    const events = slices.map(
+      ({ run, index }) => ({ run, first: index, format: 'positioned', past: 'history' }) as const,
+    )
+    if (events.length > 0) outbox.deliver([client], events)
+    const newest = request.newest!
+    const before =
+      slices[0]?.run.firstTimestamp ??
+      (isBackward ? Math.min(start, newest + 1) : Math.min(start, newest) + 1)
+    // A poll continues from what this server has looked at, however old the last match is. At a lagging server it
+    // stays where it was.
+    const reached = slices.at(-1)?.run.lastTimestamp ?? (typeof command.after === 'string' ? start : 0)
+    const after = isBackward
+      ? Math.min(start - 1, newest)
+      : more
+        ? request.position
+        : Math.max(newest, reached)
+    outbox.sendToClient(client, {
+      type: 'page-ended',
+      id: command.id,
+      before: cursorAt(before),
+      after: cursorAt(Math.max(0, after), Math.min(newest, request.hiddenUpTo)),
+      more,
+      ...(gap === undefined ? {} : { gap }),
+    })
+  }
+}
+
+/** @returns whether more messages follow the page; undefined: not known yet */
+function collect(request: Request, reader: Reader, budget: Budget): boolean | undefined {
+  const { isBackward, command } = request
+  const { limit = defaultHistoryLimit } = command
+  for (let next; (next = reader.peek(budget));) {
+    const room = request.bytes >= maxPageBytes ? 0 : limit - request.count
+    // A cursor cannot separate equal timestamps, which the two sides of a partition may have issued.
+    if (room <= 0 && timestampOf(next, isBackward) !== request.position) return true
+    const slice = reader.take(Math.max(1, Math.min(room, next.run.count)))
+    request.slices.push(slice)
+    request.count += slice.run.count
+    request.bytes += slice.run.byteLength
+    request.position = reader.position
+    budget.bytes -= slice.run.byteLength
+    if (slice.run.count < next.run.count) return true
+  }
+  if (reader.isDone) return false
+  request.position = reader.position
+  return undefined
+}
+
+/** @param from a cursor, or a time in Unix milliseconds */
+function startOf(from: string | number | undefined, isBackward: boolean): Cursor | undefined {
+  if (from === undefined) return { timestamp: Infinity, goneUpTo: Infinity }
+  if (typeof from === 'string') return parseCursor(from)
+  return { timestamp: Math.max(0, timestampAtUnixMs(from) - (isBackward ? 0 : 1)), goneUpTo: Infinity }
+}

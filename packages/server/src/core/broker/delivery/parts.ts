@@ -1,0 +1,9 @@
+/** What the folders above `delivery/` build on. */
+import type { ClientWindows } from './client-windows.js'
+import type { Streams } from './streams.js'
+import type { HistoryParts } from '../history/parts.js'
+
+export interface DeliveryParts extends HistoryParts {
+  readonly streams: Streams
+  readonly clientWindows: ClientWindows
+}

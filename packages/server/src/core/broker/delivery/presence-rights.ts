@@ -1,0 +1,59 @@
+/** Which clients get presence. The current ACLs decide, and a client is told when that changes. */
+import type { LogEntry } from '@jwp/protocol'
+import type { LogProjection } from '../../replication/services.js'
+import type { ClientState } from '../common/client-state.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { AccessRules } from '../acl/access-rules.js'
+import type { DeliveryParts } from './parts.js'
+
+/** Replaces the list. `onlineMore` keeps libraries that do not know `presenceDenied` from taking it for complete. */
+export const deniedList = { online: [], onlineMore: true, presenceDenied: true } as const
+
+export class PresenceRights implements LogProjection, SessionListener {
+  /** The clients that have asked for presence, and whether they get it. */
+  readonly #isAllowed = new Map<ClientState, boolean>()
+  #rules: AccessRules | undefined
+
+  constructor(private readonly needs: DeliveryParts) {
+    needs.readingRights.onRenewal((client) => this.#check(client))
+  }
+
+  /** Call at a login that asks for presence. @returns whether the client gets presence */
+  begin(client: ClientState): boolean {
+    const isAllowed = this.needs.permissions.now.allowsPresence(client.member!)
+    this.#isAllowed.set(client, isAllowed)
+    return isAllowed
+  }
+
+  /** Must follow `Permissions` among the projections. */
+  apply({ kind }: LogEntry): void {
+    if (kind === 'access' || kind === 'rule') this.#checkAll()
+  }
+
+  truncateTo(): void {
+    this.#checkAll()
+  }
+
+  restart(): void {
+    this.#checkAll()
+  }
+
+  #checkAll(): void {
+    if (this.#isAllowed.size === 0 || this.#rules === this.needs.permissions.now) return
+    this.#rules = this.needs.permissions.now
+    for (const client of this.#isAllowed.keys()) this.#check(client)
+  }
+
+  clientLeft(client: ClientState): void {
+    this.#isAllowed.delete(client)
+  }
+
+  #check(client: ClientState): void {
+    const { permissions, streams, outbox } = this.needs
+    const wasAllowed = this.#isAllowed.get(client)
+    if (wasAllowed === undefined || wasAllowed === permissions.now.allowsPresence(client.member!)) return
+    this.#isAllowed.set(client, !wasAllowed)
+    streams.setPresence(client.id, !wasAllowed)
+    if (wasAllowed) outbox.sendToClient(client.id, { type: 'online-users', ...deniedList })
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Heartbeat timeout for dead connections, which the kernel takes minutes to report. A client with features gets a ping
+ * after half the timeout, and any input counts as a reply. Paused clients are exempt, as are all clients right after
+ * this process has stalled.
+ */
+import type { ClientState } from '../common/client-state.js'
+import type { DeliveryParts } from './parts.js'
+
+/** How many times per limit all clients are checked. */
+const looksPerLimit = 4
+
+export class SilentClients {
+  #nextLookMs: number | undefined
+
+  constructor(private readonly needs: DeliveryParts) {}
+
+  opened(): void {
+    const { sessions, time } = this.needs
+    if (sessions.count === 1) this.#nextLookMs = time.nowMs + this.#everyMs
+  }
+
+  heard(client: ClientState): void {
+    client.heardMs = this.needs.time.nowMs
+    client.isAsked = false
+  }
+
+  tick(): void {
+    const dueMs = this.nextDeadlineMs()
+    const { time } = this.needs
+    if (dueMs === undefined || time.nowMs < dueMs) return
+    this.#nextLookMs = time.nowMs + this.#everyMs
+    // Their input may be unread in the sockets.
+    const wasLate = time.nowMs - dueMs > this.#everyMs / 2
+    for (const client of [...this.needs.sessions.all()]) {
+      if (!client.features.isNegotiated) continue
+      if (wasLate || this.needs.readFlow.isPaused(client)) this.heard(client)
+      else this.#look(client)
+    }
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.needs.sessions.count === 0 ? undefined : this.#nextLookMs
+  }
+
+  #look(client: ClientState): void {
+    const { time, options, outbox, sessions, streams } = this.needs
+    const limitMs = options.timing.clientSilenceMs
+    const silentMs = time.nowMs - client.heardMs
+    if (silentMs >= limitMs) {
+      outbox.report({
+        event: 'client-silent',
+        forMs: Math.round(silentMs),
+        username: client.member?.username ?? '',
+      })
+      // Data written since the connection died is unread, whether or not the client acknowledges.
+      sessions.close(client, { isReset: true })
+    } else if (silentMs >= limitMs / 2 && !client.isAsked) {
+      client.isAsked = true
+      if (!streams.isBlocked(client.id)) outbox.sendToClient(client.id, { type: 'ping' })
+    }
+  }
+
+  get #everyMs(): number {
+    return this.needs.options.timing.clientSilenceMs / looksPerLimit
+  }
+}

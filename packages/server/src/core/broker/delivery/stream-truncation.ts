@@ -1,0 +1,77 @@
+/** Rewinds streams after a log truncation: clients must learn their new position and get no duplicates. */
+import { noPublisher, type Epoch, type LogIndex, type LogRun } from '@jwp/protocol'
+import type { LogProjection, Restart } from '../../replication/services.js'
+import { truncateBacklog } from '../durable/backlog-section.js'
+import type { Stream } from './stream.js'
+import type { DeliveryParts } from './parts.js'
+
+export class StreamTruncation implements LogProjection {
+  constructor(private readonly needs: DeliveryParts) {}
+
+  truncateTo(end: LogIndex, truncated: readonly LogRun[]): void {
+    const { streams, log } = this.needs
+    const epoch = log.epochAt(end)
+    streams.truncateTimesTo(end)
+    for (const stream of streams.all) {
+      stream.before = Math.min(stream.before, end)
+      if (stream.presenceAfter !== undefined) stream.presenceAfter = Math.min(stream.presenceAfter, end)
+      stream.skippedRanges = stream.skippedRanges
+        .filter(([from]) => from < end)
+        .map(([from, to]) => [from, Math.min(to, end)] as const)
+      if (stream.durableBacklog !== undefined)
+        stream.durableBacklog = truncateBacklog(stream.durableBacklog, end)
+      if (stream.cursor <= end) continue
+      stream.furthest = Math.max(stream.furthest, stream.cursor)
+      if (stream.format === 'plain') rememberDelivered(stream, end, truncated)
+      else if (epoch !== undefined) this.#notify(stream, epoch, end)
+      stream.cursor = end
+    }
+  }
+
+  restart({ common, droppedBefore }: Restart): void {
+    const { streams, log } = this.needs
+    const epoch = log.epochAt(common)
+    streams.truncateTimesTo(common)
+    for (const stream of streams.all) {
+      if (stream.format === 'positioned' && stream.cursor > common && epoch !== undefined)
+        this.#notify(stream, epoch, common)
+      // Delivered entries that were compacted here may reappear at other indexes of the new log.
+      if (stream.format === 'plain' && stream.cursor > common && stream.cursor >= log.base)
+        remember(stream, droppedBefore)
+      stream.furthest = Math.max(stream.furthest, stream.cursor)
+      stream.cursor = Math.min(stream.cursor, common)
+      stream.before = Math.min(stream.before, common)
+      stream.skippedRanges = []
+      stream.durableBacklog = undefined
+      stream.isListDue = stream.presenceAfter !== undefined
+    }
+  }
+
+  /** Presence changes that clients have seen were truncated. */
+  presenceTruncated(): void {
+    for (const stream of this.needs.streams.all) stream.isListDue = stream.presenceAfter !== undefined
+  }
+
+  #notify({ clients }: Stream, epoch: Epoch, index: LogIndex): void {
+    for (const client of clients)
+      this.needs.outbox.sendToClient(client, { type: 'epoch-started', epoch, index })
+  }
+}
+
+/** Records the delivered entries among those truncated after `end`, which `truncated` lists oldest first. */
+function rememberDelivered(stream: Stream, end: LogIndex, truncated: readonly LogRun[]): void {
+  const had = new Map(stream.had)
+  let left = stream.cursor - end
+  for (const { publisher, firstN, count } of truncated) {
+    const n = firstN + Math.min(count, left) - 1
+    if (left > 0 && publisher !== noPublisher) had.set(publisher, Math.max(n, had.get(publisher) ?? 0))
+    left -= count
+  }
+  stream.had = had
+}
+
+function remember(stream: Stream, numbers: Restart['droppedBefore']): void {
+  const had = new Map(numbers)
+  for (const [publisher, n] of stream.had ?? []) had.set(publisher, Math.max(n, had.get(publisher) ?? 0))
+  stream.had = had
+}

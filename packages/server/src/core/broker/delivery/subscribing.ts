@@ -1,0 +1,300 @@
+/** Subscribes and unsubscribes clients with `usesTopics`. */
+import {
+  anonymous,
+  inboxKindOf,
+  isOwnInbox,
+  maxDurableFilters,
+  maxFilters,
+  type ClientId,
+  type Epoch,
+  type LogIndex,
+  type ReplayStart,
+  type SessionRule,
+} from '@jwp/protocol'
+import { parseCursor } from '@jwp/protocol/internal'
+import type { AccessRules } from '../acl/access-rules.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { SubscriptionChange } from '../common/client-events.js'
+import type { ClientState } from '../common/client-state.js'
+import type { CommandOf } from '../common/commands.js'
+import { InvalidCommand } from '../common/invalid-command.js'
+import { beginningOf, isAskingFor, type ReplayBeginning } from './replay-start.js'
+import type { ReplayRequest } from './replay.js'
+import type { Replays } from './replays.js'
+import type { SessionListener } from '../common/session-listener.js'
+import type { DeliveryParts } from './parts.js'
+
+/** A replay that precedes live messages, and its description for the client. */
+interface Past {
+  readonly answer: Pick<SubscriptionChange, 'replay' | 'missed' | 'info'>
+  readonly request: ReplayRequest
+}
+
+export interface SubscribingNeeds extends DeliveryParts {
+  readonly replays: Pick<Replays, 'begin' | 'mustTake' | 'withdraw'>
+}
+
+export class Subscribing implements SessionListener {
+  constructor(private readonly needs: SubscribingNeeds) {}
+
+  /**
+   * Replaces the connection's subscriptions after a login.
+   * @param at where delivery begins
+   * @param wholeAfter the index after which no range is skipped
+   */
+  begin(
+    client: ClientState,
+    filters: readonly string[],
+    at: LogIndex,
+    wholeAfter: LogIndex,
+    isResumed: boolean,
+  ): void {
+    const { topicReaders, permissions } = this.needs
+    topicReaders.forget(client.id)
+    const durable = this.#durableOf(client)
+    // Filters that were allowed at that index stay until delivery reaches the ACL change.
+    const denied = this.#deniedOf(client, [...new Set([...filters, ...durable])], permissions.at(wholeAfter))
+    topicReaders.add(
+      client.id,
+      filters.filter((filter) => !denied.includes(filter)),
+    )
+    topicReaders.add(client.id, durable)
+    this.needs.durableCursors.begin(client, filters, isResumed)
+    if (denied.length > 0) this.#withdraw(client, denied, at)
+  }
+
+  /** Call when delivery to these clients reaches an ACL change at `index`. */
+  accessChanged(clients: readonly ClientId[], index: LogIndex): void {
+    const { topicReaders, permissions, sessions } = this.needs
+    const [before, now] = [permissions.at(index - 1), permissions.at(index)]
+    if (!now.restricts('subscribe') && !before.restricts('subscribe')) return
+    for (const id of clients) {
+      const client = sessions.get(id)
+      if (client === undefined) continue
+      const who = client.member ?? anonymous
+      const lost = [...topicReaders.filtersOf(id)].filter(
+        (filter) => now.shuts(who, filter) && !before.shuts(who, filter),
+      )
+      if (lost.length > 0) this.#withdraw(client, lost, index)
+    }
+  }
+
+  /** A renewed login has brought other rules than `before`. */
+  sessionRulesChanged(client: ClientState, before: readonly SessionRule[] | undefined): void {
+    const { topicReaders, permissions, streams } = this.needs
+    const { now } = permissions
+    const member = client.member!
+    const lost = [...topicReaders.filtersOf(client.id)].filter(
+      (filter) => now.shuts(member, filter) && !now.shuts({ ...member, rules: before }, filter),
+    )
+    if (lost.length > 0) this.#withdraw(client, lost, streams.position(client.id) ?? 0)
+  }
+
+  /** As `isAskingFor`, or the stream has yet to reach the cursor, so that it would deliver what precedes it. */
+  isAsking(
+    client: ClientState,
+    { filters, from, replaysBroadcasts = false }: CommandOf<'subscribe'>,
+  ): boolean {
+    if (from === undefined) return false
+    const { log, streams } = this.needs
+    const cursor = 'cursor' in from ? parseCursor(from.cursor) : undefined
+    if (
+      cursor !== undefined &&
+      (log.at(streams.position(client.id) ?? 0)?.timestamp ?? Infinity) < cursor.timestamp
+    )
+      return true
+    const denied = this.#deniedOf(client, filters)
+    const allowed = filters.filter((filter) => !denied.includes(filter))
+    return isAskingFor(this.needs, from, {
+      client: client.id,
+      filters: allowed,
+      broadcasts: replaysBroadcasts,
+    })
+  }
+
+  /** @throws InvalidCommand */
+  subscribe(client: ClientState, command: CommandOf<'subscribe'>): void {
+    const { topicReaders, replays, durableSubscriptions } = this.needs
+    const { filters, from, isDurable = false, replaysBroadcasts = false } = command
+    const id = command.id === undefined ? {} : { id: command.id }
+    const all = new Set([...topicReaders.filtersOf(client.id), ...filters])
+    const count = durableSubscriptions.countAfter(client, all, isDurable ? filters : [])
+    if (count > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
+    const denied = this.#deniedOf(client, filters)
+    const allowed = denied.length === 0 ? filters : filters.filter((filter) => !denied.includes(filter))
+    if (isDurable && filters.some((filter) => inboxKindOf(filter) === 'session'))
+      throw new InvalidCommand('a session inbox cannot be durable')
+    const broadcasts = from !== undefined && replaysBroadcasts
+    const past = this.#pastFor(client, allowed, broadcasts, from)
+    const why = this.#whyNoRoom(client, allowed, isDurable, past)
+    if (why !== undefined)
+      return this.#answer(client, 'subscribed', {
+        filters: [],
+        denied: filters,
+        why,
+        reason: 'no-room',
+        ...id,
+      })
+    if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past)
+    topicReaders.add(client.id, allowed)
+    if (from !== undefined) this.needs.durableCursors.replays(client, allowed)
+    this.#answer(client, 'subscribed', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
+    if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
+  }
+
+  /** Filters that the client already has need no room. */
+  #whyNoRoom(
+    client: ClientState,
+    filters: readonly string[],
+    isDurable: boolean,
+    past: Past | undefined,
+  ): string | undefined {
+    const { topicReaders, quotas, durableSubscriptions } = this.needs
+    const known = topicReaders.filtersOf(client.id)
+    let bytes = past === undefined ? 0 : heapCosts.request(filters)
+    for (const filter of filters) if (!known.has(filter)) bytes += heapCosts.filter(filter)
+    return (
+      quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes) ??
+      (isDurable ? durableSubscriptions.whyNoRoom(client, filters) : undefined)
+    )
+  }
+
+  /**
+   * Undefined: nothing to replay.
+   * @throws InvalidCommand
+   */
+  #pastFor(
+    client: ClientState,
+    filters: readonly string[],
+    broadcasts: boolean,
+    from: ReplayStart | undefined,
+  ): Past | undefined {
+    const { replays, retained, streams, permissions } = this.needs
+    const mayRead = (topic: string): boolean =>
+      permissions.now.allows(client.member ?? anonymous, 'subscribe', topic)
+    const isWanted =
+      from === undefined
+        ? filters.some((filter) => retained.mayMatch(filter, mayRead))
+        : filters.length > 0 || broadcasts
+    if (!isWanted) return undefined
+    replays.mustTake(client.id, filters.length)
+    const wanted = { filters, broadcasts }
+    const begun =
+      from === undefined
+        ? undefined
+        : beginningOf(this.needs, from, streams.position(client.id) ?? 0, { ...wanted, client: client.id })
+    const { answer = {}, ...beginning }: Partial<ReplayBeginning> = begun ?? {}
+    return { answer: { replay: true, ...answer }, request: { ...wanted, ...beginning } }
+  }
+
+  /** The filters take effect at once; the client is answered when they are logged. */
+  #subscribeDurably(
+    client: ClientState,
+    filters: readonly string[],
+    denied: readonly string[],
+    id: { id?: number },
+    past: Past | undefined,
+  ): void {
+    const { topicReaders, durableSubscriptions, durableCursors, streams, replays } = this.needs
+    const why = durableSubscriptions.whyNot(client)
+    if (why !== undefined)
+      return this.#answer(client, 'subscribed', { filters: [], denied: [...filters, ...denied], why, ...id })
+    if (filters.length === 0) return this.#answer(client, 'subscribed', { filters, ...listed(denied), ...id })
+    const before = topicReaders.filtersOf(client.id)
+    const begun = filters.filter((filter) => !before.has(filter))
+    topicReaders.add(client.id, begun)
+    streams.beginDurable(client.id, filters)
+    // Live messages wait from here on, so that they follow the answer and the replay.
+    const replay = past === undefined ? undefined : replays.begin(client, { ...id, ...past.request })
+    const at = streams.position(client.id) ?? 0
+    durableSubscriptions.begin(client, filters, at, (held) => {
+      const cursors = durableCursors.created(client, held, at)
+      const tooMany = filters.filter((filter) => !held.includes(filter))
+      topicReaders.remove(
+        client.id,
+        begun.filter((filter) => tooMany.includes(filter)),
+      )
+      replay?.without(tooMany)
+      this.#answer(client, 'subscribed', {
+        ...{ filters: held, durable: true },
+        ...(cursors.length > 0 && client.features.tracksCursors && { cursors }),
+        ...listed([...denied, ...tooMany]),
+        ...(tooMany.length === 0 ? {} : { why: `a device has at most ${maxDurableFilters} durable filters` }),
+        ...id,
+        ...past?.answer,
+      })
+      replay?.start()
+    })
+    durableCursors.creating(client, filters)
+  }
+
+  /** Unknown filters are not an error. */
+  unsubscribe(client: ClientState, filters: readonly string[]): void {
+    const { topicReaders, durableSubscriptions, replays } = this.needs
+    topicReaders.remove(client.id, filters)
+    replays.withdraw(client.id, filters)
+    const answer = (): void => {
+      this.needs.durableCursors.end(client, filters)
+      this.#answer(client, 'unsubscribed', { filters })
+    }
+    if (durableSubscriptions.mayHave(client, filters)) durableSubscriptions.end(client, filters, answer)
+    else answer()
+  }
+
+  clientLeft({ id }: ClientState): void {
+    this.needs.topicReaders.forget(id)
+  }
+
+  /** Another client's inbox is denied regardless of the ACLs. */
+  #deniedOf(
+    { member, session }: ClientState,
+    filters: readonly string[],
+    before?: AccessRules,
+  ): readonly string[] {
+    const who = member ?? { username: anonymous }
+    const { username } = who
+    const { now } = this.needs.permissions
+    return filters.filter(
+      (filter) =>
+        !isOwnInbox(filter, username, session?.id) ||
+        (now.shuts(who, filter) && before?.shuts(who, filter) !== false),
+    )
+  }
+
+  /** Durable filters stay, but deliver nothing until permission is restored. */
+  #withdraw(client: ClientState, filters: readonly string[], index: LogIndex): void {
+    const { topicReaders, durableSubscriptions, outbox } = this.needs
+    const durable = durableSubscriptions.expectedOf(client)
+    topicReaders.remove(
+      client.id,
+      filters.filter((filter) => !durable.includes(filter)),
+    )
+    const why = 'no permission to read this'
+    outbox.sendToClient(client.id, { type: 'unsubscribed', filters, ...this.#positionOf(index), why })
+  }
+
+  #durableOf(client: ClientState): readonly string[] {
+    return this.needs.durableSubscriptions.of(client).map(([filter]) => filter)
+  }
+
+  #positionOf(index: LogIndex): { epoch?: Epoch; index: LogIndex } {
+    const epoch = this.needs.log.epochAt(index)
+    return epoch === undefined ? { index } : { epoch, index }
+  }
+
+  /** The answer carries the stream position from which the new filters apply. */
+  #answer(
+    client: ClientState,
+    type: 'subscribed' | 'unsubscribed',
+    what: Omit<SubscriptionChange, 'epoch' | 'index'>,
+  ): void {
+    const { streams, outbox, readFlow } = this.needs
+    const position = this.#positionOf(streams.position(client.id) ?? 0)
+    outbox.sendToClient(client.id, { type, ...what, ...position })
+    // Answers must not pile up for a client that does not read them.
+    if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
+  }
+}
+
+const listed = (denied: readonly string[]): { denied?: readonly string[] } =>
+  denied.length === 0 ? {} : { denied }

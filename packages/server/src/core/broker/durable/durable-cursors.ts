@@ -1,0 +1,218 @@
+/**
+ * Logs the cursors of durable subscriptions. A subscription follows its device's cursor, which costs no entry. One that
+ * is not being read is held at its own position, logged before the device's cursor passes it.
+ *
+ * The device's cursor is that of its furthest connection. A connection does not get a filter that another one created
+ * after its login, so such a filter is held from the start, and holds last while the device has several connections.
+ */
+import {
+  maxPositionTerms,
+  type CursorBody,
+  type DurableFilter,
+  type LogIndex,
+  type PresenceRow,
+} from '@jwp/protocol'
+import type { ClientState } from '../common/client-state.js'
+import { deviceOf, deviceRowOf, durableCursors, type DeviceRows } from './rows.js'
+import type { SessionParts } from '../sessions/parts.js'
+
+export interface DurableCursorsNeeds extends SessionParts {
+  readonly presence: DeviceRows
+}
+
+interface Cursor {
+  readonly filter: string
+  readonly after: LogIndex
+  readonly isHeld: boolean
+}
+
+/** Entries in flight per device; reading from its client pauses at this limit. */
+const maxPending = 64
+
+export class DurableCursors {
+  /** By device: entries that are published and not applied, oldest first. */
+  readonly #pending = new Map<string, (readonly Cursor[])[]>()
+  /**
+   * The filters that a connection gets from their cursors on. `reported`: the client lists one that is held. `implied`:
+   * if it does not, the filter is at the client's own position.
+   */
+  readonly #served = new WeakMap<ClientState, Map<string, 'implied' | 'reported'>>()
+
+  constructor(private readonly needs: DurableCursorsNeeds) {}
+
+  /** The device's row lacks cursors that this server has published. */
+  isPending(device: string): boolean {
+    return this.#pending.has(device)
+  }
+
+  /**
+   * The client has logged in with these filters, and gets the device's durable ones too.
+   * @param isResumed its earlier connections may have passed a filter that another run created
+   */
+  begin(client: ClientState, asked: readonly string[], isResumed: boolean): void {
+    const { tracksCursors } = client.features
+    const row = this.#rowOf(client)
+    const held = new Set(row?.held)
+    const mayBePassed = ([filter, after]: DurableFilter): boolean =>
+      held.has(filter)
+        ? !tracksCursors
+        : row!.connections.some(([, , from]) => from < after) &&
+          this.needs.levelGate.open('cursor') !== undefined
+    const whole = (row?.durable ?? []).filter((it) => asked.includes(it[0]) || !isResumed || !mayBePassed(it))
+    this.#served.delete(client)
+    this.#serve(
+      client,
+      [...asked, ...whole.map(([filter]) => filter)],
+      tracksCursors ? 'reported' : 'implied',
+    )
+  }
+
+  /** The client has unsubscribed from these. */
+  end(client: ClientState, filters: readonly string[]): void {
+    for (const filter of filters) this.#served.get(client)?.delete(filter)
+  }
+
+  /** The client fetches these filters from a position of its choice. */
+  replays(client: ClientState, filters: readonly string[]): void {
+    if (!client.features.tracksCursors) return
+    const durable = new Map(this.#rowOf(client)?.durable)
+    const existing = filters.filter((filter) => durable.has(filter))
+    this.#serve(client, existing, 'reported')
+  }
+
+  /** Call directly after publishing the entry that creates these filters. */
+  creating(client: ClientState, filters: readonly string[]): void {
+    if (!isShared(this.#rowOf(client))) return
+    const known = this.#known(client)
+    const holds = filters
+      .filter((filter) => known.get(filter)?.isHeld !== true && !this.#served.get(client)?.has(filter))
+      .map((filter) => ({ filter, after: 0, isHeld: true }))
+    if (holds.length > 0 && this.needs.levelGate.open('cursor') === undefined) this.#publish(client, holds)
+  }
+
+  /**
+   * The entry is applied, and the client has been getting these filters after `at`.
+   * @returns the cursors of those that another connection created earlier
+   */
+  created(client: ClientState, filters: readonly string[], at: LogIndex): readonly DurableFilter[] {
+    // Another connection may have logged in meanwhile.
+    this.creating(client, filters)
+    const row = this.#rowOf(client)
+    const asked = new Set(filters.filter((filter) => !this.#served.get(client)?.has(filter)))
+    const behind = (row === undefined ? [] : durableCursors(row)).filter(
+      ([filter, after]) => asked.has(filter) && after < at && this.needs.log.activitiesBetween(after, at) > 0,
+    )
+    for (const [filter] of behind) asked.delete(filter)
+    this.#serve(client, asked, 'implied')
+    return behind
+  }
+
+  /**
+   * The client has handled everything up to `index`, except that the listed subscriptions are at their own positions.
+   * @returns how far the device's cursor may move: below feature level 3 it waits for the slowest subscription
+   */
+  confirmed(client: ClientState, index: LogIndex, listed: readonly DurableFilter[] = []): LogIndex {
+    if (deviceOf(client) === undefined) return index
+    return Math.min(this.#hold(client, index, listed), this.#firstUnserved(client))
+  }
+
+  /** Below feature level 3, a filter that another connection has created is not held, so the device waits for it. */
+  #firstUnserved(client: ClientState): LogIndex {
+    const row = this.#rowOf(client)
+    const served = this.#served.get(client)
+    if (row?.durable === undefined || row.durable.every(([filter]) => served?.has(filter))) return Infinity
+    const held = new Set(row.held)
+    const unserved = durableCursors(row).filter(
+      ([filter]) => served?.has(filter) !== true && !held.has(filter),
+    )
+    if (unserved.length === 0 || this.needs.levelGate.open('cursor') === undefined) return Infinity
+    return Math.min(...unserved.map(([, after]) => after))
+  }
+
+  /** @returns as `confirmed`, for the filters that this connection gets */
+  #hold(client: ClientState, index: LogIndex, listed: readonly DurableFilter[]): LogIndex {
+    const row = this.#rowOf(client)
+    const served = this.#served.get(client)
+    const positions = new Map(client.features.tracksCursors ? listed : [])
+    for (const filter of row?.held ?? [])
+      if (served?.has(filter) !== true) positions.delete(filter)
+      else if (served.get(filter) === 'implied' && !positions.has(filter)) positions.set(filter, index)
+    if (positions.size === 0) return index
+    const known = this.#known(client)
+    const changes = [...positions]
+      .map(([filter, after]): Cursor => ({
+        filter,
+        after: Math.max(after, handledByOthers(row, filter)),
+        isHeld: after < index || (isShared(row) && known.get(filter)?.isHeld === true),
+      }))
+      .filter(({ filter, after, isHeld }) => {
+        const before = known.get(filter)
+        if (before === undefined) return isHeld
+        if (isHeld !== before.isHeld) return true
+        if (!isHeld) return after > Math.max(before.after, index)
+        // A hold that moved over its own entry would never let the log fall silent.
+        return after > before.after && this.needs.log.activitiesBetween(before.after, after) > 0
+      })
+    if (changes.length === 0) return index
+    if (this.needs.levelGate.open('cursor') !== undefined)
+      return Math.min(index, ...changes.map(({ after }) => after))
+    this.#publish(client, changes)
+    return index
+  }
+
+  #rowOf(client: ClientState): PresenceRow | undefined {
+    return deviceRowOf(this.needs.presence, client)
+  }
+
+  #serve(client: ClientState, filters: Iterable<string>, how: 'implied' | 'reported'): void {
+    if (deviceOf(client) === undefined) return
+    const served = this.#served.get(client) ?? new Map<string, typeof how>()
+    for (const filter of filters) if (!served.has(filter)) served.set(filter, how)
+    if (served.size > 0) this.#served.set(client, served)
+  }
+
+  #known(client: ClientState): ReadonlyMap<string, Cursor> {
+    const row = this.#rowOf(client)
+    const held = new Set(row?.held)
+    const logged = (row?.durable ?? []).map(([filter, after]) => ({
+      filter,
+      after,
+      isHeld: held.has(filter),
+    }))
+    const pending = this.#pending.get(deviceOf(client)!) ?? []
+    return new Map([...logged, ...pending.flat()].map((cursor) => [cursor.filter, cursor]))
+  }
+
+  #publish(client: ClientState, changes: readonly Cursor[]): void {
+    const device = deviceOf(client)!
+    const { log, ownEntries, readFlow } = this.needs
+    const pending = this.#pending.get(device) ?? []
+    this.#pending.set(device, pending)
+    if (pending.push(changes) >= maxPending) readFlow.pause(client, 'subscribing')
+    const body: CursorBody = {
+      device,
+      cursors: changes.map(({ filter, after, isHeld }) => ({
+        filter,
+        after: log.lineageUpTo(after).slice(-maxPositionTerms),
+        ...(isHeld ? { held: true } : {}),
+      })),
+    }
+    ownEntries.publishJson('cursor', body, () => {
+      pending.shift()
+      if (pending.length === 0) this.#pending.delete(device)
+      readFlow.resume(client, 'subscribing')
+    })
+  }
+}
+
+const isShared = (row: PresenceRow | undefined): boolean => (row?.connections.length ?? 0) > 1
+
+/**
+ * Runs of one device may overlap. One that has ended since a live one began has handled every filter that follows the
+ * device's cursor up to there, so a hold by the live run must not move the filter back.
+ */
+function handledByOthers(row: PresenceRow | undefined, filter: string): LogIndex {
+  if (row === undefined || row.held?.includes(filter) === true) return 0
+  const isFollowing = row.durable?.some(([its]) => its === filter) === true
+  return isFollowing && row.connections.some(([, , from]) => from < row.cursor) ? row.cursor : 0
+}

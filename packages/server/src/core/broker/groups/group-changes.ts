@@ -1,0 +1,54 @@
+/** An operator's changes to all groups of one name, answered once they are applied here. */
+import type { Group } from './group-rows.js'
+import { deadLettersOf, openJobs } from './jobs-reader.js'
+import type { Operation } from './rows.js'
+import type { GroupParts } from './parts.js'
+import { levelFourKind } from '../common/level-four.js'
+
+export class GroupChanges {
+  constructor(private readonly needs: GroupParts) {}
+
+  /** @param request the shell's request id, repeated in the answer */
+  delete(request: number, name: string): void {
+    const { ownEntries, outbox } = this.needs
+    this.#withGroups(request, name, 'deleted', (named) => {
+      const operations = named.map(({ id }): Operation => ({ does: 'delete', group: id }))
+      ownEntries.publishJson('group', operations, (index) =>
+        outbox.push({ type: 'answer-operator', request, index }),
+      )
+    })
+  }
+
+  /** Runs the dead letters again that no earlier call has covered. The answer counts them. */
+  retry(request: number, name: string): void {
+    const { ownEntries, outbox, levelGate, log, remoteReads } = this.needs
+    this.#withGroups(request, name, 'retried', (named) => {
+      const info = levelGate.open(levelFourKind)
+      if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
+      const after = Math.max(...named.map(({ row }) => row.deadUpTo ?? 0))
+      const reader = openJobs(this.needs, deadLettersOf({ name }), after, Infinity)
+      const kept = reader.count().count
+      // Another server may have those that this one has evicted.
+      const elsewhere = remoteReads.isPossible(true) ? reader.lostIn(after, log.base) : 0
+      const total = named.reduce((sum, { row }) => sum + row.deadLetters, 0)
+      const count = Math.max(kept, Math.min(total, kept + elsewhere))
+      const operations = named
+        .filter(({ row }) => row.maxAttempts > 0)
+        .map(({ id }): Operation => ({ does: 'revive', group: id }))
+      ownEntries.publishJson('group', operations, (index) =>
+        outbox.push({ type: 'answer-operator', request, index, count: operations.length === 0 ? 0 : count }),
+      )
+    })
+  }
+
+  #withGroups(request: number, name: string, done: string, change: (named: readonly Group[]) => void): void {
+    const { groups, ownEntries, outbox } = this.needs
+    // The barrier brings the table up to date. If it has a group, the feature level allows the entry.
+    ownEntries.publish('barrier', new Uint8Array(0), () => {
+      const named = [...groups.all.values()].filter(({ row }) => row.name === name)
+      if (named.length > 0) return change(named)
+      const info = `there is no group ${JSON.stringify(name)}: nothing was ${done}`
+      outbox.push({ type: 'answer-operator', request, info })
+    })
+  }
+}

@@ -1,0 +1,10 @@
+/** What the components of consumer groups share. */
+import type { DeliveryParts } from '../delivery/parts.js'
+import type { OperationBatcher } from '../persistent/operation-batcher.js'
+import type { Groups } from './groups.js'
+import type { Operation } from './rows.js'
+
+export interface GroupParts extends DeliveryParts {
+  readonly groups: Groups
+  readonly groupOperations: OperationBatcher<Operation>
+}

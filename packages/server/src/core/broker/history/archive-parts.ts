@@ -1,0 +1,13 @@
+/** What the components of the history share. */
+import type { Effects } from '../../base/outbox.js'
+import type { CommonParts } from '../common/parts.js'
+import type { Archive } from './archive.js'
+import type { LogTopics } from './log-topics.js'
+import type { RulesNeeds } from './rules.js'
+import type { HistoryEffect } from './store.js'
+
+export interface ArchiveParts extends CommonParts, RulesNeeds {
+  readonly outbox: CommonParts['outbox'] & Effects<HistoryEffect>
+  readonly archive: Archive
+  readonly logTopics: LogTopics
+}

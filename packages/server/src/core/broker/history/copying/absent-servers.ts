@@ -1,0 +1,54 @@
+/** How long readers wait for servers that are not in the tree, before what only those may have counts as lost. */
+import type { CommonParts } from '../../common/parts.js'
+
+/** After a start or the loss of a neighbour, for the servers that are reattaching. */
+const graceMs = 5_000
+/** Of `--history-wait`. */
+const defaultWaitMs = 120_000
+const lookEveryMs = 1_000
+
+export class AbsentServers {
+  #graceUntilMs: number | undefined
+  /** When each known server was first seen to be absent, by name. */
+  #sinceMs = new Map<string, number>()
+  #waitUntilMs = 0
+  #nextLookMs = 0
+
+  constructor(private readonly needs: Pick<CommonParts, 'deadpool' | 'options' | 'time'>) {}
+
+  /** @param isPatient also wait for servers that may restart from their disks */
+  mayReturn(isPatient: boolean): boolean {
+    const { options, time } = this.needs
+    const hasPeers = options.remote !== undefined || options.contacts.length > 0
+    this.#graceUntilMs ??= hasPeers ? time.nowMs + graceMs : 0
+    if (isPatient) this.look()
+    return time.nowMs < Math.max(this.#graceUntilMs, isPatient ? this.#waitUntilMs : 0)
+  }
+
+  /** When `mayReturn` changes next. */
+  get nextChangeMs(): number {
+    const { nowMs } = this.needs.time
+    return Math.min(...[this.#graceUntilMs ?? 0, this.#waitUntilMs].filter((atMs) => atMs > nowMs))
+  }
+
+  neighbourLost(): void {
+    this.#graceUntilMs = this.needs.time.nowMs + graceMs
+    this.treeChanged()
+  }
+
+  treeChanged(): void {
+    this.#nextLookMs = 0
+  }
+
+  /** Servers of one cluster usually all have a disk, or none has. */
+  look(): void {
+    const { options, deadpool, time } = this.needs
+    if (options.disk === undefined || time.nowMs < this.#nextLookMs) return
+    this.#nextLookMs = time.nowMs + lookEveryMs
+    this.#sinceMs = new Map(
+      deadpool.absent().map(({ name }) => [name, this.#sinceMs.get(name) ?? time.nowMs]),
+    )
+    this.#waitUntilMs =
+      Math.max(-Infinity, ...this.#sinceMs.values()) + (options.timing.historyWaitMs ?? defaultWaitMs)
+  }
+}

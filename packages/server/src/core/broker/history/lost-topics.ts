@@ -1,0 +1,98 @@
+/**
+ * Which topics have lost messages, in bounded space: ranges of names, of which the most similar ones are merged. A flood
+ * of topics thus becomes a few ranges, and other readers are not told of its losses. Answers are upper bounds.
+ */
+import { isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+
+export interface LostRange {
+  readonly low: string
+  readonly high: string
+  /** Of the newest lost message. */
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  /** Of the newest that an MQTT session would get. */
+  readonly reliableIndex: LogIndex
+}
+
+const maxRanges = 128
+const maxNameLength = 64
+
+export class LostTopics {
+  /** By their lowest name. They may overlap. */
+  readonly #ranges = new Map<string, LostRange>()
+
+  get ranges(): readonly LostRange[] {
+    return [...this.#ranges.values()]
+  }
+
+  add(whole: LostRange): void {
+    const range = { ...whole, low: shortened(whole.low), high: shortened(whole.high) }
+    const before = this.#ranges.get(range.low)
+    this.#ranges.set(range.low, before === undefined ? range : joined(before, range))
+    if (this.#ranges.size > maxRanges) this.#halve()
+  }
+
+  /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
+  matching(filter: string): LostRange[] {
+    const isExact = filter === '' || isExactFilter(filter)
+    const literal = isExact ? filter : filter.replace(/[+#].*/s, '')
+    const prefix = shortened(literal)
+    // `a/#` matches `a` too.
+    const name = isExact ? prefix : shortened(literal.slice(0, -1))
+    return this.ranges.filter(
+      ({ low, high }) =>
+        ((isExact || name !== '') && low <= name && name <= high) ||
+        (!isExact && high !== '' && prefix <= high && (low <= prefix || low.startsWith(prefix))),
+    )
+  }
+
+  truncateTo(end: LogIndex): void {
+    for (const [low, range] of this.#ranges) this.#ranges.set(low, clipped(range, end, Infinity))
+  }
+
+  /** Merges neighbours, but not across the boundaries at which names differ soonest. */
+  #halve(): void {
+    const sorted = this.ranges.toSorted((a, b) => (a.low < b.low ? -1 : 1))
+    let reach = ''
+    const likeness = sorted.map(({ low, high }, k) => {
+      const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
+      if (high > reach) reach = high
+      return common
+    })
+    const limit = likeness.toSorted((a, b) => (a < b ? -1 : Number(a > b)))[maxRanges / 2]!
+    this.#ranges.clear()
+    let current = sorted[0]!
+    for (const [k, range] of sorted.entries()) {
+      current = likeness[k]! < limit ? range : joined(current, range)
+      this.#ranges.set(current.low, current)
+    }
+  }
+}
+
+/** @param a does not begin after `b` */
+const joined = (a: LostRange, b: LostRange): LostRange => ({
+  low: a.low,
+  high: a.high > b.high ? a.high : b.high,
+  index: Math.max(a.index, b.index),
+  timestamp: Math.max(a.timestamp, b.timestamp),
+  reliableIndex: Math.max(a.reliableIndex, b.reliableIndex),
+})
+
+export const clipped = (range: LostRange, index: LogIndex, timestamp: Timestamp): LostRange => ({
+  ...range,
+  index: Math.min(range.index, index),
+  timestamp: Math.min(range.timestamp, timestamp),
+  reliableIndex: Math.min(range.reliableIndex, index),
+})
+
+/** It keeps the order of names, and splits no surrogate pair. */
+const shortened = (name: string): string =>
+  name.length <= maxNameLength
+    ? name
+    : name.slice(0, maxNameLength + Number(name.codePointAt(maxNameLength - 1)! > 0xffff))
+
+function commonLength(a: string, b: string): number {
+  let length = 0
+  while (length < a.length && a[length] === b[length]) length++
+  return length
+}

@@ -1,0 +1,15 @@
+/** What the folders above `history/` build on. */
+import type { Archive } from './archive.js'
+import type { RemoteReads } from './copying/remote-reads.js'
+import type { History } from './history.js'
+import type { LogTopics } from './log-topics.js'
+import type { Reader, ReadRequest } from './reader.js'
+import type { TableParts } from '../persistent/parts.js'
+
+export interface HistoryParts extends TableParts {
+  readonly archive: Archive
+  readonly history: Pick<History, 'hiddenIn'>
+  readonly openReader: (request: ReadRequest) => Reader
+  readonly remoteReads: Pick<RemoteReads, 'isPossible' | 'revision'>
+  readonly logTopics: LogTopics
+}

@@ -1,0 +1,139 @@
+/** Takes messages out of the archive, and records that for readers and for the operator. */
+import { countOf, type LogIndex } from '@jwp/protocol'
+import type { LossCause } from '../common/loss-ledger.js'
+import { DamagedChunk } from './archive.js'
+import type { ArchiveParts } from './archive-parts.js'
+import { lastOf, type Slice } from './chunks.js'
+import { later, type Position } from './forgotten.js'
+import type { Rules, Span } from './rules.js'
+import type { Chunk } from './store.js'
+import type { TopicRow } from './topic-rows.js'
+
+/** Per step, to keep turns short. Reading a chunk counts as several. */
+const maxChunks = 4_096
+const readCost = 8
+/** Beyond this many topics, losses are tracked by ranges of names, by policy and by durable filter. */
+const maxRemovalMarks = 8_192
+
+/** Some of a topic's messages, and the index of the last. */
+interface Amount {
+  readonly count: number
+  readonly index: LogIndex
+}
+
+export const amountOf = (slices: readonly Slice[]): Amount => ({
+  count: countOf(slices.map(({ run }) => run)),
+  index: slices.length === 0 ? 0 : lastOf(slices.at(-1)!),
+})
+
+export class Removals {
+  #chunksLeft = 0
+  /** The rules whose durable filters are tracked. */
+  #trackedFor: Rules | undefined
+
+  constructor(private readonly needs: ArchiveParts) {}
+
+  get isSpent(): boolean {
+    return this.#chunksLeft <= 0
+  }
+
+  beginStep(): void {
+    this.#chunksLeft = maxChunks
+  }
+
+  /** Counts a chunk against the step. */
+  spend(): void {
+    this.#chunksLeft--
+  }
+
+  /** Messages from the other side of a partition have no index in this log. */
+  spanOf({ batch, first, last, lastTimestamp: timestamp }: Chunk): Span {
+    const isOurs = this.needs.log.epochAt(first) === batch.epoch
+    return isOurs ? { first, index: last, timestamp } : { first: 0, index: 0, timestamp }
+  }
+
+  /** Undefined: it is damaged. */
+  read(chunk: Chunk): readonly Slice[] | undefined {
+    this.#chunksLeft -= readCost
+    try {
+      const slices = this.needs.archive.read(chunk)
+      return slices.length === 0 ? undefined : slices
+    } catch (error) {
+      if (error instanceof DamagedChunk) return undefined
+      throw error
+    }
+  }
+
+  /**
+   * Removes the topic's oldest chunks while the condition holds. At most once per topic and write.
+   * @param cause given if they go for lack of space
+   */
+  evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean, cause?: LossCause): void {
+    const { archive } = this.needs
+    for (const chunk of archive.store.ofTopic(row.topic, 0)) {
+      const span = this.spanOf(chunk)
+      row.oldestIndex = span.index
+      row.oldestTimestamp = span.timestamp
+      if (this.isSpent || !goes(chunk)) return
+      this.spend()
+      const reliable = this.#reliableIn(chunk, row, span, rules)
+      archive.delete(chunk)
+      this.removed(row.topic, span, chunk.count, reliable, rules, cause)
+    }
+  }
+
+  /** These messages are gone. @param reliable those of them that an MQTT session would get */
+  removed(topic: string, span: Span, count: number, reliable: Amount, rules: Rules, cause?: LossCause): void {
+    if (rules.isPurged(topic, span)) return
+    const { lossLedger } = this.needs
+    const cursors = rules.cursorsOf(topic)
+    const pending =
+      topic === '' && rules.isOwedToAbsent(span)
+        ? count
+        : Math.max(
+            Math.min(count, span.index - cursors.all),
+            Math.min(reliable.count, reliable.index - cursors.reliable),
+          )
+    const name = topic || undefined
+    const limit = rules.isPastBacklogAge(span) ? 'backlog-age' : 'backlog-bytes'
+    if (pending > 0) lossLedger.record({ kind: 'pending', cause: cause ?? limit, count: pending, name })
+    else if (cause !== undefined && rules.isWantedByPolicy(topic, span))
+      lossLedger.record({ kind: 'history', cause, count, name })
+    this.#mark(topic, { index: span.index, timestamp: span.timestamp }, reliable.index, rules)
+  }
+
+  /** Gives up the topic's mark once no reader needs it to be exact. */
+  review(row: TopicRow, rules: Rules): void {
+    const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex } = row
+    if (timestamp === 0 || rules.isMissed(topic, { index, timestamp })) return
+    this.needs.archive.topics.clearRemoved(row)
+    if (!rules.isPurged(topic, { index, timestamp }))
+      this.#mark(topic, { index, timestamp }, removedReliableIndex, rules)
+  }
+
+  /** An upper bound. The chunk is read only if a session depends on the answer. */
+  #reliableIn(chunk: Chunk, row: TopicRow, { index }: Span, rules: Rules): Amount {
+    if (row.reliableUpTo < chunk.firstTimestamp) return amountOf([])
+    const isOpen = row.unreliableUpTo >= chunk.firstTimestamp && rules.cursorsOf(row.topic).reliable < index
+    const slices = isOpen ? this.read(chunk) : undefined
+    return slices === undefined ? { count: chunk.count, index } : amountOf(rules.reliableOf(slices))
+  }
+
+  #mark(topic: string, message: Position, reliableIndex: LogIndex, rules: Rules): void {
+    const { archive } = this.needs
+    const { topics, forgotten } = archive
+    if (!rules.isMissed(topic, message)) return forgotten.add(topic, message, reliableIndex)
+    const row = topics.all.get(topic)
+    const isMarked = row !== undefined && row.removedTimestamp > 0
+    if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
+      return topics.markRemoved(topic, message, reliableIndex)
+    // Before any mark is given up, here or in a copy.
+    if (this.#trackedFor !== rules) forgotten.track(rules.durable.keys())
+    this.#trackedFor = rules
+    if (row !== undefined && row.count > 0) return topics.markRemoved(topic, message, reliableIndex)
+    const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
+    forgotten.add(topic, last, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
+    if (isMarked) topics.clearRemoved(row)
+    if (!rules.isExpired(topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * Checks a user name and password, usually against the directory. For an unknown name, the log and all branches of the
+ * tree are queried. A recent registration on any server therefore counts, and a lagging or partitioned server accepts
+ * users that its neighbours know.
+ */
+import { accountOf, refusal, type RegisterBody, type Refusal } from '@jwp/protocol'
+import type { User } from '../accounts/directory.js'
+import { LoginInquiry, type Finding, type LoginInquiryNeeds } from './login-inquiry.js'
+import { whyNoName } from '../accounts/name-rules.js'
+import type { JobResult } from './jobs.js'
+import { banned } from '../accounts/member-rights.js'
+import type { LoginParts } from './parts.js'
+
+/** Identifies the account and password that a session logged in with. */
+export interface Proof {
+  readonly verifier: string
+  readonly account: string
+  /** Skips hashing at the client's next login. */
+  readonly ticket?: string | undefined
+}
+
+export interface Credentials {
+  readonly username: string
+  readonly secret: string
+  readonly ticket?: string | undefined
+  /** Whether the client still waits for the answer. */
+  readonly isAlive: () => boolean
+  /** The credentials are valid. */
+  readonly right: (proof: Proof) => void
+  /** They are invalid as far as this server knows. Called once, before any answer. `isThere`: the user exists. */
+  readonly failed: (isThere: boolean) => void
+  readonly refused: (reason: Refusal) => void
+  /** Replaces `failed` and `refused` if neither the log nor any server knows the name. */
+  readonly unknown?: (() => void) | undefined
+  /** Temporarily unavailable; `info` says why. */
+  readonly undecided: (info: string) => void
+}
+
+export class Authentication {
+  constructor(private readonly needs: LoginParts & LoginInquiryNeeds) {}
+
+  /** Rejects an invalid name without checking the password. */
+  whyNot(username: string): Refusal | undefined {
+    // Registered names stay valid even if they break the naming rules.
+    const whyNot = this.needs.directory.find(username) === undefined ? whyNoName(username) : undefined
+    return whyNot === undefined
+      ? undefined
+      : refusal('bad-name', `${username} is not registered, and ${whyNot}`)
+  }
+
+  /** Whether the client's ticket vouches for its password. */
+  isProven({ username, secret, ticket }: Pick<Credentials, 'secret' | 'ticket' | 'username'>): boolean {
+    const { directory, tickets } = this.needs
+    const verifier = directory.find(username)?.verifier
+    return (
+      ticket !== undefined && verifier !== undefined && tickets.proves(ticket, { username, secret, verifier })
+    )
+  }
+
+  check(asked: Credentials): void {
+    const { directory, provisional } = this.needs
+    const user = directory.find(asked.username)
+    const cached = provisional.find(asked.username)
+    if (user !== undefined) this.#checkRegistered(asked, user)
+    else if (cached !== undefined) this.#checkProvisional(asked, cached)
+    else this.#inquire(asked)
+  }
+
+  /** @param isLast this is the retry after a barrier */
+  #checkRegistered(asked: Credentials, user: User, isLast = false): void {
+    const { username, isAlive, right, refused, undecided } = asked
+    const isProven = this.isProven(asked)
+    const checked = (result: JobResult): void => {
+      if (!isAlive()) return
+      if (result.type === 'job-failed') return undecided(result.info)
+      const isRight = result.type === 'secret-checked' && result.ok
+      if (!isRight && !isLast) asked.failed(true)
+      if (!isRight && (isLast || !this.#maySecretsChange)) refused(wrongPassword(username))
+      else if (!isRight) this.#askLog(asked, user)
+      else if (user.ban !== undefined) refused(banned(user))
+      else
+        right({
+          verifier: user.verifier,
+          account: user.account,
+          ticket: isProven ? asked.ticket : ticketIn(result),
+        })
+    }
+    this.needs.jobs.checkSecret(asked, user, checked, isProven)
+  }
+
+  get #maySecretsChange(): boolean {
+    return this.needs.levelGate.mayOccur('account')
+  }
+
+  /** The password may have just been changed on another server. */
+  #askLog(asked: Credentials, before: User): void {
+    const { barrier, directory } = this.needs
+    const passed = (): void => {
+      const user = directory.find(asked.username)
+      if (user === undefined) this.#inquire(asked)
+      else if (user.verifier === before.verifier) asked.refused(wrongPassword(asked.username))
+      else this.#checkRegistered(asked, user, true)
+    }
+    barrier.ask({ isAlive: asked.isAlive, passed })
+  }
+
+  /** A provisional account can admit a user, but never rejects one. */
+  #checkProvisional(asked: Credentials, cached: RegisterBody): void {
+    const { directory, provisional } = this.needs
+    const { username } = cached
+    this.needs.jobs.checkSecret(asked, cached, (result) => {
+      if (!asked.isAlive()) return
+      const user = directory.find(username)
+      const isStillCached = provisional.find(username)?.verifier === cached.verifier
+      if (user !== undefined) this.#checkRegistered(asked, user)
+      else if (result.type === 'secret-checked' && result.ok && isStillCached)
+        asked.right({ ...proofOf(cached), ticket: result.ticket })
+      else this.#inquire(asked)
+    })
+  }
+
+  #inquire(asked: Credentials): void {
+    new LoginInquiry(this.needs, asked, (finding) => this.#found(asked, finding)).begin()
+  }
+
+  #found(asked: Credentials, finding: Finding): void {
+    const { username, right, failed, refused, undecided } = asked
+    const user = this.needs.directory.find(username)
+    // The log takes precedence.
+    if (user !== undefined) return this.#checkRegistered(asked, user)
+    switch (finding.found) {
+      case 'account':
+        return right({ ...proofOf(finding.account), ticket: finding.ticket })
+      case 'other-secret':
+        failed(true)
+        return refused(wrongPassword(username))
+      case 'no-answer':
+        return undecided(finding.info)
+      case 'in-log':
+      case 'unknown':
+        this.needs.provisional.drop(username)
+        if (asked.unknown !== undefined) return asked.unknown()
+        failed(false)
+        return refused(refusal('not-registered', `${username} is not registered`))
+    }
+  }
+}
+
+const wrongPassword = (username: string): Refusal =>
+  refusal('bad-credentials', `wrong secret for ${username}`)
+
+const ticketIn = (result: JobResult): string | undefined => ('ticket' in result ? result.ticket : undefined)
+
+const proofOf = (account: RegisterBody): Proof => ({
+  verifier: account.verifier,
+  account: accountOf(account),
+})

@@ -1,0 +1,86 @@
+/**
+ * Delays clients that are ahead of this server's log until it has caught up or the histories are known to diverge.
+ * Otherwise they could get old messages as new ones, out of order.
+ */
+import { commonPrefix, lineageEnd, type Lineage } from '@jwp/protocol'
+import type { ClientState } from '../common/client-state.js'
+import type { Decision } from '../sessions/decisions.js'
+import { earliest } from '../../base/earliest.js'
+import type { PlacementParts } from '../placement/parts.js'
+
+interface Waiting {
+  readonly decision: Decision
+  readonly isReady: () => boolean
+  /** Timeout, since no server may have that history any more. */
+  readonly untilMs: number
+  readonly go: () => void
+}
+
+const holdMs = 1_000
+
+export class CatchingUp {
+  readonly #waiting = new Map<ClientState, Waiting>()
+
+  constructor(private readonly needs: PlacementParts) {}
+
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  /**
+   * Continues as soon as this server has caught up.
+   * @param decide starts the pending request that the client waits for
+   */
+  wait(client: ClientState, lineage: Lineage | undefined, decide: () => Decision, go: () => void): void {
+    if (this.#knowsAsMuch(lineage)) return go()
+    const untilMs = lineage === undefined ? Infinity : this.needs.time.nowMs + this.needs.timers.graceMs()
+    this.#waiting.set(client, {
+      decision: this.needs.decisions.of(client) ?? decide(),
+      isReady: () => this.#knowsAsMuch(lineage),
+      untilMs,
+      go,
+    })
+  }
+
+  /** Holds a command, and the client's further input, until a condition is met or for a second at most. */
+  hold(client: ClientState, isReady: () => boolean, run: () => void): void {
+    const { decisions, time, options } = this.needs
+    const go = (): void => {
+      decisions.end(client)
+      run()
+      decisions.nextLines(client)
+    }
+    const decision = { deadlineMs: time.nowMs + options.timing.decideWithinMs, onDeadline: go }
+    decisions.begin(client, decision)
+    this.#waiting.set(client, { decision, isReady, untilMs: time.nowMs + holdMs, go })
+  }
+
+  /** Once per turn. */
+  advance(): void {
+    if (this.#waiting.size === 0) return
+    for (const [client, { decision, isReady, untilMs, go }] of [...this.#waiting]) {
+      const isOver = this.needs.decisions.of(client) !== decision
+      if (!isOver && this.needs.time.nowMs < untilMs && !isReady()) continue
+      this.#waiting.delete(client)
+      if (!isOver) go()
+    }
+  }
+
+  nextDeadlineMs(): number | undefined {
+    if (this.#waiting.size === 0) return undefined
+    let nextMs: number | undefined
+    for (const { untilMs } of this.#waiting.values()) nextMs = earliest(nextMs, untilMs)
+    return nextMs
+  }
+
+  #knowsAsMuch(lineage: Lineage | undefined): boolean {
+    const { log, commit, role, loads } = this.needs
+    const { applied } = commit
+    // A new client has no position, and would treat the whole log as new.
+    if (lineage === undefined) return loads.hasCaughtUp() && !this.needs.quarantine.isOn
+    if (lineageEnd(lineage) <= applied || commonPrefix(lineage, log.lineageUpTo(applied)) < applied)
+      return true
+    // A root has no upstream to catch up from.
+    return role.isRoot && applied === log.last
+  }
+}

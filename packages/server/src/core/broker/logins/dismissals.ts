@@ -1,0 +1,117 @@
+/**
+ * Ends sessions whose user was banned, deleted or kicked, changed password, or lost a name conflict. All servers do so
+ * at the same log index.
+ */
+import {
+  refusal,
+  unavailable,
+  type AccountBody,
+  type ClientId,
+  type LogEntry,
+  type LogIndex,
+  type Refusal,
+} from '@jwp/protocol'
+import type { ClientState, Member } from '../common/client-state.js'
+import type { LogProjection } from '../../replication/services.js'
+import type { TableParts } from '../persistent/parts.js'
+
+export class Dismissals implements LogProjection {
+  /**
+   * Clients connected at the last truncation or snapshot, by user name. The new log may give the name to another
+   * account.
+   */
+  readonly #beforeTruncation = new Map<string, ClientId[]>()
+
+  constructor(private readonly needs: TableParts) {}
+
+  /** Rechecks the sessions of this user. */
+  changed(username: string): void {
+    this.#dismiss((member) => member.username === username)
+  }
+
+  /** The name has been registered. */
+  taken(username: string): void {
+    const clients = this.#beforeTruncation.get(username)?.flatMap((id) => this.needs.sessions.get(id) ?? [])
+    this.#beforeTruncation.delete(username)
+    this.#dismiss((member) => member.username === username, clients ?? [])
+  }
+
+  apply({ kind }: Pick<LogEntry, 'kind'>, index: LogIndex): void {
+    const change = kind === 'account' ? this.needs.amendments.changeAt(index) : undefined
+    if (change === undefined) return
+    if (change.does === 'kick') this.#kick(change)
+    else this.changed(change.username)
+  }
+
+  truncateTo(): void {
+    const { sessions, memberRights } = this.needs
+    // The name is back with its previous owner until the deletion is logged again, and so are its messages.
+    this.#dismiss(
+      (member, client) => member === client.member && memberRights.whyNot(member)?.code === 'name-taken',
+      [...sessions.all()],
+      unavailable('this server is rejoining its cluster, log in again'),
+    )
+    // Users dismissed by truncated entries may log in again.
+    this.#recordClients()
+  }
+
+  endRestart(): void {
+    this.#dismiss(() => true)
+    this.#recordClients()
+  }
+
+  #recordClients(): void {
+    this.#beforeTruncation.clear()
+    for (const client of this.needs.sessions.all())
+      for (const member of [client.member, client.registered]) {
+        if (member?.account === undefined) continue
+        const ids = this.#beforeTruncation.get(member.username) ?? []
+        if (ids.at(-1) !== client.id) ids.push(client.id)
+        this.#beforeTruncation.set(member.username, ids)
+      }
+  }
+
+  /** @param reason sent instead of the account's own, and ends the session whatever its password */
+  #dismiss(
+    matches: (member: Member, client: ClientState) => boolean,
+    clients = [...this.needs.sessions.all()],
+    reason?: Refusal,
+  ): void {
+    const { memberRights } = this.needs
+    for (const client of clients)
+      // An anonymous client may have registered a name since its login.
+      for (const member of [client.member, client.registered]) {
+        const whyNot = member && matches(member, client) ? memberRights.whyNot(member) : undefined
+        if (whyNot === undefined || (reason === undefined && this.#hasNewSecret(client))) continue
+        this.#end(client, reason ?? whyNot)
+        break
+      }
+  }
+
+  /** If this client requested the password change that is now in effect, switches it to the new password. */
+  #hasNewSecret(client: ClientState): boolean {
+    const { member, renewed } = client
+    if (member === undefined || renewed === undefined) return false
+    if (this.needs.memberRights.whyNot(renewed) !== undefined) return false
+    client.member = renewed
+    client.renewed = undefined
+    return true
+  }
+
+  #kick({ username, connections, why }: Extract<AccountBody, { does: 'kick' }>): void {
+    const { self, sessions, tracker } = this.needs
+    const reason = why === undefined ? '' : `: ${why}`
+    for (const [server, number] of connections) {
+      if (server !== self.publisher) continue
+      const id = tracker.clientAt(number)
+      const client =
+        id === undefined ? [...sessions.all()].find(({ holds }) => holds?.stamp === number) : sessions.get(id)
+      if (client?.member?.username === username)
+        this.#end(client, refusal('kicked', `an operator has ended this session of ${username}${reason}`))
+    }
+  }
+
+  #end(client: ClientState, reason: Refusal): void {
+    this.needs.sessions.refuse(client, reason.code === 'name-taken' ? 'registration' : 'login', reason)
+  }
+}

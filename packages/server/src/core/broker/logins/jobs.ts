@@ -1,0 +1,99 @@
+/** Asynchronous work done by the shell: hashing and external authentication. Each job is answered once. */
+import type { AccountQuestion, AccountAnswer } from '../accounts/account-answer.js'
+import type { Effects } from '../../base/outbox.js'
+
+export type JobResult =
+  /** `salt` and `verifier` are hex. `ticket`: a fresh random token, for the client's next login. */
+  | {
+      readonly type: 'secret-hashed'
+      readonly job: number
+      readonly salt: string
+      readonly verifier: string
+      readonly ticket?: string
+    }
+  | { readonly type: 'secret-checked'; readonly job: number; readonly ok: boolean; readonly ticket?: string }
+  /** From the external authentication provider. */
+  | { readonly type: 'accounts-answered'; readonly job: number; readonly answer: AccountAnswer }
+  /** The job failed without side effects. */
+  | { readonly type: 'job-failed'; readonly job: number; readonly info: string }
+
+export type JobEffect =
+  /**
+   * Make the verifier of this secret, with this salt (hex) or with a fresh one. Answered by `secret-hashed` or
+   * `job-failed`.
+   */
+  | {
+      readonly type: 'hash-secret'
+      readonly job: number
+      readonly secret: string
+      readonly salt: string | undefined
+    }
+  /** Answered by `secret-checked` or `job-failed`. */
+  | {
+      readonly type: 'check-secret'
+      readonly job: number
+      readonly secret: string
+      readonly salt: string
+      readonly verifier: string
+      /** From the client. One that release 2d5258b8 has issued may spare the hash; any other is ignored. */
+      readonly ticket?: string | undefined
+      /** The client's ticket has proved that the secret is right. */
+      readonly isProven?: boolean
+    }
+  /** Ask the external provider to authenticate this client. Answered by `accounts-answered` or `job-failed`. */
+  | {
+      readonly type: 'ask-accounts'
+      readonly job: number
+      readonly question: AccountQuestion
+      /** A cached answer would not extend the login. */
+      readonly isRenewal?: boolean
+      /** A cached answer must be younger than this. */
+      readonly maxAgeMs?: number | undefined
+    }
+
+export const whyNoHash = (result: JobResult): string =>
+  result.type === 'job-failed' ? result.info : 'no hash'
+
+export class Jobs {
+  readonly #waiting = new Map<number, (result: JobResult) => void>()
+  #next = 1
+
+  constructor(private readonly outbox: Effects<JobEffect>) {}
+
+  /** `salt` in hex; undefined: generate one. */
+  hashSecret(secret: string, salt: string | undefined, done: (result: JobResult) => void): void {
+    const job = this.#start(done)
+    this.outbox.push({ type: 'hash-secret', job, secret, salt })
+  }
+
+  checkSecret(
+    { secret, ticket }: { readonly secret: string; readonly ticket?: string | undefined },
+    { salt, verifier }: { salt: string; verifier: string },
+    done: (result: JobResult) => void,
+    isProven = false,
+  ): void {
+    const job = this.#start(done)
+    this.outbox.push({ type: 'check-secret', job, secret, ticket, isProven, salt, verifier })
+  }
+
+  askAccounts(
+    question: AccountQuestion,
+    freshness: { readonly isRenewal: boolean; readonly maxAgeMs: number | undefined },
+    done: (result: JobResult) => void,
+  ): void {
+    const job = this.#start(done)
+    this.outbox.push({ type: 'ask-accounts', job, question, ...freshness })
+  }
+
+  finished(result: JobResult): void {
+    const done = this.#waiting.get(result.job)
+    this.#waiting.delete(result.job)
+    done?.(result)
+  }
+
+  #start(done: (result: JobResult) => void): number {
+    const job = this.#next++
+    this.#waiting.set(job, done)
+    return job
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Throttles password guessing and limits concurrent hashes per address. Many users may share an address, so failures
+ * count per name first and do not delay other names.
+ *
+ * Repeating a wrong password is not guessing. Repeats are throttled separately, so devices with an old password do not
+ * lock out the current one. Client ids play no part, since a guesser can choose them.
+ */
+import type { ClientState } from '../common/client-state.js'
+import type { TableParts } from '../persistent/parts.js'
+
+/**
+ * The failure limit of an address, as a multiple of that of a name. Beyond it, only names without failures are checked.
+ */
+const namesPerAddress = 10
+/** For such an address, unknown names get one in this many pending logins. */
+const unknownShare = 8
+/**
+ * Buckets per kind; the least recently failed is evicted. Only existing names count, so forcing an eviction takes this
+ * many failures with real user names.
+ */
+const maxBuckets = 10_000
+const minuteMs = 60_000
+
+interface Bucket {
+  count: number
+  atMs: number
+}
+
+/** Leaky buckets of failures; each leaks `limit` per minute. */
+class Buckets {
+  readonly limit: number
+  /** Ordered by last failure. */
+  readonly #buckets = new Map<string, Bucket>()
+
+  constructor(limit: number) {
+    this.limit = limit
+  }
+
+  add(key: string, nowMs: number): void {
+    const count = this.count(key, nowMs) + 1
+    this.#buckets.delete(key)
+    this.#buckets.set(key, { count, atMs: nowMs })
+    const [oldest] = this.#buckets.keys()
+    if (this.#buckets.size > maxBuckets) this.#buckets.delete(oldest!)
+  }
+
+  count(key: string, nowMs: number): number {
+    const bucket = this.#buckets.get(key)
+    if (bucket === undefined) return 0
+    const count = bucket.count - ((nowMs - bucket.atMs) * this.limit) / minuteMs
+    if (count > 0) return count
+    this.#buckets.delete(key)
+    return 0
+  }
+
+  /** Time until the count drops to `atMost`. */
+  waitMs(key: string, atMost: number, nowMs: number): number {
+    return Math.max(0, ((this.count(key, nowMs) - atMost) * minuteMs) / this.limit)
+  }
+}
+
+interface Failures {
+  readonly byAddress: Buckets
+  readonly byName: Buckets
+}
+
+export class LoginGuard {
+  /** First failures of a password. They throttle passwords that have not failed yet. */
+  readonly #guesses: Failures
+  /** All failures. They throttle only repeats. */
+  readonly #all: Failures
+  /** Hashes of address, name and password, ordered by last failure. */
+  readonly #wrong = new Set<string>()
+
+  constructor(private readonly needs: TableParts) {
+    const { failedLoginsPerMinute } = needs.options.limits
+    const failures = (): Failures => ({
+      byName: new Buckets(failedLoginsPerMinute),
+      byAddress: new Buckets(failedLoginsPerMinute * namesPerAddress),
+    })
+    this.#guesses = failures()
+    this.#all = failures()
+  }
+
+  /**
+   * Undefined: the password may be checked.
+   * @param secret the password or token
+   */
+  whyNot({ addressGroup, isTrusted }: ClientState, username: string, secret?: string): string | undefined {
+    if (addressGroup === undefined) return undefined
+    const { decisions, options, time } = this.needs
+    const { nowMs } = time
+    const { decidingPerAddress } = options.limits
+    const isRepeat = this.#wrong.size > 0 && this.#wrong.has(this.#hashOf(addressGroup, username, secret))
+    const { byName, byAddress } = isRepeat ? this.#all : this.#guesses
+    const key = keyOf(addressGroup, username)
+    const most = byName.limit
+    const nameWaitMs = byName.waitMs(key, most - 1, nowMs)
+    if (nameWaitMs > 0)
+      return `too many failed logins as ${username} from ${addressGroup} (${most} a minute at most), ${again(nameWaitMs)}`
+    // Trusted addresses are subject only to the per-name limit.
+    if (isTrusted === true) return undefined
+    const deciding = decisions.countFrom(addressGroup)
+    if (deciding >= decidingPerAddress)
+      return `too many logins from ${addressGroup} at once (${decidingPerAddress} at most), try again`
+    const { limit } = byAddress
+    const addressWaitMs = byAddress.waitMs(addressGroup, limit - 1, nowMs)
+    if (addressWaitMs === 0) return undefined
+    const words = `too many failed logins from ${addressGroup} (${limit} a minute at most)`
+    const untilNoFailureMs = byName.waitMs(key, 0, nowMs)
+    if (untilNoFailureMs > 0) return `${words}, ${again(Math.min(addressWaitMs, untilNoFailureMs))}`
+    // An unknown name triggers a lookup that loads other servers.
+    if (!this.#isKnown(username) && deciding >= Math.ceil(decidingPerAddress / unknownShare))
+      return `${words}, ${again(addressWaitMs)}`
+    return undefined
+  }
+
+  /** @param isThere the user exists, and the password was wrong */
+  failed(
+    { addressGroup, isTrusted }: ClientState,
+    username: string,
+    isThere: boolean,
+    secret?: string,
+  ): void {
+    if (addressGroup === undefined) return
+    const { nowMs } = this.needs.time
+    const hash = this.#hashOf(addressGroup, username, secret)
+    const isRepeat = this.#wrong.delete(hash)
+    this.#wrong.add(hash)
+    const [oldest] = this.#wrong
+    if (this.#wrong.size > maxBuckets) this.#wrong.delete(oldest!)
+    for (const { byAddress, byName } of isRepeat ? [this.#all] : [this.#all, this.#guesses]) {
+      if (isTrusted !== true) byAddress.add(addressGroup, nowMs)
+      if (isThere) byName.add(keyOf(addressGroup, username), nowMs)
+    }
+  }
+
+  /** An unregistered name that is admitted counts as a guess, but only once: a whole fleet may share it. */
+  triedUnknown(client: ClientState, username: string, secret: string): void {
+    if (!this.#wrong.has(this.#hashOf(client.addressGroup ?? '', username, secret)))
+      this.failed(client, username, false, secret)
+  }
+
+  /** A password that has failed may have become the right one. */
+  succeeded({ addressGroup }: ClientState, username: string, secret?: string): void {
+    if (addressGroup !== undefined && this.#wrong.size > 0)
+      this.#wrong.delete(this.#hashOf(addressGroup, username, secret))
+  }
+
+  /** Includes the verifier: after a password change, one that has failed may be right. */
+  #hashOf(addressGroup: string, username: string, secret: string | undefined): string {
+    const verifier = this.needs.directory.find(username)?.verifier
+    return this.needs.platform.sha256Hex(JSON.stringify([addressGroup, username, secret, verifier]))
+  }
+
+  #isKnown(username: string): boolean {
+    return (this.needs.directory.find(username) ?? this.needs.provisional.find(username)) !== undefined
+  }
+}
+
+function keyOf(addressGroup: string, username: string): string {
+  return `${addressGroup} ${username}`
+}
+
+function again(waitMs: number): string {
+  return `try again in ${Math.max(1, Math.ceil(waitMs / 1_000))} s`
+}

@@ -1,0 +1,42 @@
+/** Decides whether a login fits its user's quotas. */
+import { recipientOf, refusal, unavailable, type Refusal } from '@jwp/protocol'
+import type { ClientState, Member } from '../common/client-state.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import type { TableParts } from '../persistent/parts.js'
+
+/** Why this device cannot be added; undefined: it can, or it exists. */
+export function whyNoRoomForDevice(
+  { quotas, presence }: TableParts,
+  { username, device }: Member,
+): Refusal | undefined {
+  const recipient = recipientOf(username, device)
+  if (device === undefined || presence.row(recipient) !== undefined) return undefined
+  const whyNot = quotas.devices.whyNot(username, heapCosts.device(recipient))
+  return whyNot === undefined ? undefined : refusal('no-room', whyNot)
+}
+
+/**
+ * Counts the connection against its user if it fits, with the filters that it begins with.
+ * @returns a temporary refusal otherwise, since another server may have room
+ */
+export function takeConnection(
+  { quotas, connectionUsage, presence }: TableParts,
+  { id, heldBytes = 0 }: ClientState,
+  member: Member,
+  filters: readonly string[] = [],
+): Refusal | undefined {
+  const { username, device } = member
+  const mqttId = device === undefined ? member.clientId : undefined
+  const durable = device === undefined ? undefined : presence.row(recipientOf(username, device))?.durable
+  const login = heapCosts.connection + heldBytes + heapCosts.login(member)
+  let bytes = login
+  for (const filter of new Set([...filters, ...(durable ?? []).map(([each]) => each)]))
+    bytes += heapCosts.filter(filter)
+  const replaced = connectionUsage.replacedBy(id, username, mqttId)
+  const whyNot =
+    quotas.connections.whyNot(username, replaced === undefined ? 1 : 0) ??
+    quotas.connectionMemory.whyNot(username, bytes - (replaced ?? 0))
+  if (whyNot !== undefined) return unavailable(whyNot)
+  connectionUsage.loggedIn(id, username, login, mqttId)
+  return undefined
+}

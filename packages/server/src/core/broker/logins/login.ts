@@ -1,0 +1,371 @@
+/**
+ * The state machine of one login. A step may wait (for a hash, a connection slot or the log), and continues only if the
+ * client is still connected.
+ */
+import {
+  anonymous,
+  clientProtocolVersions,
+  maxDevicesPerUser,
+  noVersionInCommon,
+  recipientOf,
+  restoredApart,
+  refusal,
+  unavailable,
+  type Refusal,
+} from '@jwp/protocol'
+import type { CatchingUp } from './catching-up.js'
+import type { ClientFeatures, ClientState, Member } from '../common/client-state.js'
+import { InvalidCommand } from '../common/invalid-command.js'
+import type { Decision } from '../sessions/decisions.js'
+import { queueLimitEntries } from '../publishing/backpressure.js'
+import type { Backlog, DeliveryStart } from '../durable/backlog.js'
+import { takeConnection, whyNoRoomForDevice } from './login-room.js'
+import { outsideAccount } from '../accounts/outside-user.js'
+import type { Authentication } from './authentication.js'
+import { memberByCertificate } from './certificate-login.js'
+import type { Applicant, ExternalAccounts } from './external-accounts.js'
+import { isNumbered, type LoginRequest } from '../common/login-request.js'
+import type { NumberedSessions } from './numbered-sessions.js'
+import type { Registration } from './registration.js'
+import type { Welcome } from './welcome.js'
+import type { LoginParts } from './parts.js'
+
+type LoginState =
+  /** The request is parsed. */
+  | 'read'
+  /** Checking the credentials. */
+  | 'proving'
+  /** Waiting for a connection slot. */
+  | 'placing'
+  /** Waiting for the login entry to be applied, which publishes the user's presence and fixes its backlog. */
+  | 'announcing'
+  /** Waiting for this server's log to catch up with the client. */
+  | 'catching-up'
+  | 'in'
+  /** Redirected to another server. */
+  | 'sent-on'
+  | 'refused'
+
+const loginTransitions: Readonly<Record<LoginState, readonly LoginState[]>> = {
+  read: ['proving', 'placing', 'refused'],
+  proving: ['placing', 'refused'],
+  placing: ['announcing', 'catching-up', 'in', 'sent-on', 'refused'],
+  announcing: ['in', 'refused'],
+  'catching-up': ['in', 'refused'],
+  in: [],
+  'sent-on': [],
+  refused: [],
+}
+
+interface LoginNeeds extends LoginParts {
+  readonly authentication: Pick<Authentication, 'check' | 'isProven' | 'whyNot'>
+  readonly outsideAccounts: Pick<ExternalAccounts, 'admit' | 'check' | 'decide'>
+  readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>
+  readonly catchingUp: Pick<CatchingUp, 'wait'>
+  readonly registration: Pick<Registration, 'enterAgain'>
+  readonly welcome: Pick<Welcome, 'say' | 'startOf' | 'startOfUser'>
+}
+
+/** Rejects a login that the connection's state rules out, and begins an attempt otherwise. */
+export class Login {
+  constructor(private readonly needs: LoginNeeds) {}
+
+  /** @throws InvalidCommand */
+  begin(client: ClientState, request: LoginRequest): void {
+    if (request.version === undefined) {
+      const info = noVersionInCommon('this server', clientProtocolVersions, 'you', request.versions)
+      const { username, clientId } = request
+      const why = { info, code: 'unsupported-version' } as const
+      return this.needs.sessions.refuse(client, 'login', why, { kind: 'login', username, clientId })
+    }
+    const isOther = request.username !== '' && client.member?.username !== request.username
+    if (client.session !== undefined && isOther)
+      throw new InvalidCommand('a session with message ids belongs to one user: log out first')
+    if (client.session !== undefined && (client.member?.device ?? '') !== request.device)
+      throw new InvalidCommand('a session with message ids belongs to one device: log out first')
+    if (this.needs.streams.isBlocked(client.id))
+      throw new InvalidCommand('too many pending requests: read the responses first')
+    new LoginAttempt(this.needs, client, request).begin()
+  }
+}
+
+class LoginAttempt {
+  #request: LoginRequest
+  /** A client that is already logged in keeps its original features. */
+  readonly #features: ClientFeatures
+  #state: LoginState = 'read'
+  /** The unregistered name of a client that continues as `anonymous`. */
+  #unknownName: string | undefined
+
+  constructor(
+    private readonly needs: LoginNeeds,
+    private readonly client: ClientState,
+    request: LoginRequest,
+  ) {
+    this.#request = request
+    this.#features = client.member === undefined ? request.features : client.features
+  }
+
+  begin(): void {
+    const { loginGuard, authentication, directory, options } = this.needs
+    const { username, token, ticket } = this.#request
+    // No account has an empty password, so the check then only tells whether the name is registered.
+    const secret = this.#request.secret ?? (this.#mayFallBack ? '' : undefined)
+    const certified = memberByCertificate(this.client, this.#request, directory)
+    if (certified !== undefined)
+      return 'code' in certified ? this.#refuse(certified) : this.#acceptCertificate(certified)
+    if (username === anonymous)
+      return options.limits.anonymous === 'deny'
+        ? this.#refuse(refusal('not-logged-in', 'this cluster does not accept anonymous clients'))
+        : this.#requestSlot({ username, secret: undefined, verifier: undefined })
+    if (secret === undefined && token === undefined)
+      return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
+    // A login with a valid ticket is no guess, and needs no hash.
+    const isProven = token === undefined && authentication.isProven({ username, secret: secret!, ticket })
+    const wait = isProven ? undefined : loginGuard.whyNot(this.client, username, token ?? secret)
+    if (wait !== undefined) return this.#refuse(unavailable(wait))
+    const whyNot = authentication.whyNot(username)
+    if (whyNot !== undefined && username !== '' && !this.#mayFallBack) return this.#refuse(whyNot)
+    if (this.needs.outsideAccounts.decide(this.#request)) this.#authenticateExternally()
+    else this.#authenticate(username, secret!)
+  }
+
+  /** A provider does not say whether a user exists. */
+  get #mayFallBack(): boolean {
+    const { limits, outsideAccounts } = this.needs.options
+    return this.#features.fallsBackToAnonymous && limits.anonymous === 'allow' && outsideAccounts !== true
+  }
+
+  #fallBack(username: string, secret: string): void {
+    const { loginGuard, memberRights } = this.needs
+    loginGuard.triedUnknown(this.client, username, secret)
+    const ban = memberRights.whyNot({ username, secret, verifier: undefined, account: outsideAccount })
+    if (ban !== undefined) return this.#refuse(ban)
+    this.#unknownName = username
+    this.#request = { ...this.#request, username: anonymous, secret: undefined }
+    this.#requestSlot({ username: anonymous, secret: undefined, verifier: undefined })
+  }
+
+  /** @returns what every check of credentials needs */
+  #beginProving(): Pick<Applicant, 'isAlive' | 'undecided'> {
+    this.#move('proving')
+    const decision = this.#decide()
+    return {
+      isAlive: () => this.needs.decisions.of(this.client) === decision,
+      undecided: (info) => this.#refuse(unavailable(`${info}, try again`)),
+    }
+  }
+
+  #acceptCertificate(member: Member): void {
+    const { memberRights, outsideAccounts } = this.needs
+    const whyNot = memberRights.whyNot(member)
+    if (whyNot !== undefined) {
+      this.#request = { ...this.#request, username: member.username }
+      return this.#refuse(whyNot)
+    }
+    outsideAccounts.admit(member, { ...this.#beginProving(), right: () => this.#continueAs(member) })
+  }
+
+  #authenticateExternally(): void {
+    const { outsideAccounts, loginGuard, loads } = this.needs
+    const { username, secret, token } = this.#request
+    const { client } = this
+    outsideAccounts.check(this.#request, client, {
+      ...this.#beginProving(),
+      right: (member) => {
+        loginGuard.succeeded(client, username, token ?? secret)
+        this.#continueAs(member)
+      },
+      wrong: (reason) => {
+        // The provider does not say whether the user exists, so every wrong password counts against the name.
+        loginGuard.failed(client, username, token === undefined, token ?? secret)
+        // The name may be that of an account which this server did not have when it asked.
+        const mayBeRegistered =
+          token === undefined && (!loads.hasCaughtUp() || !outsideAccounts.decide(this.#request))
+        this.#refuse(mayBeRegistered ? unavailable('this server is catching up, try again') : reason)
+      },
+    })
+  }
+
+  /** The session belongs to the name that a provider or certificate gives, not the one that the client sent. */
+  #continueAs(member: Member): void {
+    const { client } = this
+    if (client.session !== undefined && client.member?.username !== member.username)
+      return this.#refuse(
+        refusal('bad-session', 'a session with message ids belongs to one user: log out first'),
+      )
+    this.#request = this.needs.numbered.renamed(this.#request, member.username)
+    this.#requestSlot(member)
+  }
+
+  #authenticate(username: string, secret: string): void {
+    const { loginGuard, authentication } = this.needs
+    authentication.check({
+      username,
+      secret,
+      ...this.#beginProving(),
+      ticket: this.#request.ticket,
+      right: ({ verifier, account, ticket }) => {
+        loginGuard.succeeded(this.client, username, secret)
+        this.#request = { ...this.#request, ticket }
+        this.#requestSlot({ username, secret, verifier, account })
+      },
+      failed: (isThere) => loginGuard.failed(this.client, username, isThere, secret),
+      refused: (reason) => this.#refuse(reason),
+      unknown: this.#mayFallBack ? () => this.#fallBack(username, secret) : undefined,
+    })
+  }
+
+  #requestSlot(owner: Member): void {
+    const { capacity, numbered, outbox } = this.needs
+    const { resume, device, clientId } = this.#request
+    const member = { ...owner, ...(device !== '' && { device }), ...(clientId !== '' && { clientId }) }
+    this.#move('placing')
+    if (!this.#checkDeviceLimit(member)) return
+    const noRoom = whyNoRoomForDevice(this.needs, member)
+    if (noRoom !== undefined) return this.#refuse(noRoom)
+    capacity.ask({
+      client: this.client,
+      replaces:
+        resume !== undefined && isNumbered(this.#features)
+          ? numbered.holderOf(resume, member.username)
+          : undefined,
+      admit: () => this.#admit(member),
+      // A plain client is logged in, then redirected. A client with features is only redirected: no session has
+      // begun here.
+      sendOn: () => {
+        this.#move('sent-on')
+        if (this.#features.isNegotiated) return
+        const info = `logged in as user ${member.username}`
+        outbox.sendToClient(this.client.id, { type: 'logged-in', info })
+      },
+      refuse: (info) => this.#refuse(unavailable(info)),
+    })
+  }
+
+  #admit(member: Member): void {
+    const { numbered, tickets } = this.needs
+    const { resume, ticket } = this.#request
+    const { client } = this
+    const isKnown = client.member?.username === member.username && client.member.device === member.device
+    client.features = this.#features
+    if (resume !== undefined && isNumbered(this.#features)) {
+      if (!numbered.isOwn(resume, member.username))
+        return this.#refuse(refusal('bad-session', 'that session belongs to another client'))
+      numbered.takeOver(client, resume, this.#request)
+    }
+    const hasTicket = this.#features.wantsTickets && ticket !== undefined && member.verifier !== undefined
+    client.ticket = hasTicket ? tickets.rowOf(ticket, member) : undefined
+    // Otherwise the login entry carries it.
+    if (isKnown && client.ticket !== undefined) tickets.announce([client.ticket])
+    if (!client.capabilities.receivesMessages) return this.#enter(member, undefined)
+    const lineage = this.#features.confirmsDelivery ? resume?.lineage : undefined
+    const isNamed = member.username !== anonymous
+    // Waiting for the login entry makes "connected when it was sent" exact. A client that resumes from a position need
+    // not wait.
+    if (isNamed && !isKnown && lineage === undefined) this.#announce(member)
+    else if (isKnown) this.#enter(member, undefined)
+    else this.#catchUp(member, isNamed)
+  }
+
+  #announce(member: Member): void {
+    const { decisions, tracker, queue } = this.needs
+    const { client } = this
+    if (queue.size >= queueLimitEntries)
+      return this.#refuse(unavailable('the cluster is overloaded, try again'))
+    this.#move('announcing')
+    const decision = decisions.of(client)
+    tracker.leave(client.id)
+    tracker.arrive(client, recipientOf(member.username, member.device), {
+      whenLogged: (backlog) => {
+        if (decisions.of(client) === decision) this.#announced(member, backlog)
+      },
+    })
+  }
+
+  #announced(member: Member, backlog: Backlog): void {
+    const { directory, provisional, registration, welcome, memberRights } = this.needs
+    const { username, verifier } = member
+    // A concurrent login elsewhere may have taken the user's last device slot.
+    if (!this.#checkDeviceLimit(member)) return
+    // Admitted by a provisional account whose registration is still not in the log: the servers that had it died.
+    const heard = provisional.find(username)
+    const isHeard = heard !== undefined && heard.verifier === verifier
+    if (isHeard && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
+      registration.enterAgain(heard)
+    this.#enter(member, welcome.startOfUser(this.#request, backlog))
+  }
+
+  /** Rejects the login if it exceeds the device limit. */
+  #checkDeviceLimit({ username, device }: Member): boolean {
+    if (this.needs.presence.hasRoomFor(recipientOf(username, device))) return true
+    const info = `${username} has ${maxDevicesPerUser} devices already: reuse a device name, or wait until one expires`
+    this.#refuse(refusal('no-room', info))
+    return false
+  }
+
+  #catchUp(member: Member, isNamed: boolean): void {
+    const { catchingUp, tracker, welcome, log } = this.needs
+    const { client } = this
+    this.#move('catching-up')
+    const lineage = this.#features.confirmsDelivery ? this.#request.resume?.lineage : undefined
+    catchingUp.wait(
+      client,
+      lineage,
+      () => this.#decide(),
+      () => {
+        // The session depends on entries that the backup lacks. The library matches "predates the restore".
+        const made = lineage && restoredApart(lineage, log.lineage)
+        if (made !== undefined)
+          return this.#refuse(
+            refusal(
+              'bad-session',
+              `this cluster was restored from a backup of ${made}, and your session predates the restore: start a new one`,
+            ),
+          )
+        tracker.leave(client.id)
+        // The client resumes, so its backlog treats it as never offline.
+        if (isNamed) tracker.arrive(client, recipientOf(member.username, member.device), { again: true })
+        this.#enter(member, welcome.startOf(client, this.#request))
+      },
+    )
+  }
+
+  #enter(member: Member, start: DeliveryStart | undefined): void {
+    const { decisions, welcome, memberRights } = this.needs
+    // The account or the name's owner may have changed meanwhile. A retry gets the exact reason.
+    const name = this.#unknownName
+    if (memberRights.whyNot(member) !== undefined || (name !== undefined && this.needs.directory.find(name)))
+      return this.#refuse(unavailable(`the account ${name ?? member.username} has just changed, try again`))
+    const noRoom = takeConnection(this.needs, this.client, member, this.#request.choice?.filters)
+    if (noRoom !== undefined) return this.#refuse(noRoom)
+    this.#move('in')
+    decisions.end(this.client)
+    welcome.say(this.client, member, this.#request, start)
+  }
+
+  /** Further input from the client is deferred until the decision ends. */
+  #decide(): Decision {
+    const { decisions, time, options } = this.needs
+    const { decideWithinMs } = options.timing
+    const decision: Decision = {
+      deadlineMs: time.nowMs + decideWithinMs,
+      onDeadline: () =>
+        this.#refuse(unavailable(`the cluster did not answer within ${decideWithinMs} ms, try again`)),
+    }
+    decisions.begin(this.client, decision)
+    return decision
+  }
+
+  #refuse(reason: Refusal): void {
+    const { username, clientId } = this.#request
+    this.#move('refused')
+    this.needs.sessions.refuse(this.client, 'login', reason, { kind: 'login', username, clientId })
+  }
+
+  #move(to: LoginState): void {
+    if (!loginTransitions[this.#state].includes(to))
+      throw new Error(`a login that is ${this.#state} cannot become ${to}`)
+    this.#state = to
+  }
+}

@@ -1,0 +1,11 @@
+/** What the steps of a login build on. */
+import type { Jobs } from './jobs.js'
+import type { LoginGuard } from './login-guard.js'
+import type { Tickets } from './tickets.js'
+import type { PlacementParts } from '../placement/parts.js'
+
+export interface LoginParts extends PlacementParts {
+  readonly jobs: Jobs
+  readonly loginGuard: LoginGuard
+  readonly tickets: Tickets
+}

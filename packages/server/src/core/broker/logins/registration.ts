@@ -1,0 +1,116 @@
+/**
+ * The shell hashes the password, and the name and verifier are published. The first entry in the log wins the
+ * name, so no locks or votes are needed and all servers agree after a partition.
+ */
+import { anonymous, refusal, type RegisterBody, type Refusal, type RefusalCode } from '@jwp/protocol'
+import type { ClientState } from '../common/client-state.js'
+import { queueLimitEntries } from '../publishing/backpressure.js'
+import type { CommandOf } from '../common/commands.js'
+import { InvalidCommand, valid } from '../common/invalid-command.js'
+import type { RegisterOutcome } from '../accounts/directory.js'
+import { whyNoHash } from './jobs.js'
+import { whyNoName, whyNoSecret } from '../accounts/name-rules.js'
+import type { LogProjection } from '../../replication/services.js'
+import type { Dismissals } from './dismissals.js'
+import { nameTaken } from '../accounts/member-rights.js'
+import { hasOutsideUsers } from '../accounts/outside-user.js'
+import { unknownOwner } from '../quotas/usage.js'
+import type { LoginParts } from './parts.js'
+
+interface RegistrationNeeds extends LoginParts {
+  readonly dismissals: Pick<Dismissals, 'changed' | 'taken'>
+}
+
+export class Registration implements LogProjection {
+  constructor(private readonly needs: RegistrationNeeds) {}
+
+  /** @throws InvalidCommand */
+  begin(client: ClientState, { credentials }: CommandOf<'register'>): void {
+    if (client.member !== undefined && client.member.username !== anonymous)
+      throw new InvalidCommand('cannot register after a login: log out first')
+    const { username, secret } = valid(credentials)
+    const refused = this.#whyNot(client, username, secret)
+    if (refused !== undefined) return this.#fail(client, username, refused)
+    const { decisions, time, options, jobs } = this.needs
+    const { decideWithinMs } = options.timing
+    const info = `not decided within ${decideWithinMs} ms: ${username} may still become registered, try to log in`
+    decisions.begin(client, {
+      deadlineMs: time.nowMs + decideWithinMs,
+      onDeadline: () => this.#fail(client, username, refusal('outcome-unknown', info)),
+    })
+    jobs.hashSecret(secret!, undefined, (result) => {
+      if (decisions.of(client) === undefined) return
+      if (result.type === 'secret-hashed')
+        this.#enter(client, secret!, { username, salt: result.salt, verifier: result.verifier })
+      else this.#fail(client, username, notRegistered(username, 'unavailable', whyNoHash(result)))
+    })
+  }
+
+  #whyNot(client: ClientState, username: string, secret: string | undefined): Refusal | undefined {
+    const { options, directory, quotas, loginGuard } = this.needs
+    if (options.outsideAccounts === true)
+      return notRegistered(username, 'external-accounts', 'the accounts of this cluster are kept elsewhere')
+    // With client certificates, anyone could otherwise take a device's name, and its permissions.
+    if (options.limits.registration === 'closed' || hasOutsideUsers(options))
+      return notRegistered(username, 'forbidden', 'registration is closed, ask an operator for an account')
+    const whyNotName = whyNoName(username)
+    if (whyNotName !== undefined) return refusal('bad-name', `${username} ${whyNotName}`)
+    if (secret === undefined) return refusal('bad-password', `${username} needs a secret to be registered`)
+    const whyNotSecret = whyNoSecret(secret)
+    if (whyNotSecret !== undefined) return notRegistered(username, 'bad-password', whyNotSecret)
+    if (directory.find(username) !== undefined) return nameTaken(username)
+    const noRoom = quotas.users.whyNot(unknownOwner, 1)
+    if (noRoom !== undefined) return notRegistered(username, 'no-room', noRoom)
+    const wait = loginGuard.whyNot(client, username)
+    return wait === undefined ? undefined : notRegistered(username, 'unavailable', wait)
+  }
+
+  /** Dismisses clients whose account has lost its name to this registration. */
+  applied({ body, won }: RegisterOutcome): void {
+    const wasHeard = this.needs.provisional.drop(body.username)
+    // Without a provisional account, such clients exist only after a truncation, so a full scan is avoided.
+    // An operator may also have given the name of a connected external user to a new account.
+    if (!won || wasHeard || hasOutsideUsers(this.needs.options)) this.needs.dismissals.changed(body.username)
+    else this.needs.dismissals.taken(body.username)
+  }
+
+  endRestart(): void {
+    const { provisional, directory } = this.needs
+    provisional.dropKnown((username) => directory.find(username) !== undefined)
+  }
+
+  /** Also republishes an account that the log lacks, after server failures or a partition longer than the retention. */
+  enterAgain(account: RegisterBody, whenApplied?: (index: number) => void): void {
+    const { ownEntries, amendments } = this.needs
+    const after = amendments.deletedOf(account.username)
+    const body: RegisterBody = { ...account, ...(after.length === 0 ? {} : { after }) }
+    ownEntries.publishJson('register', body, whenApplied)
+  }
+
+  #enter(client: ClientState, secret: string, account: RegisterBody): void {
+    const { queue, decisions, directory, outbox } = this.needs
+    const { username, verifier, salt } = account
+    // Registrations are not backpressured like publishers, so they are rejected while the queue is full.
+    if (queue.size >= queueLimitEntries)
+      return this.#fail(client, username, notRegistered(username, 'unavailable', overloaded))
+    this.enterAgain(account, () => {
+      if (decisions.of(client) === undefined) return
+      const owner = directory.find(username)
+      // The entry was dropped with a diverged history, and the name is still free.
+      if (owner === undefined) return this.#enter(client, secret, account)
+      if (owner.verifier !== verifier) return this.#fail(client, username, nameTaken(username))
+      decisions.end(client)
+      client.registered = { username, secret, verifier, account: salt }
+      outbox.sendToClient(client.id, { type: 'registered', info: `register success for ${username}` })
+      decisions.nextLines(client)
+    })
+  }
+
+  #fail(client: ClientState, username: string, reason: Refusal): void {
+    this.needs.sessions.refuse(client, 'registration', reason, { kind: 'registration', username })
+  }
+}
+
+const overloaded = 'the cluster is overloaded, try again'
+const notRegistered = (username: string, code: RefusalCode, why: string): Refusal =>
+  refusal(code, `${username} was not registered: ${why}`)

@@ -1,0 +1,133 @@
+/** Decides for an adapter whether a session may begin, grow or resume. A `take` method returns why there is no room. */
+import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
+import type { ClientState, Member } from '../common/client-state.js'
+import { onlyReliable, openBacklog } from '../delivery/archived-backlog.js'
+import type { DeliveryParts } from '../delivery/parts.js'
+import { formerName, isShared, type FormerRow, type WillRow } from '../persistent/rows.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { takeAll } from '../quotas/quota.js'
+
+/** The connection that holds a session. */
+export interface Holder {
+  readonly key: string
+  readonly stamp: number
+  readonly isPersistent: boolean
+}
+
+const smallWillBytes = 1_280
+/** Unreleased QoS 2 messages that a client may have whatever its quota. Common clients have at most 20 in flight. */
+const freeReceipts = 20
+
+export class SessionAdmission {
+  constructor(private readonly needs: DeliveryParts) {}
+
+  whyUnavailable(): string | undefined {
+    return this.needs.levelGate.open('session')
+  }
+
+  /** Higher than `previous` and than the stamp of the session's known holder. */
+  nextStamp(key: string, previous: number): number {
+    const { persistent, wallClock, log, random } = this.needs
+    const nowMs = Math.max(Math.floor(wallClock.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
+    const knownMs = Math.floor(Math.max(persistent.sessions.get(key)?.stamp ?? 0, previous) / 1_024)
+    // The low digits tell apart servers that take the same millisecond.
+    return Math.max(nowMs, knownMs + 1) * 1_024 + random.below(1_024)
+  }
+
+  /** Neither resuming a stored session nor beginning a clean one needs room among the stored ones. */
+  takeSession({ username }: Member, holder: Holder, shownId: string, will?: WillRow): string | undefined {
+    const { persistent, quotas } = this.needs
+    const { key, stamp, isPersistent } = holder
+    const row = persistent.sessions.get(key)
+    const isNew = (row?.expiryMs ?? 0) === 0
+    const willBytes = will === undefined ? 0 : heapCosts.mqttWill(will)
+    const isDelayed = (will?.delayMs ?? 0) > 0
+    // A device must be able to return with its will, also while its previous one is still there.
+    const isReturning = isDelayed ? !isNew : persistent.get(key, 'w', row?.stamp) !== undefined
+    const bytes = heapCosts.mqttSession(username, shownId)
+    const needed = [
+      [quotas.mqttSessions, `${key}/h`, isPersistent && isNew ? 1 : 0],
+      [quotas.mqttStored, `${key}/h`, isPersistent && isNew ? bytes : 0],
+      [quotas.mqttLive, `${key}/h`, isPersistent || row?.expiryMs === 0 ? 0 : bytes],
+      [
+        isDelayed ? quotas.mqttStored : quotas.mqttLive,
+        `${key}/w${stamp}`,
+        isReturning && willBytes <= smallWillBytes ? 0 : willBytes,
+      ],
+    ] as const
+    return takeAll(username, needed)?.whyNot
+  }
+
+  /** Claims the room for a subscription, if it is new, and for its retained messages. */
+  takeSubscription(client: ClientState, holder: Holder, filter: string, retained = 0): string | undefined {
+    const { quotas, persistent, topicReaders } = this.needs
+    const { username } = client.member!
+    const isNew = !isShared(filter) && !topicReaders.filtersOf(client.id).has(filter)
+    const bytes = (isNew ? heapCosts.filter(filter) : 0) + heapCosts.waitingRetained(retained)
+    const whyNot = quotas.connectionMemory.whyNot(username, bytes)
+    if (whyNot !== undefined || !holder.isPersistent || persistent.get(holder.key, 's', filter)) return whyNot
+    return quotas.mqttStored.take(`${holder.key}/s${filter}`, username, heapCosts.mqttSubscription(filter))
+  }
+
+  /** Claims the room for a subscription that has ended, but still has messages to deliver. */
+  takeFormer({ username }: Member, holder: Holder, row: FormerRow, isStored: boolean): string | undefined {
+    const { quotas } = this.needs
+    const bytes = heapCosts.mqttFormerSubscription(row.filter)
+    const whyNot = quotas.connectionMemory.whyNot(username, bytes)
+    if (whyNot !== undefined || !isStored) return whyNot
+    return quotas.mqttStored.take(`${holder.key}/f${formerName(row)}`, username, bytes)
+  }
+
+  /** @param open the connection's unreleased ids */
+  takeReceipt(
+    { username }: Member,
+    holder: Holder,
+    id: number,
+    open: ReadonlySet<number>,
+  ): string | undefined {
+    const { persistent, quotas } = this.needs
+    const count = Math.max(open.size, persistent.takenBy(holder.key)?.taken.receipts ?? 0)
+    if (open.has(id) || count < freeReceipts) return undefined
+    if (!holder.isPersistent) return quotas.connectionMemory.whyNot(username, heapCosts.openPacketId)
+    if (persistent.get(holder.key, 'i', id) !== undefined) return undefined
+    return quotas.mqttPacketIds.take(`${holder.key}/i${id}`, username, heapCosts.mqttReceipt)
+  }
+
+  /** @returns a test whether messages that a stored session waits for are gone. Undefined: other servers are being asked. */
+  lossTest({ id: client }: ClientState, key: string): () => boolean | undefined {
+    const { persistent } = this.needs
+    const after = persistent.get(key, 'p')?.mark ?? Infinity
+    const filters = persistent
+      .all(key, 's')
+      .flatMap(([filter, { qos }]) => (qos > 0 && !isShared(filter) ? [filter] : []))
+    const former = persistent.formerOf(key).filter(({ qos }) => qos > 0)
+    const until = former.reduce((last, row) => Math.max(last, row.until), 0)
+    const tests = [
+      this.#lossTest(client, filters, after, Infinity),
+      this.#lossTest(client, [...new Set(former.map(({ filter }) => filter))], after, until),
+    ]
+    return () => {
+      const results = tests.map((test) => test())
+      return results.includes(true) || (results.includes(undefined) ? undefined : false)
+    }
+  }
+
+  #lossTest(
+    client: ClientState['id'],
+    filters: string[],
+    after: LogIndex,
+    upTo: LogIndex,
+  ): () => boolean | undefined {
+    const { log } = this.needs
+    if (after >= log.base || filters.length === 0) return () => false
+    const reader = openBacklog(
+      this.needs,
+      { client, filters, broadcasts: false, ...onlyReliable(filters) },
+      after,
+    )
+    return () => {
+      reader.resume()
+      return reader.lossesAre === 'final' ? reader.missedIn(after, Math.min(upTo, log.base)) > 0 : undefined
+    }
+  }
+}

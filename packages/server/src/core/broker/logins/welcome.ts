@@ -1,0 +1,185 @@
+/** Confirms a login and starts delivery. */
+import {
+  clientProtocolVersions,
+  commonPrefix,
+  isLoopbackHost,
+  recipientOf,
+  type LogIndex,
+  type MessagePlace,
+} from '@jwp/protocol'
+import type { ClientState, Member, NumberedSession } from '../common/client-state.js'
+import { deniedList, type PresenceRights } from '../delivery/presence-rights.js'
+import type { Taken } from '../delivery/stream.js'
+import { clipToKept } from '../delivery/archived-backlog.js'
+import type { Backlog, DeliveryStart } from '../durable/backlog.js'
+import { onlineList } from '../presence/online-list.js'
+import { isNumbered, type LoginRequest } from '../common/login-request.js'
+import type { NumberedSessions } from './numbered-sessions.js'
+import type { PlacementParts } from '../placement/parts.js'
+import { cursorsAtLogin, durableBacklogOf } from '../durable/resume.js'
+
+interface WelcomeNeeds extends PlacementParts {
+  readonly numbered: Pick<NumberedSessions, 'begin'>
+  readonly presenceRights: Pick<PresenceRights, 'begin'>
+}
+
+export class Welcome {
+  /** See `#warnOfLoopback`. */
+  #hasWarned = false
+
+  constructor(private readonly needs: WelcomeNeeds) {}
+
+  /** For a client without a backlog: delivery starts after the position that it resumes from. */
+  startOf({ features }: ClientState, { resume, username }: LoginRequest): DeliveryStart {
+    const { log, commit, directory } = this.needs
+    const after =
+      resume === undefined || !features.confirmsDelivery
+        ? commit.applied
+        : resume.lineage === undefined
+          ? (this.#confirmedBy(resume) ?? 0)
+          : commonPrefix(resume.lineage, log.lineageUpTo(commit.applied))
+    // Never deliver messages that were meant for a previous owner of the name.
+    return {
+      after: Math.max(after, Math.min(directory.heldSince(username), commit.applied)),
+      skippedRanges: [],
+    }
+  }
+
+  /** For a user with a backlog. */
+  startOfUser({ resume }: LoginRequest, backlog: Backlog): DeliveryStart {
+    const confirmed = this.#confirmedBy(resume)
+    return {
+      ...(confirmed === undefined ? backlog : { after: confirmed, skippedRanges: [] }),
+      isOfUser: true,
+    }
+  }
+
+  /** @param from where delivery begins; undefined: at the current position */
+  say(client: ClientState, member: Member, request: LoginRequest, from: DeliveryStart | undefined): void {
+    const { decisions, outbox, streams, log, serverList, presence, tracker, balance, numbered, subscribing } =
+      this.needs
+    const { ownRules, loginEnds, forgottenDevices } = this.needs
+    const { features } = client
+    const { resume, ticket } = request
+    client.member = member
+    client.registered = undefined
+    ownRules.begin(client)
+    loginEnds.begin(client)
+    const getsPresence = features.wantsPresence && this.needs.presenceRights.begin(client)
+    this.#warnOfLoopback(client)
+    if (isNumbered(features) && client.session === undefined) numbered.begin(client, request)
+    const durable = this.needs.durableSubscriptions.of(client)
+    const start = from?.isOfUser === true ? clipToKept(this.needs, client, request, from, durable) : from
+    const at = start?.after ?? streams.position(client.id) ?? 0
+    const missed = start?.lost?.missed ?? 0
+    const total =
+      missed + (start === undefined ? 0 : forgottenDevices.missedBy(member.username, member.device, at))
+    const lost = total > 0 ? `, missed ${total} activities that are past retention` : ''
+    outbox.sendToClient(client.id, {
+      type: 'logged-in',
+      info: `logged in as user ${member.username}${this.#onDevice(member, resume !== undefined)}${lost}`,
+      // An externally authenticated client may not know its user name.
+      ...(member.rules === undefined ? {} : { username: member.username }),
+      ...(features.wantsTickets && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
+      ...loginEnds.expiryOf(client),
+      ...(features.isNegotiated
+        ? {
+            features: features.names,
+            version: request.version ?? clientProtocolVersions[1],
+            ...(this.needs.options.strict && { strict: true }),
+          }
+        : {}),
+      ...(client.session === undefined
+        ? {}
+        : {
+            session: client.session.token,
+            publisher: client.session.publisher,
+            expect: client.session.receivedUpTo + 1,
+            ...this.#positionsOf(client.session, request),
+          }),
+      ...(features.confirmsDelivery ? { at, lineage: log.lineageUpTo(at) } : {}),
+      ...(features.wantsServers ? { servers: serverList.current(client) } : {}),
+      ...(getsPresence ? onlineList(presence) : features.wantsPresence ? deniedList : {}),
+      ...(total > 0 ? { missed: total } : {}),
+      ...(durable.length > 0 ? { durable: durable.map(([filter]) => filter) } : {}),
+      ...(features.tracksCursors
+        ? cursorsAtLogin(
+            presence.row(recipientOf(member.username, member.device)),
+            at,
+            missed > 0 ? start?.lost?.after : undefined,
+          )
+        : {}),
+    })
+    if (start !== undefined) {
+      if (features.usesTopics) {
+        const wholeAfter = durable.length > 0 ? at : (start.skippedRanges.at(-1)?.[1] ?? at)
+        subscribing.begin(client, request.choice?.filters ?? [], at, wholeAfter, resume !== undefined)
+      }
+      this.needs.clientWindows.begin(client.id, request.choice?.window)
+      streams.join(client.id, {
+        format: features.confirmsDelivery ? 'positioned' : 'plain',
+        taken: takenBy(client, request),
+        presenceAfter: getsPresence ? presence.at : undefined,
+        after: at,
+        ...(durable.length === 0
+          ? { skippedRanges: start.skippedRanges }
+          : {
+              durableBacklog: durableBacklogOf(
+                start,
+                durable,
+                request.choice?.filters,
+                this.needs.commit.applied,
+              ),
+            }),
+      })
+      // A client that resumes from a position confirms for itself what it has handled. A client may also die before it
+      // reads the loss notice, so that is repeated until it confirms something.
+      if (!features.confirmsDelivery || resume?.lineage === undefined)
+        tracker.begins(client.id, missed > 0 ? start.lost!.after : at)
+      const { username, device } = member
+      outbox.report({ event: 'login', username, ...(device === undefined ? {} : { device }) })
+      balance.arrived(client, { goesOn: client.session !== undefined && resume !== undefined })
+    }
+    decisions.nextLines(client)
+  }
+
+  /** Log positions of unacknowledged messages that the client published through another server. */
+  #positionsOf(
+    { publisher, receivedUpTo }: NumberedSession,
+    { placedUpTo = Infinity }: LoginRequest,
+  ): { places?: readonly MessagePlace[] } {
+    if (placedUpTo >= receivedUpTo) return {}
+    return { places: this.needs.acknowledgements.positionsOf(publisher, placedUpTo, receivedUpTo) }
+  }
+
+  /** Warns if the device is also connected elsewhere, since both connections share one backlog. */
+  #onDevice({ username, device }: Member, isResumed: boolean): string {
+    if (device === undefined) return ''
+    const connections = this.needs.presence.row(recipientOf(username, device))?.connections.length ?? 0
+    const others = isResumed || connections < 2 ? '' : ', which is connected elsewhere too'
+    return `, device ${device}${others}`
+  }
+
+  /** Warns once: a remote client cannot reach this host's servers under a loopback name. */
+  #warnOfLoopback({ reachedAt }: ClientState): void {
+    const { self, outbox } = this.needs
+    if (reachedAt === undefined || this.#hasWarned || !isLoopbackHost(self.address.host)) return
+    this.#hasWarned = true
+    outbox.report({
+      event: 'warning',
+      info: `a remote client connected, but this server advertises ${self.address.host}: redirecting remote clients to ${reachedAt} instead; set -lh (or --advertise) to a reachable address`,
+    })
+  }
+
+  /** A client that kept its session but lost its position resumes after its last confirmation here. */
+  #confirmedBy(resume: LoginRequest['resume']): LogIndex | undefined {
+    const { cursors, commit } = this.needs
+    const index = resume === undefined ? undefined : cursors.of(resume.publisher)
+    return index === undefined ? undefined : Math.min(index, commit.applied)
+  }
+}
+
+function takenBy({ features }: ClientState, { choice }: LoginRequest): Taken {
+  if (!features.usesTopics) return 'broadcasts'
+  return choice?.broadcasts === false ? 'topics' : 'both'
+}

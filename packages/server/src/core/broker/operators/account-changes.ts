@@ -1,0 +1,179 @@
+/** Account changes by operators. Each is a log entry, and is answered once it is applied here. */
+import {
+  anonymous,
+  banOf,
+  maxKickedConnections,
+  maxUsernameBytes,
+  secretWordOf,
+  utf8Length,
+  type AccountBody,
+  type AccountDeed,
+  type LogIndex,
+} from '@jwp/protocol'
+import type { Amendments } from '../accounts/amendments.js'
+import { whyNoName, whyNoSecret } from '../accounts/name-rules.js'
+import {
+  hasOutsideUsers,
+  keptElsewhere,
+  outsideAccount,
+  outsideUser,
+  type AccountOwner,
+} from '../accounts/outside-user.js'
+import type { Logins } from '../logins/create-logins.js'
+
+/** An operator's change to an account. */
+export type AccountChange = {
+  readonly username: string
+  /** The operator. */
+  readonly by: string
+} & (
+  | { readonly does: 'ban' | 'kick'; readonly why?: string | undefined }
+  | { readonly does: 'unban' | 'delete' }
+  | { readonly does: 'add' | 'passwd'; readonly secret: string }
+)
+
+export class AccountChanges {
+  constructor(private readonly needs: Logins) {}
+
+  /** @param request the shell's request id, repeated in the answer */
+  make(request: number, change: AccountChange): void {
+    const { username } = change
+    if (change.does === 'add') return this.#add(request, username, change.secret)
+    const user = this.needs.directory.find(username) ?? this.#externalUser(username)
+    const whyNot =
+      this.needs.levelGate.whyNot('account') ??
+      (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
+    if (whyNot !== undefined) this.#refuse(request, whyNot)
+    else if ('secret' in change) this.#setSecret(request, user!, change)
+    else this.#publish(request, user!, change.by, this.#actionOf(user!, change))
+  }
+
+  /** Republishes a change that the current log lacks. */
+  republish(change: AccountBody): void {
+    this.needs.ownEntries.publishJson('account', change)
+  }
+
+  #add(request: number, username: string, secret: string): void {
+    const { directory, jobs, registration, outbox } = this.needs
+    const taken = `${username} is already registered`
+    const badName =
+      utf8Length(username) > maxUsernameBytes
+        ? `has more than ${maxUsernameBytes} bytes`
+        : whyNoName(username)
+    if (directory.find(username)?.account === outsideAccount)
+      return this.#refuse(request, keptElsewhere(username))
+    if (username === anonymous || directory.find(username) !== undefined) return this.#refuse(request, taken)
+    const whyNot = badName === undefined ? whyNoSecret(secret) : `${username} ${badName}`
+    if (whyNot !== undefined) return this.#refuse(request, whyNot)
+    jobs.hashSecret(secret, undefined, (result) => {
+      if (result.type !== 'secret-hashed')
+        return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
+      const { salt, verifier } = result
+      registration.enterAgain({ username, salt, verifier }, (index) => {
+        if (directory.find(username)?.verifier === verifier)
+          outbox.push({ type: 'answer-operator', request, index })
+        else this.#refuse(request, taken)
+      })
+    })
+  }
+
+  /** Any valid name may exist externally, so it can be banned before its first login. */
+  #externalUser(username: string): AccountOwner | undefined {
+    const { options, amendments } = this.needs
+    const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
+    return hasOutsideUsers(options) && isName ? outsideUser(username, amendments) : undefined
+  }
+
+  #whyNot({ username, account, ban }: AccountOwner, change: AccountChange): string | undefined {
+    const isOutside = account === outsideAccount && hasOutsideUsers(this.needs.options)
+    if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
+      return `${keptElsewhere(username)}: change it there, or ban it here`
+    switch (change.does) {
+      case 'unban':
+        return ban === undefined ? `${username} is not banned` : undefined
+      case 'kick':
+        return this.#connectionsOf(username).length === 0 ? `${username} is not connected` : undefined
+      case 'passwd':
+        return whyNoSecret(change.secret)
+      default:
+        return undefined
+    }
+  }
+
+  #actionOf(user: AccountOwner, change: Exclude<AccountChange, { secret: string }>): AccountDeed {
+    const { username } = user
+    const knows = this.#rowOf(user)?.ban?.knows ?? []
+    switch (change.does) {
+      case 'ban':
+        return { does: 'ban', ban: { isBanned: true, why: change.why }, knows }
+      case 'unban':
+        return { does: 'ban', ban: { isBanned: false }, knows }
+      case 'delete':
+        return { does: 'delete' }
+      case 'kick':
+        return { does: 'kick', connections: this.#connectionsOf(username), why: change.why }
+    }
+  }
+
+  /** Only current connections: if the entry is logged again later, it must not end newer ones. */
+  #connectionsOf(username: string): Extract<AccountDeed, { does: 'kick' }>['connections'] {
+    const { presence, persistent } = this.needs
+    const sessions = [...persistent.sessions.values()].filter(
+      (row) => row.username === username && row.endedAt === undefined,
+    )
+    return presence
+      .recipientsOf(username)
+      .flatMap((recipient) => presence.row(recipient)?.connections ?? [])
+      .map(([server, number]) => [server, number] as const)
+      .concat(sessions.map(({ home, stamp }) => [home, stamp] as const))
+      .slice(0, maxKickedConnections)
+  }
+
+  #setSecret(
+    request: number,
+    user: AccountOwner,
+    { by, secret }: Extract<AccountChange, { secret: string }>,
+  ): void {
+    this.needs.jobs.hashSecret(secret, undefined, (result) => {
+      if (result.type !== 'secret-hashed')
+        return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
+      const { salt, verifier } = result
+      const knows = this.#rowOf(user)?.secret?.knows ?? []
+      const credentials = { salt, verifier, isOperators: true }
+      this.#publish(request, user, by, { does: 'secret', secret: credentials, knows })
+    })
+  }
+
+  #publish(request: number, user: AccountOwner, by: string, action: AccountDeed): void {
+    const { levelGate, ownEntries, outbox } = this.needs
+    const whyNot = levelGate.open('account')
+    if (whyNot !== undefined) return this.#refuse(request, whyNot)
+    const body: AccountBody = { username: user.username, account: user.account, by, ...action }
+    ownEntries.publishJson('account', body, (index: LogIndex) => {
+      const info = this.#whyOverridden(user, action)
+      if (info === undefined) outbox.push({ type: 'answer-operator', request, index })
+      else this.#refuse(request, info)
+    })
+  }
+
+  /** Reports a stricter concurrent change that overrode this one, since the operator may not know of it. */
+  #whyOverridden(user: AccountOwner, action: AccountDeed): string | undefined {
+    const { username } = user
+    const row = this.#rowOf(user)
+    if (row?.isDeleted === true)
+      return action.does === 'delete' ? undefined : `${username} was deleted concurrently`
+    if (action.does === 'ban' && !action.ban.isBanned && banOf(row) !== undefined)
+      return `${username} stays banned because of a concurrent ban: repeat the command to override it`
+    if (action.does === 'secret' && secretWordOf(row)?.verifier !== action.secret.verifier)
+      return `another operator changed the password of ${username} concurrently: repeat the command to override it`
+    return undefined
+  }
+
+  #rowOf({ username, account }: AccountOwner): ReturnType<Amendments['rowOf']> {
+    return this.needs.amendments.rowOf({ username, account })
+  }
+
+  #refuse(request: number, info: string): void {
+    this.needs.outbox.push({ type: 'answer-operator', request, info })
+  }
+}

@@ -1,0 +1,118 @@
+/** Removes what users have stored, for an operator, and answers once that is applied here. */
+import { maxConnectionsPerEntry, type EntryKind, type GoneBody, type LogIndex } from '@jwp/protocol'
+import type { OperatorAction } from '../common/entry-summary.js'
+import type { Groups } from '../groups/groups.js'
+import type { Operation as GroupOperation } from '../groups/rows.js'
+import type { Operation } from '../persistent/rows.js'
+import { sessionsMatching, type SessionSelection } from '../persistent/session-reports.js'
+import { encodeClearOf } from '../retention/retained-merge.js'
+import type { TableParts } from '../persistent/parts.js'
+
+export const storedKinds = ['sessions', 'retained', 'devices', 'groups'] as const
+export type StoredKind = (typeof storedKinds)[number]
+
+/** All that a user has of one kind, or the MQTT sessions that match. */
+export type Removal =
+  | ({ readonly kind: 'sessions' } & SessionSelection)
+  | { readonly kind: Exclude<StoredKind, 'sessions'>; readonly username: string }
+
+export interface RemovalsNeeds extends TableParts {
+  readonly groups: Pick<Groups, 'all'>
+}
+
+/** Things to remove, and the entries that remove some of them. */
+interface Plan<Item> {
+  readonly items: readonly Item[]
+  readonly kind: EntryKind
+  bodiesOf(items: readonly Item[]): readonly Uint8Array[]
+}
+
+/** Each step waits for the previous one, so that other entries are not held up. */
+const stepItems = maxConnectionsPerEntry
+
+export class Removals {
+  constructor(private readonly needs: RemovalsNeeds) {}
+
+  /**
+   * @param request the shell's request id, repeated in the answer
+   * @param by the operator, for the audit log
+   */
+  make(request: number, removal: Removal, by: string): void {
+    const { ownEntries, levelGate, outbox } = this.needs
+    // The barrier brings the tables up to date.
+    ownEntries.publish('barrier', new Uint8Array(0), (index) => {
+      const plan = this.#planOf(removal)
+      const info = plan.items.length === 0 ? undefined : levelGate.open(plan.kind)
+      if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
+      const action: OperatorAction = { by, says: `${summaryOf(removal)}: ${plan.items.length} removed` }
+      if (plan.items.length > 0) ownEntries.publishJson('barrier', action)
+      this.#step(request, plan, 0, index)
+    })
+  }
+
+  #step(request: number, plan: Plan<unknown>, from: number, index: LogIndex): void {
+    const { ownEntries, outbox } = this.needs
+    const { items, kind } = plan
+    if (from >= items.length)
+      return outbox.push({ type: 'answer-operator', request, index, count: items.length })
+    const bodies = plan.bodiesOf(items.slice(from, from + stepItems))
+    const next = (at: LogIndex): void => this.#step(request, plan, from + stepItems, at)
+    for (const body of bodies) ownEntries.publish(kind, body, body === bodies.at(-1) ? next : undefined)
+  }
+
+  /** Each entry names the version that it removes, so what is written meanwhile stays. */
+  #planOf(removal: Removal): Plan<unknown> {
+    const { platform, persistent, retained, presence, groups, self } = this.needs
+    const json = (value: unknown): Uint8Array[] => [platform.encodeUtf8(JSON.stringify(value))]
+    const plan = <Item>(kind: EntryKind, items: Item[], bodiesOf: Plan<Item>['bodiesOf']): Plan<Item> => ({
+      kind,
+      items,
+      bodiesOf,
+    })
+    switch (removal.kind) {
+      case 'sessions':
+        return plan('session', [...sessionsMatching(persistent, removal)], (some) =>
+          json(
+            some.flatMap(([key, { stamp }]): Operation[] => [
+              // The first ends a connected session, and the second an offline one.
+              { does: 'end', key, stamp, expiryMs: 0, keepsWill: false },
+              { does: 'expire', key, stamp },
+            ]),
+          ),
+        )
+      case 'retained': {
+        const rows = [...retained.rows()].filter((row) => retained.ownerOf(row) === removal.username)
+        return plan('retained', rows, (some) => some.map((row) => encodeClearOf(row, platform)))
+      }
+      case 'devices': {
+        const offline = presence.recipientsOf(removal.username).flatMap((recipient) => {
+          const since = presence.row(recipient)?.awaySince
+          return since === undefined ? [] : [[recipient, since] as const]
+        })
+        return plan('gone', offline, (devices) =>
+          json({ server: self.publisher, connections: [], devices } satisfies GoneBody),
+        )
+      }
+      case 'groups': {
+        const owned = [...groups.all.values()].filter(({ owner }) => owner === removal.username)
+        return plan('group', owned, (some) =>
+          json(some.map(({ id }): GroupOperation => ({ does: 'delete', group: id }))),
+        )
+      }
+    }
+  }
+}
+
+const maxShownLength = 256
+
+function summaryOf(removal: Removal): string {
+  const shown = (text: string): string => text.slice(0, maxShownLength)
+  if (removal.kind !== 'sessions') return `usage clear ${shown(removal.username)} ${removal.kind}`
+  const { clientId, username, isOffline } = removal
+  return [
+    'sessions delete',
+    ...(clientId === undefined ? [] : [shown(clientId)]),
+    ...(username === undefined ? [] : ['--user', shown(username)]),
+    ...(isOffline === true ? ['--offline'] : []),
+  ].join(' ')
+}

@@ -1,0 +1,94 @@
+/** Logs the operations of all local clients on one table as one entry per turn, and tells when they are committed. */
+import {
+  MalformedMessage,
+  maxPositionTerms,
+  type Check,
+  type EntryKind,
+  type LogIndex,
+  type LogPosition,
+} from '@jwp/protocol'
+import type { SessionParts } from '../sessions/parts.js'
+
+export type OperationBatcherNeeds = SessionParts
+
+/** The number of one of this server's entries; Infinity until it is published. */
+export interface PendingEntry {
+  readonly n: number
+}
+
+export const noWait: PendingEntry = { n: 0 }
+
+const maxEntryLength = 262_144
+
+export class OperationBatcher<Operation extends object> {
+  readonly #needs: OperationBatcherNeeds
+  readonly #kind: EntryKind
+  #operations: (() => Operation | undefined)[] = []
+  #pending = { n: Infinity }
+  /** Its operations of the same turn come first in the log. */
+  follows: { flush(): void } | undefined
+
+  /** @param shape by which every server reads these entries */
+  constructor(
+    needs: OperationBatcherNeeds,
+    kind: EntryKind,
+    private readonly shape: Check<readonly Operation[]>,
+  ) {
+    this.#kind = kind
+    this.#needs = needs
+  }
+
+  get hasPending(): boolean {
+    return this.#operations.length > 0
+  }
+
+  /** Entries up to this number are committed. */
+  get committed(): number {
+    return this.#needs.sessions.appliedNumber(this.#needs.self.publisher)
+  }
+
+  positionAt(index: LogIndex): LogPosition {
+    return this.#needs.log.lineageUpTo(index).slice(-maxPositionTerms)
+  }
+
+  /** @param operation a function is called when the entry is written */
+  add(operation: Operation | (() => Operation | undefined)): PendingEntry {
+    this.#operations.push(typeof operation === 'function' ? operation : () => operation)
+    return this.#pending
+  }
+
+  /** Call before the turn's entries are ordered or forwarded. */
+  flush(): void {
+    if (!this.hasPending) return
+    this.follows?.flush()
+    const { ownEntries, platform, turnChanges } = this.#needs
+    const [operations, pending] = [this.#operations, this.#pending]
+    this.#operations = []
+    this.#pending = { n: Infinity }
+    turnChanges.note()
+    let body = ''
+    const publish = (): void => {
+      pending.n = ownEntries.publish(this.#kind, platform.encodeUtf8(`[${body.slice(1)}]`))
+      body = ''
+    }
+    for (const make of operations) {
+      if (body.length > maxEntryLength) publish()
+      const operation = make()
+      if (operation !== undefined && this.#isReadable(operation)) body += `,${JSON.stringify(operation)}`
+    }
+    publish()
+  }
+
+  /** Servers of every release skip a whole entry for one malformed operation, so none may enter it. */
+  #isReadable(operation: Operation): boolean {
+    try {
+      this.shape([operation], this.#kind)
+      return true
+    } catch (error) {
+      if (!(error instanceof MalformedMessage)) throw error
+      const info = `a change to a ${this.#kind} was not stored: ${error.message}`
+      this.#needs.outbox.report({ event: 'warning', info })
+      return false
+    }
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * Compare-and-set on a topic's retained message. The root decides it while ordering, against the end of its log.
+ *
+ * A conditional message is queued under a topic that nobody can read, and gets its own only if it passes. It keeps its
+ * condition either way, so the next root decides anew if it is truncated.
+ */
+import {
+  EntryRun,
+  filterMatches,
+  metaOf,
+  purgeBodyShape,
+  type Epoch,
+  type LogIndex,
+  type LogRun,
+  type Timestamp,
+} from '@jwp/protocol'
+import { bodyOf } from '../common/keyed-table.js'
+import { conflictsTopic } from '../common/message-codec.js'
+import type { CommonParts } from '../common/parts.js'
+import { decodeChange } from './retained-merge.js'
+import type { Retained } from './retained.js'
+
+/** The timestamp of a retained message; 0: there is none. NaN, which equals nothing: only applying it will tell. */
+type Version = Timestamp
+
+export interface ConditionsNeeds extends Pick<CommonParts, 'commit' | 'log' | 'platform'> {
+  readonly retained: Pick<Retained, 'of'>
+}
+
+export class Conditions {
+  /** By topic, oldest first: the last change that is in the log and not yet applied. */
+  readonly #changes = new Map<string, readonly [LogIndex, Version]>()
+  #purges: (readonly [LogIndex, filter: string])[] = []
+  #scannedUpTo: LogIndex = 0
+  #term: Epoch | undefined
+
+  constructor(private readonly needs: ConditionsNeeds) {}
+
+  /** @returns the next entries of this run for the log: all up to a conditional one, or that one alone, decided */
+  nextOf(run: EntryRun): EntryRun {
+    if (run.retain === undefined && run.topic !== conflictsTopic) return run
+    for (let k = 0; k < run.count; k++) {
+      const { ifLast } = metaOf(run.bodyAt(k), this.needs.platform)
+      if (ifLast === undefined) continue
+      if (k > 0) return run.slice(0, k)
+      const [expected, topic, retain] = ifLast
+      const { publisher, n, kind, body } = run.pendingAt(0)
+      const about = this.#versionOf(topic) === expected ? { topic, retain } : { topic: conflictsTopic }
+      return EntryRun.of({ publisher, n, kind, body, ...about })
+    }
+    return run
+  }
+
+  #versionOf(topic: string): Version {
+    this.#scan()
+    const [changedAt = 0, version] = this.#changes.get(topic) ?? []
+    const current = version ?? this.needs.retained.of(topic)?.timestamp ?? 0
+    const isPurged = this.#purges.some(([index, filter]) => index > changedAt && filterMatches(filter, topic))
+    return isPurged && current !== 0 ? NaN : current
+  }
+
+  #scan(): void {
+    const { log, commit } = this.needs
+    const { applied } = commit
+    if (this.#term !== log.lastEpoch) {
+      this.#term = log.lastEpoch
+      this.#changes.clear()
+      this.#purges = []
+      this.#scannedUpTo = 0
+    }
+    for (const [topic, [index]] of this.#changes) {
+      if (index > applied) break
+      this.#changes.delete(topic)
+    }
+    this.#purges = this.#purges.filter(([index]) => index > applied)
+    let last = Math.max(this.#scannedUpTo, applied)
+    for (const run of log.runsBetween(last + 1, log.last)) this.#note(run, (last += run.count))
+    this.#scannedUpTo = last
+  }
+
+  /** @param last the index of its last entry */
+  #note(run: LogRun, last: LogIndex): void {
+    const { platform } = this.needs
+    const change = (topic: string | undefined, version: Version): void => {
+      if (topic === undefined) return
+      this.#changes.delete(topic)
+      this.#changes.set(topic, [last, version])
+    }
+    if (run.retain !== undefined) {
+      // That of an MQTT session may be a repeat, and void.
+      const isCertain = metaOf(run.bodyAt(run.count - 1), platform).session === undefined
+      return change(run.topic, run.retain === 'keep' ? run.lastTimestamp : isCertain ? 0 : NaN)
+    }
+    if (run.kind !== 'retained' && run.kind !== 'purge') return
+    for (let k = 0; k < run.count; k++) {
+      const purge = run.kind === 'purge' ? bodyOf(run.entryAt(k), purgeBodyShape, platform) : undefined
+      if (purge !== undefined) this.#purges.push([last, purge.filter])
+      else change(decodeChange(run.bodyAt(k), platform)?.topic, NaN)
+    }
+  }
+}

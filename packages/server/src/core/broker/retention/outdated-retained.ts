@@ -1,0 +1,21 @@
+/** Clears a retained message whose successor did not fit, since late subscribers would take it for the current value. */
+import type { LogIndex } from '@jwp/protocol'
+import type { CommonParts } from '../common/parts.js'
+import type { Retained } from './retained.js'
+import { encodeClearOf } from './retained-merge.js'
+
+type OutdatedNeeds = CommonParts & { readonly retained: Pick<Retained, 'of'> }
+
+/** Call before the successor is published. Subscribers are not told, as an empty message would mean "deleted" to them. */
+export function clearOutdated(needs: OutdatedNeeds, topic: string): void {
+  const { retained, levelGate, ownEntries, turnChanges, platform } = needs
+  const clearBefore = (index: LogIndex): void => {
+    const row = retained.of(topic)
+    if (row === undefined || row.index >= index || levelGate.open('retained') !== undefined) return
+    ownEntries.publish('retained', encodeClearOf(row, platform))
+  }
+  turnChanges.note()
+  clearBefore(Infinity)
+  // An older value may still be on its way to the log.
+  ownEntries.publish('barrier', new Uint8Array(0), clearBefore)
+}

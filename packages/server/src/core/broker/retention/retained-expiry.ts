@@ -1,0 +1,45 @@
+/** The root clears retained messages that are past their own expiry, which frees their space. */
+import { unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
+import type { CommonParts } from '../common/parts.js'
+import type { Retained } from './retained.js'
+import { encodeClearOf } from './retained-merge.js'
+
+export interface RetainedExpiryNeeds extends CommonParts {
+  readonly retained: Pick<Retained, 'expiring'>
+  /** By the monotonic clock, so that a wall clock that jumps ahead clears nothing early. */
+  readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
+}
+
+const checkEveryMs = 1_000
+/** A check visits every row that can expire, so the next one waits in proportion. */
+const rowsPerMs = 20
+const maxClears = 4_096
+
+export class RetainedExpiry {
+  #nextMs = 0
+  #isInFlight = false
+
+  constructor(private readonly needs: RetainedExpiryNeeds) {}
+
+  tick(): void {
+    const { time, retained, archive, wallClock, levelGate, ownEntries, platform } = this.needs
+    if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
+    this.#nextMs = time.nowMs + Math.max(checkEveryMs, retained.expiring.size / rowsPerMs)
+    if (levelGate.needsOperator('retained')) return
+    let clears = 0
+    for (const [{ topic, timestamp }, lifetimeMs] of retained.expiring) {
+      if (unixMsOfTimestamp(timestamp) + lifetimeMs > wallClock.hybridMs) continue
+      if (timestamp > archive.ages.olderThan(lifetimeMs)) continue
+      if (clears++ === maxClears || levelGate.open('retained') !== undefined) break
+      this.#isInFlight = true
+      ownEntries.publish('retained', encodeClearOf({ topic, timestamp }, platform))
+    }
+    if (this.#isInFlight) ownEntries.publish('barrier', new Uint8Array(0), () => (this.#isInFlight = false))
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const { role, retained, time } = this.needs
+    const isNeeded = role.isRoot && retained.expiring.size > 0 && !this.#isInFlight
+    return isNeeded ? Math.max(this.#nextMs, time.nowMs) : undefined
+  }
+}

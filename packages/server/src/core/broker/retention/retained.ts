@@ -1,0 +1,385 @@
+/**
+ * Projection of each topic's retained message, independent of log retention. It never evicts: messages over the size
+ * limit are rejected when published.
+ */
+import {
+  isExactFilter,
+  metaOf,
+  purgeBodyShape,
+  retainedRowShape,
+  userOfLine,
+  type LogEntry,
+  type LogIndex,
+  type LogRun,
+  type Platform,
+  type RetainedRow,
+} from '@jwp/protocol'
+import type { Restart, TableChanges, Tables } from '../../replication/services.js'
+import { bodyOf } from '../common/keyed-table.js'
+import {
+  keyed,
+  type DroppedEntries,
+  type Republish,
+  type StoredTable,
+  type TableProjection,
+} from '../common/projection.js'
+import { lifetimeMsOf } from '../common/lifetime.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { Usage } from '../quotas/usage.js'
+import type { Purges } from './purges.js'
+import type { RetainedClears, Source } from './retained-clears.js'
+import type { RetainedChange } from '../common/retained-change.js'
+import { decodeChange } from './retained-merge.js'
+import { TopicTree } from '../common/topic-tree.js'
+import { levelFour } from '../common/level-four.js'
+
+export interface RetainedNeeds {
+  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly persistent: { readonly voids: ReadonlySet<LogIndex> }
+  readonly purges: Pick<Purges, 'upTo'>
+  readonly clusterLevel: { readonly inLog: number }
+  readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
+}
+
+/** A change of a topic's retained message, for undo. */
+interface Step {
+  readonly index: LogIndex
+  readonly topic: string
+  readonly row: RetainedRow | undefined
+  readonly before: RetainedRow | undefined
+}
+
+/** Counted per row, so that the size limit also holds for small messages. */
+const rowOverheadBytes = 256
+
+export const retainedTable: StoredTable<RetainedRow> = {
+  name: 'retained',
+  layout: 'map',
+  label: 'the retained message of',
+  check: (value) => retainedRowShape(value, 'retained'),
+  toRecords: ({ retained }) => keyed(retained, ({ topic }) => topic),
+  fromRecords: (records) => ({ retained: records.map(([, row]) => row).sort((a, b) => a.index - b.index) }),
+  writes: ({ retained }) => retained,
+}
+
+export class Retained implements TableProjection {
+  /** By the user that published each message: their size, and the heap that their topics take. */
+  readonly usage = { bytes: new Usage(), topics: new Usage() }
+  /** The lifetimes of the rows that have one, in milliseconds. */
+  readonly expiring = new Map<RetainedRow, number>()
+  /** In log order. */
+  #rows = new Map<string, RetainedRow>()
+  /** Undo steps within the retained log, oldest first. */
+  #steps: Step[] = []
+  #bytes = 0
+  #orders = 0
+  #tree = new TopicTree<RetainedRow>()
+  #changes = 0
+  #settled: LogIndex = 0
+  /** Topics whose last change was truncated. It will be logged again, and needs no merge. */
+  readonly #undone = new Set<string>()
+  /** By topic: what this server had before a snapshot, and the log may lack. */
+  readonly #unmerged = new Map<string, RetainedChange>()
+
+  constructor(private readonly needs: RetainedNeeds) {}
+
+  get size(): number {
+    return this.#rows.size
+  }
+
+  /** Approximate memory use. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Changes when iterators from `rows` become invalid. */
+  get orders(): number {
+    return this.#orders
+  }
+
+  /**
+   * In log order. Rows added during iteration come last.
+   * @param filters leave out most rows that do not match; rows may repeat, or be replaced already
+   */
+  *rows(filters?: readonly string[]): Generator<RetainedRow> {
+    for (let seen = -1; seen !== this.#changes;) {
+      const isFirst = seen === -1
+      seen = this.#changes
+      const few = filters && this.#fewMatches(filters)
+      if (few === undefined) return yield* this.#rows.values()
+      yield* few
+      // One more lookup finds what was added meanwhile. Constant updates must not keep a reader here for ever.
+      if (!isFirst) return
+    }
+  }
+
+  get hasUnmerged(): boolean {
+    for (const change of this.#unmerged.values()) {
+      if (this.#isNewer(change)) return true
+      this.#unmerged.delete(change.topic)
+    }
+    return false
+  }
+
+  takeUnmerged(): RetainedChange | undefined {
+    if (!this.hasUnmerged) return undefined
+    const [change] = this.#unmerged.values()
+    this.#unmerged.delete(change!.topic)
+    return change
+  }
+
+  of(topic: string): RetainedRow | undefined {
+    return this.#rows.get(topic)
+  }
+
+  /** In log order. */
+  matching(filter: string): RetainedRow[] {
+    return [...this.#tree.matching(filter)].sort((a, b) => a.index - b.index)
+  }
+
+  /** False: no readable topic matches. It gives up after a few hundred that are not. */
+  mayMatch(filter: string, mayRead: (topic: string) => boolean = () => true): boolean {
+    if (isExactFilter(filter)) return this.#rows.has(filter) && mayRead(filter)
+    let left = 256
+    for (const { topic } of this.#tree.matching(filter)) if (--left === 0 || mayRead(topic)) return true
+    return false
+  }
+
+  ownerOf({ line }: RetainedRow): string {
+    return userOfLine(line, this.needs.platform)
+  }
+
+  /** The table as it was at `index`, in log order. */
+  rowsAt(index: LogIndex): RetainedRow[] {
+    return [...this.#tableAt(index).values()]
+  }
+
+  /** Changes within the retained log, up to `index`. */
+  changesUpTo(index: LogIndex): (readonly [topic: string, row: RetainedRow | undefined])[] {
+    const changes = new Map<string, RetainedRow | undefined>()
+    for (const step of this.#steps) {
+      if (step.index > index) break
+      changes.set(step.topic, step.row)
+    }
+    return [...changes]
+  }
+
+  applyActivities(run: LogRun, first: LogIndex): void {
+    if (run.retain === undefined) return
+    for (let k = this.needs.persistent.voids.has(first) ? 1 : 0; k < run.count; k++) {
+      const source = this.#sourceOf(run.bodyAt(k))
+      if (source === undefined || !this.#isOvertaken(run.topic!, source))
+        this.#change(first + k, run.topic!, rowOf(run, k, first + k), run.firstTimestamp + k, source)
+    }
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    if (entry.kind === 'purge') this.#purge(entry, index)
+    else if (entry.kind === 'retained') this.#merge(entry, index)
+  }
+
+  truncateTo(end: LogIndex): void {
+    if ((this.#steps.at(-1)?.index ?? 0) <= end) return
+    for (const { index, topic } of this.#steps) if (index > end) this.#undone.add(topic)
+    this.#replace(this.#tableAt(end))
+    this.#steps = this.#steps.filter(({ index }) => index <= end)
+  }
+
+  settle(settled: LogIndex): void {
+    this.#settled = settled
+    if ((this.#steps[0]?.index ?? Infinity) > settled) return
+    const after = this.#steps.findIndex(({ index }) => index > settled)
+    this.#steps.splice(0, after === -1 ? this.#steps.length : after)
+  }
+
+  snapshotAt(index: LogIndex): Partial<Tables> {
+    return { retained: this.rowsAt(index) }
+  }
+
+  changesFor({ upTo }: DroppedEntries, { retained = [] }: Partial<TableChanges>): Partial<TableChanges> {
+    return { retained: [...retained, ...this.changesUpTo(upTo)] }
+  }
+
+  /** What only this side of a long partition had is published again. The newest original timestamp wins. */
+  beforeSnapshot({ retainedMerge }: Republish): () => void {
+    return () => retainedMerge.keep(this)
+  }
+
+  /** Must precede the restart of the clears. */
+  restart(restart: Restart): void {
+    const { retained, index } = restart.base
+    if (restart.common < this.#settled)
+      for (const change of this.#changesSince(restart))
+        if (!this.#undone.has(change.topic)) this.#unmerged.set(change.topic, change)
+    this.#undone.clear()
+    this.#settled = index
+    for (const row of retained) detachLine(row)
+    this.#replace(new Map(retained.map((row) => [row.topic, row])))
+    this.#steps = []
+  }
+
+  /** Our changes after the common prefix. Later ones supersede earlier ones. */
+  *#changesSince({ base, common }: Restart): Generator<RetainedChange> {
+    // A shared row that we lack was cleared here, even if the time of that is not recorded.
+    for (const { topic, index, timestamp } of base.retained)
+      if (index <= common && !this.#rows.has(topic)) yield { topic, timestamp }
+    for (const [topic, { index, timestamp }] of this.needs.clears.rows)
+      if (index > common) yield { topic, timestamp }
+    const logged = new Map(base.marks)
+    for (const row of this.#rows.values())
+      if (row.index > common && (row.isMerged === true || row.n > (logged.get(row.publisher) ?? 0)))
+        yield { topic: row.topic, timestamp: row.timestamp, message: row }
+  }
+
+  /** Of equal timestamps a clear wins, so a change that arrives twice has no second effect. */
+  #isNewer({ topic, timestamp, message }: RetainedChange): boolean {
+    const { clears, purges } = this.needs
+    const row = this.#rows.get(topic)
+    const lead = leadOf(message, row)
+    if (lead !== undefined) return lead > 0 && timestamp > purges.upTo(topic)
+    if (row !== undefined && timestamp <= row.timestamp)
+      return timestamp === row.timestamp && message === undefined
+    return timestamp > Math.max(clears.rows.get(topic)?.timestamp ?? 0, purges.upTo(topic))
+  }
+
+  #merge({ body, epoch }: LogEntry, index: LogIndex): void {
+    const change = decodeChange(body, this.needs.platform)
+    if (change === undefined || !this.#isNewer(change)) return
+    const { topic, timestamp, message } = change
+    this.#change(
+      index,
+      topic,
+      message && { topic, ...message, epoch, index, timestamp, isMerged: true },
+      timestamp,
+    )
+  }
+
+  #purge(entry: LogEntry, index: LogIndex): void {
+    const purge = bodyOf(entry, purgeBodyShape, this.needs.platform)
+    if (purge === undefined) return
+    for (const { topic, timestamp } of [...this.#tree.matching(purge.filter)])
+      if (timestamp <= purge.before) this.#put(index, topic, undefined)
+  }
+
+  #sourceOf(body: Uint8Array): Source | undefined {
+    const { session, origin, stamp = origin?.[0] } = metaOf(body, this.needs.platform)
+    if (session === undefined || stamp === undefined || this.needs.clusterLevel.inLog < levelFour)
+      return undefined
+    return [session, stamp]
+  }
+
+  /** A later connection of the same client has changed the topic, before a merge brought this message. */
+  #isOvertaken(topic: string, [session, stamp]: Source): boolean {
+    const row = this.#rows.get(topic)
+    const last = row === undefined ? this.needs.clears.rows.get(topic)?.source : this.#sourceOf(row.line)
+    return last?.[0] === session && last[1] > stamp
+  }
+
+  #change(
+    index: LogIndex,
+    topic: string,
+    row: RetainedRow | undefined,
+    timestamp: number,
+    source?: Source,
+  ): void {
+    if (row === undefined) this.needs.clears.cleared(index, topic, timestamp, source)
+    else this.needs.clears.replaced(index, topic)
+    const ours = this.#unmerged.get(topic)
+    if (ours !== undefined && (leadOf(row, ours.message) ?? timestamp - ours.timestamp) > 0)
+      this.#unmerged.delete(topic)
+    this.#put(index, topic, row)
+  }
+
+  /** Undefined: so many rows match that a scan, which can pause, is better than sorting them. */
+  #fewMatches(filters: readonly string[]): RetainedRow[] | undefined {
+    const most = Math.max(1_024, this.#rows.size / 16)
+    const found = new Set<RetainedRow>()
+    for (const filter of filters)
+      for (const row of this.#tree.matching(filter)) if (found.add(row).size > most) return undefined
+    return [...found].sort((a, b) => a.index - b.index)
+  }
+
+  #put(index: LogIndex, topic: string, row: RetainedRow | undefined): void {
+    const before = this.#rows.get(topic)
+    this.#undone.delete(topic)
+    if (row === before) return
+    if (row !== undefined) detachLine(row)
+    this.#changes++
+    this.#steps.push({ index, topic, row, before })
+    const isSameOwner = this.#count(row, 1) === this.#count(before, -1)
+    // A larger message for this topic may still be in flight.
+    this.usage.bytes.settle(topic, row && bytesOf(row) - (isSameOwner ? bytesOf(before) : 0))
+    this.usage.topics.settle(topic)
+    if (row === undefined) this.#tree.delete(topic)
+    else this.#tree.set(topic, row)
+    // Delete first, to keep the map in log order.
+    this.#rows.delete(topic)
+    if (row !== undefined) this.#rows.set(topic, row)
+  }
+
+  #tableAt(index: LogIndex): Map<string, RetainedRow> {
+    const rows = new Map(this.#rows)
+    let isOrdered = true
+    for (let k = this.#steps.length - 1; k >= 0 && this.#steps[k]!.index > index; k--) {
+      const { topic, before } = this.#steps[k]!
+      rows.delete(topic)
+      if (before !== undefined) rows.set(topic, before)
+      isOrdered = false
+    }
+    return isOrdered ? rows : new Map([...rows].sort(([, a], [, b]) => a.index - b.index))
+  }
+
+  #replace(rows: Map<string, RetainedRow>): void {
+    for (const [topic, row] of this.#rows) if (rows.get(topic) !== row) this.#count(row, -1)
+    for (const [topic, row] of rows) if (this.#rows.get(topic) !== row) this.#count(row, 1)
+    this.#rows = rows
+    this.#orders++
+    this.#tree = new TopicTree()
+    for (const row of rows.values()) this.#tree.set(row.topic, row)
+  }
+
+  /** @returns its owner */
+  #count(row: RetainedRow | undefined, sign: 1 | -1): string | undefined {
+    if (row === undefined) return undefined
+    const owner = this.ownerOf(row)
+    const { ttl } = metaOf(row.line, this.needs.platform)
+    if (ttl !== undefined && sign === 1) this.expiring.set(row, lifetimeMsOf(ttl))
+    else if (ttl !== undefined) this.expiring.delete(row)
+    this.#bytes += sign * bytesOf(row)
+    this.usage.bytes.add(owner, sign * bytesOf(row))
+    this.usage.topics.add(owner, sign * heapCosts.retainedTopic(row.topic))
+    return owner
+  }
+}
+
+type Numbered = Pick<RetainedRow, 'n' | 'publisher'> | undefined
+
+/**
+ * By how many messages one follows another of the same publisher. This outranks their timestamps: a publisher that
+ * changed sides may have had an old message ordered late.
+ */
+const leadOf = (one: Numbered, other: Numbered): number | undefined =>
+  one !== undefined && one.publisher === other?.publisher ? one.n - other.n : undefined
+
+function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined {
+  if (run.retain === 'clear') return undefined
+  const { publisher, epoch, firstN, firstTimestamp, topic } = run
+  return {
+    ...{ topic: topic!, line: run.bodyAt(k), publisher, epoch, index },
+    n: firstN + k,
+    timestamp: firstTimestamp + k,
+  }
+}
+
+/** Copies the line, so that it does not pin the buffer of its run. */
+function detachLine(row: RetainedRow): void {
+  const { line } = row
+  if (line.length < line.buffer.byteLength) (row as { line: Uint8Array }).line = new Uint8Array(line)
+}
+
+/** As counted against `--retained-bytes`. */
+export const retainedBytesFor = (topic: string, lineBytes: number): number =>
+  topic.length + lineBytes + rowOverheadBytes
+
+const bytesOf = (row: RetainedRow | undefined): number =>
+  row === undefined ? 0 : retainedBytesFor(row.topic, row.line.length)

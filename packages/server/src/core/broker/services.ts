@@ -1,0 +1,64 @@
+/** All that a protocol adapter sees of the broker, besides `common/`. */
+import type { Broker } from './create-broker.js'
+
+export { Membership } from './groups/membership.js'
+export type { Slice } from './history/chunks.js'
+export type { Holder } from './logins/session-admission.js'
+export { noWait, type PendingEntry } from './persistent/operation-batcher.js'
+export { isShared, type Assignment, type Operation, type ProgressRow } from './persistent/rows.js'
+export type { FormerRow, SubscriptionOptions, SubscriptionRow, WillRow } from './persistent/rows.js'
+export { heapCosts, textBytes } from './quotas/heap-costs.js'
+export { fairRoom } from './quotas/quota.js'
+export { Usage } from './quotas/usage.js'
+
+type Parts = Broker['parts']
+type Only<Name extends keyof Parts, Member extends keyof Parts[Name]> = Pick<Parts[Name], Member>
+
+/** Connections and logins, and the memory that they take. */
+export interface ClientServices {
+  readonly clients: Only<'clients', 'opened' | 'publishBatch' | 'receive'>
+  readonly sessions: Only<'sessions', 'close' | 'get'>
+  readonly directory: Only<'directory', 'find'>
+  readonly readFlow: Only<'readFlow', 'isPausedByServer' | 'pause' | 'resume'>
+  readonly role: Only<'role', 'isDraining'>
+  readonly draining: Only<'draining', 'takeSpareSlots'>
+  readonly connectionUsage: Only<'connectionUsage', 'add' | 'hasTakenOver' | 'setQueued'>
+  readonly quotas: Only<'quotas', 'connectionMemory' | 'mqttPacketIds' | 'mqttQueues'>
+}
+
+export interface PublishServices {
+  readonly publishing: Only<'publishing', 'acceptWill' | 'publishEvenIfFull' | 'publishWill'>
+  readonly backpressure: Only<'backpressure', 'applyToChanges'>
+}
+
+/** Subscriptions, and the streams that deliver them. */
+export interface StreamServices {
+  readonly streams: Only<
+    'streams',
+    'hold' | 'isBlocked' | 'isDeduplicating' | 'join' | 'position' | 'release' | 'rewind'
+  >
+  readonly topicReaders: Only<'topicReaders', 'add' | 'remove'>
+  readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter'>
+  readonly policies: Only<'policies', 'purgedUpTo'>
+  readonly retained: Only<'retained', 'matching' | 'of'>
+  readonly commit: Only<'commit', 'applied'>
+  readonly log: Only<'log', 'activitiesBetween' | 'base' | 'runFrom'>
+  readonly wallClock: Only<'wallClock', 'hybridMs'>
+}
+
+export interface PersistentSessionServices {
+  readonly persistent: Only<
+    'persistent',
+    'all' | 'connectedAt' | 'formerOf' | 'get' | 'onChanged' | 'onLost' | 'sessions'
+  >
+  readonly isolation: Only<'isolation', 'holdsAcknowledgements' | 'isSuspected'>
+  readonly levelGate: Only<'levelGate', 'open'>
+  readonly sessionOperations: Only<'sessionOperations', 'add' | 'committed' | 'positionAt'>
+  readonly admission: Parts['admission']
+}
+
+export interface GroupServices {
+  readonly members: Only<'members', 'join' | 'leave' | 'whenRulesChange'>
+  readonly groups: Only<'groups', 'all' | 'idOf'>
+  readonly groupReports: Only<'groupReports', 'hasMissedFor'>
+}

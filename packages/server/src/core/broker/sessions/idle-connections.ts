@@ -1,0 +1,47 @@
+/** Connections that do not log in count against no user, so they give way when the server is nearly full. */
+import { unavailable } from '@jwp/protocol'
+import type { Decisions } from './decisions.js'
+import type { ReadFlow } from './read-flow.js'
+import type { Sessions } from './sessions.js'
+import { connectionsIn } from '../quotas/quotas.js'
+import type { CommonParts } from '../common/parts.js'
+
+export interface IdleConnectionsNeeds extends Pick<CommonParts, 'options' | 'time'> {
+  readonly sessions: Pick<Sessions, 'all' | 'refuse' | 'count'>
+  readonly decisions: Pick<Decisions, 'of'>
+  readonly readFlow: Pick<ReadFlow, 'isPaused'>
+}
+
+const logInWithinMs = 2_000
+const checkEveryMs = 1_000
+
+export class IdleConnections {
+  #checkedMs = -Infinity
+
+  constructor(private readonly needs: IdleConnectionsNeeds) {}
+
+  /** The oldest go first. */
+  tick(): void {
+    const { time, sessions, decisions, readFlow } = this.needs
+    if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
+    this.#checkedMs = time.nowMs
+    const why = unavailable('this server is nearly full, and this connection has not logged in')
+    for (const client of [...sessions.all()]) {
+      if (!this.#isCrowded || time.nowMs - client.openedMs < logInWithinMs) return
+      if (client.member !== undefined || decisions.of(client) !== undefined || readFlow.isPaused(client))
+        continue
+      sessions.refuse(client, 'login', why, { kind: 'login' })
+    }
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#isCrowded ? Math.max(this.#checkedMs + checkEveryMs, this.needs.time.nowMs) : undefined
+  }
+
+  /** A limit below 16 has no reserve. */
+  get #isCrowded(): boolean {
+    const { maxConnections, quotaMemoryBytes = Infinity } = this.needs.options.limits
+    const limit = maxConnections ?? connectionsIn(quotaMemoryBytes)
+    return this.needs.sessions.count > Math.ceil((15 * limit) / 16)
+  }
+}

@@ -1,0 +1,23 @@
+/** What the folders above `sessions/` build on. */
+import type { CommonParts } from '../common/parts.js'
+import type { Quotas } from '../quotas/quotas.js'
+import type { ConnectionUsage } from './connection-usage.js'
+import type { Decisions } from './decisions.js'
+import type { LoginEnds } from './login-ends.js'
+import type { ReadFlow } from './read-flow.js'
+import type { SessionCursors } from './session-cursors.js'
+import type { Sessions } from './sessions.js'
+import type { Takeovers } from './takeovers.js'
+import type { TopicReaders } from './topic-readers.js'
+
+export interface SessionParts extends CommonParts {
+  readonly quotas: Quotas
+  readonly sessions: Sessions
+  readonly decisions: Decisions
+  readonly readFlow: ReadFlow
+  readonly connectionUsage: ConnectionUsage
+  readonly topicReaders: TopicReaders
+  readonly cursors: SessionCursors
+  readonly takeovers: Takeovers
+  readonly loginEnds: LoginEnds
+}

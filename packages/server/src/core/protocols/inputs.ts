@@ -1,0 +1,30 @@
+/** The inputs that a protocol adapter decodes. */
+import type { ActivityLines, ClientId, ClientLine } from '@jwp/protocol'
+import type { ClientOpening } from '../broker/common/client-state.js'
+import type { ClientPacket } from './mqtt/packets.js'
+
+export type ClientInput =
+  /** A client has connected. The `write-utf` dialect sends numbers as strings. */
+  | (ClientOpening & {
+      readonly type: 'client-opened'
+      readonly dialect: 'lines' | 'write-utf' | 'mqtt'
+      /** Publish-only: it receives no messages, and its user does not count as online. */
+      readonly isVisitor?: boolean
+      /** It cannot follow a redirect, so it is never moved for balance. */
+      readonly isPinned?: boolean
+    })
+  /** One line from `readClientLine`, including ACTIVITY_MESSAGE. An activity given only in `value` is serialised. */
+  | ({ readonly type: 'client-line'; readonly client: ClientId } & ClientLine)
+  /** All complete packets of one read. `aliasBytes`: the heap that the client's topic aliases take after them. */
+  | {
+      readonly type: 'mqtt-packets'
+      readonly client: ClientId
+      readonly packets: readonly ClientPacket[]
+      readonly aliasBytes?: number
+    }
+  /** The answer to `mqtt-sample`: payloads by topic. */
+  | { readonly type: 'mqtt-sampled'; readonly sample: ReadonlyMap<string, string> }
+  /** A batch from `readActivityLines`; equivalent to one `client-line` each. */
+  | { readonly type: 'client-activities'; readonly client: ClientId; readonly lines: ActivityLines }
+
+export type ClientInputOf<Type extends ClientInput['type']> = Extract<ClientInput, { type: Type }>

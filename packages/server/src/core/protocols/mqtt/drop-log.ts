@@ -1,0 +1,39 @@
+/** Counts and logs the messages and wills that are dropped, or delivered without being retained. */
+import type { Shared } from '../../base/shared.js'
+import type { ClientOutput } from '../../broker/common/client-outbox.js'
+import { isBridgeState } from './receiving.js'
+import type { Rejection } from './refusals.js'
+
+/** Every bridge has a state, which its operator may not want. */
+const bridgeStatesEveryMs = 3_600_000
+
+export class DropLog {
+  dropped = 0
+  /** What has been logged for each connection. */
+  readonly #logged = new WeakMap<object, Set<string>>()
+  #bridgeStatesMs = -Infinity
+
+  constructor(private readonly needs: Pick<Shared, 'time'> & { readonly outbox: ClientOutput }) {}
+
+  /** Logs each kind once per connection. */
+  add(
+    from: { readonly clientId: string },
+    what: 'a message' | 'the will',
+    topic: string,
+    why: Rejection,
+  ): void {
+    const { outbox, time } = this.needs
+    if (why.isDelivered !== true) this.dropped++
+    const kind = why.isDelivered === true ? `delivered but did not retain ${what}` : `dropped ${what}`
+    if (isBridgeState(topic)) {
+      if (time.nowMs < this.#bridgeStatesMs) return
+      this.#bridgeStatesMs = time.nowMs + bridgeStatesEveryMs
+    } else {
+      const logged = this.#logged.get(from) ?? new Set()
+      if (logged.has(kind)) return
+      this.#logged.set(from, logged.add(kind))
+    }
+    const who = JSON.stringify(from.clientId.slice(0, 64))
+    outbox.report({ event: 'warning', info: `${kind} of the MQTT client ${who}: ${why.info}` })
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Whether a connection still holds its session in the log. The other side of a partition ends the sessions of this
+ * server, so after the merge a connection that has lived through it takes its session back.
+ */
+import { noWait, type PendingEntry } from '../../broker/services.js'
+import type { ClientState } from '../../broker/common/client-state.js'
+import type { Connecting } from './connecting.js'
+import type { MqttNeeds } from './needs.js'
+import { reasons } from './packets.js'
+import type { Rejection } from './refusals.js'
+import type { Session } from './session.js'
+import { levelFourKind } from '../../broker/common/level-four.js'
+
+/** How long a client that must reconnect after a merge may take to acknowledge what it has been sent. */
+const settleWithinMs = 30_000
+
+const takenOver: Rejection = { reason: reasons.takenOver, info: 'another connection has this client id' }
+const ended: Rejection = {
+  reason: reasons.unspecified,
+  info: 'an operator has deleted the session, or the cluster has ended it while this server was partitioned',
+}
+const willIsOut: Rejection = {
+  reason: reasons.unspecified,
+  info: 'the cluster has published the will while this server was partitioned',
+}
+
+export class Tenure {
+  /** The root has ended this connection in the log. */
+  isLost = false
+  /** While a truncation has undone this entry, the table does not show the connection. */
+  #entry: PendingEntry = noWait
+  #closesByMs: number | undefined
+
+  constructor(
+    private readonly needs: MqttNeeds,
+    private readonly client: ClientState,
+    private readonly connecting: Connecting,
+  ) {}
+
+  accepted(): void {
+    this.#entry = { n: this.needs.sessionOperations.committed }
+  }
+
+  /** @returns why the connection must close. `open`: ask again after the next turn */
+  check(session: Session | undefined, isAfterSnapshot: boolean): Rejection | 'open' | undefined {
+    const { persistent, sessionOperations } = this.needs
+    const { key, stamp, will } = this.connecting
+    const row = persistent.sessions.get(key)
+    if (row !== undefined && row.stamp > stamp) return takenOver
+    if (this.#entry.n > sessionOperations.committed) return 'open'
+    // A lower stamp is from before a truncation; this connection's entry will be applied again.
+    if (session === undefined && !isAfterSnapshot && row !== undefined && row.stamp < stamp) return undefined
+    const isOurs = row?.stamp === stamp
+    if (!isOurs || row.endedAt !== undefined) {
+      const isLost = this.isLost || (isOurs && row.previous === stamp)
+      return isLost && session !== undefined && this.#rejoin() ? 'open' : ended
+    }
+    if (this.#closesByMs === undefined || will === undefined || persistent.get(key, 'w', stamp))
+      return undefined
+    // Its will is out. Only a new connection makes the client announce itself again.
+    return this.#isSettled(session!) ? willIsOut : 'open'
+  }
+
+  #rejoin(): boolean {
+    const { levelGate, sessionOperations, time } = this.needs
+    if (levelGate.open(levelFourKind) !== undefined) return false
+    const { key, stamp, identity } = this.connecting
+    this.isLost = false
+    this.#closesByMs = time.nowMs + settleWithinMs
+    this.#entry = sessionOperations.add({
+      does: 'connect',
+      key,
+      stamp,
+      isClean: false,
+      isAgain: true,
+      ...identity,
+    })
+    return true
+  }
+
+  /** The stream has passed what the client got before the merge, so the next connection will not repeat that. */
+  #isSettled({ sending }: Session): boolean {
+    const { streams, time } = this.needs
+    const isIdle = sending.queued + sending.inFlight === 0 && !streams.isDeduplicating(this.client.id)
+    return isIdle || time.nowMs >= this.#closesByMs!
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * The cluster's feature level, which determines the entry kinds that its log may hold. It is the highest level that any
+ * entry needs, and never decreases.
+ */
+import { EntryRun, levelNeededBy, type LogEntry, type LogIndex } from '@jwp/protocol'
+import type { LogProjection, Restart } from './log-projection.js'
+import type { Shared } from '../../base/shared.js'
+
+export class ClusterLevel implements LogProjection {
+  /** The level at the log's base. */
+  #base = 1
+  /** The increases since the base. */
+  #steps: (readonly [index: LogIndex, level: number])[] = []
+  #highest = 1
+
+  constructor(private readonly needs: Pick<Shared, 'platform'>) {}
+
+  /** The highest level seen. The log may lag behind it, briefly or after a merge. */
+  get now(): number {
+    return this.#highest
+  }
+
+  /** The level according to the applied log. */
+  get inLog(): number {
+    return this.#steps.at(-1)?.[1] ?? this.#base
+  }
+
+  at(index: LogIndex): number {
+    return this.#steps.findLast(([from]) => from <= index)?.[1] ?? this.#base
+  }
+
+  /** A current or joining neighbour has a log of this level. */
+  saw(level: number): void {
+    this.#highest = Math.max(this.#highest, level)
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    const level = levelNeededBy([EntryRun.of(entry)], this.needs.platform)
+    if (level <= this.inLog) return
+    this.#steps.push([index, level])
+    this.saw(level)
+  }
+
+  truncateTo(end: LogIndex): void {
+    this.#steps = this.#steps.filter(([index]) => index <= end)
+  }
+
+  settle(settled: LogIndex): void {
+    if ((this.#steps[0]?.[0] ?? Infinity) > settled) return
+    this.#base = this.at(settled)
+    this.#steps = this.#steps.filter(([index]) => index > settled)
+  }
+
+  restart({ base }: Restart): void {
+    this.#base = base.level ?? 1
+    this.#steps = []
+    this.saw(this.#base)
+  }
+}

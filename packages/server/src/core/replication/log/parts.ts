@@ -1,0 +1,9 @@
+/** What the components that publish or store entries build on. */
+import type { OwnEntries } from './own-entries.js'
+import type { TreeParts } from '../parts.js'
+import type { Persistence } from '../storage/persistence.js'
+
+export interface LogParts extends TreeParts {
+  readonly persistence: Persistence
+  readonly ownEntries: OwnEntries
+}

@@ -1,0 +1,185 @@
+/**
+ * This server's knowledge of the cluster's record, and its requests to the clock that keeps it. One request is open at
+ * a time. Callers repeat theirs until the record shows the outcome, since one without an answer may still be applied.
+ */
+import {
+  recordProofText,
+  type ClusterRecord,
+  type MemberId,
+  type RecordResult,
+  type RecordWrite,
+  type Standing,
+} from '@jwp/protocol/internal'
+import { ClockChoice } from '../log/clock-choice.js'
+import type { LogParts } from '../log/parts.js'
+import type { StrictState } from '../storage/store-change.js'
+
+export interface RecordAnswer extends Omit<RecordResult, 'type'> {
+  readonly type: 'record-answered'
+}
+
+interface Request {
+  readonly nonce: number
+  readonly askedMs: number
+  readonly deadlineMs: number
+  readonly isWrite: boolean
+  /** An answer must not be older than this. */
+  readonly known: StrictState
+}
+
+export interface ArbiterNeeds extends LogParts {
+  readonly freshKey: string
+}
+
+export class Arbiter {
+  /** The newest known record of this cluster. */
+  record: ClusterRecord | undefined
+  /** What the clock had at the last request, of whichever cluster. Undefined: that request failed, or none was made. */
+  shown: { readonly record: ClusterRecord | undefined } | undefined
+  /** Why the record cannot be changed. */
+  trouble: string | undefined
+  #request: Request | undefined
+  #nextNonce = 1
+  #endedMs = -Infinity
+  #notBeforeMs = 0
+  readonly #clocks: ClockChoice
+
+  constructor(private readonly needs: ArbiterNeeds) {
+    this.#clocks = new ClockChoice(needs.options.clock)
+  }
+
+  get state(): StrictState {
+    const { persistence, self, freshKey } = this.needs
+    return (persistence.strict ??= { member: self.id, key: freshKey, version: 0, term: 0 })
+  }
+
+  get member(): MemberId {
+    return this.state.member
+  }
+
+  /** Undefined: this folder has not belonged to a strict cluster yet. */
+  get cluster(): string | undefined {
+    return this.state.version === 0 ? undefined : this.#hashedKey
+  }
+
+  get #hashedKey(): string {
+    return this.needs.platform.sha256Hex(this.state.key)
+  }
+
+  /** Reads the record, unless that was done within this time. */
+  refresh(everyMs: number): void {
+    if (this.needs.time.nowMs >= (this.refreshAtMs(everyMs) ?? Infinity)) this.#ask(undefined)
+  }
+
+  refreshAtMs(everyMs: number): number | undefined {
+    return this.#request === undefined ? Math.max(this.#notBeforeMs, this.#endedMs + everyMs) : undefined
+  }
+
+  /** Does nothing while another write is open, or shortly after a failure. */
+  write(ifVersion: number, record: Omit<ClusterRecord, 'cluster'>): void {
+    const { time, platform, self } = this.needs
+    if (this.#request?.isWrite === true || time.nowMs < this.#notBeforeMs) return
+    const proof = ifVersion === 0 ? platform.sha256Hex(recordProofText(self.address.secret)) : undefined
+    this.#ask({ key: this.state.key, ifVersion, record: { ...record, cluster: this.#hashedKey }, proof })
+  }
+
+  /** Ends the pause after a failure. */
+  retryNow(): void {
+    this.#notBeforeMs = 0
+  }
+
+  answered({ nonce, record, info }: RecordAnswer): void {
+    const { time, role } = this.needs
+    const request = nonce === this.#request?.nonce ? this.#request : undefined
+    if (info !== undefined) return request && this.#failed(info)
+    if (request !== undefined) {
+      this.#end(this.#faultOf(record, request))
+      this.#clocks.served(time.nowMs - request.askedMs)
+      this.shown = { record }
+    }
+    // A child follows its parent's record. Even a late answer tells the truth to the others.
+    if (role.parentLink === undefined && record?.cluster === this.#hashedKey) this.#learn(record)
+  }
+
+  /** From the parent. */
+  adopt({ key, record }: Standing): void {
+    if (this.state.version === 0) this.needs.persistence.strict = { ...this.state, key }
+    this.trouble = this.shown = undefined
+    this.#learn(record)
+    this.follow(record.term)
+  }
+
+  /** No root of a lower term may get this server's acknowledgements, even after a restart. */
+  follow(term: number): void {
+    if (term > this.state.term) this.needs.persistence.strict = { ...this.state, term }
+  }
+
+  /** Another server of the cluster has seen this version, so the clock must have it too. */
+  heardOf(version: number): void {
+    if (this.state.version > 0 && version > this.state.version)
+      this.needs.persistence.strict = { ...this.state, version }
+  }
+
+  tick(): void {
+    const request = this.#request
+    if (request === undefined || this.needs.time.nowMs < request.deadlineMs) return
+    this.#clocks.ranOut()
+    this.#failed(`no answer within ${Math.round(request.deadlineMs - request.askedMs)} ms`)
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#request?.deadlineMs
+  }
+
+  #learn(record: ClusterRecord): void {
+    const { term, version } = this.record ?? { term: 0, version: 0 }
+    if (record.version < this.state.version || (record.version <= version && record.term <= term)) return
+    this.record = record
+    this.needs.persistence.strict = { ...this.state, version: record.version }
+    // Our own term counts once it has begun.
+    if (record.root.id !== this.needs.self.id) this.follow(record.term)
+  }
+
+  #faultOf(record: ClusterRecord | undefined, { known, isWrite }: Request): string | undefined {
+    const { host, port } = this.#clocks.current
+    const clock = `the clock at ${host}:${port}`
+    const advice = 'run "jwp promote NAME --accept-loss" for the server with the longest log'
+    if (known.version === 0) return undefined
+    if (record === undefined) return `${clock} has no record of this cluster: check --clock, or ${advice}`
+    if (record.cluster !== this.#hashedKey) return `${clock} belongs to another cluster: check --clock`
+    const isOld = record.version < known.version || record.term < known.term
+    if (!isOld && !(isWrite && record.version === known.version)) return undefined
+    return `${clock} has a rolled-back record (version ${record.version}, this server has seen ${known.version}): ${advice}`
+  }
+
+  #ask(write: RecordWrite | undefined): void {
+    const { time, timers, clocks, outbox, persistence } = this.needs
+    this.#clocks.learn(clocks.known)
+    const nonce = this.#nextNonce++
+    const askedMs = time.nowMs
+    const deadlineMs = askedMs + this.#clocks.timeoutMs(timers.attachTimeoutMs())
+    this.#request = { nonce, askedMs, deadlineMs, isWrite: write !== undefined, known: this.state }
+    const { current: clock, isSilent: anew } = this.#clocks
+    const send = (): void => outbox.push({ type: 'ask-record', clock, nonce, write, anew })
+    // A record whose key is lost in a crash could never be changed.
+    if (write?.ifVersion === 0) persistence.onceStored(send)
+    else send()
+  }
+
+  #failed(info: string): void {
+    const { host, port } = this.#clocks.current
+    this.shown = undefined
+    this.#end(`cannot use the record at the clock ${host}:${port}: ${info}`)
+    if (!this.#clocks.pass()) return
+    this.#notBeforeMs = 0
+    this.#endedMs = -Infinity
+  }
+
+  #end(trouble: string | undefined): void {
+    const { time, options } = this.needs
+    this.#request = undefined
+    this.trouble = trouble
+    this.#endedMs = time.nowMs
+    this.#notBeforeMs = trouble === undefined ? 0 : time.nowMs + options.timing.heartbeatEveryMs
+  }
+}

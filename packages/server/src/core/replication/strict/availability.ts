@@ -1,0 +1,81 @@
+/**
+ * Whether a strict server serves clients. Without a committing root it stops at the heartbeat timeout, so that they
+ * move to a server that has one. The root or orphan at the top decides for its subtree.
+ */
+import type { Service } from '@jwp/protocol/internal'
+import type { TreeParts } from '../parts.js'
+
+/** Cap on the distinct reasons that are logged during one outage. */
+const maxReported = 8
+
+export class Availability {
+  service: Service = 'off'
+  /** When logins are refused; undefined: it is committing. */
+  #pausesAtMs: number | undefined
+  /** When the neighbour that was just lost was last heard. */
+  #lostHeardMs: number | undefined
+  /** It has reached another server since it stalled, so a new root may be near. */
+  #hasCompany = false
+  readonly #reported = new Set<string>()
+
+  constructor(private readonly needs: TreeParts) {}
+
+  neighbourLost(): void {
+    this.#lostHeardMs = this.needs.links.lostHeardMs
+  }
+
+  serverReached(): void {
+    this.#hasCompany = true
+  }
+
+  /** From the parent. */
+  follow(service: Service, why: string | undefined): void {
+    this.#pausesAtMs = this.#lostHeardMs = undefined
+    this.#set(service, why)
+  }
+
+  /** For a root or an orphan. @param why undefined: it is committing */
+  review(why: string | undefined): void {
+    const { time, options, timers } = this.needs
+    const { silenceLimitMs, heartbeatEveryMs } = options.timing
+    const sinceMs = this.#lostHeardMs ?? time.nowMs
+    this.#lostHeardMs = undefined
+    if (why === undefined) return this.follow('on', undefined)
+    if (this.#pausesAtMs === undefined) {
+      // A silent neighbour is noticed only at the timeout, and replacing it takes a few round trips.
+      const leastMs = time.nowMs + Math.max(heartbeatEveryMs, timers.pollMinMs())
+      this.#pausesAtMs = Math.max(sinceMs + silenceLimitMs, leastMs)
+      this.#hasCompany = false
+    }
+    if (time.nowMs < this.#pausesAtMs) return
+    this.#set(this.service === 'off' || time.nowMs >= this.#endsAtMs ? 'off' : 'paused', why)
+  }
+
+  nextDeadlineMs(): number | undefined {
+    if (this.#pausesAtMs === undefined) return undefined
+    if (this.service !== 'off') return this.service === 'on' ? this.#pausesAtMs : this.#endsAtMs
+    return this.#reported.size === 0 ? this.#pausesAtMs : undefined
+  }
+
+  /** Replacing a silent root takes two polls. Disconnecting all clients of a cluster for that would only harm them. */
+  get #endsAtMs(): number {
+    const { children, timers } = this.needs
+    return this.#pausesAtMs! + (this.#hasCompany || children.count > 0 ? timers.graceMs() : 0)
+  }
+
+  #set(service: Service, why: string | undefined): void {
+    const { outbox, turnChanges } = this.needs
+    const wasOn = this.service === 'on'
+    if (service !== this.service) turnChanges.note()
+    this.service = service
+    if (service === 'on') {
+      if (this.#reported.size > 0) outbox.report({ event: 'committing' })
+      this.#reported.clear()
+    } else if (why !== undefined && !this.#reported.has(why) && this.#reported.size < maxReported) {
+      // The server at the top reports the details.
+      if (this.needs.role.parentLink !== undefined && !wasOn) return
+      this.#reported.add(why)
+      outbox.report({ event: 'not-committing', info: why })
+    }
+  }
+}

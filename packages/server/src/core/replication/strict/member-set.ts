@@ -1,0 +1,98 @@
+/**
+ * The root's in-sync set. Whoever the record may list has every committed entry, and so can take over. The root
+ * therefore waits for a member from its request to add it until the clock has recorded its removal.
+ */
+import { serverNameOf, type LogIndex } from '@jwp/protocol'
+import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
+import type { InSyncChildren } from '../log/in-sync-children.js'
+import type { LogParts } from '../log/parts.js'
+import type { Arbiter } from './arbiter.js'
+
+/** A committing root reads the record this often, so that its loss is noticed before a failover needs it. */
+const checkEveryMs = 5_000
+
+export interface MemberSetNeeds extends LogParts {
+  readonly minInSync: number
+  readonly arbiter: Arbiter
+  readonly inSync: Pick<InSyncChildren, 'acknowledgedBy' | 'isPrompt' | 'members'>
+}
+
+export class MemberSet {
+  /** Requested, and perhaps applied. */
+  #pending: ClusterRecord | undefined
+
+  constructor(private readonly needs: MemberSetNeeds) {}
+
+  get #record(): ClusterRecord {
+    return this.needs.arbiter.record!
+  }
+
+  becameRoot(): void {
+    this.#pending = undefined
+  }
+
+  /** @param stored what this server and its in-sync children have */
+  committable(stored: LogIndex): LogIndex {
+    const { inSync, commit, minInSync } = this.needs
+    if (this.#record.members.length < minInSync) return 0
+    let index = stored
+    for (const member of this.#awaited()) index = Math.min(index, inSync.acknowledgedBy(member))
+    // Until the marker is on every member, one of them may take over and drop what earlier terms left uncommitted.
+    return index >= commit.termStart ? index : 0
+  }
+
+  /** Undefined: it is committing. */
+  get whyStalled(): string | undefined {
+    const { inSync, commit, minInSync } = this.needs
+    const { length } = this.#record.members
+    const missing = this.#awaited().filter((member) => !inSync.isPrompt(member))
+    const present = length - missing.length
+    if (length < minInSync)
+      return `${length} of ${minInSync} servers are in sync (--min-in-sync): start another`
+    if (missing.length === 0) return commit.index < commit.termStart ? 'the term is beginning' : undefined
+    const names = `waiting for ${missing.map(serverNameOf).join(', ')}`
+    return present < minInSync ? `${names}, or another server (--min-in-sync is ${minInSync})` : names
+  }
+
+  get wantsChildren(): boolean {
+    const { children, minInSync } = this.needs
+    return children.count + 1 < Math.min(minInSync, children.treeSize())
+  }
+
+  /** Makes the record follow the in-sync children. */
+  review(): void {
+    const { arbiter } = this.needs
+    const record = this.#record
+    if (this.#pending !== undefined && record.version >= this.#pending.version) this.#pending = undefined
+    if (this.#pending === undefined) {
+      const members = this.#wanted()
+      const isSame =
+        members.length === record.members.length && members.every((each) => record.members.includes(each))
+      if (!isSame) this.#pending = { ...record, version: record.version + 1, members }
+    }
+    if (this.#pending === undefined) arbiter.refresh(this.#refreshEveryMs)
+    else arbiter.write(record.version, this.#pending)
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.needs.arbiter.refreshAtMs(this.#pending === undefined ? this.#refreshEveryMs : 0)
+  }
+
+  /** A stalled root may have been replaced. */
+  get #refreshEveryMs(): number {
+    return this.whyStalled === undefined ? checkEveryMs : this.needs.options.timing.heartbeatEveryMs
+  }
+
+  /** Absent members are dropped at once, if enough others are there. */
+  #wanted(): MemberId[] {
+    const { inSync, arbiter, minInSync } = this.needs
+    const present = [arbiter.member, ...inSync.members()]
+    return present.length >= minInSync ? present : [...new Set([...this.#record.members, ...present])]
+  }
+
+  #awaited(): MemberId[] {
+    const { member: own } = this.needs.arbiter
+    const all = new Set([...this.#record.members, ...(this.#pending?.members ?? [])])
+    return [...all].filter((member) => member !== own)
+  }
+}

@@ -1,0 +1,198 @@
+/** Strict mode (docs/internals/strict-mode.md): connects its components to the tree. */
+import {
+  epochNumber,
+  newestLevel,
+  serverNameOf,
+  type Address,
+  type LogIndex,
+  type ServerMessageOf,
+} from '@jwp/protocol'
+import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
+import { earliest } from '../../base/earliest.js'
+import type { InSyncChildren } from '../log/in-sync-children.js'
+import type { LogParts } from '../log/parts.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import { Arbiter, type RecordAnswer } from './arbiter.js'
+import { Availability } from './availability.js'
+import { MemberSet } from './member-set.js'
+import { Takeover } from './takeover.js'
+
+export interface StrictModeNeeds extends LogParts {
+  readonly minInSync: number
+  readonly freshKey: string
+  readonly inSync: InSyncChildren
+  /** Ends the search, and begins this term. */
+  readonly found: (term: number) => void
+  readonly stepDown: () => void
+  readonly moveTo: (address: Address, why: string) => void
+  /** Sends `standing` to the children. */
+  readonly announce: () => void
+}
+
+export class StrictMode implements TreeListener {
+  readonly arbiter: Arbiter
+  readonly members: MemberSet
+  readonly takeover: Takeover
+  readonly availability: Availability
+  /** The parent's last. */
+  #above: Standing | undefined
+  #announced: Standing | undefined
+  #nextMoveMs = 0
+  #warned: string | undefined
+
+  constructor(private readonly needs: StrictModeNeeds) {
+    this.arbiter = new Arbiter(needs)
+    this.members = new MemberSet({ ...needs, arbiter: this.arbiter })
+    this.takeover = new Takeover({ ...needs, arbiter: this.arbiter })
+    this.availability = new Availability(needs)
+    // Older releases would ignore the mode, so they must neither accept this server nor open its folder.
+    needs.clusterLevel.saw(newestLevel)
+  }
+
+  get join(): StrictJoin {
+    const { member, cluster, state } = this.arbiter
+    return { member, cluster, term: state.term }
+  }
+
+  /** Undefined: it has never been in the cluster, and so has no children. */
+  get standing(): Standing | undefined {
+    const { role } = this.needs
+    const { record, state } = this.arbiter
+    const wantsChildren = role.isRoot ? this.members.wantsChildren : this.#above?.wantsChildren === true
+    const { service } = this.availability
+    return record && { key: state.key, record, service, trouble: this.#trouble, wantsChildren }
+  }
+
+  get status(): StrictStatus {
+    const { record, state } = this.arbiter
+    const members = record?.members.map(serverNameOf) ?? []
+    const { service } = this.availability
+    return { minInSync: this.needs.minInSync, term: state.term, members, service, trouble: this.#trouble }
+  }
+
+  get #trouble(): string | undefined {
+    const { role } = this.needs
+    if (!role.isRoot) return role.isOrphan ? this.takeover.whyWaiting : this.#above?.trouble
+    return this.availability.service === 'on' ? this.arbiter.trouble : this.#whyStalled
+  }
+
+  get #whyStalled(): string | undefined {
+    const [why, { trouble }] = [this.members.whyStalled, this.arbiter]
+    return why !== undefined && trouble !== undefined ? `${why}; ${trouble}` : why
+  }
+
+  /** Another server of the cluster has followed this term. */
+  sawTerm(term: number): void {
+    const { role, stepDown } = this.needs
+    if (!role.isRoot || term <= this.arbiter.state.term) return
+    stepDown()
+    this.arbiter.follow(term)
+  }
+
+  /** Whether attaching would truncate committed entries, other than by an operator's decision. */
+  wouldLose({ strict }: ServerMessageOf<'AUTHENTICATION_SUCCESS'>, common: LogIndex): boolean {
+    const { commit, log } = this.needs
+    if (common >= commit.index || this.arbiter.cluster === undefined) return false
+    return epochNumber(log.epochAt(commit.index)!) >= strict!.record.promotedTerm
+  }
+
+  parentFound({ answer }: ParentFound): void {
+    this.learned(answer.strict!)
+    this.takeover.parentFound()
+  }
+
+  learned(standing: Standing): void {
+    this.#above = standing
+    this.arbiter.adopt(standing)
+    this.availability.follow(standing.service, standing.trouble)
+  }
+
+  parentLost(): void {
+    this.#above = undefined
+    this.availability.neighbourLost()
+    this.takeover.parentLost()
+  }
+
+  childLost(): void {
+    if (this.needs.role.isRoot) this.availability.neighbourLost()
+  }
+
+  becameRoot(): void {
+    this.members.becameRoot()
+    this.takeover.becameRoot()
+  }
+
+  answered(answer: RecordAnswer): void {
+    const { role, found, stepDown } = this.needs
+    const { term } = this.arbiter.state
+    const wasAsking = this.arbiter.nextDeadlineMs() !== undefined
+    this.arbiter.answered(answer)
+    if (role.isRoot && this.arbiter.state.term > term) return stepDown()
+    const granted = role.allows('found') ? this.takeover.grantedTerm : undefined
+    if (granted !== undefined) {
+      this.arbiter.follow(granted)
+      found(granted)
+    } else if (wasAsking && this.arbiter.nextDeadlineMs() === undefined) this.takeover.asked()
+  }
+
+  promote(request: number): void {
+    const { role, outbox, deadpool, stepDown } = this.needs
+    const root = deadpool.path.at(-1)?.address.name
+    const info = role.isLeaving
+      ? 'this server is shutting down'
+      : role.parentLink !== undefined
+        ? `this server has a root, ${root}`
+        : role.isRoot && (this.arbiter.trouble === undefined || this.arbiter.shown === undefined)
+          ? `this server is already the root${this.#trouble === undefined ? '' : `: ${this.#trouble}`}`
+          : undefined
+    if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
+    if (role.isRoot) stepDown()
+    this.takeover.promote(request)
+  }
+
+  tick(): void {
+    const { time, timers, deadpool, moveTo } = this.needs
+    const wasAsking = this.arbiter.nextDeadlineMs() !== undefined
+    this.arbiter.tick()
+    if (wasAsking && this.arbiter.nextDeadlineMs() === undefined) this.takeover.asked()
+    if (time.nowMs < (this.#movesAtMs ?? Infinity)) return
+    this.#nextMoveMs = time.nowMs + timers.graceMs()
+    moveTo(deadpool.path.at(-1)!.address, 'the root needs more children to fill its in-sync set')
+  }
+
+  /** Each turn, after the commit index has advanced. */
+  review(): void {
+    const { role, announce, children, outbox } = this.needs
+    if (role.parentLink !== undefined) return
+    if (role.isRoot) this.members.review()
+    this.availability.review(role.isRoot ? this.#whyStalled : this.takeover.whyWaiting)
+    const { standing } = this
+    if (!isSame(standing, this.#announced)) announce()
+    this.#announced = standing
+    const { service } = this.availability
+    const warning = role.isRoot && service === 'on' ? this.arbiter.trouble : undefined
+    if (warning !== undefined && this.#warned === undefined)
+      outbox.report({ event: 'warning', info: `a failure would now stop the cluster: ${warning}` })
+    this.#warned = warning
+    // A member among them can take over only as an orphan, and they may reach a root that this server cannot.
+    if (role.isOrphan && (service === 'off' || (service === 'paused' && !this.takeover.mayClaim)))
+      for (const child of [...children.all()]) children.drop(child, 'this server has no root')
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const own = earliest(this.arbiter.nextDeadlineMs(), this.availability.nextDeadlineMs())
+    return earliest(own, this.needs.role.isRoot ? this.members.nextDeadlineMs() : this.#movesAtMs)
+  }
+
+  get #movesAtMs(): number | undefined {
+    const { deadpool, role } = this.needs
+    const isWanted = this.#above?.wantsChildren === true && deadpool.path.length > 1 && !role.isLeaving
+    return isWanted ? this.#nextMoveMs : undefined
+  }
+}
+
+const isSame = (a: Standing | undefined, b: Standing | undefined): boolean =>
+  a?.record === b?.record &&
+  a?.service === b?.service &&
+  a?.trouble === b?.trouble &&
+  a?.wantsChildren === b?.wantsChildren

@@ -1,0 +1,215 @@
+/**
+ * How a strict server becomes root: by writing the next term into the record. The clock's compare-and-set makes that
+ * safe at any time. The poll only decides who asks first, and keeps a member from deposing a root in vain.
+ */
+import { serverNameOf, type Position } from '@jwp/protocol'
+import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
+import type { LogParts } from '../log/parts.js'
+import type { Verdict } from '../tree/election.js'
+import type { Candidate } from '../tree/parent-poll.js'
+import { isBetterPosition } from '../tree/position.js'
+import type { Arbiter } from './arbiter.js'
+
+/** Added to the term and version of a lost record, since an absent server may have seen higher ones. */
+const lostRecordGap = 100_000
+
+export interface TakeoverNeeds extends LogParts {
+  readonly minInSync: number
+  readonly arbiter: Arbiter
+}
+
+export class Takeover {
+  /** Why the last poll did not let it ask. */
+  whyWaiting = 'looking for the root'
+  #orphanedMs = 0
+  /** Another server has just claimed a term, and needs time to begin it. */
+  #quietUntilMs = 0
+  #seenTerm = 0
+  /** An orphan with a better position, at the last poll. */
+  #better: string | undefined
+  #promotion: { readonly request: number; hasAsked: boolean } | undefined
+
+  constructor(private readonly needs: TakeoverNeeds) {}
+
+  /** It is a member, as far as it knows, and the clock has not failed it. */
+  get mayClaim(): boolean {
+    const { arbiter, role, time, timers } = this.needs
+    const { record, state, trouble } = arbiter
+    if (role.isLeaving || (role.isDraining && time.nowMs < this.#orphanedMs + timers.graceMs())) return false
+    return trouble === undefined && record?.version === state.version && record.members.includes(state.member)
+  }
+
+  parentLost(): void {
+    this.#orphanedMs = this.needs.time.nowMs
+    this.#seenTerm = this.needs.arbiter.state.term
+    this.whyWaiting = 'looking for the root'
+    this.#better = undefined
+  }
+
+  parentFound(): void {
+    this.#endPromotion('this server has found a root, so nothing needs to be promoted')
+  }
+
+  becameRoot(): void {
+    this.#endPromotion(undefined)
+  }
+
+  /** @param ofPeers the verdict of `--peers` on founding a cluster */
+  judge(candidates: readonly Candidate[], own: Position, ofPeers: Verdict | undefined): Verdict {
+    const { arbiter, options } = this.needs
+    for (const { answer } of candidates)
+      if (answer.is === 'orphan') arbiter.heardOf(answer.position.recordVersion ?? 0)
+    arbiter.refresh(options.timing.heartbeatEveryMs)
+    this.#meetRecordedRoot()
+    this.#better = candidates.find(
+      ({ answer }) =>
+        answer.is === 'orphan' && isBetterPosition(answer.position, own) && answer.position.index > 0,
+    )?.key
+    const why =
+      arbiter.state.version === 0
+        ? this.#whyNotFound(candidates, own, ofPeers)
+        : this.#whyNotClaim(candidates, own)
+    if (why === undefined) return { is: 'take-over', picture: 'strict', allGone: false }
+    const refusal = candidates.find(({ answer }) => answer.is === 'useless' && answer.why.includes(' '))
+    this.whyWaiting = refusal?.answer.is === 'useless' ? `${why}; ${refusal.key}: ${refusal.answer.why}` : why
+    return { is: 'wait', why }
+  }
+
+  /** After two polls that allow it. */
+  claim(): void {
+    const { arbiter, minInSync } = this.needs
+    const { record, member } = arbiter
+    if (record === undefined) return this.#begin(0, 0)
+    const others = record.members.filter((each) => each !== record.root.member || each === member)
+    const members = others.length >= minInSync ? others : record.members
+    arbiter.write(record.version, this.#recordOf(record, members))
+  }
+
+  /** The term that the clock has granted to this run, if it has not begun yet. */
+  get grantedTerm(): number | undefined {
+    const { arbiter, self } = this.needs
+    const { record, state } = arbiter
+    return record?.root.id === self.id && record.term > state.term ? record.term : undefined
+  }
+
+  /** An operator makes this orphan the root, whatever it lacks. */
+  promote(request: number): void {
+    const { outbox, arbiter } = this.needs
+    const info =
+      this.#promotion !== undefined
+        ? 'a promotion is in progress'
+        : this.#better && `${this.#better} has a longer log: promote that server, or stop it first`
+    if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
+    this.#promotion = { request, hasAsked: false }
+    arbiter.retryNow()
+    arbiter.refresh(0)
+  }
+
+  /** A request to the clock has ended, and no term was granted. */
+  asked(): void {
+    const { arbiter, platform } = this.needs
+    if (this.#promotion === undefined) return
+    const { shown, state, trouble } = arbiter
+    if (shown === undefined) return this.#endPromotion(trouble)
+    const { record } = shown
+    if (record !== undefined && record.cluster !== platform.sha256Hex(state.key))
+      return this.#endPromotion(
+        'the clock has the record of another cluster: check --clock, or delete that record',
+      )
+    if (this.#promotion.hasAsked) return this.#endPromotion('the record has changed meanwhile: try again')
+    this.#promotion.hasAsked = true
+    arbiter.retryNow()
+    this.#begin(record?.version ?? 0, trouble === undefined ? 0 : lostRecordGap, record?.term)
+  }
+
+  /** Writes a record with this server as its only member. */
+  #begin(ifVersion: number, gap: number, recordedTerm = 0): void {
+    const { arbiter } = this.needs
+    const { version, term, member } = arbiter.state
+    const before = { version: Math.max(ifVersion, version) + gap, term: Math.max(recordedTerm, term) + gap }
+    const record = this.#recordOf({ ...before, promotedTerm: 0 }, [member])
+    arbiter.write(ifVersion, { ...record, promotedTerm: record.term })
+  }
+
+  #recordOf(
+    { version, term, promotedTerm }: Pick<ClusterRecord, 'promotedTerm' | 'term' | 'version'>,
+    members: readonly MemberId[],
+  ): Omit<ClusterRecord, 'cluster'> {
+    const { self, terms, arbiter } = this.needs
+    const { host, port } = self.address
+    const root = { id: self.id, member: arbiter.member, host, port }
+    return { version: version + 1, term: Math.max(term, terms.highest) + 1, root, members, promotedTerm }
+  }
+
+  #whyNotClaim(candidates: readonly Candidate[], own: Position): string | undefined {
+    const { arbiter, children, time, timers, minInSync } = this.needs
+    const { record, state, trouble } = arbiter
+    if (this.needs.role.isLeaving) return 'shutting down'
+    if (trouble !== undefined) return trouble
+    if (record?.version !== state.version) return 'reading the record at the clock'
+    if (record.term > this.#seenTerm) this.#quietUntilMs = time.nowMs + timers.attachTimeoutMs()
+    this.#seenTerm = record.term
+    if (!this.mayClaim) {
+      const names = record.members.map(serverNameOf).join(', ')
+      return `waiting for one of the members (${names}); if all are lost, run "jwp promote NAME --accept-loss"`
+    }
+    const orphans = new Map<string, Position>()
+    for (const { answer } of candidates) {
+      if (answer.is === 'orphan') orphans.set(answer.position.id, answer.position)
+      if (answer.is === 'busy') return 'a server is busy'
+    }
+    for (const [, position] of orphans)
+      if (position.mayClaim === true && isBetterPosition(position, own))
+        return `${serverNameOf(position.id)} has a better position`
+    const reached = children.treeSize() + orphans.size
+    // The only member deposes nobody, and may not know the servers that wait for it.
+    if (reached < minInSync && record.members.length > 1)
+      return `${reached} of ${minInSync} servers are reachable (--min-in-sync)`
+    return time.nowMs < this.#quietUntilMs ? `${serverNameOf(record.root.id)} has begun a term` : undefined
+  }
+
+  /** For a folder that has not belonged to a strict cluster. */
+  #whyNotFound(
+    candidates: readonly Candidate[],
+    own: Position,
+    ofPeers: Verdict | undefined,
+  ): string | undefined {
+    const { arbiter, options, log } = this.needs
+    const { shown, trouble } = arbiter
+    if (shown === undefined) return trouble ?? 'reading the record at the clock'
+    if (shown.record !== undefined) {
+      const { host, port } = shown.record.root
+      return `waiting to join ${host}:${port}, the root in the clock's record (if that is another cluster, check --clock)`
+    }
+    if (ofPeers !== undefined) return ofPeers.is === 'wait' ? ofPeers.why : undefined
+    if (log.last === 0 && options.remote !== undefined) return 'waiting for the server to join (-rp)'
+    // Only the longest log of a default-mode cluster has everything that it committed.
+    for (const { key, answer } of candidates) {
+      if (answer.is === 'useless' && answer.why === 'cycle') continue
+      if (answer.is !== 'orphan')
+        return `waiting for ${key} to start with --strict; if it is gone for good, run "jwp promote NAME --accept-loss"`
+      if (answer.position.recordVersion !== 0) return `the clock has no record of the cluster of ${key}`
+      if (isBetterPosition(answer.position, own)) return `${key} has a better position`
+    }
+    return undefined
+  }
+
+  /** The record has no secrets, so this helps only where the servers share one. */
+  #meetRecordedRoot(): void {
+    const { arbiter, deadpool, self, options, log } = this.needs
+    const isFree = log.last === 0 && options.remote === undefined && options.peers === undefined
+    const root = (isFree ? arbiter.shown?.record : arbiter.record)?.root
+    if (root === undefined) return
+    const name = serverNameOf(root.id)
+    const secret = deadpool.contacts.find((contact) => contact.name === name)?.secret ?? self.address.secret
+    const isKnown = deadpool.contacts.some(({ host, port }) => host === root.host && port === root.port)
+    if (!isKnown) deadpool.heardOf([{ name, host: root.host, port: root.port, secret }])
+  }
+
+  #endPromotion(info: string | undefined): void {
+    if (this.#promotion === undefined) return
+    const { request } = this.#promotion
+    this.#promotion = undefined
+    this.needs.outbox.push({ type: 'answer-operator', request, ...(info !== undefined && { info }) })
+  }
+}

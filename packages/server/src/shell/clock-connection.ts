@@ -1,0 +1,96 @@
+/** A link to a clock, for one open question at a time: opened on demand, and again after a break. */
+import type { DialAttempt, DialIdentity } from '@jwp/lines'
+import { ForeignVersion, MalformedMessage, type ClockAddress } from '@jwp/protocol'
+import { dialLink, type Link } from '@jwp/transport'
+
+export abstract class ClockConnection<Question> {
+  /** Undefined once it is answered. */
+  protected question: Question | undefined
+  #address: ClockAddress | undefined
+  #link: Link | undefined
+  #dialling: DialAttempt | undefined
+  /** The link was open when the last question was asked, so the answer had the full time. */
+  #hasCarried = false
+
+  constructor(private readonly identity: DialIdentity) {}
+
+  /** @param isFirst on this link */
+  protected abstract encode(question: Question, isFirst: boolean): Parameters<Link['send']>[0]
+  /** @throws MalformedMessage */
+  protected abstract received(raw: unknown): void
+  protected abstract failed(question: Question, info: string): void
+
+  /** @param anew a link that has carried a whole question in vain may be dead */
+  protected send(clock: ClockAddress, question: Question, anew: boolean): void {
+    const isElsewhere = clock.host !== this.#address?.host || clock.port !== this.#address.port
+    // A link that opened while the last question was waiting gets the full time for another one, or a distant clock
+    // would never answer.
+    if (isElsewhere || (anew && this.#hasCarried)) this.close()
+    this.#hasCarried = this.#link !== undefined
+    this.#address = clock
+    this.question = question
+    if (this.#link === undefined) this.#dial(clock)
+    else this.#write(this.#link, false)
+  }
+
+  close(): void {
+    this.#dialling?.cancel()
+    this.#dialling = undefined
+    this.#link?.close()
+    this.#link = undefined
+  }
+
+  #write(link: Link, isFirst: boolean): void {
+    if (this.question === undefined) return
+    link.send(this.encode(this.question, isFirst))
+    link.flush()
+  }
+
+  /** One attempt per question: the core asks again, which sets the pace. */
+  #dial(clock: ClockAddress): void {
+    if (this.#dialling !== undefined) return
+    this.#dialling = dialLink(
+      { ...clock, ...this.identity },
+      {
+        onOpen: (link) => {
+          this.#dialling = undefined
+          this.#link = link
+          link.onMessages = (messages) => {
+            for (const message of messages) this.#receive(link, message)
+          }
+          link.onClosed = (info) => {
+            // The question is no longer open on a link that was given up.
+            if (this.#link !== link) return
+            this.#link = undefined
+            this.#refuse(info)
+          }
+          this.#write(link, true)
+        },
+        onFailure: (_why, info) => {
+          this.#dialling = undefined
+          this.#refuse(info)
+        },
+      },
+    )
+  }
+
+  #receive(link: Link, raw: unknown): void {
+    try {
+      this.received(raw)
+    } catch (error) {
+      // Not a defect of our own core, which must end the process loudly.
+      if (!(error instanceof MalformedMessage)) throw error
+      const { host, port } = this.#address!
+      link.close()
+      this.#link = undefined
+      const isForeign = error instanceof ForeignVersion
+      this.#refuse(isForeign ? `${host}:${port}: ${error.message}` : `${host}:${port} is not a clock`)
+    }
+  }
+
+  #refuse(info: string): void {
+    const { question } = this
+    this.question = undefined
+    if (question !== undefined) this.failed(question, info)
+  }
+}

@@ -1,0 +1,33 @@
+/** Checks what only LMDB's writes depend on. Damage there would stop the server anew after each start. */
+import type { LmdbPages, Meta, PageRow } from './lmdb-pages.js'
+import { DamagedData } from './record.js'
+
+const wordBytes = 8
+
+/** The pages of the file's last transaction must not be reused meanwhile. @throws DamagedData */
+export function checkPages(file: LmdbPages): void {
+  const [meta] = file.metas
+  for (const tree of [meta.free, meta.main, ...file.tablesIn(meta.main.root).values()])
+    for (const { number, txnId, rows } of file.pagesOf(tree, ({ message }) => corrupt(message))) {
+      // LMDB takes a page from the future for its own copy, and crashes when it writes there.
+      const isSound = (row: PageRow): boolean =>
+        (!('first' in row.place) || file.txnIdOf(row.place.first) <= meta.txnId) &&
+        (tree !== meta.free || listsFreePages(row.key, file.valueOf(row), meta))
+      if (txnId > meta.txnId || !rows.every(isSound)) corrupt(`page ${number} is corrupt`)
+    }
+}
+
+/** A transaction's id; a count and that many words, which are pages, negated lengths of runs, or zeros. */
+function listsFreePages(key: Buffer, words: Buffer | undefined, { txnId, lastPage }: Meta): boolean {
+  if (key.length !== wordBytes || key.readBigUInt64LE() > txnId) return false
+  if (words === undefined || words.length < wordBytes) return false
+  const count = Number(words.readBigUInt64LE())
+  if ((count + 1) * wordBytes > words.length) return false
+  for (let k = 1; k <= count; k++)
+    if (Math.abs(Number(words.readBigInt64LE(k * wordBytes))) > lastPage) return false
+  return true
+}
+
+function corrupt(why: string): never {
+  throw new DamagedData(`data.mdb: ${why}`)
+}

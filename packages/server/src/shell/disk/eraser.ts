@@ -1,0 +1,105 @@
+/**
+ * Overwrites what the log has dropped, where it would otherwise stay until its space is reused: in both journal files,
+ * and in the unused bytes of `data.mdb`. It works in steps, each after a checkpoint and before the next may begin.
+ */
+import { join } from 'node:path'
+import { journalFiles, type Journal } from './journal.js'
+import { LmdbPages } from './lmdb-pages.js'
+import { overwrite, type ByteRange } from './overwrite.js'
+import { unusedBytesOf, type UnusedBytes } from './unused-bytes.js'
+
+/** Of free pages. Publishers wait for a step if they fill the journal meanwhile. */
+const stepBytes = 16_777_216
+
+export interface EraserNeeds {
+  readonly folder: string
+  readonly sync: boolean
+  /** From a drop to the first step. */
+  readonly delayMs: number
+  readonly journal: Pick<Journal, 'wipeIdleFile'>
+  /** Resolves when nothing reads the tables as of an older transaction. */
+  readonly endOldReads: () => Promise<void>
+  /** Asks for a checkpoint. */
+  readonly onDue: () => void
+}
+
+export class Eraser {
+  readonly #needs: EraserNeeds
+  #timer: NodeJS.Timeout | undefined
+  #isStopped = false
+  /** A further round follows the current one. */
+  #isRequested = false
+  #journalsLeft = 0
+  /** Where the round goes on in `data.mdb`; undefined: it is through. */
+  #nextPage: number | undefined
+  #unused: UnusedBytes | undefined
+
+  constructor(needs: EraserNeeds) {
+    this.#needs = needs
+  }
+
+  get isDue(): boolean {
+    return !this.#isStopped && (this.#isRequested || this.#isInRound)
+  }
+
+  /** Something was dropped, or may have been before this start. */
+  schedule(): void {
+    if (this.#isStopped) return
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined
+      this.#isRequested = true
+      this.#needs.onDue()
+    }, this.#needs.delayMs).unref()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    clearTimeout(this.#timer)
+  }
+
+  /**
+   * Only after a checkpoint that began while a step was due.
+   * @throws DamagedData, or Error of the system
+   */
+  async step(): Promise<void> {
+    if (!this.#isInRound) {
+      this.#isRequested = false
+      this.#journalsLeft = journalFiles.length
+      this.#nextPage = 0
+    }
+    if (this.#journalsLeft > 0) {
+      await this.#needs.journal.wipeIdleFile()
+      this.#journalsLeft--
+    } else this.#nextPage = await this.#erasePages(this.#nextPage!)
+  }
+
+  get #isInRound(): boolean {
+    return this.#journalsLeft > 0 || this.#nextPage !== undefined
+  }
+
+  async #erasePages(from: number): Promise<number | undefined> {
+    const { folder, sync, endOldReads } = this.#needs
+    const path = join(folder, 'data.mdb')
+    await endOldReads()
+    const file = new LmdbPages(path)
+    let ranges: ByteRange[] = []
+    try {
+      if (this.#unused?.txnId !== file.metas[0].txnId) {
+        const unused = await unusedBytesOf(file, this.#unused?.txnId ?? 0)
+        ranges = [...unused.slack]
+        this.#unused = { ...unused, slack: [] }
+      }
+    } finally {
+      file.close()
+    }
+    const { isUsed } = this.#unused
+    const { pageBytes } = file
+    let page = isUsed.indexOf(0, from)
+    for (let bytes = 0; page !== -1 && bytes < stepBytes; bytes += pageBytes) {
+      ranges.push([page * pageBytes, (page + 1) * pageBytes])
+      page = isUsed.indexOf(0, page + 1)
+    }
+    await overwrite(path, ranges, sync)
+    return page === -1 ? undefined : page
+  }
+}

@@ -1,0 +1,101 @@
+/** Builds a new history index from a corrupt one, in a subfolder. One rename installs it, and the segments stay. */
+import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { join } from 'node:path'
+import { LmdbPages } from '../lmdb-pages.js'
+import { DamagedData } from '../record.js'
+import { ChunkIndex, segmentRow, type SegmentSize } from './chunk-index.js'
+import { emptySegment, isFullExtent } from './chunk-writer.js'
+import { markerFiles } from './index-check.js'
+import { newestDirectory } from './index-directory.js'
+import { IndexTables, type RowChange } from './index-tables.js'
+import { chunkRowBytes, idKey, placeIn, topicInEpochKey, topicInTopicKey, type StoredChunk } from './rows.js'
+import { Salvage } from './salvage.js'
+import { SegmentFiles } from './segment-files.js'
+
+const rowsAtOnce = 4_096
+
+/**
+ * The index must be closed.
+ * @returns false if too much of it is lost; nothing has changed then
+ * @throws Error of the system
+ */
+export async function repairIndex(folder: string): Promise<boolean> {
+  const [path, draft] = [join(folder, 'data.mdb'), join(folder, 'repair.tmp')]
+  if (!existsSync(path)) return false
+  const file = new LmdbPages(path)
+  let isRebuilt = false
+  try {
+    // The transaction before the last lacks one write, whose messages are then copied again.
+    for (const directory of new Set([newestDirectory(file), ...file.metas.map(({ main }) => main.root)]))
+      isRebuilt ||= await rebuild(new Salvage(file, directory), folder, draft)
+    if (!isRebuilt) return false
+    const result = await open(join(draft, 'data.mdb'), 'r+')
+    await result.sync().finally(() => result.close())
+    rmSync(join(folder, 'lock.mdb'), { force: true })
+    renameSync(join(draft, 'data.mdb'), path)
+    for (const name of markerFiles) rmSync(join(folder, name), { force: true })
+    return true
+  } finally {
+    file.close()
+    rmSync(draft, { recursive: true, force: true })
+  }
+}
+
+async function rebuild(salvage: Salvage, folder: string, draft: string): Promise<boolean> {
+  rmSync(draft, { recursive: true, force: true })
+  mkdirSync(draft, { mode: 0o700 })
+  const tables = await IndexTables.open(draft, { sync: false })
+  try {
+    await tables.commit(await salvage.sparedRows())
+    const sources = await salvage.chunkSources()
+    // The table of extents first serves to sort the chunks by their place.
+    for (const table of sources.tables)
+      for await (const rows of salvage.rowsOf(table))
+        await tables.commit(
+          rows.map(([key, row]) => {
+            const { segment, offset } = placeIn(row)
+            const topic = table === 'by-topic' ? topicInTopicKey(key) : topicInEpochKey(key)
+            return ['extents', idKey(segment, offset), Buffer.concat([row, Buffer.from(topic)])]
+          }),
+        )
+    return (await indexChunks(tables, new SegmentFiles(folder, false))) === sources.count
+  } catch (error) {
+    if (error instanceof DamagedData) return false
+    throw error
+  } finally {
+    await tables.root.close()
+  }
+}
+
+/** @returns their number */
+async function indexChunks(tables: IndexTables, files: SegmentFiles): Promise<number> {
+  const index = new ChunkIndex(tables)
+  const sizes = new Map<number, SegmentSize>()
+  let [changes, extent, count] = [[] as RowChange[], [] as StoredChunk[], 0]
+  for (const [key, row] of tables.rows('extents')) {
+    const stored = index.decode(row, row.toString('utf8', chunkRowBytes))
+    const { segment, offset, chunk } = stored
+    if (extent.length > 0 && (extent[0]!.segment !== segment || isFullExtent(extent, offset))) {
+      changes.push(...index.additions(extent))
+      extent = []
+      if (changes.length >= rowsAtOnce) await tables.commit(changes.splice(0))
+    }
+    changes.push(['extents', key])
+    extent.push(stored)
+    count++
+    const size = sizes.get(segment) ?? {
+      ...emptySegment,
+      length: statSync(files.pathOf(segment), { throwIfNoEntry: false })?.size ?? 0,
+    }
+    sizes.set(segment, {
+      ...size,
+      length: Math.max(size.length, offset + chunk.length),
+      liveBytes: size.liveBytes + chunk.length,
+      liveChunks: size.liveChunks + 1,
+    })
+  }
+  if (extent.length > 0) changes = changes.concat(index.additions(extent))
+  await tables.commit([...changes, ...Array.from(sizes, ([id, size]) => segmentRow(id, size))])
+  return count
+}

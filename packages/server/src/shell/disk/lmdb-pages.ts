@@ -1,0 +1,181 @@
+/**
+ * Reads the pages of an LMDB file without LMDB, which neither tells where its unused bytes are nor survives a corrupt
+ * page. The layout is that of its data version 2, on 64-bit little-endian machines.
+ */
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { DamagedData } from './record.js'
+
+const magic = 0xbeefc0de
+const metaAt = { magic: 24, pageBytes: 48, freeTree: 48, mainTree: 96, lastPage: 144, txnId: 152, end: 160 }
+const treeAt = { rows: 32, root: 40, end: 48 }
+const pageAt = { txnId: 8, flags: 18, lower: 20, upper: 22 }
+export const pageHeadBytes = 24
+const nodeHeadBytes = 8
+const [branchFlag, leafFlag, overflowNodeFlag] = [1, 2, 1]
+/** The number of the first page, a transaction id, and the number of pages. */
+const overflowPointerBytes = 24
+const maxDepth = 32
+
+export interface Tree {
+  /** Undefined: it is empty. */
+  readonly root: number | undefined
+  readonly rows: number
+}
+
+/** The result of a transaction. The file has the last two. */
+export interface Meta {
+  readonly txnId: number
+  /** The file may end before it, if the pages there are free. */
+  readonly lastPage: number
+  readonly free: Tree
+  /** Its rows are the named tables. */
+  readonly main: Tree
+}
+
+export interface PageRow {
+  readonly key: Buffer
+  readonly length: number
+  /** The value, or the pages that hold it. */
+  readonly place: Buffer | { readonly first: number; readonly pages: number }
+}
+
+export interface Page {
+  readonly number: number
+  /** Of the transaction that wrote it. */
+  readonly txnId: number
+  /** None in a branch. */
+  readonly rows: readonly PageRow[]
+  /** The bytes between its pointers and its nodes. */
+  readonly unused: { readonly at: number; readonly bytes: Buffer }
+}
+
+const numberAt = (bytes: Buffer, at: number): number => Number(bytes.readBigUInt64LE(at))
+
+export function treeIn(bytes: Buffer, at = 0): Tree {
+  const isEmpty = bytes.readBigInt64LE(at + treeAt.root) === -1n
+  return {
+    root: isEmpty ? undefined : numberAt(bytes, at + treeAt.root),
+    rows: numberAt(bytes, at + treeAt.rows),
+  }
+}
+
+export class LmdbPages {
+  readonly pageBytes: number
+  readonly pageCount: number
+  /** The newest first. */
+  readonly metas: readonly [Meta, Meta]
+  readonly #file: number
+
+  /** It must be closed. @throws Error of the system */
+  constructor(path: string) {
+    this.#file = openSync(path, 'r')
+    // The second page's position tells the size too, should the first page be corrupt.
+    this.pageBytes =
+      [4_096, 8_192, 16_384, 32_768, 65_536].find(
+        (size) => this.#read(size + metaAt.magic, 4).readUInt32LE() === magic,
+      ) ?? Math.min(65_536, Math.max(4_096, this.#read(metaAt.pageBytes, 4).readUInt32LE()))
+    const [a, b] = [this.#meta(0), this.#meta(1)]
+    this.metas = a.txnId >= b.txnId ? [a, b] : [b, a]
+    // Afterwards, since a writer may add pages meanwhile.
+    this.pageCount = Math.floor(fstatSync(this.#file).size / this.pageBytes)
+  }
+
+  close(): void {
+    closeSync(this.#file)
+  }
+
+  /** The transaction that wrote this page. */
+  txnIdOf(number: number | undefined): number {
+    if (number === undefined || number >= this.pageCount) return 0
+    return numberAt(this.#read(number * this.pageBytes + pageAt.txnId, 8), 0)
+  }
+
+  /** The named tables, which must fit one page. Its header is not needed. */
+  tablesIn(number: number | undefined): Map<string, Tree> {
+    const tables = new Map<string, Tree>()
+    if (number === undefined || number >= this.pageCount) return tables
+    const bytes = this.#read(number * this.pageBytes, this.pageBytes)
+    for (let k = 0; bytes.readUInt16LE(pageHeadBytes + 2 * k) !== 0 && k < 64; k++) {
+      const row = rowIn(bytes, k)
+      if (row?.place instanceof Buffer && row.length === treeAt.end)
+        tables.set(row.key.toString('latin1').replace(/\0$/, ''), treeIn(row.place))
+    }
+    return tables
+  }
+
+  /** Its leaves come in the order of their keys. A corrupt page or row is left out, and reported. */
+  *pagesOf({ root, rows }: Tree, onFlaw: (error: DamagedData) => void): Generator<Page> {
+    const seen = new Set<number>()
+    let count = 0
+    for (const page of root === undefined ? [] : this.#below(root, 0, seen, onFlaw)) {
+      count += page.rows.length
+      yield page
+    }
+    if (count !== rows) onFlaw(new DamagedData('a table has a wrong number of rows'))
+  }
+
+  /** Undefined: it lies beyond the file. */
+  valueOf({ place, length }: PageRow): Buffer | undefined {
+    if (!('first' in place)) return place
+    const at = place.first * this.pageBytes + pageHeadBytes
+    return at + length > this.pageCount * this.pageBytes ? undefined : this.#read(at, length)
+  }
+
+  *#below(
+    number: number,
+    depth: number,
+    seen: Set<number>,
+    onFlaw: (error: DamagedData) => void,
+  ): Generator<Page> {
+    const report = (): void => onFlaw(new DamagedData(`page ${number} is corrupt`))
+    if (number >= this.pageCount || depth > maxDepth || seen.has(number)) return report()
+    seen.add(number)
+    const bytes = this.#read(number * this.pageBytes, this.pageBytes)
+    const flags = bytes.readUInt16LE(pageAt.flags) & 0xff
+    const lower = pageHeadBytes + bytes.readUInt16LE(pageAt.lower)
+    const upper = pageHeadBytes + bytes.readUInt16LE(pageAt.upper)
+    const isTreePage = numberAt(bytes, 0) === number && (flags === branchFlag || flags === leafFlag)
+    if (!isTreePage || lower > upper || upper > bytes.length) return report()
+    const rows: PageRow[] = []
+    const children: number[] = []
+    for (let k = 0; pageHeadBytes + 2 * k + 2 <= lower; k++) {
+      const at = nodeAt(bytes, k)
+      const row = flags === leafFlag ? rowIn(bytes, k) : undefined
+      if (at < upper || at + nodeHeadBytes > bytes.length) report()
+      else if (flags === branchFlag) children.push(bytes.readUIntLE(at, 6))
+      else if (row === undefined) report()
+      else rows.push(row)
+    }
+    const unused = { at: number * this.pageBytes + lower, bytes: bytes.subarray(lower, upper) }
+    yield { number, txnId: numberAt(bytes, pageAt.txnId), rows, unused }
+    for (const child of children) yield* this.#below(child, depth + 1, seen, onFlaw)
+  }
+
+  #meta(number: number): Meta {
+    const bytes = this.#read(number * this.pageBytes, metaAt.end)
+    const [free, main] = [treeIn(bytes, metaAt.freeTree), treeIn(bytes, metaAt.mainTree)]
+    return { txnId: numberAt(bytes, metaAt.txnId), lastPage: numberAt(bytes, metaAt.lastPage), free, main }
+  }
+
+  #read(at: number, length: number): Buffer {
+    const bytes = Buffer.alloc(length)
+    readSync(this.#file, bytes, 0, length, at)
+    return bytes
+  }
+}
+
+const nodeAt = (page: Buffer, k: number): number => pageHeadBytes + page.readUInt16LE(pageHeadBytes + 2 * k)
+
+/** Undefined: it does not fit its page. */
+function rowIn(page: Buffer, k: number): PageRow | undefined {
+  const at = nodeAt(page, k)
+  if (at + nodeHeadBytes > page.length) return undefined
+  const length = page.readUInt32LE(at)
+  const isApart = (page.readUInt16LE(at + 4) & overflowNodeFlag) !== 0
+  const valueAt = at + nodeHeadBytes + page.readUInt16LE(at + 6)
+  if (valueAt + (isApart ? overflowPointerBytes : length) > page.length) return undefined
+  const place = isApart
+    ? { first: numberAt(page, valueAt), pages: numberAt(page, valueAt + 16) }
+    : page.subarray(valueAt, valueAt + length)
+  return { key: page.subarray(at + nodeHeadBytes, valueAt), length, place }
+}

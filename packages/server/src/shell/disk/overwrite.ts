@@ -1,0 +1,51 @@
+/** Overwrites parts of a file with zeros. What is zero already is only read, so that a sparse file stays sparse. */
+import { open } from 'node:fs/promises'
+
+export type ByteRange = readonly [from: number, to: number]
+
+const windowBytes = 262_144
+/** Ranges that lie closer than this share a read and a write. */
+const nearBytes = 4_096
+const zeros = Buffer.alloc(windowBytes)
+
+export const isZero = (bytes: Buffer): boolean => bytes.equals(zeros.subarray(0, bytes.length))
+
+/**
+ * Nothing else may write between the ranges meanwhile. The file does not grow.
+ * @throws Error of the system
+ */
+export async function overwrite(path: string, ranges: readonly ByteRange[], sync: boolean): Promise<void> {
+  const file = await open(path, 'r+')
+  try {
+    const { size } = await file.stat()
+    const memory = Buffer.allocUnsafeSlow(windowBytes)
+    for (const window of windowsOf(ranges, size)) {
+      const start = window[0]![0]
+      const { bytesRead } = await file.read(memory, 0, window.at(-1)![1] - start, start)
+      const bytes = memory.subarray(0, bytesRead)
+      const parts = window.map(([from, to]) => bytes.subarray(from - start, to - start))
+      if (parts.every(isZero)) continue
+      for (const part of parts) part.fill(0)
+      for (let at = 0; at < bytesRead;)
+        at += (await file.write(bytes, at, bytesRead - at, start + at)).bytesWritten
+    }
+    if (sync) await file.datasync()
+  } finally {
+    await file.close()
+  }
+}
+
+function* windowsOf(ranges: readonly ByteRange[], size: number): Generator<ByteRange[]> {
+  let window: ByteRange[] = []
+  for (const [start, end] of ranges.toSorted(([a], [b]) => a - b))
+    for (let from = start; from < Math.min(end, size); from += windowBytes) {
+      const to = Math.min(end, size, from + windowBytes)
+      const last = window.at(-1)
+      if (last !== undefined && (from - last[1] >= nearBytes || to - window[0]![0] > windowBytes)) {
+        yield window
+        window = []
+      }
+      window.push([from, to])
+    }
+  if (window.length > 0) yield window
+}

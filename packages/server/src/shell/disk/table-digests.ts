@@ -1,0 +1,110 @@
+/**
+ * A digest of each table, stored with every transaction. A row's own checksum covers neither its key nor its presence,
+ * and older releases must be able to read the rows as they are.
+ */
+import { crc32 } from 'node:zlib'
+import type { Database, Key, RootDatabase } from 'lmdb'
+import { DamagedData, decodeRecord, encodeRecord } from './record.js'
+
+/** Its row in `facts`, which no digest covers. */
+const digestsKey = 'digests'
+/** A record's checksum, or all of a number. */
+const valueBytes = 9
+
+interface StoredDigests {
+  /** Older releases leave the digests as they are, but write nothing without raising one of these two facts. */
+  readonly starts: number
+  readonly journal: number
+  readonly sums: Readonly<Record<string, number>>
+}
+
+/** Not in lmdb's types. */
+interface KeyWriter {
+  writeKey(key: Key, target: Buffer, at: number): number
+}
+
+/** All writes go through here, within a transaction that ends with `store`. */
+export class TableDigests {
+  readonly #root: RootDatabase
+  readonly #facts: Database<Buffer>
+  readonly #names: ReadonlyMap<Database, string>
+  #sums: Record<string, number> = {}
+  readonly #key = Buffer.allocUnsafeSlow(8_192)
+
+  /** The tables must be empty, unless `verify` is called before the first write. */
+  constructor(root: RootDatabase, facts: Database<Buffer>, names: ReadonlyMap<Database, string>) {
+    this.#root = root
+    this.#facts = facts
+    this.#names = names
+  }
+
+  put<Value, K extends Key>(table: Database<Value, K>, key: K, value: Value): void {
+    this.#count(table, key, table.getBinaryFast(key), -1)
+    table.putSync(key, value)
+    this.#count(table, key, value instanceof Buffer ? value : table.getBinaryFast(key), 1)
+  }
+
+  remove<K extends Key>(table: Database<unknown, K>, key: K): void {
+    this.#count(table, key, table.getBinaryFast(key), -1)
+    table.removeSync(key)
+  }
+
+  clear(table: Database): void {
+    void table.clearAsync()
+    this.#sums[this.#names.get(table)!] = 0
+  }
+
+  store(): void {
+    const digests: StoredDigests = { ...this.#progress(), sums: this.#sums }
+    this.#facts.putSync(digestsKey, encodeRecord(digests))
+  }
+
+  /** Reads every row. @throws DamagedData */
+  verify(): void {
+    this.#sums = Object.fromEntries(
+      Array.from(this.#names, ([table, name]) => [name, this.#sumOf(table, name)]),
+    )
+    const stored = this.#fact(digestsKey) as StoredDigests | undefined
+    const { starts, journal } = this.#progress()
+    if (stored === undefined || starts > stored.starts || journal > stored.journal) return
+    for (const [name, sum] of Object.entries(this.#sums))
+      if (sum !== (stored.sums[name] ?? 0))
+        throw new DamagedData(`the table ${name} in data.mdb does not match its checksum`)
+  }
+
+  #progress(): Omit<StoredDigests, 'sums'> {
+    return { starts: Number(this.#fact('starts') ?? 0), journal: Number(this.#fact('journal') ?? 0) }
+  }
+
+  #fact(name: string): unknown {
+    const record = this.#facts.get(name)
+    return record && decodeRecord(record, name)
+  }
+
+  /** Also finds, without a stored digest, rows that a scan or a lookup misses. */
+  #sumOf(table: Database, name: string): number {
+    // Only for the keys' bytes: a lookup needs the padding that the table's own key encoding adds.
+    const raw = this.#root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' })
+    let [sum, rows] = [0, 0]
+    for (const key of raw.getKeys()) {
+      const value = table.getBinaryFast(key)
+      if (value === undefined) throw new DamagedData(`the table ${name} in data.mdb is out of order`)
+      if (name !== 'facts' || key.toString() !== digestsKey) sum = (sum + hashOf(key, value)) >>> 0
+      rows++
+    }
+    if (rows !== (table.getStats() as { entryCount: number }).entryCount)
+      throw new DamagedData(`the table ${name} in data.mdb has a wrong number of rows`)
+    return sum
+  }
+
+  #count(table: Database, key: Key, value: Buffer | undefined, sign: 1 | -1): void {
+    if (value === undefined) return
+    const name = this.#names.get(table)!
+    const bytes = this.#key.subarray(0, (table as unknown as KeyWriter).writeKey(key, this.#key, 0))
+    this.#sums[name] = ((this.#sums[name] ?? 0) + sign * hashOf(bytes, value)) >>> 0
+  }
+}
+
+/** lmdb overrides `length` on a larger buffer. */
+const hashOf = (key: Buffer, value: Buffer): number =>
+  crc32(value.subarray(0, Math.min(valueBytes, value.length)), crc32(key))

@@ -1,0 +1,52 @@
+/** Finds the bytes of an LMDB file that belong to no row. They hold what has been deleted. */
+import { setImmediate } from 'node:timers/promises'
+import { pageHeadBytes, type LmdbPages } from './lmdb-pages.js'
+import { isZero, type ByteRange } from './overwrite.js'
+import { DamagedData } from './record.js'
+
+const pagesAtOnce = 64
+
+export interface UnusedBytes {
+  /** The transaction as of which they are unused. */
+  readonly txnId: number
+  /** By page number: 1 if it is in use. */
+  readonly isUsed: Uint8Array
+  /** Within the pages that are in use. */
+  readonly slack: readonly ByteRange[]
+}
+
+/**
+ * No transaction may write meanwhile.
+ * @param cleanUpTo the pages of transactions up to this one have no slack to report
+ * @throws DamagedData, since a row that a corrupt page hides is not unused
+ */
+export async function unusedBytesOf(file: LmdbPages, cleanUpTo: number): Promise<UnusedBytes> {
+  const { pageBytes, pageCount } = file
+  const [{ txnId, free, main }] = file.metas
+  const tables = [...file.tablesIn(main.root).values()]
+  if (tables.length !== main.rows) throw new DamagedData('the list of tables is corrupt')
+  const isUsed = new Uint8Array(pageCount).fill(1, 0, 2)
+  const slack: ByteRange[] = []
+  let count = 0
+  for (const tree of [free, main, ...tables])
+    for (const { number, rows, unused, ...page } of file.pagesOf(tree, fail)) {
+      const isNew = page.txnId > cleanUpTo
+      isUsed[number] = 1
+      if (isNew && !isZero(unused.bytes)) slack.push([unused.at, unused.at + unused.bytes.length])
+      for (const { place, length } of rows) {
+        if (!('first' in place)) continue
+        const end = place.first + place.pages
+        const valueEnd = place.first * pageBytes + pageHeadBytes + length
+        if (valueEnd > end * pageBytes || isUsed.subarray(place.first, end).includes(1))
+          fail(new DamagedData(`page ${number} is corrupt`))
+        isUsed.fill(1, place.first, end)
+        if (isNew) slack.push([valueEnd, end * pageBytes])
+      }
+      if (++count % pagesAtOnce === 0) await setImmediate()
+    }
+  return { txnId, isUsed, slack }
+}
+
+function fail(error: DamagedData): never {
+  throw new DamagedData(`data.mdb is damaged: ${error.message}`)
+}

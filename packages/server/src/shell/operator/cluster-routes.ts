@@ -1,0 +1,133 @@
+/** Operator routes for the servers of the cluster. */
+import { steadyUnixMs } from '@jwp/lines'
+import { newestLevel, type ServerStatus, type TreeChange } from '@jwp/protocol'
+import type { DrainProgress, LoadReport, ServerFigures } from '@jwp/server/core'
+import { withoutSecrets } from '../http-routes.js'
+import type { TreeWatch } from '../watch/tree-watch.js'
+import { oneOf, operatorNameIn } from './body-fields.js'
+import type { OperatorRoute, OperatorServer } from './operator-api.js'
+
+export interface DrainAnswer extends DrainProgress {
+  readonly server: string
+}
+
+/** `jwp drain`: GET reports its progress; POST starts it, cancels it, or stops the server. */
+const drainRoute = ({ core, handle, self, requests }: OperatorServer): OperatorRoute => {
+  const now = (): DrainAnswer => ({ server: self().name, ...core().drainProgress })
+  return {
+    path: '/drain',
+    read: () => [200, now()],
+    change: async (body) => {
+      const action = oneOf(['drain', 'undo', 'leave'] as const, body['wish'], 'wish')
+      if (action === 'leave') {
+        const before = now()
+        // After the response is sent.
+        setImmediate(() => handle({ type: 'leave' }))
+        return [200, before]
+      }
+      const answer = await requests.ask({ type: 'drain', isOn: action === 'drain' })
+      return answer[0] === 200 ? [200, now()] : answer
+    },
+  }
+}
+
+/** `jwp promote`: POST makes this strict server the root. */
+const promoteRoute = ({ core, self, requests }: OperatorServer): OperatorRoute => ({
+  path: '/promote',
+  change: async ({ acceptLoss }) => {
+    if (acceptLoss !== true) throw new Error('acceptLoss must be true')
+    const answer = await requests.ask({ type: 'promote' })
+    return answer[0] === 200 ? [200, { server: self().name, ...core().status().strict }] : answer
+  },
+})
+
+/** The response of GET `/level`. */
+export interface LevelAnswer {
+  /** The cluster's level. */
+  readonly level: number
+  /** The newest that all of its servers speak. */
+  readonly speaks: number
+  /** Names of some servers that speak no newer one, if this one does. */
+  readonly behind: readonly string[]
+  /** The newest that this server speaks. */
+  readonly newest: number
+}
+
+/** `jwp level`: GET reports the cluster's level and the newest that its servers speak; POST raises it. */
+const levelRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
+  path: '/level',
+  read: () => {
+    const { log, speaks, by = [] } = core().status().levels!
+    const answer: LevelAnswer = { level: log, speaks, behind: by, newest: newestLevel }
+    return [200, answer]
+  },
+  change: ({ level, by }) => {
+    if (!Number.isSafeInteger(level) || (level as number) < 1)
+      throw new Error('level must be an integer, 1 or more')
+    return requests.ask({ type: 'raise-level', level: level as number, by: operatorNameIn(by) })
+  },
+})
+
+export interface LoadAnswer {
+  /** The server's monotonic clock, in Unix milliseconds. */
+  readonly nowMs: number
+  /** Without secrets. */
+  readonly status: ServerStatus
+  readonly figures: ServerFigures
+  readonly report: LoadReport
+  /** Processor time since the start, of all threads. */
+  readonly cpuMs: number
+  readonly memoryBytes: number
+}
+
+/**
+ * `jwp top` polls each server for its status and load.
+ * GET `/load?after=INDEX`: topics are those of the messages after this log index.
+ */
+const loadRoute = ({ core }: OperatorServer): OperatorRoute => ({
+  path: '/load',
+  read: (query) => {
+    const after = Number(query.get('after') ?? Infinity)
+    if (Number.isNaN(after)) throw new Error('after must be a log index')
+    const { user, system } = process.cpuUsage()
+    const answer = {
+      nowMs: steadyUnixMs(),
+      status: withoutSecrets(core().status()) as ServerStatus,
+      figures: core().figures(),
+      report: core().loadReport(after),
+      cpuMs: (user + system) / 1_000,
+      memoryBytes: process.memoryUsage.rss(),
+    } satisfies LoadAnswer
+    return [200, answer]
+  },
+})
+
+export interface ListedServer {
+  readonly name: string
+  /** `host:port`, as it advertises itself. */
+  readonly place: string
+}
+
+/** GET `/servers`: the servers of the cluster, for commands that query each of them. */
+const serversRoute = ({ watch }: OperatorServer): OperatorRoute => ({
+  path: '/servers',
+  read: async () => {
+    const { servers } = await firstSample(watch)
+    const listed = servers.filter(({ role }) => role !== 'silent' && role !== 'gone')
+    return [200, { servers: listed.map(({ name, place }): ListedServer => ({ name, place })) }]
+  },
+})
+
+function firstSample(watch: Pick<TreeWatch, 'follow'>): Promise<TreeChange> {
+  return new Promise((resolve) => {
+    const unfollow = watch.follow((change) => {
+      resolve(JSON.parse(change) as TreeChange)
+      // The first change may arrive before `follow` returns.
+      setImmediate(() => {
+        unfollow()
+      })
+    })
+  })
+}
+
+export const clusterRoutes = [drainRoute, promoteRoute, levelRoute, loadRoute, serversRoute]

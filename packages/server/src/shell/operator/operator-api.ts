@@ -1,0 +1,115 @@
+/**
+ * The operator API: a list of HTTP routes, one for each command. Only the operator token authorises a request; an
+ * address never does, not even loopback.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { TLSSocket } from 'node:tls'
+import { isFromThisMachine } from '@jwp/lines'
+import { answerWithoutEnd, bearerOf, failRequest, isSameText, jsonAnswer } from '@jwp/transport'
+import type { Address } from '@jwp/protocol'
+import type { ServerCore, ServerInput } from '@jwp/server/core'
+import type { ClientShell } from '../client-shell.js'
+import type { HistoryCopy } from '../disk/history/history-copy.js'
+import type { OpenFeeds } from '../open-feeds.js'
+import { readBody } from '../read-body.js'
+import type { TreeWatch } from '../watch/tree-watch.js'
+import type { OperatorAnswer, OperatorRequests } from './operator-requests.js'
+
+/** The limit of a POST body. Its strings have limits of their own. */
+const maxBodyBytes = 16_384
+
+/** What a route may use of its server, once that has started. */
+export interface OperatorServer {
+  readonly core: () => ServerCore
+  /** Undefined if there is no history on disk. */
+  readonly copyHistory: () => HistoryCopy | undefined
+  readonly handle: (input: ServerInput) => void
+  readonly self: () => Address
+  readonly clients: ClientShell
+  readonly requests: Pick<OperatorRequests, 'ask'>
+  readonly watch: TreeWatch
+}
+
+export interface OperatorRoute {
+  readonly path: string
+  /** GET. */
+  readonly read?: (query: URLSearchParams) => OperatorAnswer | Promise<OperatorAnswer>
+  /** POST with JSON. The message of an error that it throws is sent with status 400. */
+  readonly change?: (body: Record<string, unknown>) => Promise<OperatorAnswer>
+  /** GET, where the answer is long or never ends: it writes the response itself. */
+  readonly stream?: (query: URLSearchParams, response: ServerResponse) => void
+}
+
+export class OperatorApi {
+  /** @param token returns the current one */
+  constructor(
+    private readonly token: () => string,
+    private readonly feeds: OpenFeeds,
+    private readonly routes: readonly OperatorRoute[],
+    private readonly onRefused: (request: IncomingMessage, info: string) => void,
+  ) {}
+
+  /** False: not one of these routes. */
+  answer(request: IncomingMessage, response: ServerResponse): boolean {
+    const [path, query] = (request.url ?? '').split(/\?(.*)/s)
+    const route = this.routes.find((each) => each.path === path)
+    if (route === undefined) return false
+    const whyNot = whyNoOperator(request, this.token())
+    if (whyNot !== undefined) {
+      this.onRefused(request, whyNot)
+      request.resume()
+      send(response, [403, { error: whyNot }])
+    } else if (request.method === 'GET' && route.stream !== undefined) {
+      request.resume()
+      answerWithoutEnd(request, response)
+      this.feeds.add(response, () => whyNoOperator(request, this.token()))
+      route.stream(new URLSearchParams(query), response)
+    } else
+      answerOf(route, request, response, new URLSearchParams(query))
+        .then((answer) => send(response, answer))
+        .catch((error: unknown) => failRequest(response, error))
+    return true
+  }
+}
+
+async function answerOf(
+  { read, change, stream }: OperatorRoute,
+  request: IncomingMessage,
+  response: ServerResponse,
+  query: URLSearchParams,
+): Promise<OperatorAnswer> {
+  try {
+    if (request.method === 'POST' && change !== undefined)
+      return await change(
+        (JSON.parse(await readBody(request, maxBodyBytes)) ?? {}) as Record<string, unknown>,
+      )
+    request.resume()
+    if (request.method === 'GET' && read !== undefined) return await read(query)
+  } catch (error) {
+    return [400, { error: (error as Error).message }]
+  }
+  const methods = [(read ?? stream) && 'GET', change && 'POST'].filter((method) => method !== undefined)
+  response.setHeader('allow', methods.join(', '))
+  return [405, { error: `only ${methods.join(' and ')} ${methods.length > 1 ? 'are' : 'is'} allowed` }]
+}
+
+/** Why this request does not come from an operator. */
+export function whyNoOperator(request: IncomingMessage, token: string): string | undefined {
+  const given = bearerOf(request)
+  if (given === undefined) return 'the operator token is required as a bearer token'
+  const { socket } = request
+  const isSecret = (socket as Partial<TLSSocket>).encrypted === true || isFromThisMachine(socket)
+  if (!isSecret) return 'remote operator requests require TLS'
+  return isSameText(given, token) ? undefined : 'wrong operator token'
+}
+
+/** For a route that writes its response itself. */
+export function refuse(response: ServerResponse, code: number, error: string): void {
+  send(response, [code, { error }])
+}
+
+function send(response: ServerResponse, [code, answer]: OperatorAnswer): void {
+  const { text, contentType = 'application/json' } = jsonAnswer(answer)
+  response.writeHead(code, { 'content-type': contentType, 'x-content-type-options': 'nosniff' })
+  response.end(text)
+}

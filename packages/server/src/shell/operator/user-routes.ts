@@ -1,0 +1,95 @@
+/** Operator routes for accounts and their permissions. */
+import { accessKinds, maxSecretBytes, utf8Length, verdictOf, verdicts, type AccessRow } from '@jwp/protocol'
+import { whyNoRule } from '@jwp/protocol/internal'
+import type { ServerInputOf } from '@jwp/server/core'
+import { shownRuleOf } from '@jwp/server/internal'
+import { withoutSecrets } from '../http-routes.js'
+import { lineIn, oneOf, operatorNameIn } from './body-fields.js'
+import type { OperatorRoute, OperatorServer } from './operator-api.js'
+import type { OperatorAnswer } from './operator-requests.js'
+
+/** The rules of `jwp access`: GET lists them, POST changes one. */
+const accessRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
+  path: '/access',
+  read: () => [200, { rules: core().inspect().access().flatMap(shownRule) }],
+  change: (body) => requests.ask({ type: 'change-access', change: ruleChangeFrom(body) }),
+})
+
+function shownRule(row: AccessRow): object[] {
+  const verdict = verdictOf(row)
+  return verdict === 'default' ? [] : [shownRuleOf(row, verdict)]
+}
+
+/** @throws Error if the body is invalid */
+function ruleChangeFrom(body: Record<string, unknown>): ServerInputOf<'change-access'>['change'] {
+  const { who, may, filter, verdict, literal = false, by } = body
+  if (typeof who !== 'string' || typeof filter !== 'string') throw new Error('who and filter are required')
+  if (typeof literal !== 'boolean') throw new Error('literal must be true or false')
+  const rule = {
+    who,
+    may: oneOf(accessKinds, may, 'may'),
+    filter,
+    literal,
+    verdict: oneOf(verdicts, verdict, 'verdict'),
+  }
+  const whyNot =
+    who.length > 1_024 ? 'the user name is too long' : whyNoRule(rule, literal || rule.verdict === 'default')
+  if (whyNot !== undefined) throw new Error(whyNot)
+  return { ...rule, by: operatorNameIn(by) }
+}
+
+/** Users per response, in the order of registration. */
+const maxUsers = 10_000
+
+/** `jwp users`: GET lists this server's sessions, or the record of one or all users. POST changes an account. */
+function usersRoute({ core, clients, requests }: OperatorServer): OperatorRoute {
+  const sessions = (): OperatorAnswer => {
+    const { users } = core()
+    const here = Array.from(users.here(), ({ client, ...session }) => ({
+      ...session,
+      address: clients.remoteHostOf(client),
+    }))
+    // The status names the other servers to query.
+    return [200, { status: withoutSecrets(core().status()), sessions: here }]
+  }
+  const all = (): OperatorAnswer => {
+    const { users } = core()
+    const names = Array.from(users.names())
+    const shown = names.slice(0, maxUsers).flatMap((name) => users.find(name) ?? [])
+    return [200, { users: shown, more: names.length - shown.length }]
+  }
+  return {
+    path: '/users',
+    read: (query) => {
+      const name = query.get('name')
+      if (name === null) return query.has('all') ? all() : sessions()
+      const user = core().users.find(name)
+      return user === undefined ? [404, { error: `${name} is not registered` }] : [200, { user }]
+    },
+    change: (body) => requests.ask({ type: 'change-account', change: accountChangeFrom(body) }),
+  }
+}
+
+/** @throws Error if the body is invalid */
+function accountChangeFrom(body: Record<string, unknown>): ServerInputOf<'change-account'>['change'] {
+  const { username, does, secret } = body
+  if (typeof username !== 'string' || username === '') throw new Error('a user name is required')
+  const by = operatorNameIn(body['by'])
+  switch (does) {
+    case 'ban':
+    case 'kick':
+      return { username, by, does, why: lineIn(body['why'], 'a reason') }
+    case 'unban':
+    case 'delete':
+      return { username, by, does }
+    case 'add':
+    case 'passwd':
+      if (typeof secret !== 'string' || secret === '') throw new Error(`${does} requires the new password`)
+      if (utf8Length(secret) > maxSecretBytes) throw new Error(`a secret has at most ${maxSecretBytes} bytes`)
+      return { username, by, does, secret }
+    default:
+      throw new Error('the action must be one of ban, unban, kick, passwd, delete, add')
+  }
+}
+
+export const userRoutes = [accessRoute, usersRoute]

@@ -1,0 +1,43 @@
+/** A strict server's requests for its cluster's record. They have their own link, since any clock can answer them. */
+import type { DialIdentity } from '@jwp/lines'
+import { clockMessageFromWire } from '@jwp/protocol'
+import { recordResultShape, type RecordRequest } from '@jwp/protocol/internal'
+import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
+import { ClockConnection } from './clock-connection.js'
+
+/** What an older clock answers. */
+const unknownRequest = 'not a message of the clock protocol'
+
+export class RecordLine extends ClockConnection<RecordRequest> {
+  constructor(
+    private readonly handle: (input: ServerInput) => void,
+    identity: DialIdentity,
+  ) {
+    super(identity)
+  }
+
+  ask({ clock, nonce, write, anew }: ServerEffectOf<'ask-record'>): void {
+    this.send(clock, { type: 'RECORD', nonce, write }, anew)
+  }
+
+  protected encode(question: RecordRequest): object {
+    return question
+  }
+
+  protected received(raw: unknown): void {
+    const { question } = this
+    if ((raw as { type?: unknown } | null | undefined)?.type === 'RECORD_RESULT') {
+      const result = recordResultShape(raw, 'the answer')
+      if (result.nonce === question?.nonce) this.question = undefined
+      return this.handle({ ...result, type: 'record-answered' })
+    }
+    const refusal = clockMessageFromWire(raw)
+    if (refusal.type !== 'TIME_REFUSED' || question === undefined) return
+    this.question = undefined
+    this.failed(question, refusal.info === unknownRequest ? 'it is too old for strict mode' : refusal.info)
+  }
+
+  protected failed({ nonce }: RecordRequest, info: string): void {
+    this.handle({ type: 'record-answered', nonce, info })
+  }
+}

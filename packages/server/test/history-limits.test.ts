@@ -1,0 +1,128 @@
+/** What a policy, a purge or an age excludes is gone for readers and from the store, and is no gap. */
+import test from 'ava'
+import { LostTopics } from '#dist/core/broker/history/lost-topics.js'
+import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
+
+for (const retentionBytes of [1_000_000, 20_000])
+  for (const topics of [1, 3, 90])
+    test(`a byte limit keeps the newest messages of ${topics} topics, with a log of ${retentionBytes}`, (t) => {
+      const s = new HistoryCore({ retentionBytes })
+      const time = s.lone.nowMs
+      s.setPolicy('cam/#', { bytes: 20_480 })
+      const all = s.publish((k) => `cam/${k % topics}`, 90, 'x'.repeat(400))
+      const numbers = all.slice(-s.page('cam/#').numbers.length)
+      t.true(numbers.length >= 38 && numbers.length <= 51, String(numbers.length))
+      for (let round = 0; round < 3; round++) {
+        t.deepEqual(s.page('cam/#'), { numbers, gap: undefined })
+        for (const from of [{ last: 90 }, { time }, { time: 0 }])
+          t.deepEqual(s.replay('cam/#', from), { numbers, isShort: false })
+        s.publish('busy', 30)
+      }
+      t.false(s.storedText.includes(`"n":${numbers[0]! - 2},`))
+      t.deepEqual(s.losses, {})
+    })
+
+test('a large byte limit counts the log and the store together', (t) => {
+  const s = new HistoryCore({ retentionBytes: mebibyte })
+  s.setPolicy('cam/#', { bytes: 3 * mebibyte })
+  const all = range(0, 10).flatMap(() => s.publish((k) => `cam/${k % 2}`, 10, 'x'.repeat(50_000)))
+  for (let round = 0; round < 3; round++) {
+    const { numbers, gap } = s.page('cam/#')
+    t.true(numbers.length >= 60 && numbers.length <= 63, String(numbers.length))
+    t.deepEqual({ numbers, gap }, { numbers: all.slice(-numbers.length), gap: undefined })
+    t.true(s.storedBytes < 3.2 * mebibyte)
+    s.publish('busy', 10, 'x'.repeat(50_000))
+  }
+})
+
+test('a backlog outlasts a byte limit', (t) => {
+  const s = new HistoryCore()
+  s.setPolicy('jobs', { bytes: 5_000 })
+  const join = s.idleGroup('jobs')
+  const jobs = range(0, 5).flatMap(() => s.publish('jobs', 20))
+  t.deepEqual(s.page('jobs'), { numbers: jobs.slice(-4), gap: undefined })
+  t.deepEqual(join(), jobs)
+})
+
+for (const limits of [{ ageMs: 3_000 }, { messages: 2 }])
+  test(`a replay that reaches the end of ${JSON.stringify(limits)} is complete`, (t) => {
+    const s = new HistoryCore()
+    const time = s.lone.nowMs
+    s.setPolicy('a/#', { ageMs: 3_600_000 })
+    s.setPolicy('a/short', limits)
+    const kept = s.publish('a/long', 2)
+    s.publish('a/short', 30)
+    for (let k = 0; k < 6; k++) s.publish('busy', 30)
+    const numbers = [...kept, ...s.publish('a/short', 2)]
+    for (const from of [{ last: 4 }, { last: 9 }, { time }])
+      t.deepEqual(s.replay('a/#', from), { numbers, isShort: false })
+  })
+
+test('a replay from a time reports messages that the default age hides while a backlog keeps them', (t) => {
+  const s = new HistoryCore({ retentionMs: 5_000 })
+  const time = s.lone.nowMs
+  s.setPolicy('kept', { ageMs: 3_600_000 })
+  const join = s.idleGroup('jobs')
+  const [jobs, kept] = [s.publish('jobs', 3), s.publish('kept', 3)]
+  for (let k = 0; k < 12; k++) s.publish('busy', 30)
+  const later = s.lone.nowMs
+  const numbers = s.publish('jobs', 2)
+  t.deepEqual(s.replay('jobs', { time }), { numbers, isShort: true })
+  t.deepEqual(s.replay('jobs', { time: later }), { numbers, isShort: false })
+  t.deepEqual(s.replay('kept', { time }), { numbers: kept, isShort: false })
+  t.deepEqual(s.replay('unused', { time }), { numbers: [], isShort: false })
+  t.deepEqual(join(), [...jobs, ...numbers])
+})
+
+for (const limits of [undefined, { ageMs: 5_000 }, { messages: 6 }, { bytes: 7_000 }])
+  for (const hasBacklog of [true, false])
+    test(`a slow replay has no silent hole: ${JSON.stringify({ limits, hasBacklog })}`, (t) => {
+      const s = new HistoryCore({ retentionMs: 5_000 })
+      const from = { time: s.lone.nowMs }
+      if (limits !== undefined) s.setPolicy('a', limits)
+      if (hasBacklog) s.idleGroup('a')
+      const asked = s.publish('a', 6)
+      const say = s.lone.connect({ window: 2 })
+      const lines = say({ command: 'SUBSCRIBE', filters: ['a'], from })
+      for (let k = 0; k < 30; k++) s.publish(k < 2 ? 'a' : 'busy', 6)
+      const replayEnd = () => lines.find(({ command }) => command === 'REPLAYED')
+      for (let k = 0; k < 4 && !replayEnd(); k++) lines.push(...say({ command: 'RECEIVED', count: 2 }))
+      const numbers = numbersOf(lines.filter((line) => line['replayed'] === true))
+      t.deepEqual(numbers, hasBacklog ? asked : asked.slice(0, 2))
+      t.is(Number(replayEnd()!['missed'] ?? 0) >= 4, !hasBacklog)
+    })
+
+test('a purged message is not archived in a chunk with later ones', (t) => {
+  const s = new HistoryCore()
+  s.setPolicy('a', { ageMs: 3_600_000 })
+  s.publish('a', 3, 'secret')
+  s.purge('a')
+  const numbers = s.publish('a', 2, 'public')
+  s.publish('busy', 30)
+  t.true(s.storedText.includes('public'))
+  t.false(s.storedText.includes('secret'))
+  t.deepEqual(s.page('a'), { numbers, gap: undefined })
+})
+
+test('an offline session keeps no other topic past its age', (t) => {
+  const s = new HistoryCore({ retentionMs: 5_000, retentionBytes: 100_000 })
+  const resume = s.offlineSession('dev/#')
+  s.mqttPublisher()(1, ['dev/lamp'], 'on')
+  s.publish('other', 3, 'expired')
+  s.publish('busy', 100)
+  t.true(s.storedText.includes('expired'))
+  s.lone.pass(10_000)
+  t.false(s.storedText.includes('expired'))
+  t.deepEqual(s.page('#'), { numbers: [], gap: undefined })
+  t.deepEqual(resume(), { isPresent: true, texts: ['on'] })
+})
+
+test('ranges of lost topics cover every loss, and few other topics', (t) => {
+  const lost = new LostTopics()
+  const topics = range(0, 3_000).map((k) => [`junk/${k}`, `x${k}/y`, `${'long'.repeat(20)}/${k}`][k % 3]!)
+  for (const topic of topics) lost.add({ low: topic, high: topic, index: 1, timestamp: 1, reliableIndex: 0 })
+  const isLost = (filter: string): boolean => lost.matching(filter).length > 0
+  t.true(lost.ranges.length <= 128)
+  t.true([...topics, '#', '+/y', 'junk/+', 'junk/0/#', 'x1/#'].every(isLost))
+  t.deepEqual(['', 'chat/#', 'jun/#', 'junk', 'junkyard/+', 'z'].filter(isLost), [])
+})

@@ -1,0 +1,132 @@
+/** The reader's gaps and its view of a log that changes under it. */
+import test from 'ava'
+import { asClientId, asPublisherId, LogRun } from '@jwp/protocol'
+import type { Wanted } from '#dist/core/broker/history/history.js'
+import { Losses } from '#dist/core/broker/history/losses.js'
+import { Reader, type ReadRequest } from '#dist/core/broker/history/reader.js'
+import { clip, Selection, type Query } from '#dist/core/broker/history/scan.js'
+import { emptyHistory } from './support/empty-history.js'
+import { partial } from './support/partial.js'
+import { bytes, term } from './support/pieces.js'
+
+const epoch = term(1)
+const client = asClientId(1)
+const publisher = asPublisherId('p')
+const message = (n: number, topic = 'a') =>
+  LogRun.of({ kind: 'activity', publisher, n, topic, body: bytes('{}'), epoch, timestamp: n })
+
+/** Over ten log entries without a match. The second stands for four messages that a merge has lost. */
+function readerOf(request: Partial<ReadRequest> = {}): Reader {
+  const log = {
+    base: 0,
+    epochAt: () => epoch,
+    activitiesBetween: (after: number, upTo: number) => upTo - after,
+  }
+  const losses = new Losses(partial({ log, archive: { skips: [[epoch, 2, publisher, 1, 4]] } }))
+  const needs = { ...emptyHistory(log), log, losses }
+  return new Reader(partial(needs), { filters: ['a'], broadcasts: false, start: 0, end: 10, ...request })
+}
+
+/** Reads one message per step, with the smallest budget. */
+function readAll(reader: Reader): number[] {
+  const indexes: number[] = []
+  for (let steps = 0; !reader.isDone && steps < 20; steps++) {
+    reader.resume()
+    const slice = reader.next({ bytes: 1 }, 1)
+    if (slice !== undefined) indexes.push(slice.index)
+  }
+  return indexes
+}
+
+test('a skip entry that is still in the log is a gap, reported once', (t) => {
+  const reader = readerOf()
+  readAll(reader)
+  t.deepEqual([reader.isDone, reader.takeGap(), reader.takeGap()], [true, 4, 0])
+})
+
+test("a skip entry beyond a reader's end counts when that range is asked for", (t) => {
+  t.is(readerOf({ end: 0 }).missedIn(0, 5), 4)
+})
+
+test('a reader whose caller counts skip entries does not report them', (t) => {
+  const reader = readerOf({ ignoresSkips: true })
+  readAll(reader)
+  t.deepEqual([reader.isDone, reader.takeGap()], [true, 0])
+})
+
+test('truncated messages are still read, and those that a snapshot has replaced are a gap', (t) => {
+  const reader = readerOf({ start: 2 })
+  reader.truncateTo(8, [message(9), message(10), message(11)])
+  reader.restartAt(5)
+  t.deepEqual([readAll(reader), reader.takeGap()], [[9, 10], 3])
+})
+
+/** Over three messages in the log, on the topics `a`, `b` and `a`. */
+function readerWithRights(request: Partial<ReadRequest>) {
+  const slices = ['a', 'b', 'a'].map((topic, k) => ({ run: message(k + 1, topic), index: k + 1 }))
+  const rights = {
+    revision: 0,
+    denied: 'b',
+    mayReadPast: (_: unknown, topic: string) => topic !== rights.denied,
+    mayReadBacklog: (_: unknown, topic: string, index: number) => topic !== rights.denied && index > 1,
+  }
+  const log = { base: 0, runFrom: (index: number) => slices[index - 1]!.run }
+  const history = {
+    revisionUpTo: () => '',
+    select: ({ filters }: Wanted, mayRead = (_topic: string) => true) =>
+      new Selection(filters, false, (topic) => (mayRead(topic) ? 0 : Infinity)),
+    *inLogOrder(query: Query) {
+      for (const slice of slices) if (clip(slice, query) !== undefined) yield slice
+      yield { index: query.beforeIndex, timestamp: Infinity }
+    },
+  }
+  const needs = { ...emptyHistory(log), log, history, readingRights: rights }
+  const whole = { filters: ['#'], broadcasts: false, start: 0, end: 3, ...request }
+  return { rights, reader: new Reader(partial(needs), whole) }
+}
+
+test('a backlog needs the ACLs at each message as well as the current ones', (t) => {
+  t.deepEqual(readAll(readerWithRights({}).reader), [1, 2, 3])
+  t.deepEqual(readAll(readerWithRights({ client }).reader), [1, 3])
+  t.deepEqual(readAll(readerWithRights({ client, isBacklog: true }).reader), [3])
+})
+
+test('a topic that is allowed during a read is included from there on', (t) => {
+  const { reader, rights } = readerWithRights({ client })
+  rights.denied = 'a'
+  t.is(reader.next({ bytes: Infinity }, 1)?.index, 2)
+  Object.assign(rights, { denied: '', revision: 1 })
+  t.deepEqual(readAll(reader), [3])
+})
+
+test('picking tells denied messages from those that are gone', (t) => {
+  const { slices, missing } = readerWithRights({ filters: ['b'] }).reader.pick([1, 2], client)!
+  t.deepEqual([slices, Object.fromEntries(missing)], [[], { 1: 'lacked', 2: 'denied' }])
+})
+
+test('picking passes the messages of a later section that it was not asked for', (t) => {
+  const slices = [1, 2, 3, 4].map((index) => ({ run: message(index), index }))
+  const log = { base: 4, activitiesBetween: () => 0 }
+  const history = {
+    policyFloors: () => () => 0,
+    revisionUpTo: () => '',
+    select: ({ filters }: Wanted) => new Selection(filters, false, () => 0),
+    *inLogOrder(query: Query) {
+      for (const slice of slices) if (clip(slice, query) !== undefined) yield slice
+      yield { index: query.beforeIndex, timestamp: Infinity }
+    },
+  }
+  const request = {
+    filters: ['a'],
+    broadcasts: false,
+    start: 0,
+    end: 4,
+    policiesUpTo: 1,
+    asks: 'none',
+  } as const
+  const picked = new Reader(partial({ ...emptyHistory(log), log, history }), request).pick([1, 4])
+  t.deepEqual(
+    picked?.slices.map(({ index }) => index),
+    [1, 4],
+  )
+})

@@ -1,0 +1,297 @@
+/** Short packet sequences in which subscriptions, limits and connections change while messages are under way. */
+import test from 'ava'
+import { asClientId } from '@jwp/protocol'
+import type { mqtt } from '@jwp/server/core'
+import { OperationBatcher } from '#dist/core/broker/persistent/operation-batcher.js'
+import { operationsShape, type Operation } from '#dist/core/broker/persistent/rows.js'
+import { connectPacket, HistoryCore, range } from './support/history-core.js'
+import { platform } from './support/make-core.js'
+import { partial } from './support/partial.js'
+
+type Packet = mqtt.ClientPacket
+type Options = Partial<Extract<Packet, { type: 'subscribe' }>['subscriptions'][number]>
+
+let lastId = 0
+const subscribe = (qos: number, more: Options = {}): Packet => ({
+  type: 'subscribe',
+  id: 1,
+  subscriptions: [{ filter: 't', qos, retainHandling: 0, ...more }],
+})
+const unsubscribe = (filter = 't'): Packet => ({ type: 'unsubscribe', id: 1, filters: [filter] })
+const publish = (text: string, qos: mqtt.QoS = 1, more: Partial<mqtt.ApplicationMessage> = {}): Packet => ({
+  ...{ type: 'publish', id: qos === 0 ? 0 : ++lastId, topic: 't', payload: Buffer.from(text) },
+  ...{ qos, retain: false, ...more },
+})
+const retain = { retain: true }
+const disconnect: Packet = { type: 'disconnect', reason: 0 }
+
+/** Its methods give the messages and PUBRELs that have arrived since the last call. */
+function connect(s: HistoryCore, fields: Partial<mqtt.Connect> = {}, ...pipelined: Packet[]) {
+  const client = s.openMqtt()
+  const all = client.send(connectPacket(fields), ...pipelined)
+  let [read, acknowledged] = [0, 0]
+  const send = (...packets: Packet[]): string[] =>
+    client
+      .send(...packets)
+      .slice(read, (read = all.length))
+      .flatMap((it) => {
+        if (it.type !== 'publish') return it.type === 'pubrel' ? ['pubrel'] : []
+        const flags = `${it.dup ? ' dup' : ''}${it.retain ? ' retained' : ''}${it.subscriptionIds.map((id) => ` #${id}`).join('')}`
+        return [`${Buffer.from(it.payload).toString().trim()} q${it.qos}${flags}`]
+      })
+  const acknowledge = (): string[] =>
+    send(
+      ...all
+        .slice(acknowledged, (acknowledged = all.length))
+        .flatMap((it): Packet[] =>
+          it.type === 'publish' && it.qos === 1 ? [{ type: 'puback', id: it.id }] : [],
+        ),
+    )
+  const codes = (): number[] => all.flatMap((it) => ('reasons' in it ? it.reasons : []))
+  return { all, send, acknowledge, codes, close: client.close, tick: client.tick }
+}
+
+function scene(limits: ConstructorParameters<typeof HistoryCore>[0] = {}) {
+  const s = new HistoryCore(limits)
+  const publisher = connect(s, { clientId: 'publisher', sessionExpirySeconds: 0 })
+  const pushOutOfLog = (): void => {
+    for (let k = 0; k < 3; k++) s.publish('other', 30)
+  }
+  return { s, say: publisher.send, pushOutOfLog }
+}
+
+for (const source of ['log', 'history']) {
+  test(`an expired message is resent from the ${source} only if it was in flight`, (t) => {
+    const { s, say, pushOutOfLog } = scene()
+    const first = connect(s, { receiveMaximum: 1 }, subscribe(1))
+    say(publish('sent', 1, { expirySeconds: 5 }), publish('queued', 1, { expirySeconds: 5 }), publish('last'))
+    t.deepEqual(first.send(disconnect), ['sent q1'])
+    if (source === 'history') pushOutOfLog()
+    s.lone.pass(8_000)
+    t.deepEqual(connect(s).send(), ['sent q1 dup', 'last q1'])
+  })
+
+  test(`resubscribing at QoS 0 keeps the backlog in the ${source}, also over another connection`, (t) => {
+    const { s, say, pushOutOfLog } = scene()
+    connect(s, {}, subscribe(1), disconnect)
+    say(publish('a'), publish('b'))
+    if (source === 'history') pushOutOfLog()
+    const first = connect(s, { receiveMaximum: 1 }, subscribe(0))
+    t.deepEqual(first.send(disconnect), ['a q1'])
+    say(publish('offline at QoS 0'))
+    if (source === 'history') pushOutOfLog()
+    const second = connect(s)
+    say(publish('c'))
+    t.deepEqual(second.send(), ['a q1 dup', 'b q1', 'c q0'])
+  })
+
+  test(`messages in flight at UNSUBSCRIBE are resent from the ${source}, and later ones are not`, (t) => {
+    const { s, say, pushOutOfLog } = scene()
+    const first = connect(s, {}, subscribe(2, { identifier: 7 }))
+    say(publish('a'), publish('b', 2))
+    first.send(unsubscribe())
+    say(publish('later'))
+    first.close()
+    if (source === 'history') pushOutOfLog()
+    const second = connect(s)
+    t.deepEqual(second.send(), ['a q1 dup #7', 'b q2 dup #7'])
+    const idsOf = ({ all }: typeof first) => all.flatMap((it) => (it.type === 'publish' ? [it.id] : []))
+    t.deepEqual(idsOf(second), idsOf(first))
+  })
+}
+
+test('a session whose message in flight at UNSUBSCRIBE is evicted ends', (t) => {
+  const { s, say } = scene({ backlogBytes: 20_000 })
+  const first = connect(s, {}, subscribe(1))
+  say(publish('a'))
+  first.close(unsubscribe())
+  for (let k = 0; k < 4; k++) s.publish('t', 30)
+  t.like(connect(s).all, [{ type: 'connack', sessionPresent: false }])
+})
+
+test('an unsubscribed topic leaves the session once its last message in flight is acknowledged', (t) => {
+  const { s, say } = scene({ backlogBytes: 20_000 })
+  const first = connect(s, {}, subscribe(1))
+  say(publish('a'))
+  first.send(unsubscribe())
+  first.acknowledge()
+  first.close()
+  for (let k = 0; k < 4; k++) s.publish('t', 30)
+  t.like(connect(s).all, [{ type: 'connack', sessionPresent: true }])
+  t.deepEqual(s.losses, {})
+})
+
+test('new options do not apply to the backlog', (t) => {
+  const { s, say } = scene()
+  connect(s, {}, subscribe(0), subscribe(1, { filter: 'u', identifier: 1 }), disconnect)
+  say(publish('a', 2), publish('b', 2, { topic: 'u' }))
+  t.deepEqual(connect(s, {}, subscribe(2), subscribe(2, { filter: 'u', identifier: 2 })).send(), ['b q1 #1'])
+})
+
+test('a filter keeps 64 former subscriptions, and then refuses to lower its QoS', (t) => {
+  const { s, say } = scene()
+  const device = connect(s, {}, subscribe(1))
+  say(publish('never acknowledged'))
+  for (const identifier of range(1, 70)) device.send(subscribe(1, { identifier }))
+  device.send(subscribe(0))
+  t.deepEqual(device.codes().slice(-2), [1, 0x97])
+  device.acknowledge()
+  device.send(subscribe(0))
+  t.is(device.codes().at(-1), 0)
+})
+
+test('a QoS 2 resend that the retained store has no room for leaves a newer value in place', (t) => {
+  const { s, say } = scene({ retainedBytes: 10_000 })
+  const message = publish('old'.padEnd(5_000), 2, retain)
+  connect(s, {}, message).close()
+  say(publish('new', 1, retain))
+  for (const k of range(0, 10)) say(publish('other'.padEnd(1_000), 1, { topic: `u/${k}`, ...retain }))
+  const pubrec = connect(s, {}, message).all.at(-1)!
+  t.deepEqual([pubrec.type, 'reason' in pubrec], ['pubrec', false])
+  t.deepEqual(connect(s, { clientId: 'reader' }, subscribe(1)).send(), ['new q1 retained'])
+})
+
+test('a $SYS subscriber with a full socket gets only the latest values afterwards', (t) => {
+  const s = new HistoryCore()
+  const topic = '$SYS/broker/uptime'
+  const reader = connect(s, { keepAliveSeconds: 0 }, subscribe(0, { filter: topic }))
+  const sample = (text: string): string[] => {
+    s.lone.pass(11_000)
+    s.lone.turn({ type: 'mqtt-sampled', sample: new Map([[topic, text]]) })
+    return reader.send()
+  }
+  t.deepEqual(sample('1'), ['1 q0 retained'])
+  s.lone.turn({ type: 'client-blocked', client: asClientId(1_000) })
+  t.deepEqual([sample('2'), sample('3')], [[], []])
+  s.lone.turn({ type: 'client-drained', client: asClientId(1_000) })
+  t.deepEqual([reader.send(), sample('3')], [[], ['3 q0']])
+})
+
+test('retained messages resume in their order, whether replaced, in flight or unsent', (t) => {
+  const { s, say } = scene()
+  say(publish('x', 2, { topic: 'r/x', ...retain }), publish('y', 1, { topic: 'r/y', ...retain }))
+  const first = connect(s, { receiveMaximum: 2 }, subscribe(1))
+  say(publish('a'))
+  t.deepEqual(first.send(subscribe(2, { filter: 'r/+', identifier: 3 })), ['a q1', 'x q2 retained #3'])
+  say(publish('x2', 1, { topic: 'r/x', ...retain }))
+  first.close()
+  t.deepEqual(connect(s).send(), ['a q1 dup', 'x q2 dup retained #3', 'y q1 retained #3', 'x2 q1 #3'])
+})
+
+test('a message that has expired in flight is resent, and one that was never sent is not', (t) => {
+  const { s, say } = scene()
+  const first = connect(s, { receiveMaximum: 1 }, subscribe(2))
+  say(publish('a', 2, { expirySeconds: 1 }), publish('b', 2, { expirySeconds: 1 }))
+  first.close()
+  s.lone.pass(2_000)
+  t.deepEqual(connect(s).send(), ['a q2 dup'])
+})
+
+test('a message that was too large for one connection does not reach the next', (t) => {
+  const { s, say } = scene()
+  const first = connect(s, { maximumPacketSize: 100 }, subscribe(1))
+  say(publish('a'), publish('large'.padEnd(200)), publish('b'))
+  first.close()
+  t.deepEqual(connect(s).send(), ['a q1 dup', 'b q1 dup'])
+})
+
+test('Message Expiry 0 reaches those that are connected, and no others', (t) => {
+  const { s, say } = scene()
+  const json = s.lone.connect()
+  json({ command: 'SUBSCRIBE', filters: ['t'] })
+  const filters = ['t', '$share/g/t']
+  const idle = filters.map((filter) => connect(s, { clientId: filter }, subscribe(1, { filter })))
+  const away = ['#', '$share/away/t']
+  for (const filter of away) connect(s, { clientId: filter }, subscribe(1, { filter })).close()
+  say(publish('now', 1, { expirySeconds: 0, ...retain }))
+  for (const { all } of idle) t.like(all.at(-1), { type: 'publish', expirySeconds: 0 })
+  t.like(json(), [{ activity: { text: 'now' } }])
+  for (const clientId of away) t.deepEqual(connect(s, { clientId }).send(), [])
+  t.deepEqual(connect(s, {}, subscribe(1)).send(), [])
+})
+
+test('a shared subscription keeps no QoS 0 while all its sessions are offline', (t) => {
+  const { s, say } = scene()
+  connect(s, {}, subscribe(1, { filter: '$share/g/t' })).close()
+  say(publish('a', 0), publish('b'))
+  t.deepEqual(connect(s).send(), ['b q1'])
+})
+
+test('a new shared subscription gets no messages of one that has ended, whenever timers fire', (t) => {
+  const { s, say } = scene()
+  const shared = subscribe(1, { filter: '$share/g/t' })
+  connect(s, {}, shared).close()
+  say(publish('old'))
+  connect(s, { cleanStart: true })
+  const next = connect(s, { clientId: 'next' })
+  s.lone.nowMs += 300
+  next.tick(shared)
+  say(publish('new'))
+  t.deepEqual(next.send(), ['new q1'])
+})
+
+test('the packets of one write take effect in their order', (t) => {
+  const { s, say } = scene()
+  say(publish('old', 1, retain))
+  const packets = [
+    publish('new', 1, retain),
+    subscribe(1),
+    publish('a'),
+    unsubscribe(),
+    publish('b'),
+    unsubscribe(),
+  ]
+  const device = connect(s, {}, ...packets)
+  t.deepEqual(device.send(), ['new q1 retained', 'a q1'])
+  t.deepEqual(device.codes(), [1, 0, 0x11])
+})
+
+test('messages are published although their socket closes before CONNACK, or behind a waiting SUBSCRIBE', (t) => {
+  const { s } = scene()
+  const reader = connect(s, { clientId: 'reader' }, subscribe(1))
+  const will = { topic: 't', payload: Buffer.from('will'), qos: 0, retain: false, delaySeconds: 0 } as const
+  s.openMqtt().close(connectPacket({ will }), publish('a', 0), disconnect)
+  s.openMqtt().close(connectPacket({ will }), publish('b', 0))
+  connect(s).close(publish('c', 0), subscribe(0, { filter: 'u' }), publish('d', 0))
+  t.deepEqual(reader.send(), ['a q0', 'b q0', 'will q0', 'c q0', 'd q0'])
+})
+
+test('QoS 2 is not repeated when its session is resumed without an expiry', (t) => {
+  const { s } = scene()
+  const reader = connect(s, { clientId: 'reader' }, subscribe(1))
+  const message = publish('once', 2)
+  connect(s, {}, message).close()
+  connect(s, { sessionExpirySeconds: 0 }, message)
+  t.deepEqual(reader.send(), ['once q1'])
+})
+
+test('a shared subscription is granted only if it can be stored', (t) => {
+  const { s, say } = scene()
+  const [longest, tooLong] = [512, 513].map((length) =>
+    subscribe(1, { filter: '$share/g/'.padEnd(length, 'x') }),
+  )
+  const first = connect(s, {}, longest!, tooLong!, subscribe(1))
+  t.deepEqual(first.codes(), [1, 0x8f, 1])
+  first.close()
+  say(publish('a'))
+  t.deepEqual(connect(s).send(), ['a q1'])
+})
+
+test('a malformed operation is reported, and stays out of the entry of the others', (t) => {
+  const [bodies, events]: [string[], unknown[]] = [[], []]
+  const batcher = new OperationBatcher<Operation>(
+    partial({
+      platform,
+      turnChanges: { note: () => undefined },
+      outbox: { report: (event) => void events.push(event) },
+      ownEntries: { publish: (_kind, body) => bodies.push(platform.decodeUtf8(body)) },
+    }),
+    'session',
+    operationsShape,
+  )
+  const good = { does: 'unsubscribe', key: 'k', stamp: 1, filter: 't' } as const
+  for (const operation of [good, { ...good, filter: 'x'.repeat(513) }, good]) batcher.add(operation)
+  batcher.flush()
+  t.deepEqual(bodies, [JSON.stringify([good, good])])
+  t.like(events, [{ event: 'warning' }])
+})

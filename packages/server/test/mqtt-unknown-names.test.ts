@@ -1,0 +1,19 @@
+/** A client that was admitted as anonymous, since its name was not known. */
+import test from 'ava'
+import { connectAsync } from 'mqtt'
+import { serve, Talker } from './support/server-under-test.js'
+
+test('an anonymous MQTT client must log in again once its name is registered', async (t) => {
+  const server = await serve(t, { mqttUnknownAsAnonymous: true })
+  const client = await connectAsync({
+    ...{ host: '127.0.0.1', port: server.port, protocolVersion: 5, reconnectPeriod: 0 },
+    ...{ username: 'bob', password: 'of bob' },
+  })
+  t.teardown(() => client.endAsync(true))
+  const told = new Promise((resolve) => client.once('disconnect', ({ reasonCode }) => resolve(reasonCode)))
+  await client.publishAsync('a', 'before', { qos: 1 })
+  const answer = await new Talker(t, server).ask({ command: 'REGISTER', username: 'bob', secret: 'of bob' })
+  t.like(answer, { command: 'REGISTER_SUCCESS' })
+  client.publish('a', 'after')
+  t.is(await told, 0x87)
+})

@@ -1,0 +1,183 @@
+/** A lone core with a short log and a disk of limited size, and clients that leave work behind. */
+import { asClientId, asSessionToken } from '@jwp/protocol'
+import { MemoryHistoryStore, type HistoryStore, type mqtt, type ServerInput } from '@jwp/server/core'
+import { LoneCore } from './lone-core.js'
+import type { CoreOptions } from './make-core.js'
+import type { Line } from './server-under-test.js'
+
+export const mebibyte = 1_048_576
+export const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, k) => from + k)
+
+export const numbersOf = (lines: Line[]): number[] =>
+  lines.flatMap(({ activity }) => (activity instanceof Object && 'n' in activity ? [Number(activity.n)] : []))
+
+type Change = Extract<ServerInput, { type: 'change-retention' }>['change']
+type Limits = Extract<Change, { does: 'set' }>['limits']
+
+type Extras = Partial<Pick<mqtt.ApplicationMessage, 'expirySeconds' | 'retain'>>
+
+export const connectPacket = (fields: Partial<mqtt.Connect>): mqtt.Connect => ({
+  ...{ type: 'connect', version: 5, clientId: 'device', cleanStart: false },
+  ...{ sessionExpirySeconds: 3_600, keepAliveSeconds: 0, ...fields },
+})
+
+export class HistoryCore {
+  /** `roomBytes`: what other programs leave to the history. */
+  readonly disk = { diskBytes: 102_400 * mebibyte, roomBytes: 51_200 * mebibyte }
+  readonly warnings: string[] = []
+  readonly lone: LoneCore
+  readonly #say: (...commands: object[]) => Line[]
+  readonly #packets = new Map<number, mqtt.ServerPacket[]>()
+  #published = 0
+  #id = 0
+
+  constructor(
+    limits: CoreOptions['limits'] = {},
+    medium: 'disk' | 'memory' = 'disk',
+    readonly store = new MemoryHistoryStore(),
+  ) {
+    const history: HistoryStore = Object.defineProperties(this.store, {
+      spareBytes: { get: () => Math.max(0, this.disk.roomBytes - this.storedBytes), configurable: true },
+      diskBytes: { get: () => this.disk.diskBytes, configurable: true },
+    })
+    this.lone = new LoneCore(
+      {
+        limits: { retentionBytes: 20_000, ...limits },
+        timing: { clientSilenceMs: 8_640_000_000 },
+        ...(medium === 'disk' && { disk: { history } }),
+      },
+      (effect) => {
+        if (effect.type === 'mqtt-send') this.#packets.get(effect.client)?.push(...effect.packets)
+        if (effect.type === 'report' && effect.event.event === 'warning')
+          this.warnings.push(effect.event.info)
+        if (effect.type !== 'store-history') return []
+        this.store.write(effect.write)
+        return [{ type: 'history-stored' }]
+      },
+    )
+    this.#say = this.lone.connect()
+  }
+
+  get storedBytes(): number {
+    return this.store.contents().reduce((sum, [{ length }]) => sum + length + 256, 0)
+  }
+
+  get storedText(): string {
+    return Buffer.concat(this.store.contents().map(([, content]) => content)).toString()
+  }
+
+  /** What the store has dropped, by kind and cause. */
+  get losses(): Record<string, number> {
+    const { losses = [] } = this.lone.core.status()
+    const dropped = losses.filter(({ kind }) => kind !== 'jobs')
+    return Object.fromEntries(dropped.map(({ kind, cause, count }) => [`${kind} ${cause}`, count]))
+  }
+
+  setPolicy(filter: string, limits: Limits): void {
+    this.#change({ does: 'set', filter, limits, by: 'test' })
+  }
+
+  purge(filter: string): void {
+    this.#change({ does: 'purge', filter, by: 'test' })
+  }
+
+  /** @returns the numbers of the messages, once retention has run */
+  publish(topic: string | ((k: number) => string), count: number, text = 'x'.repeat(1_000)): number[] {
+    const numbers = range(this.#published, (this.#published += count))
+    this.#say(
+      ...numbers.map((n, k) => ({
+        command: 'ACTIVITY_MESSAGE',
+        topic: typeof topic === 'string' ? topic : topic(k),
+        activity: { n, text },
+      })),
+    )
+    this.lone.pass(1_000)
+    return numbers
+  }
+
+  page(filter: string): { numbers: number[]; gap: unknown } {
+    const lines = this.#say({ command: 'HISTORY', id: ++this.#id, filters: [filter], limit: 1_000 })
+    return { numbers: numbersOf(lines), gap: lines.at(-1)!['gap'] }
+  }
+
+  replay(filter: string, from: object): { numbers: number[]; isShort: boolean } {
+    const lines = this.#say({ command: 'SUBSCRIBE', filters: [filter], from })
+    this.#say({ command: 'UNSUBSCRIBE', filters: [filter] })
+    return { numbers: numbersOf(lines), isShort: lines.some((line) => 'missed' in line || 'info' in line) }
+  }
+
+  /** A durable group without members. @returns a function that adds a member, and gives its jobs */
+  idleGroup(filter: string, group = 'g'): () => number[] {
+    const say = this.lone.connect({ features: ['topics', 'groups'] })
+    const consume = { command: 'CONSUME', group, filter, concurrency: 1_000 }
+    say({ ...consume, id: 1 })
+    say({ command: 'UNCONSUME', id: 1 })
+    return () => numbersOf(say({ ...consume, id: 2 }))
+  }
+
+  /** An offline MQTT session at QoS 1. @returns a function that resumes it, and gives what arrives above QoS 0 */
+  offlineSession(filter: string): () => { isPresent: boolean; texts: string[] } {
+    const subscriptions = [{ filter, qos: 1, retainHandling: 0 }] as const
+    const send = this.#mqtt(filter, false)
+    send({ type: 'subscribe', id: 1, subscriptions })
+    send({ type: 'disconnect', reason: 0 })
+    return () => {
+      const resumed = this.#mqtt(filter, false)
+      this.lone.pass(2_000)
+      const packets = resumed()
+      return {
+        isPresent: packets.some((packet) => packet.type === 'connack' && packet.sessionPresent === true),
+        texts: packets.flatMap((it) =>
+          it.type === 'publish' && it.qos > 0 ? [Buffer.from(it.payload).toString()] : [],
+        ),
+      }
+    }
+  }
+
+  /** @returns a function that publishes over MQTT, and lets retention run */
+  mqttPublisher(): (qos: 0 | 1, topics: readonly string[], text: string, more?: Extras) => void {
+    const send = this.#mqtt('publisher', true)
+    return (qos, topics, text, more) => {
+      const payload = Buffer.from(text)
+      for (let at = 0; at < topics.length; at += 500) {
+        const some = topics.slice(at, at + 500)
+        send(
+          ...some.map(
+            (topic, k) =>
+              ({ type: 'publish', id: qos * (k + 1), topic, payload, qos, retain: false, ...more }) as const,
+          ),
+        )
+        this.lone.pass(1_000)
+      }
+    }
+  }
+
+  /** `send` is one turn, and gives all that the client has received. The others add their input to the turn. */
+  openMqtt(): Record<'send' | 'close' | 'tick', (...packets: mqtt.ClientPacket[]) => mqtt.ServerPacket[]> {
+    const client = asClientId(1_000 + this.#packets.size)
+    const received: mqtt.ServerPacket[] = []
+    this.#packets.set(client, received)
+    const freshToken = asSessionToken(`${client}f`.padEnd(32, '0'))
+    this.lone.turn({ type: 'client-opened', client, freshToken, dialect: 'mqtt' })
+    const turn = (packets: mqtt.ClientPacket[], ...more: ServerInput[]): mqtt.ServerPacket[] => {
+      this.lone.turn({ type: 'mqtt-packets', client, packets }, ...more)
+      return received
+    }
+    return {
+      send: (...packets) => turn(packets),
+      tick: (...packets) => turn(packets, { type: 'tick' }),
+      close: (...packets) => turn(packets, { type: 'client-closed', client }),
+    }
+  }
+
+  #change(change: Change): void {
+    this.lone.turn({ type: 'change-retention', request: ++this.#id, change })
+  }
+
+  #mqtt(clientId: string, cleanStart: boolean): (...packets: mqtt.ClientPacket[]) => mqtt.ServerPacket[] {
+    const client = this.openMqtt()
+    client.send(connectPacket({ clientId, cleanStart, sessionExpirySeconds: cleanStart ? 0 : 3_600 }))
+    return client.send
+  }
+}

@@ -1,0 +1,72 @@
+/** In daily operation, a planned move costs nothing, suspect jobs hold up no others, and members learn of losses. */
+import type { JobRun, Move } from '../processes/groups/records.js'
+import type { Worker } from '../processes/groups/worker.js'
+import { simulatedTiming } from '../simulated-timing.js'
+import { isOneHistory } from './checker.js'
+import type { GroupHistory } from './group-history.js'
+import { GroupRights } from './group-rights.js'
+
+/** Two in a row take a change of the root, which does not know whose turn it is. */
+const maxSuspectsInARow = 3
+
+export class GroupOperation extends GroupRights {
+  /** @param workers the members of one group, which is at rest */
+  protected judgeOperation(workers: readonly Worker[], history: GroupHistory, missed: number): void {
+    const unplanned = this.world.workers
+      .flatMap(({ memberships }) => memberships)
+      .filter(({ lostAtMs, isMoved }) => lostAtMs !== undefined && isMoved !== true)
+      .reduce((sum, { isStopping }) => sum + (isStopping ? 2 : 1), 0)
+    if (history.lostMembers.length > unplanned)
+      this.accuse(
+        'a planned move costs no attempt',
+        `${history.lostMembers.length} members count as lost, not ${unplanned}`,
+      )
+    for (const { plan, membership } of workers)
+      if (plan.resumes === true && membership!.missed < missed)
+        this.accuse(
+          'members are told of missed jobs',
+          `${plan.name} knows ${membership!.missed} of ${missed}`,
+        )
+    if (!isOneHistory(this.run)) return
+    for (const worker of workers) for (const move of worker.moves) this.#judgeMove(worker, move, history)
+    // Another member could take the turns of the new jobs, and reads from the history may have to wait.
+    if (workers.length === 1 && this.world.plan.limits?.retentionBytes === undefined)
+      this.#judgeTurns(workers[0]!, history)
+  }
+
+  #judgeMove(
+    { plan, runs }: Worker,
+    { from, tookMs, dropped }: Move,
+    { gone, hasObstacles }: GroupHistory,
+  ): void {
+    // A server that was declared gone may have lost the jobs before the move.
+    if (tookMs > simulatedTiming.movedWithinMs / 2 || hasObstacles || gone.length > 0) return
+    for (const run of dropped) {
+      const what = `${plan.name} ran ${run.key} when ${from.server.id} redirected it`
+      if (runs.some(({ overlaps }) => overlaps === run))
+        this.accuse('a move starts no second run in one worker', what)
+      else this.accuse('a member that resumes keeps its jobs', what)
+    }
+  }
+
+  /** Suspects that run one at a time, although the member has room and a new job was logged before them. */
+  #judgeTurns({ plan, runs }: Worker, { jobs }: GroupHistory): void {
+    if (plan.concurrency === 1 || plan.resumes !== true) return
+    let streak: JobRun[] = []
+    const failures = new Map<string, number>()
+    for (const run of runs) {
+      // A job whose handler failed in every earlier attempt has lost no member. It shares the slots, and comes first.
+      const failed = failures.get(run.key) ?? 0
+      if (run.outcome === 'failed') failures.set(run.key, failed + 1)
+      if (run.membership !== streak[0]?.membership) streak = []
+      const [first] = streak
+      if (run.attempt === 1 && first !== undefined && streak.length > maxSuspectsInARow) {
+        // A lease is named after the index of its assignment.
+        const waited = (jobs.find(({ key }) => key === run.key)?.index ?? Infinity) < parseInt(first.lease!)
+        if (waited)
+          this.accuse('suspects starve no job', `${run.key} waited for ${streak.length} jobs that ran alone`)
+      }
+      streak = run.attempt > failed + 1 && run.beganAlone ? [...streak, run] : []
+    }
+  }
+}

@@ -1,0 +1,79 @@
+/** After healing, no walk has more than a policy allows, and no disk holds a purged message. */
+import type { PolicyBody } from '@jwp/protocol'
+import type { Walk } from '../processes/history-reader.js'
+import { Checker, isOneHistory } from './checker.js'
+import { bytesOf, purgedUpTo } from './kept-messages.js'
+import type { ShadowLog } from './log-shadow.js'
+import { keysOf, nameOf } from './page-spans.js'
+import { jsonOf } from './read-bytes.js'
+import { takes } from './takes.js'
+
+type Entries = ShadowLog['entries']
+
+/** Of concurrent changes to one filter, the higher value of each limit wins, and a removal loses. */
+function finalPolicies(entries: Entries): Pick<PolicyBody, 'filter' | 'limits'>[] {
+  const changes = entries
+    .filter(({ kind }) => kind === 'policy')
+    .map(({ publisher, n, body }) => ({ publisher, n, ...(jsonOf(body) as PolicyBody) }))
+  const standing = changes.filter(
+    ({ filter, limits, publisher, n }) =>
+      Object.keys(limits).length > 0 &&
+      !changes.some((it) => it.filter === filter && it.knows.some(([by, k]) => by === publisher && k >= n)),
+  )
+  return [...new Set(standing.map(({ filter }) => filter))].map((filter) => {
+    const highest = (name: 'messages' | 'bytes'): number =>
+      Math.max(...standing.filter((it) => it.filter === filter).map(({ limits }) => limits[name] ?? Infinity))
+    return { filter, limits: { messages: highest('messages'), bytes: highest('bytes') } }
+  })
+}
+
+export class HistoryRemoval extends Checker {
+  /**
+   * @param hasSnapshot a server that has installed one pauses its expiry
+   * @returns how many limits and purges had to exclude something
+   */
+  judge(walks: readonly Walk[], { entries }: ShadowLog, hasSnapshot: boolean): number {
+    // A policy that a merge has undone stays in force for a while.
+    if (!isOneHistory(this.run)) return 0
+    return this.#judgeLimits(walks, entries) + (hasSnapshot ? 0 : this.#judgeDisks(entries))
+  }
+
+  #judgeLimits(walks: readonly Walk[], entries: Entries): number {
+    const policies = finalPolicies(entries)
+    let judged = 0
+    for (const { filter, limits } of policies) {
+      // Simulated filters overlap only in that one is a topic.
+      const own = entries.filter(
+        ({ topic }) =>
+          takes(filter, topic) && !policies.some((it) => it.filter === topic && topic !== filter),
+      )
+      const exceeds = (some: Entries): boolean =>
+        bytesOf(some) > (limits.bytes ?? Infinity) ||
+        [...new Set(some.map(({ topic }) => topic))].some(
+          (topic) => some.filter((it) => it.topic === topic).length > (limits.messages ?? Infinity),
+        )
+      if (exceeds(own)) judged++
+      for (const walk of walks.filter(({ at }) => at !== undefined)) {
+        const had = new Set(keysOf(walk.pages))
+        if (exceeds(own.filter(({ key }) => had.has(key))))
+          this.accuse(
+            'history ends with its policy',
+            `${nameOf(walk)} at ${walk.at!.id} exceeds ${JSON.stringify(limits)}`,
+          )
+      }
+    }
+    return judged
+  }
+
+  #judgeDisks(entries: Entries): number {
+    const purges = entries.filter(({ kind }) => kind === 'purge')
+    const disks = this.world
+      .alive()
+      .flatMap(({ id, options: { disk } }) => (disk === undefined ? [] : [{ id, disk }]))
+    for (const { id, disk } of disks)
+      for (const [{ topic, first, firstTimestamp }] of disk.history.contents())
+        if (firstTimestamp <= purgedUpTo(purges, topic))
+          this.accuse('purged messages leave the store', `${id} holds ${topic} at ${first}`)
+    return purges.length * disks.length
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * What MQTT clients keep through a merge. A topic retains the last value of its publisher, whichever side logs it last.
+ * A client that stays at its server is disconnected only if its will was published, and gets nothing twice at QoS 2.
+ */
+import { partitionsOf } from '../faults/partitions.js'
+import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
+import { Checker } from './checker.js'
+import type { ShadowLog } from './log-shadow.js'
+import { countsOf, grantedQos } from './mqtt-delivery.js'
+
+const hasStayed = ({ connections }: MqttClient): boolean =>
+  connections.every(({ endedBy = 'cluster' }) => endedBy === 'cluster')
+
+export class MqttMerges extends Checker {
+  /** Retained values that were compared, and clients that stayed through a partition. */
+  readonly judged = { retained: 0, stayed: 0 }
+
+  judge({ entries }: ShadowLog): void {
+    const { mqttClients, servers, plan, platform } = this.world
+    if (mqttClients.length === 0 || this.run.precondition.isFoundedApart) return
+    const isLogged = (topic: string, text: string): boolean =>
+      entries.some((entry) => entry.topic === topic && platform.decodeUtf8(entry.body).includes(`"${text}"`))
+    for (const { plan: own, outbound } of mqttClients) {
+      const last = outbound.all.at(-1)
+      if (own.publishes?.retains === true && last?.isAcknowledged === true && isLogged(last.topic, last.text))
+        this.#judgeRetained(last.topic, last.text)
+    }
+    const partitions = partitionsOf(plan.faults, new Set(servers.map(({ host }) => host)))
+    if (partitions.length !== 1 || servers.some(({ isAlive }) => !isAlive)) return
+    for (const client of mqttClients.filter(hasStayed)) {
+      this.judged.stayed++
+      if (client.plan.willDelaySeconds === undefined && client.connections.length > 1)
+        this.accuse('a merge disconnects no client without a will', client.plan.name)
+      for (const sender of mqttClients)
+        if (sender.connections.length === 1) this.#judgeRepeats(client, sender)
+    }
+  }
+
+  #judgeRetained(topic: string, text: string): void {
+    this.judged.retained++
+    for (const { id, core } of this.world.alive()) {
+      const line = this.world.platform.decodeUtf8(core.inspect().retained(topic) ?? new Uint8Array(0))
+      if (!line.includes(`"${text}"`))
+        this.accuse('the last value is retained', `${id} lacks ${text}: ${line}`)
+    }
+  }
+
+  #judgeRepeats(client: MqttClient, { outbound }: MqttClient): void {
+    const [got, sent] = [countsOf(client.inbound.delivered), countsOf(outbound.all)]
+    for (const { text, topic, qos } of outbound.all)
+      if (qos === 2 && grantedQos(client, topic) === 2 && (got.get(text) ?? 0) > sent.get(text)!)
+        this.accuse('a merge repeats nothing at QoS 2', `${client.plan.name} got "${text}" again`)
+  }
+}

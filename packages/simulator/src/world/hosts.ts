@@ -1,0 +1,168 @@
+/** The machines that servers run on: their addresses, disks and installed versions outlive each process. */
+import { asServerName, type Address, type ClockAddress } from '@jwp/protocol'
+import { defaultLimits, type ServerOptions } from '@jwp/server/core'
+import type { ServerPlan, WorldPlan } from './plan/world-plan.js'
+import { Disk, type DiskPace } from './processes/disk.js'
+import type { ForeignServer } from './processes/foreign-server.js'
+import type { Provisioner } from './processes/provisioner.js'
+import { ServerProcess } from './processes/server-process.js'
+import { simulatedTiming } from './simulated-timing.js'
+import type { WorldParts } from './world-parts.js'
+
+const firstPort = 4_000
+const usualDiskPaceMs: DiskPace = [0.5, 3]
+
+/** How a server that was dead is started again. */
+export interface StartOptions {
+  /** Name of a server to join instead of the planned one. */
+  readonly remote?: string
+  /** Its disk was replaced by an empty one. */
+  readonly losesDisk?: boolean
+  /** It is given no server to join. */
+  readonly isAlone?: boolean
+  /** It gets another host and port. */
+  readonly moves?: boolean
+}
+
+export class Hosts {
+  /** Every run of every server, in the order in which they started. */
+  readonly servers: ServerProcess[] = []
+  readonly #parts: WorldParts
+  readonly #plan: WorldPlan
+  readonly #clock: ClockAddress
+  readonly #serverPlans = new Map<string, ServerPlan>()
+  readonly #runs = new Map<string, number>()
+  readonly #disks = new Map<string, Disk>()
+  /** Undefined: no server starts others. */
+  readonly #provisioner: Provisioner | undefined
+  /** How often a server has got another address. */
+  readonly #moves = new Map<string, number>()
+  /** Servers of another version, by the host that each runs or ran on. */
+  readonly #foreign = new Map<string, ForeignServer>()
+
+  constructor(parts: WorldParts, plan: WorldPlan, clock: ClockAddress, provisioner: Provisioner | undefined) {
+    this.#parts = parts
+    this.#plan = plan
+    this.#clock = clock
+    this.#provisioner = provisioner
+    for (const server of plan.servers) this.add(server)
+  }
+
+  add(plan: ServerPlan): void {
+    this.#serverPlans.set(plan.name, plan)
+  }
+
+  /** Sets the feature level of the next run on that host. */
+  install(host: string, speaks: number): void {
+    this.add({ ...this.#serverPlans.get(host)!, speaks })
+  }
+
+  /** `foreign` runs on that host until its own server starts again. */
+  occupy(host: string, foreign: ForeignServer): void {
+    this.#foreign.set(host, foreign)
+  }
+
+  /** The server of another version that listened there last. */
+  foreignAt(endpoint: string): ForeignServer | undefined {
+    return [...this.#foreign.values()].find((foreign) => foreign.endpoint === endpoint)
+  }
+
+  addressOf(name: string): Address {
+    const slot = [...this.#serverPlans.keys()].indexOf(name)
+    const moves = this.#moves.get(name) ?? 0
+    return {
+      name: asServerName(name),
+      host: moves === 0 ? name : `${name}-${moves}`,
+      port: firstPort + slot + 100 * moves,
+      secret: `secret of ${this.#plan.minInSync === undefined ? name : 'all'}`,
+    }
+  }
+
+  start(name: string, { remote, losesDisk, isAlone, moves }: StartOptions = {}): ServerProcess {
+    const plan = this.#serverPlans.get(name)
+    if (plan === undefined) throw new Error(`no server is called ${name}`)
+    const run = (this.#runs.get(name) ?? 0) + 1
+    this.#runs.set(name, run)
+    // Only one can listen there.
+    this.#foreign.get(name)?.end()
+    const joins = remote ?? plan.remote
+    const before = this.servers.findLast((server) => server.host === name)
+    if (losesDisk === true) this.#disks.delete(name)
+    // The first server stays where it is: clients that know no other address any more ask there.
+    if (moves === true && name !== this.#plan.servers[0]?.name)
+      this.#moves.set(name, (this.#moves.get(name) ?? 0) + 1)
+    const disk = plan.disk === true ? this.diskOf(name) : undefined
+    const isContinued = disk !== undefined && before?.options.disk === disk && !disk.isFull
+    const { minInSync } = this.#plan
+    // Servers that are all told to join wait for each other.
+    const mustFound = before?.core.status().strict?.term === 0
+    const server = new ServerProcess(this.#parts, {
+      address: this.addressOf(name),
+      run,
+      // In some worlds the founder is started again by the line that it was first started by, and founds a second tree
+      // that its contacts must lead home; in the others its operator names a server that it knew.
+      remote:
+        isAlone === true || this.#plan.peers !== undefined
+          ? undefined
+          : joins !== undefined
+            ? this.addressOf(joins)
+            : this.#plan.seed % 4 === 0 || mustFound
+              ? undefined
+              : before?.contacts[0],
+      contacts:
+        isAlone === true
+          ? []
+          : (before?.contacts ?? plan.contacts?.map((contact) => this.addressOf(contact)) ?? []),
+      clock: this.#clock,
+      seed: Math.imul(this.#plan.seed, 31) + this.servers.length,
+      timing: { ...simulatedTiming, ...this.#plan.timing },
+      balance: this.#plan.balance === true,
+      // The backlog of absent users keeps no entry longer, unless the plan says so.
+      limits: {
+        ...defaultLimits,
+        backlogMs: 0,
+        maxChildren: this.#plan.maxChildren,
+        ...this.#plan.limits,
+        ...(plan.historyBytes !== undefined && { historyBytes: plan.historyBytes }),
+      },
+      skewMs: plan.skewMs,
+      ...this.#foundingOptions(),
+      disk,
+      codec: this.#plan.codec,
+      wholeChunks: this.#plan.wholeChunks === true,
+      newestLevel: plan.speaks,
+      strict: minInSync === undefined ? undefined : { minInSync, freshKey: `key of ${name} ${run}` },
+      outsideAccounts: this.#plan.hasTokens,
+      ...(this.#provisioner === undefined ? {} : this.#provisioner.optionsFor(plan)),
+    })
+    if (isContinued) before.continuedBy = server
+    this.servers.push(server)
+    server.start()
+    const { tracedPerSecond: perSecond } = this.#plan
+    if (perSecond !== undefined)
+      server.receive({
+        type: 'trace',
+        trace: 1,
+        wish: { filter: undefined, perSecond, withActivities: true },
+      })
+    return server
+  }
+
+  /** `ServerProcess` passes them on to its core. */
+  #foundingOptions(): Pick<ServerOptions, 'peers' | 'startedAtMs'> {
+    return {
+      peers: this.#plan.peers?.map((name) => this.addressOf(name)),
+      // Only the order matters.
+      startedAtMs: (id) => this.servers.findIndex((server) => server.id === id),
+    }
+  }
+
+  diskOf(name: string): Disk {
+    let disk = this.#disks.get(name)
+    if (disk === undefined) {
+      disk = new Disk(this.#parts.queue, this.#parts.random, this.#plan.diskPaceMs ?? usualDiskPaceMs)
+      this.#disks.set(name, disk)
+    }
+    return disk
+  }
+}

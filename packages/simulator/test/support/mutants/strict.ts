@@ -1,0 +1,56 @@
+/** Strict mode: the rules of docs/internals/strict-mode.md. */
+import type { Mutant } from './mutant.js'
+
+const folder = 'server/dist/core/replication'
+
+export const strictMutants: readonly Mutant[] = [
+  {
+    title: 'a server that is no member takes over',
+    file: `${folder}/strict/takeover.js`,
+    from: ' && record.members.includes(state.member)',
+    to: '',
+    in: 'strict-processes',
+  },
+  {
+    title: 'a root commits with fewer members than --min-in-sync',
+    file: `${folder}/strict/member-set.js`,
+    from: 'if (this.#record.members.length < minInSync)',
+    to: 'if (false)',
+    in: 'strict-processes',
+  },
+  {
+    title: 'a root stops waiting for a member when it asks to remove it',
+    file: `${folder}/strict/member-set.js`,
+    from: '[...this.#record.members, ...(this.#pending?.members ?? [])]',
+    to: '(this.#pending ?? this.#record).members',
+    in: 'strict-processes',
+  },
+  {
+    title: 'a child becomes a member before it has the commit index',
+    file: `${folder}/log/commit.js`,
+    from: 'this.needs.byMembers === undefined ? this.#index : this.rankedLength',
+    to: 'this.needs.byMembers === undefined ? this.#index : 0',
+    in: 'strict-processes',
+  },
+  {
+    title: 'a root waits for a new member only once it is recorded',
+    file: `${folder}/strict/member-set.js`,
+    from: '[...this.#record.members, ...(this.#pending?.members ?? [])]',
+    to: 'this.#record.members',
+    in: 'strict-processes',
+  },
+  {
+    title: 'a request without an answer counts as not applied',
+    file: `${folder}/strict/member-set.js`,
+    from: 'record.version >= this.#pending.version',
+    to: '(record.version >= this.#pending.version || arbiter.nextDeadlineMs() === undefined)',
+    in: 'strict-processes',
+  },
+  {
+    title: 'compare-and-set ignores what is ordered and not yet applied',
+    file: 'server/dist/core/broker/retention/conditions.js',
+    from: '        this.#scan();\n',
+    to: '',
+    in: 'strict-none',
+  },
+]

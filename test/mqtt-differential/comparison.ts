@@ -1,0 +1,87 @@
+/**
+ * Plays a sequence to one broker, and compares each step with the model. Both brokers are compared with the same model,
+ * so they can differ from each other only by its named rules.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { inLanes } from './lines.js'
+import { Model } from './model.js'
+import { Player } from './player.js'
+import type { RuleName } from './rules.js'
+import { clients, isClosing, type Step } from './steps.js'
+import type { Target } from './target.js'
+
+export interface Outcome {
+  /** Undefined: the broker has done what the model predicts. */
+  readonly difference: string | undefined
+  readonly rules: ReadonlySet<RuleName>
+  readonly comparedSteps: number
+  /** A step that races with a timer of the broker took so long that the timer may have won. */
+  readonly wasSlow: boolean
+}
+
+/** Mosquitto counts whole seconds, and looks once a second. */
+const expiryWaitMs = 3_000
+/** JWP waits 500 ms for the previous connection of a session, and the shortest expiry is a second. */
+const slowMs = 450
+/** A packet that is still missing after this many round trips through all servers is lost. */
+const maxRounds = 40
+/** It must also be missing for this long, since the shared messages of a lost member wait for a backoff. */
+const lostAfterMs = 2_000
+
+let plays = 0
+
+export async function compare(target: Target, steps: readonly Step[]): Promise<Outcome> {
+  const prefix = `p${++plays}`
+  const model = new Model(target.broker)
+  const players = clients.map((client) => new Player(target, prefix, client))
+  let [comparedSteps, wasSlow] = [0, false]
+  const outcome = (difference?: string): Outcome => ({
+    difference,
+    rules: model.used,
+    comparedSteps,
+    wasSlow,
+  })
+  try {
+    for (const step of steps) {
+      model.apply(step)
+      if (model.isSpoilt) break
+      const player = players[step.client]!
+      const startMs = performance.now()
+      const isHandled = await player.play(step)
+      const settle = async (): Promise<void> => {
+        const isComplete = (): boolean =>
+          isHandled() && players.flatMap(({ lines }) => lines).length >= model.expectedCount
+        const untilMs = performance.now() + lostAfterMs
+        for (let k = 0; k < maxRounds && (k === 0 || !isComplete()); k++) await target.round(player.server)
+        while (!isComplete() && performance.now() < untilMs) await sleep(20)
+      }
+      await settle()
+      // A server may close the socket before it logs the end.
+      if (isClosing(step)) await target.round(player.server)
+      wasSlow ||=
+        (model.isTimed || step.actions[0]!.does === 'connect') && performance.now() - startMs > slowMs
+      if (model.isTimed) {
+        model.expire()
+        if (model.isSpoilt) break
+        await sleep(expiryWaitMs)
+        await settle()
+      }
+      // Elsewhere, a surplus packet that comes late shows in the next step.
+      if (step === steps.at(-1)) {
+        for (const server of clients) await target.round(server)
+        await Promise.all(players.map((each) => each.barrier()))
+      }
+      const seen = players.map(({ lines }) => lines.splice(0))
+      const expected = model.expected(seen)
+      for (const client of clients) {
+        const [is, should] = [seen, expected].map((lines) => JSON.stringify(inLanes(lines[client]!)))
+        if (is !== should)
+          return outcome(`in step ${comparedSteps}, client ${client} got\n  ${is}\ninstead of\n  ${should}`)
+      }
+      comparedSteps++
+    }
+    return outcome()
+  } finally {
+    await Promise.all(players.map((each) => each.end()))
+  }
+}

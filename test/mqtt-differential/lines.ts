@@ -1,0 +1,42 @@
+/** What a client receives, as text that can be compared. A line begins with its lane: only a lane has an order. */
+import type { Message } from './steps.js'
+
+export interface Arrival {
+  readonly topic: string
+  /** Without its padding. */
+  readonly payload: string
+  readonly qos: number
+  readonly retain: boolean
+  readonly dup: boolean
+  readonly identifiers: readonly number[]
+  readonly expiry: 'short' | 'long' | undefined
+  readonly hasProperties: boolean
+}
+
+export const payloadOf = ({ n, isEmpty }: Message): string => (isEmpty === true ? '' : `m${n}`)
+
+export const nameOf = ({ topic, payload }: Pick<Arrival, 'payload' | 'topic'>): string =>
+  `${topic}=${payload}`
+
+/** MQTT-4.6.0-5 orders messages only within a QoS, and section 4.8.2 orders no shared ones. */
+export function lineOf(arrival: Arrival): string {
+  const { topic, qos, retain, dup, identifiers, expiry, hasProperties } = arrival
+  return [
+    topic === 's' ? 'shared' : qos === 0 ? 'unreliable' : 'reliable',
+    nameOf(arrival),
+    `qos${qos}`,
+    retain && 'retain',
+    dup && 'dup',
+    identifiers.length > 0 && `ids=${[...identifiers].sort((a, b) => a - b).join()}`,
+    expiry !== undefined && `expiry=${expiry}`,
+    hasProperties && 'properties',
+  ]
+    .filter((part) => part !== false)
+    .join(' ')
+}
+
+/** In a takeover, the ends of two connections may cross. */
+const keyOf = (line: string): string => (/^(shared|end)/.test(line) ? line : line.split(' ')[0]!)
+
+export const inLanes = (lines: readonly string[]): string[] =>
+  [...lines].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : keyOf(a) > keyOf(b) ? 1 : 0))

@@ -1,0 +1,70 @@
+/** What was purged or has expired leaves every file of real servers, although they are idle. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { connect } from '@jwp/client'
+import test, { type ExecutionContext } from 'ava'
+import { ChatHistory, numbers, until } from '../support/chat-history.js'
+import { RealNetwork } from '../support/real-network.js'
+
+/** A file may be deleted meanwhile. */
+function holds(path: string, text: string): boolean {
+  try {
+    return readFileSync(path).includes(text)
+  } catch (error) {
+    if (['ENOENT', 'EISDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return false
+    throw error
+  }
+}
+
+async function startCluster(t: ExecutionContext, letters: readonly string[]) {
+  const network = new RealNetwork(t)
+  const chat = new ChatHistory(network)
+  const start = (letter: string, parent?: string) =>
+    network.startServer(letter, parent, ['--retention-age', '1s', '--data', join(network.folder, letter)])
+  for (const letter of letters) await start(letter, letter === 'a' ? undefined : 'a')
+  const holders = (text: string): string[] =>
+    letters
+      .map((letter) => join(network.folder, letter))
+      .flatMap((folder) =>
+        readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name)),
+      )
+      .filter((path) => holds(path, text))
+      .map((path) => relative(network.folder, path))
+  /** Between messages that stay, so that no segment is worth compacting. */
+  const publish = async (topic: string, retain: boolean): Promise<void> => {
+    const writer = await connect({ servers: [`localhost:${network.server('a').port}`], broadcasts: false })
+    for (const n of numbers(0, 10)) {
+      await writer.send(
+        { n, text: 'SECRET'.repeat(n % 2 === 0 ? 1 : 500) },
+        { topic: `${topic}/${n}`, retain },
+      )
+      await writer.send({ n, text: 'x'.repeat(8_000) }, { topic: 'chat/room' })
+    }
+    await writer.close()
+    await until(
+      'the history has them',
+      () => holders('SECRET').filter((name) => name.endsWith('.segment')).length === letters.length,
+    )
+  }
+  await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
+  return { network, chat, start, holders, publish }
+}
+
+test('purged messages, retained ones included', async (t) => {
+  const { network, chat, start, holders, publish } = await startCluster(t, ['a', 'b'])
+  await publish('chat/private', true)
+  await until('the tables have them', () => holders('SECRET').includes('b/data.mdb'))
+  await chat.operate('a', 'purge', 'chat/private/#', '--yes')
+  await until('no file has them', () => holders('SECRET').length === 0)
+  await network.kill('a', 'b')
+  await start('b')
+  t.deepEqual((await chat.read('b')).numbers, numbers(0, 10))
+})
+
+test('expired messages, on a server without neighbours or clients', async (t) => {
+  const { chat, holders, publish } = await startCluster(t, ['a'])
+  await chat.operate('a', 'retention', 'set', 'brief/#', '--age', '5s')
+  await publish('brief', false)
+  await until('no file has them', () => holders('SECRET').length === 0)
+  t.deepEqual(await chat.read('a'), { numbers: numbers(0, 10) })
+})

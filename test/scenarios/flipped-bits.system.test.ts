@@ -1,0 +1,190 @@
+/**
+ * One flipped bit in any kind of file ends in a refusal, a repair, no effect, or damage to one chunk that is known as
+ * such. `JWP_FLIPS` sets the number of flips per kind of file, and `JWP_FLIPS_SEED` their seed.
+ */
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { connect } from '@jwp/client'
+import { sessionFromText } from '@jwp/client/core'
+import { asServerName, entriesIn } from '@jwp/protocol'
+import test from 'ava'
+import fc from 'fast-check'
+import type * as CeilingModule from '../../packages/clock-server/src/shell/ceiling-file.js'
+import type * as RestoreModule from '../../packages/server/src/shell/backup/restore.js'
+import type * as ContactsModule from '../../packages/server/src/shell/contacts-file.js'
+import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
+import type * as HistoryModule from '../../packages/server/src/shell/disk/history/open-history.js'
+import { ChatHistory, numbers, smallLog } from '../support/chat-history.js'
+import { RealNetwork } from '../support/real-network.js'
+
+const shell = (name: string, path: string): Promise<unknown> =>
+  import(new URL(`../../../packages/${name}/dist/shell/${path}.js`, import.meta.url).href)
+const { CeilingFile } = (await shell('clock-server', 'ceiling-file')) as typeof CeilingModule
+const { checkBackup } = (await shell('server', 'backup/restore')) as typeof RestoreModule
+const { ContactsFile } = (await shell('server', 'contacts-file')) as typeof ContactsModule
+const { DiskStore } = (await shell('server', 'disk/disk-store')) as typeof StoreModule
+const { openHistory } = (await shell('server', 'disk/history/open-history')) as typeof HistoryModule
+
+const flips = Number(process.env['JWP_FLIPS'] ?? 3)
+const seed = Number(process.env['JWP_FLIPS_SEED'] ?? 1)
+
+function flipped(bytes: Buffer, bit: number): Buffer {
+  const copy = Buffer.from(bytes)
+  copy[bit >> 3]! ^= 1 << (bit & 7)
+  return copy
+}
+
+const everyFlipOf = (bytes: Buffer): Buffer[] =>
+  numbers(0, 8 * bytes.length).map((bit) => flipped(bytes, bit))
+
+/** Most bytes are unused or payload, so this aims at the others. In LMDB's files, those are at the ends of pages. */
+function bitsToFlip(name: string, bytes: Buffer): number[] {
+  const filler = new Set([0, 'x'.charCodeAt(0)])
+  const telling: number[] = []
+  for (let at = 0; at < bytes.length; at++) if (!filler.has(bytes[at]!)) telling.push(at)
+  const among = (places: readonly number[]): fc.Arbitrary<number> =>
+    fc.nat(places.length - 1).map((k) => places[k]!)
+  const heads = telling.filter((at) => at % 4_096 < 32)
+  const metas = [0, 4_096].flatMap((page) => [24, 48, 88, 128, 136, 144, 152].map((at) => page + at))
+  const place = name.endsWith('.mdb') ? fc.oneof(among(telling), among(heads), among(metas)) : among(telling)
+  const bit = fc.tuple(place, fc.nat(7)).map(([at, k]) => 8 * at + k)
+  return fc.sample(fc.noBias(bit), { numRuns: flips, seed })
+}
+
+async function logIn(path: string): Promise<unknown> {
+  const store = await DiskStore.open({ path, sync: false })
+  const { restored } = store.takeRestored()
+  const { contacts, secret } = store
+  await store.close()
+  const entries = entriesIn(restored!.runs).map((entry) => ({ ...entry, body: Buffer.from(entry.body) }))
+  return { ...restored, runs: entries, contacts, secret }
+}
+
+async function historyIn(path: string): Promise<{ index: unknown; contents: unknown[]; warning: unknown }> {
+  const { store, close, warning } = await openHistory({ path, sync: false })
+  const topics = [...store.topics()]
+  const chunks = topics.flatMap(([topic]) => [...store.ofTopic(topic, 0)])
+  const index = [store.state(), topics, chunks, [...store.ofEpoch(chunks[0]!.batch.epoch, 0)]]
+  const contents = chunks.map((chunk) => store.read(chunk))
+  await store.write({ remove: chunks.slice(0, 1), add: [], topics: [], state: store.state() })
+  await close()
+  return { index, contents, warning }
+}
+
+test.serial('in a data folder and a backup', async (t) => {
+  t.timeout(60_000 + 10_000 * flips)
+  const network = new RealNetwork(t)
+  const chat = new ChatHistory(network)
+  const [original, path, backup] = ['a', 'copy', 'backup'].map((name) => join(network.folder, name)) as [
+    string,
+    string,
+    string,
+  ]
+  const start = () => network.startServer('a', undefined, [...smallLog, '--data', original])
+  await start()
+  await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
+  await chat.operate('a', 'purge', 'chat/1', '--yes')
+  await chat.publish('a', numbers(0, 300))
+  await chat.untilArchived('a', 100)
+  await chat.operate('a', 'backup', backup)
+  network.server('a').child.kill('SIGTERM')
+  await network.server('a').ended
+  // These stay in the journal.
+  await start()
+  await chat.publish('a', numbers(300, 303))
+  await network.kill('a')
+
+  const reset = (): void => {
+    rmSync(path, { recursive: true, force: true })
+    cpSync(original, path, { recursive: true })
+  }
+  reset()
+  const [log, history] = [await logIn(path), await historyIn(path)]
+  const outcomes: Record<string, number> = {}
+  const wrong: string[] = []
+  const outcomeOf = async (name: string): Promise<string> => {
+    if (!name.startsWith('history'))
+      return logIn(path).then(
+        (found) => (isDeepStrictEqual(found, log) ? 'no effect' : 'CHANGED'),
+        (error: Error) => (/is damaged \(.+\): restore it/.test(error.message) ? 'refused' : error.message),
+      )
+    const { index, contents, warning } = await historyIn(path)
+    const changed = contents.filter((content, k) => !isDeepStrictEqual(content, history.contents[k]))
+    if (!isDeepStrictEqual(index, history.index)) return `CHANGED ${String(warning)}`
+    if (name.endsWith('.segment')) return isDeepStrictEqual(changed, ['damaged']) ? 'one chunk' : 'CHANGED'
+    return changed.length > 0 ? 'CHANGED' : warning === undefined ? 'no effect' : 'repaired'
+  }
+  const check = async (name: string, bit: number, allowed: RegExp): Promise<void> => {
+    reset()
+    writeFileSync(join(path, name), flipped(readFileSync(join(original, name)), bit))
+    const outcome = await outcomeOf(name).catch(String)
+    outcomes[`${name}: ${outcome}`] = (outcomes[`${name}: ${outcome}`] ?? 0) + 1
+    if (!allowed.test(outcome)) wrong.push(`${name}, byte ${bit >> 3}, bit ${bit & 7}: ${outcome}`)
+  }
+
+  const segment = readdirSync(join(original, 'history')).find((name) => name.endsWith('.segment'))!
+  for (const name of ['data.mdb', 'journal-1', 'folder.json', 'history/data.mdb', `history/${segment}`]) {
+    const bits = bitsToFlip(name, readFileSync(join(original, name)))
+    for (const bit of name.endsWith('.mdb') ? bits : bits.slice(0, Math.ceil(flips / 4)))
+      await check(name, bit, /^(?:no effect|refused|repaired|one chunk)$/)
+  }
+  const tables = readFileSync(join(original, 'data.mdb'))
+  for (const key of ['policies/chat/#', 'purges/chat/1'])
+    await check('data.mdb', 8 * (tables.lastIndexOf(key) + key.length - 1), /^(?:refused|no effect)$/)
+  // The first pointer in the list of free pages, the pointer to the tables, and the older transaction's id.
+  const index = readFileSync(join(original, 'history/data.mdb'))
+  const meta = index.readUInt32LE(152) > index.readUInt32LE(4_096 + 152) ? 0 : 4_096
+  await check('history/data.mdb', 8 * (4_096 * index.readUInt32LE(meta + 88) + 24) + 5, /^repaired$/)
+  await check('history/data.mdb', 8 * (meta + 136), /^repaired$/)
+  await check('history/data.mdb', 8 * (4_096 - meta + 153) + 7, /^repaired$/)
+  t.log(outcomes)
+  t.deepEqual(wrong, [])
+
+  const intact = readFileSync(backup)
+  for (const bit of bitsToFlip('backup', intact)) {
+    writeFileSync(backup, flipped(intact, bit))
+    await t.throwsAsync(checkBackup(backup), { message: /corrupt|not a JWP backup|version of JWP/ })
+  }
+})
+
+test.serial("in the clock's file", async (t) => {
+  const path = join(new RealNetwork(t).folder, 'clock.json')
+  const file = new CeilingFile(path)
+  await file.write(1_234_567_890_123)
+  for (const bytes of everyFlipOf(readFileSync(path))) {
+    writeFileSync(path, bytes)
+    try {
+      t.is(file.read(), 1_234_567_890_123)
+    } catch (error) {
+      t.regex(String(error), /cannot use the clock file/)
+    }
+  }
+})
+
+test.serial('in a saved session', async (t) => {
+  const { port } = await new RealNetwork(t).startServer('a')
+  const connection = await connect({ servers: [`localhost:${port}`] })
+  t.teardown(() => connection.close({ now: true }))
+  await connection.send({ n: 1 })
+  const text = connection.save()
+  const saved = sessionFromText(text)
+  t.truthy(saved)
+  for (const bytes of everyFlipOf(Buffer.from(text)))
+    t.deepEqual(sessionFromText(bytes.toString()) ?? saved, saved)
+})
+
+test.serial('in the remembered contacts', async (t) => {
+  const { folder } = new RealNetwork(t)
+  process.env['JWP_RUNTIME_DIR'] = folder
+  const contact = { name: asServerName('b'), host: '127.0.0.1', port: 3_781, secret: 'bbb' }
+  const file = new ContactsFile('1', (error) => t.fail(String(error)))
+  file.remember([contact])
+  await file.close()
+  t.deepEqual(file.contacts, [contact])
+  const path = join(folder, 'contacts-1.json')
+  for (const bytes of everyFlipOf(readFileSync(path))) {
+    writeFileSync(path, bytes)
+    t.deepEqual(file.contacts[0] ?? contact, contact)
+  }
+})

@@ -1,0 +1,189 @@
+/** A backlog or a job is lost only if no server has it: servers whose histories differ, or that start late. */
+import { once } from 'node:events'
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { connect, register, type Connection } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { connect as connectMqtt } from 'mqtt'
+import { RealNetwork } from '../support/real-network.js'
+
+const login = { username: 'worker', secret: 'a long password' }
+const shortLog = ['--retention-bytes', '1MiB']
+const numbers = (count: number) => Array.from({ length: count }, (_, n) => n)
+const until = (what: string, holds: () => boolean | Promise<boolean>) =>
+  eventually(what, async () => ((await holds()) ? true : undefined))
+
+async function connectTo(t: ExecutionContext, network: RealNetwork, letter: string, more: object = {}) {
+  const connection = await connect({
+    servers: [`localhost:${network.server(letter).port}`],
+    ...login,
+    ...more,
+  })
+  t.teardown(() => connection.close({ now: true }))
+  return connection
+}
+
+/** Publishes jobs, and then enough on another topic to push them out of the log. */
+async function publish(connection: Connection, count: number): Promise<void> {
+  const text = 'x'.repeat(1_000)
+  await Promise.all(numbers(count).map((n) => connection.send({ n, text }, { topic: `jobs/${n % 3}` })))
+  await Promise.all(numbers(1_500).map(() => connection.send({ text }, { topic: 'other' })))
+}
+
+async function createGroup(connection: Connection): Promise<void> {
+  await (await connection.consume('jobs/#', { group: 'workers' }, () => undefined)).stop()
+}
+
+async function work(connection: Connection, count: number): Promise<number[]> {
+  const done: number[] = []
+  await connection.consume('jobs/#', { group: 'workers', concurrency: 50 }, ({ activity }) => {
+    done.push(activity['n'] as number)
+  })
+  await until('all jobs have run', () => done.length >= count)
+  return done.sort((a, b) => a - b)
+}
+
+test('a group, a device and an MQTT session get what only a distant server has', async (t) => {
+  const network = new RealNetwork(t)
+  const small = [...shortLog, '--history-bytes', '256KiB', '--no-balance']
+  await network.startClock()
+  await network.startServer('a', undefined, small)
+  await network.startServer('b', 'a', small)
+  await network.startServer('c', 'b', [...shortLog, '--no-balance'])
+  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
+  const openSession = () =>
+    connectMqtt({
+      ...{ port: network.server('a').port, username: login.username, password: login.secret },
+      ...{ clientId: 'lamp', clean: false, reconnectPeriod: 0 },
+    })
+  const device = { device: 'phone', broadcasts: false }
+
+  const producer = await connectTo(t, network, 'a')
+  await createGroup(producer)
+  const before = await connectTo(t, network, 'a', device)
+  await before.subscribe('jobs/#', { durable: true }).ready
+  await before.close()
+  const first = openSession()
+  await first.subscribeAsync('jobs/#', { qos: 1 })
+  await first.endAsync()
+
+  const count = 3_000
+  await publish(producer, count)
+  await until('a has evicted most', async () => (await network.status('a'))!.log.first > count)
+  t.true((await network.status('a'))!.history!.messages < count / 2)
+
+  const session = openSession()
+  t.teardown(() => void session.end(true))
+  const received: number[] = []
+  session.on('message', (_topic, payload) => received.push((JSON.parse(String(payload)) as { n: number }).n))
+  const [connack] = (await once(session as never, 'connect')) as [{ sessionPresent: boolean }]
+  t.true(connack.sessionPresent)
+  await until('the session has all', () => received.length >= count)
+  t.deepEqual(received, numbers(count))
+
+  const phone = await connectTo(t, network, 'a', device)
+  const gaps: unknown[] = []
+  phone.on('gap', (gap) => gaps.push(gap))
+  const read: number[] = []
+  for await (const { activity } of phone.subscribe('jobs/#', { durable: true }))
+    if (read.push(activity['n'] as number) === count) break
+  t.deepEqual([read, gaps], [numbers(count), []])
+
+  t.deepEqual(await work(await connectTo(t, network, 'b'), count), numbers(count))
+})
+
+test('jobs whose segment is missing wait for a known server that starts late', async (t) => {
+  const network = new RealNetwork(t)
+  const start = (letter: string, parent?: string) =>
+    network.startServer(letter, parent, [...shortLog, '--data', join(network.folder, letter)])
+  await network.startClock()
+  await start('a')
+  await start('b', 'a')
+  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
+  const producer = await connectTo(t, network, 'a')
+  await createGroup(producer)
+  const count = 500
+  await publish(producer, count)
+  await producer.close()
+  for (const letter of ['a', 'b'])
+    await until('the jobs are archived', async () => (await network.status(letter))!.log.first > count + 100)
+
+  await network.kill('a', 'b')
+  const folder = join(network.folder, 'a', 'history')
+  for (const name of readdirSync(folder)) if (name.endsWith('.segment')) rmSync(join(folder, name))
+  await start('a')
+  await network.untilShape('a')
+  const done = work(await connectTo(t, network, 'a'), count)
+  // The absence is the fault under test: it outlasts the wait for servers that only reattach.
+  await setTimeout(8_000)
+  await start('b', 'a')
+  t.deepEqual(await done, numbers(count))
+})
+
+test('a device and an MQTT session wait for a restarting server that has their backlog', async (t) => {
+  const network = new RealNetwork(t)
+  const flags = (letter: string) => [...shortLog, '--no-balance', '--data', join(network.folder, letter)]
+  await network.startClock()
+  await network.startServer('a', undefined, [...flags('a'), '--history-bytes', '256KiB'])
+  await network.startServer('b', 'a', flags('b'))
+  const { port } = network.server('a')
+  await register({ servers: [`localhost:${port}`], ...login })
+  const openSession = () =>
+    connectMqtt({
+      ...{ port, username: login.username, password: login.secret },
+      ...{ clientId: 'lamp', clean: false, reconnectPeriod: 0 },
+    })
+  const device = { device: 'phone', broadcasts: false }
+  const before = await connectTo(t, network, 'a', device)
+  await before.subscribe('jobs/#', { durable: true }).ready
+  await before.close()
+  const first = openSession()
+  await first.subscribeAsync('jobs/#', { qos: 1 })
+  await first.endAsync()
+  const count = 1_000
+  await publish(await connectTo(t, network, 'a'), count)
+  for (const letter of ['a', 'b'])
+    await until('the jobs are archived', async () => (await network.status(letter))!.log.first > count + 100)
+  await network.kill('b')
+
+  const session = openSession()
+  t.teardown(() => void session.end(true))
+  const received: number[] = []
+  session.on('message', (_topic, payload) => received.push((JSON.parse(String(payload)) as { n: number }).n))
+  const phone = await connectTo(t, network, 'a', device)
+  const gaps: unknown[] = []
+  phone.on('gap', (gap) => gaps.push(gap))
+  const backlog = phone.subscribe('jobs/#', { durable: true })
+  // The absence is the fault under test: it outlasts the wait for servers that only reattach.
+  await setTimeout(7_000)
+  await network.startServer('b', 'a', flags('b'))
+  await until('the session has all', () => received.length >= count)
+  t.deepEqual(received, numbers(count))
+  const read: number[] = []
+  for await (const { activity } of backlog) if (read.push(activity['n'] as number) === count) break
+  t.deepEqual([read, gaps], [numbers(count), []])
+})
+
+test('a drain waits until a new server has copied the jobs that only the drained one has', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a', undefined, shortLog)
+  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
+  const producer = await connectTo(t, network, 'a')
+  await createGroup(producer)
+  const count = 8_000
+  const text = 'x'.repeat(5_000)
+  await Promise.all(numbers(count).map((n) => producer.send({ n, text }, { topic: `jobs/${n % 50}` })))
+  await until('the jobs are archived', async () => (await network.status('a'))!.log.first > count - 500)
+  // Live traffic slows the copy down.
+  const ticks = setInterval(() => void producer.send({}, { topic: 'tick' }).catch(() => undefined), 20)
+  t.teardown(() => clearInterval(ticks))
+
+  await network.startServer('b', 'a', shortLog)
+  await until('b is copying', async () => (await network.status('b'))!.history!.toCopy > 0)
+  const drain = network.start('drain', 0, ['drain', String(network.server('a').port), '--exit'])
+  t.is(await drain.ended, 0, drain.printed())
+  t.deepEqual(await work(await connectTo(t, network, 'b'), count), numbers(count))
+})
