@@ -58,10 +58,11 @@ test('an operator sees who has to do what, and the way of messages, also while a
   const trace = network.start('trace', 0, ['trace', 'team/#', '--json', '--rate', '20'])
   const told = (what: string, fits: (message: Message) => boolean): Promise<Message> =>
     eventually(what, () => linesOf<Message>(trace).findLast(fits))
-  // What was on its way when the trace began has come to its first server unseen.
+  // Each server begins to trace at its own time, and has not seen the arrival of a message that was there before.
   const whole = await told(
     'a message is followed',
-    ({ servers, missing }) => missing.length === 0 && servers[0]!.from === 'client',
+    ({ servers, missing }) =>
+      missing.length === 0 && servers.every(({ server, from }) => server === 'c' || from !== undefined),
   )
   t.deepEqual(whole.servers.map(({ server }) => server).slice(0, 2), ['b', 'a'])
   t.like(whole.servers[0], { from: 'client', isRoot: false })
