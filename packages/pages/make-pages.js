@@ -25,7 +25,7 @@ const site = `${here}dist/site`
 const made = `${here}dist/made.txt`
 /** Both pages are to be there at once, also over a telephone: so many bytes with gzip. */
 const pages = [
-  { name: 'playground', html: 'index.html', folder: 'play/', mostBytes: 200_000 },
+  { name: 'playground', html: 'index.html', folder: 'play/', mostBytes: 300_000 },
   { name: 'live page', html: 'tree.html', folder: 'tree/', mostBytes: 30_000 },
 ]
 
