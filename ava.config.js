@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { groupTests } from './test/grouping.mjs'
+import { recordOutcomes } from './test/outcomes.mjs'
 
 // What takes longest begins first: else one process of two is idle while the last of them goes on alone. The others as they come.
 const longest = [
@@ -19,7 +20,9 @@ const rankOf = (file) => {
 
 const root = new URL('.', import.meta.url)
 const at = (path) => new URL(path, root)
-const isGrouping = process.env.JWP_GROUP_TESTS === '1'
+// From test/run.mjs. The tests must not inherit it.
+const { isGrouping, onlyFile, outcomesPath } = JSON.parse(process.env.JWP_TEST_RUN ?? '{}')
+delete process.env.JWP_TEST_RUN
 const [staleTests, quickTests] = [[], {}]
 for (const name of ['', ...readdirSync(at('packages'))]) {
   const folder = name === '' ? 'test' : `packages/${name}/test`
@@ -35,8 +38,7 @@ for (const name of ['', ...readdirSync(at('packages'))]) {
 
 export default {
   files: [
-    'test/dist/**/*.test.js',
-    'packages/*/test/dist/**/*.test.js',
+    ...(onlyFile ? [onlyFile] : ['test/dist/**/*.test.js', 'packages/*/test/dist/**/*.test.js']),
     ...staleTests.map((file) => `!${file}`),
     ...(isGrouping ? groupTests(root, quickTests) : []),
   ],
@@ -47,4 +49,8 @@ export default {
   concurrency: 2,
   // A last resort against what hangs: whatever waits gives up before, says for what, and has more patience on a busy machine.
   timeout: '900s',
+  ...(outcomesPath && {
+    nonSemVerExperiments: { observeRunsFromConfig: true },
+    observeRun: ({ events }) => recordOutcomes(events, outcomesPath),
+  }),
 }

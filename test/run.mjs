@@ -1,9 +1,14 @@
-// Runs compiled tests with ava and ends with `N passed, N failed`.
+// Runs compiled tests with ava and ends with `N passed, N failed`. A failed file that starts processes runs once more,
+// alone. If it then passes, the run passes, and the summary reports the file as FLAKY.
 //   node test/run.mjs [--suite NAME] [FILE...] [AVA FLAGS]     the suites are in suites.mjs
 import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { stripVTControlCharacters } from 'node:util'
+import { readOutcomes } from './outcomes.mjs'
+import { mayRerun } from './reruns.mjs'
 import { missingPrograms, suites } from './suites.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
@@ -20,6 +25,7 @@ if (process.env.NODE_EXTRA_CA_CERTS) process.env.JWP_REGISTRY_CA_CERTS = process
 delete process.env.NODE_EXTRA_CA_CERTS
 
 const argv = process.argv.slice(2)
+let isGrouping = false
 if (argv[0] === '--suite') {
   const [, name] = argv.splice(0, 2)
   const suite = suites[name] ?? fail(`--suite takes one of: ${Object.keys(suites).join(', ')}`)
@@ -27,43 +33,59 @@ if (argv[0] === '--suite') {
   if (missing !== undefined) fail(missing)
   argv.unshift(...suite.files)
   if (name === 'quick') {
-    process.env.JWP_GROUP_TESTS = '1'
+    isGrouping = true
     // Its processes end before eager optimisation pays off. Later versions of Node have no interrupt budget.
     const later = process.versions.node.startsWith('20.') ? ' --interrupt-budget=500000' : ''
     argv.push(`--node-arguments=--max-inlined-bytecode-size-cumulative=200${later}`)
   }
 }
 
-// What tests print goes to stderr, so stdout holds ava's report alone: a line per test, then rules (a lone ─) around
-// the details of failures, then a summary. (Its --tap would be easier to count, but falls over when a test times out.)
-const child = spawn(process.execPath, [ava, ...argv], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] })
-const ended = new Promise((resolve) => child.once('close', (code, signal) => resolve({ code, signal })))
-
-let passed = 0
-let failed = 0
-let skipped = 0
-let rules = 0
-for await (const line of createInterface({ input: child.stdout })) {
-  say(line)
-  const text = stripVTControlCharacters(line).trim()
-  if (text === '─') {
-    rules += 1
-    failed = 0 // what follows the last rule is the summary
-  } else if (rules === 0) {
-    if (/^[✔√] /.test(text)) passed += 1
-    else if (text.startsWith('- [skip] ')) skipped += 1
-  } else {
-    const trouble =
-      /^(\d+) (hooks? failed|tests? failed|unhandled rejections?|uncaught exceptions?|tests? remained pending after a timeout)$/
-    failed += Number(trouble.exec(text)?.[1] ?? 0)
+/** @param settings for ava.config.js */
+async function runAva(settings) {
+  const folder = mkdtempSync(join(tmpdir(), 'jwp-outcomes-'))
+  const outcomesPath = join(folder, 'outcomes')
+  const env = { ...process.env, JWP_TEST_RUN: JSON.stringify({ ...settings, outcomesPath }) }
+  const child = spawn(process.execPath, [ava, ...argv], { cwd: root, env, stdio: ['ignore', 1, 2] })
+  const [code, signal] = await once(child, 'close')
+  const outcomes = readOutcomes(outcomesPath)
+  rmSync(folder, { recursive: true })
+  const isExplained = code === 0 || (code === 1 && [...outcomes.values()].some(hasFailed))
+  if (!isExplained) {
+    const failure = { title: 'ava itself failed', error: signal ?? `exit code ${code}` }
+    outcomes.set('', { passed: 0, skipped: 0, failures: [failure] })
   }
+  return outcomes
 }
 
-const { code, signal } = await ended
-if (code !== 0 && failed === 0) {
-  failed = 1
-  say(`\nava itself failed (${signal ?? `exit code ${code}`}); counted as one failure.`)
+const hasFailed = ({ failures }) => failures.length > 0
+const nameOf = (file) => relative(root, resolve(root, file))
+
+function report(verdict, file, { title, error }) {
+  say(`${verdict} ${file === '' ? '' : `${nameOf(file)} › `}${title}`)
+  if (error !== '') say(error.replace(/^/gm, '    '))
 }
-if (passed + failed === 0) say('\nNo test ran, which is no success.')
-say(`\n${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
+
+const outcomes = await runAva({ isGrouping })
+const flaky = []
+for (const [file, first] of outcomes) {
+  if (!hasFailed(first) || file === '' || !mayRerun(file, first.failures)) continue
+  say(`\nRunning ${nameOf(file)} again, alone.`)
+  const again = await runAva({ onlyFile: nameOf(file) })
+  if (!again.has(file) || [...again.values()].some(hasFailed)) continue
+  outcomes.set(file, again.get(file))
+  flaky.push([file, first.failures])
+}
+
+// .ci/steps.sh repeats what follows this line.
+say('\nSummary:')
+for (const [file, failures] of flaky) for (const failure of failures) report('FLAKY', file, failure)
+let [passed, failed, skipped] = [0, 0, 0]
+for (const [file, outcome] of outcomes) {
+  for (const failure of outcome.failures) report('FAILED', file, failure)
+  passed += outcome.passed
+  failed += outcome.failures.length
+  skipped += outcome.skipped
+}
+if (passed + failed === 0) say('FAILED no test ran')
+say(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0

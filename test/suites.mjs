@@ -7,6 +7,16 @@ const systemTests = '**/*.system.test.js'
 export const suites = {
   /** `npm test`: needs only Node and git. */
   quick: { files: ['**/*.test.js', `!${systemTests}`], programs: {} },
+  /** The system tests that `.ci/run` includes: at most five files with real processes, which need only Node. */
+  smoke: {
+    files: [
+      'test/dist/scenarios/j2-j3-two-inner-servers-die.system.test.js',
+      'test/dist/scenarios/j5-second-first-and-root-die.system.test.js',
+      'test/dist/scenarios/mqtt-devices.system.test.js',
+      'test/dist/scenarios/d1-all-die-at-once.system.test.js',
+    ],
+    programs: {},
+  },
   /** `npm run test:system`. Each program is listed with its Debian package. */
   system: {
     files: [systemTests],
@@ -27,7 +37,7 @@ export const suites = {
       'systemd-analyze': 'systemd',
     },
   },
-  /** The tests that depend on Node's sockets and HTTP server. CI repeats them on each supported version of Node. */
+  /** The tests that depend on Node's sockets and HTTP server. `.ci/full` repeats them on Node 24 and 26. */
   runtime: {
     files: [
       'packages/{lines,transport}/test/dist/**/*.test.js',

@@ -7,16 +7,11 @@ on:
 permissions:
   contents: read
 jobs:
-  all:
+  gate:
     runs-on: ubuntu-latest
     container: node:20-bookworm
-    timeout-minutes: 90
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The compatibility tests build released versions from their commits.
-          fetch-depth: 0
-      # For the other versions of Node.
-      - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run

@@ -8,8 +8,12 @@ jobs:
     uses: ./.github/workflows/ci.yml
     permissions:
       contents: read
+  full:
+    uses: ./.github/workflows/full.yml
+    permissions:
+      contents: read
   publish:
-    needs: check
+    needs: [check, full]
     runs-on: ubuntu-latest
     permissions:
       # For the notes of the release.

@@ -1,0 +1,57 @@
+# Shared by .ci/run and .ci/full. A failed step does not stop the later ones. `finish` repeats all failures and flaky
+# tests, since only the end of a long log may be shown, and prints `N passed, N failed`.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+exec </dev/null
+export CI="${CI:-true}"
+
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+touch "$scratch/report"
+passed=0 failed=0 skipped=0
+
+# Shows the command's output, and keeps it in $scratch/output.
+capture() {
+  printf '\n$ %s\n' "$*"
+  "$@" 2>&1 | tee "$scratch/output"
+}
+
+count_failure() {
+  failed=$((failed + 1))
+  { printf '\nFAILED %s\n' "$*" && tail -n 40 "$scratch/output"; } >>"$scratch/report"
+}
+
+# A command that must succeed.
+check() {
+  capture "$@" || count_failure "$@"
+}
+
+# A command without which the later steps cannot run.
+require() {
+  if capture "$@"; then return; fi
+  count_failure "$@"
+  finish
+}
+
+# A command that ends with the summary of test/run.mjs.
+suite() {
+  local status=0 counts='^([0-9]+) passed, ([0-9]+) failed(, ([0-9]+) skipped)?$'
+  capture "$@" || status=$?
+  if [[ ! $(tail -n 1 "$scratch/output") =~ $counts ]] || ((status != 0 && BASH_REMATCH[2] == 0)); then
+    count_failure "$@"
+    return
+  fi
+  passed=$((passed + BASH_REMATCH[1]))
+  failed=$((failed + BASH_REMATCH[2]))
+  skipped=$((skipped + ${BASH_REMATCH[4]:-0}))
+  sed '$d' "$scratch/output" | awk '/^Summary:$/ { summary = ""; next } { summary = summary $0 "\n" }
+    END { printf "%s", summary }' >>"$scratch/report"
+}
+
+finish() {
+  printf '\nAll steps:\n'
+  cat "$scratch/report"
+  if ((skipped > 0)); then printf '%d skipped\n' "$skipped"; fi
+  printf '%d passed, %d failed\n' "$passed" "$failed"
+  exit $((failed > 0))
+}

@@ -1,0 +1,23 @@
+# The tests that the gate leaves out: every night, on request, and before a release.
+name: Full tests
+on:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  full:
+    runs-on: ubuntu-latest
+    container: node:20-bookworm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The compatibility tests build released versions from their commits.
+          fetch-depth: 0
+      # For the other versions of Node.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/full

@@ -1,0 +1,139 @@
+/** The test runner and `.ci/run`, each in a small project of its own. */
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import test, { type ExecutionContext } from 'ava'
+
+const root = fileURLToPath(new URL('../../../', import.meta.url))
+
+function project(t: ExecutionContext, files: Record<string, string>): string {
+  const folder = mkdtempSync(join(tmpdir(), 'jwp-gate-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  const runner = readdirSync(join(root, 'test')).filter((name) => name.endsWith('.mjs'))
+  for (const file of ['.ci', 'ava.config.js', ...runner.map((name) => `test/${name}`)])
+    cpSync(join(root, file), join(folder, file), { recursive: true })
+  mkdirSync(join(folder, 'packages'))
+  mkdirSync(join(folder, 'node_modules'))
+  for (const name of ['ava', 'fast-check'])
+    symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name))
+  for (const [file, text] of Object.entries({ 'package.json': '{ "type": "module" }', ...files })) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true })
+    writeFileSync(join(folder, file), text, { mode: 0o755 })
+  }
+  return folder
+}
+
+/** A compiled test file and its source. In `code`, `isFirst` is true in the file's first run. */
+const testFile = (name: string, code: string, folder = 'test'): Record<string, string> => ({
+  [`${folder}/${name}.test.ts`]: '',
+  [`${folder}/dist/${name}.test.js`]: [
+    `import test from 'ava'`,
+    `import { existsSync, writeFileSync } from 'node:fs'`,
+    `const isFirst = !existsSync('${name}.ran')`,
+    `writeFileSync('${name}.ran', '')`,
+    code,
+  ].join('\n'),
+})
+
+const startsProcesses = `import 'node:child_process'\n`
+const failsOnce = `test('heals', (t) => { t.false(isFirst, 'no parent yet') })`
+
+function runTests(t: ExecutionContext, files: Record<string, string>, ...argv: string[]) {
+  const cwd = project(t, files)
+  const { status, stdout } = spawnSync(process.execPath, ['test/run.mjs', ...argv], { cwd, encoding: 'utf8' })
+  const summary = stdout.slice(stdout.lastIndexOf('\nSummary:\n'))
+  const verdicts = (summary.match(/^(FLAKY|FAILED) .*/gm) ?? []).sort()
+  const reruns = stdout.match(/(?<=^Running test\/dist\/)\w+/gm) ?? []
+  return { status, summary, verdicts, reruns, counts: stdout.trimEnd().split('\n').at(-1) }
+}
+
+test('a file that starts processes and passes its second run is flaky, and counts once', (t) => {
+  const run = runTests(
+    t,
+    {
+      'test/dist/cluster.js': startsProcesses,
+      // Its tests are synchronous, but it must not share a process with `steady`.
+      ...testFile('asserts', `import './cluster.js'\n${failsOnce}\ntest('other', (t) => t.pass())`),
+      ...testFile(
+        'dies',
+        `${startsProcesses}test('lives', async (t) => { if (isFirst) process.kill(process.pid, 'SIGKILL'); t.pass() })`,
+      ),
+      ...testFile('steady', `test('steady', (t) => t.pass())`),
+    },
+    ...['--suite', 'quick'],
+  )
+  t.like(run, { status: 0, counts: '4 passed, 0 failed' })
+  t.deepEqual(run.verdicts, [
+    'FLAKY test/dist/asserts.test.js › heals',
+    'FLAKY test/dist/dies.test.js › the test process died',
+  ])
+  t.regex(run.summary, /heals\n {4}no parent yet\n[^]*at .*asserts\.test\.js:\d+/)
+})
+
+test('unit, simulator and property tests run once, and a second failure counts', (t) => {
+  const run = runTests(t, {
+    ...testFile('unit', failsOnce),
+    ...testFile('world', startsProcesses + failsOnce, 'packages/simulator/test'),
+    ...testFile(
+      'property',
+      `${startsProcesses}import fc from 'fast-check'
+      test('holds', (t) => { fc.assert(fc.property(fc.nat(), () => !isFirst)); t.pass() })`,
+    ),
+    ...testFile('broken', `${startsProcesses}test('never', (t) => t.fail())`),
+    ...testFile('empty', ''),
+  })
+  t.like(run, { status: 1, counts: '0 passed, 5 failed' })
+  t.deepEqual(run.reruns, ['broken'])
+  t.deepEqual(run.verdicts, [
+    'FAILED packages/simulator/test/dist/world.test.js › heals',
+    'FAILED test/dist/broken.test.js › never',
+    'FAILED test/dist/empty.test.js › the file has no tests',
+    'FAILED test/dist/property.test.js › holds',
+    'FAILED test/dist/unit.test.js › heals',
+  ])
+})
+
+test('a run in which no file matches fails', (t) => {
+  t.like(runTests(t, {}, 'test/dist/missing.test.js'), { status: 1, counts: '0 passed, 1 failed' })
+})
+
+/** @param cases of a shell `case` over the arguments of `npm`; by default it succeeds, and 3 tests pass */
+function runGate(t: ExecutionContext, cases: string) {
+  const cwd = project(t, {
+    'bin/npm': `#!/bin/sh\ncase "$*" in\n${cases}\ntest) printf 'Summary:\\n3 passed, 0 failed\\n';;\nesac\n`,
+    'bin/node': `#!/bin/sh\nprintf 'Summary:\\nFLAKY smoke › heals\\n2 passed, 0 failed\\n'\n`,
+  })
+  const env = { ...process.env, PATH: join(cwd, 'bin') + delimiter + process.env['PATH'] }
+  const { status, stdout } = spawnSync('bash', ['.ci/run'], { cwd, env, encoding: 'utf8' })
+  return { status, end: stdout.split('\nAll steps:\n')[1]!.split('\n').filter(Boolean) }
+}
+
+test('the gate adds up its suites, and repeats flaky tests at the end', (t) => {
+  t.deepEqual(runGate(t, ''), { status: 0, end: ['FLAKY smoke › heals', '5 passed, 0 failed'] })
+})
+
+test('a lint or format failure fails the gate, and is repeated after the tests', (t) => {
+  t.deepEqual(
+    runGate(t, `'run lint') echo unused name; exit 1;; 'run format:check') echo a.ts >&2; exit 1;;`),
+    {
+      status: 1,
+      end: [
+        ...['FAILED npm run lint', 'unused name', 'FAILED npm run format:check', 'a.ts'],
+        ...['FLAKY smoke › heals', '5 passed, 2 failed'],
+      ],
+    },
+  )
+})
+
+test('a failed build ends the gate, and a suite without counts fails it', (t) => {
+  t.deepEqual(runGate(t, 'ci) echo type error; exit 2;;'), {
+    status: 1,
+    end: ['FAILED npm ci', 'type error', '0 passed, 1 failed'],
+  })
+  t.deepEqual(runGate(t, 'test) echo killed;;'), {
+    status: 1,
+    end: ['FAILED npm test', 'killed', 'FLAKY smoke › heals', '2 passed, 1 failed'],
+  })
+})

@@ -1,0 +1,25 @@
+// Which failed test files run a second time. Real processes depend on the machine's load. Any other failure is a fault,
+// which a second run with other random inputs would hide.
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+
+const simulatorTests = /[\\/]packages[\\/]simulator[\\/]/
+const imports = /^(?:import|(?:import|export)\b.*? from) ['"]([^'"]+)['"]/gm
+const launchers = /^(node:child_process|playwright-core)$|\/(subprocess|(check|etcd|jwp)-process)\.js$/
+const propertyFailure = /\bProperty (failed|interrupted) after \d+ tests?/
+
+/** Whether the file, or a test helper that it imports, imports something that starts processes. */
+export function startsProcesses(file, seen = new Set()) {
+  if (seen.has(file) || !existsSync(file)) return false
+  seen.add(file)
+  return [...readFileSync(file, 'utf8').matchAll(imports)].some(
+    ([, name]) =>
+      launchers.test(name) || (name.startsWith('.') && startsProcesses(resolve(dirname(file), name), seen)),
+  )
+}
+
+/** @param file the absolute path of a compiled test file */
+export const mayRerun = (file, failures) =>
+  !simulatorTests.test(file) &&
+  !failures.some(({ error }) => propertyFailure.test(error)) &&
+  startsProcesses(file)
