@@ -24,9 +24,8 @@ const unchecked = new Set(categories)
 
 /** Exports that users need and that no release has yet. The next release makes them permanent. */
 const additions: Surface = {
-  // The element types of `ServerStatus.losses` and `ServerStatus.quotas`.
-  // `DeadLetter` is the type of `Broadcast.deadLetter`.
-  '@jwp/protocol': ['DeadLetter', 'LossStatus', 'QuotaStatus'],
+  // The types of `Broadcast.deadLetter` and of the elements of `ServerStatus.losses`.
+  '@jwp/protocol': ['DeadLetter', 'LossStatus'],
 }
 
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {

@@ -3,7 +3,7 @@
  * also exports `ClientTls`.
  */
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/lines/internal`.
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in an `/internal` entry point.
 export { failLater, type DialAttempt, type DialFailure } from './dial-attempt.js'
 export {
   failureInfo,
@@ -24,6 +24,9 @@ export { openSocket, type SocketOutcome } from './open-socket.js'
 export * from './parse-json.js'
 export * from './compat.js'
 export {
+  certificateOf,
+  setCertificate,
+  type PeerCertificate,
   fateOf,
   hasSeenEnd,
   hostOf,
@@ -37,6 +40,8 @@ export {
 export {
   asClient,
   asServer,
+  certificatesIn,
+  isSignedBy,
   certificateWarning,
   tlsFailureInfo,
   contextOf,

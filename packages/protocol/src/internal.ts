@@ -1,5 +1,5 @@
 /** Shared by JWP's own packages. Unstable: any release may change or remove these names. */
-export { isSysFilter, presenceFilter, whyNoRule } from './access.js'
+export { isSysFilter } from './access.js'
 export { deadLetterIn, deadReasons, errorTextOf, maxErrorLength, metaOfDeadLetter } from './dead-letters.js'
 export { entryCountOf } from './entry-block.js'
 export { describeLoss, lossCauses } from './loss-words.js'

@@ -1,10 +1,8 @@
 /** Rules with `{user}` and `{client}`, and for `users`. */
 import test from 'ava'
 import fc from 'fast-check'
-import { asPublisherId, filterMatches, inboxOf, type AccessRow } from '@jwp/protocol'
-import { whyNoRule } from '@jwp/protocol/internal'
-import { nothingStored } from '@jwp/server/core'
-import { shownRuleOf } from '@jwp/server/internal'
+import { asPublisherId, filterMatches, inboxOf, whyNoRule, type AccessRow } from '@jwp/protocol'
+import { nothingStored, shownRuleOf } from '@jwp/server/core'
 import { AccessRules } from '#dist/core/broker/acl/access-rules.js'
 import { AclCore, publish, topicsIn } from './support/acl-core.js'
 

@@ -4,8 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto'
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
-import type { TlsIdentity } from '@jwp/lines'
-import { certificatesIn, isSignedBy, type PeerCertificate } from '@jwp/lines/internal'
+import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
 
 export interface Peer {
   /** Why it is not a server or tool of this cluster; undefined: it is one. */

@@ -1,5 +1,4 @@
-import { accessKinds } from '@jwp/protocol'
-import { whyNoRule } from '@jwp/protocol/internal'
+import { accessKinds, whyNoRule } from '@jwp/protocol'
 import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'

@@ -21,7 +21,7 @@ export {
 export { ServerCore } from './server-core.js'
 export type { Inspection } from './status.js'
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/server/internal`.
+// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in an `/internal` entry point.
 export type { BackupMessage } from './replication/backup/backup-messages.js'
 export { restoredState } from './replication/backup/restored-state.js'
 export { valuesIn } from './protocols/http/address-query.js'
@@ -29,6 +29,8 @@ export type { StoredTable } from './broker/common/projection.js'
 export { joinParts } from './broker/common/projection.js'
 export { storedTables } from './broker/tables.js'
 export { entryWords } from './broker/common/entry-summary.js'
+export { shownRuleOf } from './broker/common/stored-rules.js'
+export type { ClientRefusal } from './effects.js'
 export { besideOwnFields } from './base/event-fields.js'
 export type { LiveLimits } from './live-limits.js'
 export type { DrainProgress } from './broker/placement/draining.js'

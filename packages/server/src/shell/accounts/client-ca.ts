@@ -1,8 +1,7 @@
 /** `--client-ca`: reads the file, and keeps its CAs apart from the cluster's. */
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import type { TlsIdentity } from '@jwp/lines'
-import { certificatesIn, isSignedBy, type PeerCertificate } from '@jwp/lines/internal'
+import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
 import type { ServerInputOf } from '@jwp/server/core'
 import { CannotStart, type ServerProcessOptions } from '../server-process-options.js'
 

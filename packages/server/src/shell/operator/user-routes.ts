@@ -1,8 +1,14 @@
 /** Operator routes for accounts and their permissions. */
-import { accessKinds, maxSecretBytes, utf8Length, verdictOf, verdicts, type AccessRow } from '@jwp/protocol'
-import { whyNoRule } from '@jwp/protocol/internal'
-import type { ServerInputOf } from '@jwp/server/core'
-import { shownRuleOf } from '@jwp/server/internal'
+import {
+  accessKinds,
+  maxSecretBytes,
+  utf8Length,
+  verdictOf,
+  verdicts,
+  whyNoRule,
+  type AccessRow,
+} from '@jwp/protocol'
+import { shownRuleOf, type ServerInputOf } from '@jwp/server/core'
 import { withoutSecrets } from '../http-routes.js'
 import { lineIn, oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'

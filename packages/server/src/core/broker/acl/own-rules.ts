@@ -1,6 +1,5 @@
 /** Indexes the local sessions by what ACLs depend on: their names, and rules of their own. */
-import type { ClientId, SessionRule } from '@jwp/protocol'
-import { whyNoRule } from '@jwp/protocol/internal'
+import { whyNoRule, type ClientId, type SessionRule } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
 import type { CommonParts } from '../common/parts.js'

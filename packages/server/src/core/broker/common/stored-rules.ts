@@ -1,6 +1,6 @@
 /** How rules are logged, so that servers below feature level 4 get only those that they read correctly. */
-import type { AccessKey, AccessKind, Verdict } from '@jwp/protocol'
-import { isSysFilter, presenceFilter } from '@jwp/protocol/internal'
+import { presenceFilter, type AccessKey, type AccessKind, type Verdict } from '@jwp/protocol'
+import { isSysFilter } from '@jwp/protocol/internal'
 
 /**
  * Stands for `$presence`. Older servers accept it as the inbox of a session that cannot exist, so a closed cluster can

@@ -1,7 +1,6 @@
 /** Presents HTTP requests to the server as a client connection. */
 import type { IncomingMessage } from 'node:http'
-import { hostOf, reachedAtOf } from '@jwp/lines'
-import { certificateOf } from '@jwp/lines/internal'
+import { certificateOf, hostOf, reachedAtOf } from '@jwp/lines'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
 import { sseMessages, type StreamEvent } from '@jwp/server/core'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
