@@ -4,6 +4,7 @@ import { eventually } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 import { LineClient, type Line } from '../support/line-client.js'
 import { assertLevel3 } from './level-3.js'
+import { assertLevel4 } from './level-4.js'
 import type { Unpacked } from './unpacked.js'
 
 const last = { text: 'after the upgrade' }
@@ -27,7 +28,7 @@ export class Content {
     const activities = [...delivered.map((line) => line['activity']), ...[...queued, last].map(asZoes)]
     await this.#assertSavedSession(activities)
     await this.#assertShared(activities)
-    await this.#assertLevel3(false)
+    await this.#assertLevels(false)
   }
 
   /** A backup has neither sessions nor a queue. */
@@ -38,18 +39,16 @@ export class Content {
       ...this.#fixture.manifest.delivered.map((line) => line['activity']),
       asZoes(last),
     ])
-    await this.#assertLevel3(true)
+    await this.#assertLevels(true)
   }
 
-  async #assertLevel3(isRestored: boolean): Promise<void> {
-    if (this.#fixture.manifest.hasLevel3 !== true) return
+  async #assertLevels(isRestored: boolean): Promise<void> {
+    const { hasLevel3, hasLevel4, accounts } = this.#fixture.manifest
     const port = this.#port()
-    await assertLevel3(
-      this.#t,
-      port,
-      (...argv) => this.#fixture.jwp(...argv, '-rp', String(port)),
-      isRestored,
-    )
+    const jwp = (...argv: string[]) => this.#fixture.jwp(...argv, '-rp', String(port))
+    if (hasLevel3 === true) await assertLevel3(this.#t, port, jwp, isRestored)
+    if (hasLevel4 === true)
+      await assertLevel4(this.#t, await this.#connect({ username: 'ann', secret: accounts['ann']! }), jwp)
   }
 
   async #assertShared(activities: readonly unknown[]): Promise<void> {

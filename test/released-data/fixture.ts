@@ -25,6 +25,8 @@ export interface Manifest {
   readonly hasLevel2: boolean
   /** The feature level is 3, with the data of `level-3.ts`. */
   readonly hasLevel3?: boolean
+  /** The feature level is 4, with the rules of `level-4.ts`. */
+  readonly hasLevel4?: boolean
   /** From `connection.save()`, before the first of `delivered`. */
   readonly savedSession?: string | undefined
 }

@@ -5,11 +5,11 @@ import { LineClient } from '../support/line-client.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
 
 /** The data is written twice: the first set has left the log for the tables and the history, the second is in the log. */
-const sets = ['old', 'new'] as const
-type DataSet = (typeof sets)[number]
+export const sets = ['old', 'new'] as const
+export type DataSet = (typeof sets)[number]
 
 /** Runs an operator command against the server. */
-type Operate = (...argv: string[]) => Promise<string>
+export type Operate = (...argv: string[]) => Promise<string>
 
 const sessionOf = (set: DataSet) =>
   ({ clientId: `${set} sensor`, clean: false, properties: { sessionExpiryInterval: 0xffff_ffff } }) as const

@@ -15,6 +15,7 @@ for (const name of [
   'backup-2',
   'format-6-and-backup-3',
   'format-7-and-backup-4',
+  'format-8-and-backup-5',
 ])
   test.serial(`the data folders of ${name} open with all their content`, async (t) => {
     const fixture = new Unpacked(t, name)
@@ -26,6 +27,7 @@ for (const [name, protocol] of [
   ['backup-2', 2],
   ['format-6-and-backup-3', 3],
   ['format-7-and-backup-4', 4],
+  ['format-8-and-backup-5', 5],
 ] as const)
   test.serial(`backup ${protocol} is restored with all its content`, async (t) => {
     const fixture = new Unpacked(t, name)

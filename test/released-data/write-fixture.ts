@@ -2,7 +2,7 @@
  * Writes one fixture by running a built checkout of a release:
  *
  *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup]
- *       [--level-2] [--level-3]
+ *       [--level-2] [--level-3] [--level-4]
  *
  * | NAME                  | CHECKOUT | flags                               |
  * | format-1-clean        | fe26327  |                                     |
@@ -10,8 +10,9 @@
  * | format-1-cluster      | fe26327  | --kill --cluster                    |
  * | format-5              | b8ee1cac | --kill --cluster --topics           |
  * | backup-2              | 244615e6 | --topics --backup                   |
- * | format-6-and-backup-3 | cc1a9ffd | all but --level-3                   |
- * | format-7-and-backup-4 | 2d5258b8 | all                                 |
+ * | format-6-and-backup-3 | cc1a9ffd | all but --level-3 and --level-4     |
+ * | format-7-and-backup-4 | 2d5258b8 | all but --level-4                   |
+ * | format-8-and-backup-5 | 885565d1 | all                                 |
  */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -26,11 +27,20 @@ import { LineClient, type Line } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 import { fixtures, keepEverything, pack } from './fixture.js'
 import { writeLevel3 } from './level-3.js'
+import { writeLevel4 } from './level-4.js'
 
 const flag = { type: 'boolean', default: false } as const
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { kill: flag, cluster: flag, topics: flag, backup: flag, 'level-2': flag, 'level-3': flag },
+  options: {
+    kill: flag,
+    cluster: flag,
+    topics: flag,
+    backup: flag,
+    'level-2': flag,
+    'level-3': flag,
+    'level-4': flag,
+  },
 })
 const [checkout, name] = positionals
 if (checkout === undefined || name === undefined)
@@ -102,6 +112,7 @@ async function writeFixture(name: string): Promise<void> {
     await jwp('level', '3')
     await writeLevel3(context, network.server(home).port, jwp, 'old')
   }
+  if (flags['level-4']) await writeLevel4(jwp, 'old')
   await until('the log is compacted', ({ log }) => log.first > log.last)
   await stopServers()
 
@@ -138,6 +149,7 @@ async function writeFixture(name: string): Promise<void> {
     await jwp('access', 'deny', 'publish', 'secret/#')
   }
   if (flags['level-3']) await writeLevel3(context, network.server(home).port, jwp, 'new')
+  if (flags['level-4']) await writeLevel4(jwp, 'new')
   let savedSession: string | undefined
   if (flags['level-2']) {
     const reader = await library.connect({ ...options, broadcasts: true })
@@ -187,6 +199,7 @@ async function writeFixture(name: string): Promise<void> {
     hasTopics: flags.topics,
     hasLevel2: flags['level-2'],
     hasLevel3: flags['level-3'],
+    hasLevel4: flags['level-4'],
     savedSession,
   }
   pack(out, name, { servers, accounts, login, delivered, confirmed, queued, ...features })

@@ -62,7 +62,7 @@ export type HistoryMessage =
     }
   /** The newest part of the range. Absent: the source is gone, or has found damage. */
   | { readonly type: 'HISTORY_PART'; readonly nonce: number; readonly part?: Part | undefined }
-  /** Level 4. What does your branch have of these messages in (`after`, `upTo`]? `epoch` is that of `upTo`. */
+  /** Level 5. What does your branch have of these messages in (`after`, `upTo`]? `epoch` is that of `upTo`. */
   | {
       readonly type: 'HISTORY_READ'
       readonly nonce: number

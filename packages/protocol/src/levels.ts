@@ -9,8 +9,8 @@ import { maxOperatorWordsLength, maxServerNameLength } from './limits.js'
 import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
-/** The newest level that this software speaks. Raise it with each release that has new kinds of entries. */
-export const newestLevel = 4
+/** The newest level that this software speaks. Raise it with each release whose entries older ones would misread. */
+export const newestLevel = 5
 
 /**
  * The level with which entries of this kind begin.
@@ -18,6 +18,7 @@ export const newestLevel = 4
  * - 2: `level`, `account`.
  * - 3: `cursor`, `policy`, `purge`, `retained`, `session`, `group`.
  * - 4: `rule`.
+ * - 5: none, but new operations and fields in existing kinds.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,

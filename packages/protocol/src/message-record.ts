@@ -34,7 +34,7 @@ export interface MessageMeta {
   readonly receipt?: readonly [id: number, hash: number]
   /**
    * With `session`, in place of `stamp`, which older servers would take for a will: the stamp of its connection, and at
-   * QoS 1 its packet id and hash if it may be resent. Feature level 4.
+   * QoS 1 its packet id and hash if it may be resent. Feature level 5.
    */
   readonly origin?: readonly [stamp: number] | readonly [stamp: number, id: number, hash: number]
   /** Which member of the activity holds the payload; absent: it is the activity. */

@@ -181,7 +181,7 @@ for (const [transient, expected] of [
     t.like(report(), { lag: 0, missed: 0, deadLetters: 0 })
   })
 
-test('below feature level 4 no job is logged as skipped, and expired requests still do not run', (t) => {
+test('below feature level 5 no job is logged as skipped, and expired requests still do not run', (t) => {
   const { lone, connect, send, report, logged } = setUp()
   const say = connect()
   say(consume({ transient: true, concurrency: 0 }))

@@ -12,6 +12,7 @@ import {
   highestInCommon,
   MalformedMessage,
   maxFrameBytes,
+  newestLevel,
   serverProtocolVersions,
   softwareVersion,
   toWire,
@@ -28,8 +29,11 @@ const longestLineBytes = 4_096
 const checksumBytes = 32
 /** In this format, the history and its length follow the messages. A backup without history keeps the older format. */
 const historyFormat = 4
-/** For data of feature level 4, which older software cannot read. As format 4, but the history may have length 0. */
-const level4Format = 5
+/**
+ * From feature level 4 on, each level has a format, so that older software refuses the data. These are as format 4, but
+ * the history may have length 0.
+ */
+const formatAt = (level: number): number => (level >= 4 ? level + 1 : serverProtocolVersions[1])
 const historyLengthBytes = 8
 
 export interface AboutBackup {
@@ -49,7 +53,7 @@ export const aboutBackupOf = (
   { retainedTopics }: Pick<ServerFigures, 'retainedTopics'>,
   unixMs: number,
 ): AboutBackup => ({
-  protocol: (levels?.log ?? 1) >= 4 ? level4Format : serverProtocolVersions[1],
+  protocol: formatAt(levels?.log ?? 1),
   software: softwareVersion,
   made: `${new Date(unixMs).toISOString().slice(0, 19)}Z`,
   server: name,
@@ -167,7 +171,7 @@ function aboutFrom(path: string, line: Buffer): AboutBackup {
   }
   const { protocol = 0, software = '?', made = '?', server = '?' } = about
   const { names = 0, retainedTopics = 0 } = about
-  if (highestInCommon([serverProtocolVersions[0], level4Format], [protocol, protocol]) !== undefined)
+  if (highestInCommon([serverProtocolVersions[0], formatAt(newestLevel)], [protocol, protocol]) !== undefined)
     return { protocol, software, made, server, names, retainedTopics }
   const which = protocol > serverProtocolVersions[1] ? 'a newer' : 'an older'
   throw new NoBackup(

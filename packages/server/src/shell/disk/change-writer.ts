@@ -134,7 +134,7 @@ export class ChangeWriter {
   }
 }
 
-const levelOfStrictMode = 4
+const levelOfStrictMode = 5
 
 function formatOf({ restart, append, queued, strict }: StoreChange): number {
   // An older release would run it in the default mode.

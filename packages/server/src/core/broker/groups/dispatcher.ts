@@ -11,7 +11,7 @@ import { LateDeadLetters } from './late-dead-letters.js'
 import { type Absence, type GroupRow, type LeaseRow, type MemberRow, type Operation } from './rows.js'
 import { SettledAhead } from './settled-ahead.js'
 import type { GroupParts } from './parts.js'
-import { levelFourKind } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 /** How long a transient group waits for a member, so that it survives a failover. */
 const lingerMs = 10_000
@@ -152,7 +152,7 @@ export class Dispatcher {
     const { levelGate } = this.needs
     const missed = lossesAhead(this.needs, row)
     if (missed === undefined || missed === (row.missedAhead ?? 0)) return
-    if (levelGate.open(levelFourKind) === undefined)
+    if (levelGate.open(levelFive) === undefined)
       this.#log({ does: 'survey', group: id, term: this.#term!, from: row.cursor, missed })
   }
 
@@ -255,7 +255,7 @@ export class Dispatcher {
       return shares
     }
     for (const [index, why] of found.missing) {
-      const isPurged = why === 'purged' && levelGate.open(levelFourKind) === undefined
+      const isPurged = why === 'purged' && levelGate.open(levelFive) === undefined
       shares.add(index, { end: isPurged ? 'skipped' : 'missed' })
     }
     for (const { run, index } of found.slices) {

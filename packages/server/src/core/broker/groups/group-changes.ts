@@ -3,7 +3,7 @@ import type { Group } from './group-rows.js'
 import { deadLettersOf, openJobs } from './jobs-reader.js'
 import type { Operation } from './rows.js'
 import type { GroupParts } from './parts.js'
-import { levelFourKind } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 export class GroupChanges {
   constructor(private readonly needs: GroupParts) {}
@@ -23,7 +23,7 @@ export class GroupChanges {
   retry(request: number, name: string): void {
     const { ownEntries, outbox, levelGate, log, remoteReads } = this.needs
     this.#withGroups(request, name, 'retried', (named) => {
-      const info = levelGate.open(levelFourKind)
+      const info = levelGate.open(levelFive)
       if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
       const after = Math.max(...named.map(({ row }) => row.deadUpTo ?? 0))
       const reader = openJobs(this.needs, deadLettersOf({ name }), after, Infinity)

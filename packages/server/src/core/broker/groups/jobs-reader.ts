@@ -13,7 +13,7 @@ import { isPastExpiry } from '../history/message-expiry.js'
 import type { Picked, Reader } from '../history/reader.js'
 import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'
 import type { HistoryParts } from '../history/parts.js'
-import { levelFour } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 export interface NextJobs {
   readonly jobs: readonly { readonly index: LogIndex; readonly topic: string }[]
@@ -39,8 +39,8 @@ export function nextJobs(needs: HistoryParts, row: GroupRow, limit: number, isRe
   const budget = { bytes: searchBytes }
   const jobs: NextJobs['jobs'][number][] = []
   const skipped: LogIndex[] = []
-  // Older servers cannot apply a skipped job. Below level 4, its member's server skips it.
-  const mayExpire = needs.clusterLevel.now >= levelFour
+  // Older servers cannot apply a skipped job. Below level 5, its member's server skips it.
+  const mayExpire = needs.clusterLevel.now >= levelFive
   for (let slice; (slice = reader.next(budget, limit - jobs.length));) {
     const { run, index } = slice
     for (let k = 0; k < run.count; k++) {

@@ -21,7 +21,7 @@ import { Membership, type Worker } from './membership.js'
 import type { ConsumeRequest } from '../common/commands.js'
 import type { GroupParts } from './parts.js'
 import { deadFilterOf, type Leaving } from './rows.js'
-import { levelFourKind } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 const maxPerClient = 256
 /** A timer that is later than this follows a stall, after which renewals may be unread in the sockets. */
@@ -89,11 +89,7 @@ export class Members implements SessionListener {
     )
     membership.before = groups.all.get(membership.group)?.row
     const { session } = client
-    if (
-      request.consumer !== undefined &&
-      session !== undefined &&
-      levelGate.open(levelFourKind) === undefined
-    )
+    if (request.consumer !== undefined && session !== undefined && levelGate.open(levelFive) === undefined)
       membership.consumer = `${request.consumer.number} ${session.publisher}`
     add(this.#byGroup, membership.group, membership)
     add(this.#byClient, client.id, membership)

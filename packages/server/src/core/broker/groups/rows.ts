@@ -45,10 +45,10 @@ export interface GroupRow {
   readonly leftAt: Timestamp
   /** The user that created it. Absent: an earlier release did. */
   readonly owner?: string | undefined
-  /** The dead letters after `deadCursor` and up to `deadUpTo` are to run again. Feature level 4. */
+  /** The dead letters after `deadCursor` and up to `deadUpTo` are to run again. Feature level 5. */
   readonly deadCursor?: LogIndex | undefined
   readonly deadUpTo?: LogIndex | undefined
-  /** The jobs after the cursor that the root has found on no server, for reports. Feature level 4. */
+  /** The jobs after the cursor that the root has found on no server, for reports. Feature level 5. */
   readonly missedAhead?: number | undefined
   /**
    * Where `missed` last rose, an index that no missed job follows, and how many a member has been told of. No rule of the
@@ -71,7 +71,7 @@ export interface MemberRow {
   /** The ACLs of its login. */
   readonly rules?: readonly SessionRule[] | undefined
   readonly capacity: number
-  /** Names it across connections; its membership of the highest generation holds the jobs. Feature level 4. */
+  /** Names it across connections; its membership of the highest generation holds the jobs. Feature level 5. */
   readonly consumer?: string | undefined
   readonly generation?: number | undefined
   /** It keeps its leases until it resumes or the root releases it, and gets no others. */
@@ -161,11 +161,11 @@ export type Operation = { readonly group: string } & (
     }
   /** From the root, for a group whose lifetime is over. */
   | { readonly does: 'expire'; readonly term: string }
-  /** From the root, for a member that has not resumed in time. Feature level 4. */
+  /** From the root, for a member that has not resumed in time. Feature level 5. */
   | { readonly does: 'release'; readonly term: string; readonly key: string }
-  /** From the root: sets `missedAhead`, unless the cursor has moved. Feature level 4. */
+  /** From the root: sets `missedAhead`, unless the cursor has moved. Feature level 5. */
   | { readonly does: 'survey'; readonly term: string; readonly from: LogIndex; readonly missed: number }
-  /** An operator has the dead letters so far run again. Feature level 4. */
+  /** An operator has the dead letters so far run again. Feature level 5. */
   | { readonly does: 'revive' }
   | { readonly does: 'delete' }
 )

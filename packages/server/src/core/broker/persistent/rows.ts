@@ -57,7 +57,7 @@ export interface SubscriptionRow extends SubscriptionOptions {
   readonly after: LogIndex
 }
 
-/** A subscription that was replaced or ended before its messages had been delivered. Feature level 4. */
+/** A subscription that was replaced or ended before its messages had been delivered. Feature level 5. */
 export interface FormerRow extends SubscriptionRow {
   readonly filter: string
   /** It matches messages up to this index. */
@@ -68,14 +68,14 @@ export const formerName = ({ until, filter }: FormerRow): string => `${until}/${
 
 /** A message that has a packet id. */
 export interface Assignment {
-  /** 0: a retained message that has not been sent yet. Feature level 4. */
+  /** 0: a retained message that has not been sent yet. Feature level 5. */
   readonly id: number
   readonly index: LogIndex
   /** `received`: the client has it, and only the id remains to be released. */
   readonly state: 'qos-1' | 'qos-2' | 'received'
   /** The topic, if it was sent as a retained message. */
   readonly retained?: string | undefined
-  /** Of the subscription that has brought a retained message. Feature level 4. */
+  /** Of the subscription that has brought a retained message. Feature level 5. */
   readonly identifier?: number | undefined
   /** With id 0: it follows the stream up to this index. */
   readonly after?: LogIndex | undefined
@@ -120,7 +120,7 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly does: 'connect'
       readonly isClean: boolean
       readonly will?: WillRow | undefined
-      /** The root has ended this connection, but it lives. Feature level 4. */
+      /** The root has ended this connection, but it lives. Feature level 5. */
       readonly isAgain?: boolean | undefined
     } & Pick<SessionRow, 'clientId' | 'expiryMs' | 'username'>)
   | ({
@@ -128,10 +128,10 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly filter: string
       readonly at: LogPosition
     } & SubscriptionOptions & {
-        /** The subscription that it replaces still applies up to `at`. Feature level 4. */
+        /** The subscription that it replaces still applies up to `at`. Feature level 5. */
         readonly keepsFormer?: boolean | undefined
       })
-  /** With `at`, the subscription still applies up to there. Feature level 4. */
+  /** With `at`, the subscription still applies up to there. Feature level 5. */
   | { readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined }
   | { readonly does: 'release'; readonly id: number }
   /** Its indexes are those of the log that ends at `at`. */

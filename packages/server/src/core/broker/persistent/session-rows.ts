@@ -13,7 +13,7 @@ interface Parts {
   readonly p: rows.ProgressRow
   /** By filter. */
   readonly s: rows.SubscriptionRow
-  /** By its last index and its filter. Feature level 4. */
+  /** By its last index and its filter. Feature level 5. */
   readonly f: rows.FormerRow
   /** By packet id: received, and not yet released. */
   readonly i: rows.ReceiptRow

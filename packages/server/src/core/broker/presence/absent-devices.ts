@@ -7,7 +7,7 @@ import type { BacklogEnds } from '../common/loss-ledger.js'
 import type { CommonParts } from '../common/parts.js'
 import { durableCursors } from '../durable/rows.js'
 import type { PresenceState } from './presence-state.js'
-import { levelFourKind } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 export interface AbsentDevicesNeeds extends CommonParts {
   readonly presence: Pick<PresenceState, 'row'>
@@ -71,7 +71,7 @@ export class AbsentDevices {
       if (row?.durable === undefined) continue
       droppedBacklogs.expire(durableCursors(row))
       // For `ForgottenDevices`. If the level cannot rise, the device goes without a trace.
-      this.needs.levelGate.open(levelFourKind)
+      this.needs.levelGate.open(levelFive)
     }
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
     const body: GoneBody = { server: self.publisher, connections: [], devices }

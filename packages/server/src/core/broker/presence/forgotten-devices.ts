@@ -1,6 +1,6 @@
 /**
  * Projection of the devices that were forgotten with durable subscriptions, so that one that returns is told of its
- * loss. Feature level 4.
+ * loss. Feature level 5.
  */
 import {
   count,
@@ -17,7 +17,7 @@ import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
 import type { CommonParts } from '../common/parts.js'
 import { durableStart } from '../durable/rows.js'
 import type { PresenceState } from './presence-state.js'
-import { levelFour } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 export const forgottenDevicesTable = keyedTable<LogIndex>('forgotten-devices', count)
 
@@ -44,7 +44,7 @@ export class ForgottenDevices extends KeyedTable<LogIndex> {
 
   apply(entry: LogEntry, index: LogIndex): void {
     const { platform, clusterLevel, directory } = this.needs
-    if (entry.kind === 'gone' && clusterLevel.inLog >= levelFour)
+    if (entry.kind === 'gone' && clusterLevel.inLog >= levelFive)
       this.#forget(bodyOf(entry, goneBodyShape, platform)?.devices ?? [], index)
     if (this.rows.size === 0) return
     // Either follows a login, at which the device was told.

@@ -8,7 +8,7 @@ export type Source = readonly [session: string, stamp: number]
 export interface Clear {
   readonly timestamp: Timestamp
   readonly index: LogIndex
-  /** Feature level 4. */
+  /** Feature level 5. */
   readonly source?: Source | undefined
 }
 

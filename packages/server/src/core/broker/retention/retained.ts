@@ -31,7 +31,7 @@ import type { RetainedClears, Source } from './retained-clears.js'
 import type { RetainedChange } from '../common/retained-change.js'
 import { decodeChange } from './retained-merge.js'
 import { TopicTree } from '../common/topic-tree.js'
-import { levelFour } from '../common/level-four.js'
+import { levelFive } from '../common/level-five.js'
 
 export interface RetainedNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
@@ -263,7 +263,7 @@ export class Retained implements TableProjection {
 
   #sourceOf(body: Uint8Array): Source | undefined {
     const { session, origin, stamp = origin?.[0] } = metaOf(body, this.needs.platform)
-    if (session === undefined || stamp === undefined || this.needs.clusterLevel.inLog < levelFour)
+    if (session === undefined || stamp === undefined || this.needs.clusterLevel.inLog < levelFive)
       return undefined
     return [session, stamp]
   }

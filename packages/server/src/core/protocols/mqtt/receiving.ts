@@ -15,7 +15,7 @@ import {
   type ServerPacket,
 } from './packets.js'
 import { reasonFor, type Rejection } from './refusals.js'
-import { levelFourKind } from '../../broker/common/level-four.js'
+import { levelFive } from '../../broker/common/level-five.js'
 
 /** Where a Mosquitto bridge says whether it is connected. Nothing else under `$SYS` can be published. */
 export const isBridgeState = (topic: string): boolean =>
@@ -141,12 +141,12 @@ export class Receiving {
     const { key: session, stamp, isPersistent } = this.holder
     const { id, qos, retain } = packet
     if (qos === 2 && this.#isLogged(id)) {
-      if (retain) levelGate.open(levelFourKind)
+      if (retain) levelGate.open(levelFive)
       return { session, stamp, receipt: [id, hashOf(packet)] }
     }
     const isResendable =
       qos === 1 && isPersistent && (retain || time.nowMs < this.#resendsUntilMs || isolation.isSuspected)
-    if ((isResendable || retain) && levelGate.open(levelFourKind) === undefined)
+    if ((isResendable || retain) && levelGate.open(levelFive) === undefined)
       return { session, origin: isResendable ? [stamp, id, hashOf(packet)] : [stamp] }
     return isNamed ? { session } : undefined
   }

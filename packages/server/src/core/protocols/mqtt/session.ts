@@ -22,7 +22,7 @@ import { Queueing } from './queueing.js'
 import { leastWindow, Sending } from './sending.js'
 import { Shares } from './shares.js'
 import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
-import { levelFourKind } from '../../broker/common/level-four.js'
+import { levelFive } from '../../broker/common/level-five.js'
 
 const maxFilters = 65_536
 /** Per filter. Each is compared with every message. */
@@ -253,7 +253,7 @@ export class Session {
     const row = { ...all.get(filter)!, filter, until: commit.applied }
     if (Math.max(row.after, this.#markAt(this.queueing.position ?? 0)) >= row.until) return 'needless'
     if ((former.get(filter)?.length ?? 0) >= maxFormer || former.size >= maxFilters) return 'no-room'
-    const isStored = this.holder.isPersistent && levelGate.open(levelFourKind) === undefined
+    const isStored = this.holder.isPersistent && levelGate.open(levelFive) === undefined
     if (admission.takeFormer(this.client.member!, this.holder, row, isStored) !== undefined) return 'no-room'
     this.#addFormer(row)
     return isStored ? 'stored' : 'here'
@@ -277,10 +277,10 @@ export class Session {
     if (over.length > 0) this.logProgress()
   }
 
-  /** Leaves out what servers below feature level 4 would store differently. */
+  /** Leaves out what servers below feature level 5 would store differently. */
   #storable(assigned: readonly Assignment[]): readonly Assignment[] {
     const isNewer = assigned.some(({ id, identifier }) => id === 0 || identifier !== undefined)
-    if (!isNewer || this.needs.levelGate.open(levelFourKind) === undefined) return assigned
+    if (!isNewer || this.needs.levelGate.open(levelFive) === undefined) return assigned
     return assigned.flatMap((each) => (each.id === 0 ? [] : [{ ...each, identifier: undefined }]))
   }
 

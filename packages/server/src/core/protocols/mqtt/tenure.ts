@@ -9,7 +9,7 @@ import type { MqttNeeds } from './needs.js'
 import { reasons } from './packets.js'
 import type { Rejection } from './refusals.js'
 import type { Session } from './session.js'
-import { levelFourKind } from '../../broker/common/level-four.js'
+import { levelFive } from '../../broker/common/level-five.js'
 
 /** How long a client that must reconnect after a merge may take to acknowledge what it has been sent. */
 const settleWithinMs = 30_000
@@ -63,7 +63,7 @@ export class Tenure {
 
   #rejoin(): boolean {
     const { levelGate, sessionOperations, time } = this.needs
-    if (levelGate.open(levelFourKind) !== undefined) return false
+    if (levelGate.open(levelFive) !== undefined) return false
     const { key, stamp, identity } = this.connecting
     this.isLost = false
     this.#closesByMs = time.nowMs + settleWithinMs

@@ -5,6 +5,11 @@
 import { levelOfKind, type EntryKind, type LevelBody } from '@jwp/protocol'
 import type { LogParts } from './parts.js'
 
+/** An entry kind, or the level of an operation or field that is newer than its kind. */
+type Feature = EntryKind | number
+
+const levelOf = (feature: Feature): number => (typeof feature === 'number' ? feature : levelOfKind[feature])
+
 export class LevelGate {
   /** The highest level that this server has published an entry for. */
   #requested = 1
@@ -23,31 +28,31 @@ export class LevelGate {
     return this.needs.options.limits.level !== 'keep' && level <= this.needs.supportedLevels.oldest
   }
 
-  /** Entries of this kind are refused until an operator raises the level. */
-  needsOperator(kind: EntryKind): boolean {
-    const needed = levelOfKind[kind]
+  /** Entries with this feature are refused until an operator raises the level. */
+  needsOperator(feature: Feature): boolean {
+    const needed = levelOf(feature)
     return needed > this.needs.clusterLevel.now && !this.#risesOnNeedTo(needed)
   }
 
-  /** Why no entry of this kind may be published; undefined: it may, after `open`. */
-  whyNot(kind: EntryKind): string | undefined {
+  /** Why no entry with this feature may be published; undefined: it may, after `open`. */
+  whyNot(feature: Feature): string | undefined {
     const { role, clusterLevel } = this.needs
-    const needed = levelOfKind[kind]
+    const needed = levelOf(feature)
     if (needed <= clusterLevel.now) return undefined
-    if (this.needsOperator(kind))
+    if (this.needsOperator(feature))
       return `the cluster is at feature level ${clusterLevel.now}, and this needs level ${needed}: upgrade all servers, then run "jwp level ${needed}"`
     // The cluster that it is about to join may have older servers.
     return role.isOrphan ? 'this server is not connected to its cluster: try again in a moment' : undefined
   }
 
   /**
-   * Call directly before publishing an entry of this kind: raises the level if the entry needs that.
+   * Call directly before publishing an entry with this feature: raises the level if the entry needs that.
    * @returns as `whyNot`
    */
-  open(kind: EntryKind): string | undefined {
+  open(feature: Feature): string | undefined {
     const { clusterLevel, ownEntries } = this.needs
-    const whyNot = this.whyNot(kind)
-    const level = levelOfKind[kind]
+    const whyNot = this.whyNot(feature)
+    const level = levelOf(feature)
     if (whyNot !== undefined || level <= Math.max(clusterLevel.now, this.#requested)) return whyNot
     this.#requested = level
     ownEntries.publishJson('level', { level } satisfies LevelBody)

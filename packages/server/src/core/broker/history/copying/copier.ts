@@ -20,7 +20,7 @@ export interface CopierNeeds extends ArchiveParts {
 }
 
 const level = 3
-const levelOfReads = 4
+const levelOfReads = 5
 const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100

@@ -1,0 +1,76 @@
+/** Feature level 4 and its formats mean what they mean to 885565d1. All that it cannot read needs level 5. */
+import { join } from 'node:path'
+import { connect } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { RawMqtt } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+import { buildOf } from '../support/releases.js'
+
+async function setUp(t: ExecutionContext) {
+  const released = { program: (await buildOf('885565d1')).jwp }
+  const network = new RealNetwork(t)
+  const data = (name: string): string[] => ['--data', join(network.folder, name)]
+  const run = async (argv: string[], limits = {}): Promise<string> => {
+    const command = network.start(argv[0]!, 0, argv, {}, limits)
+    return `${await command.ended} ${command.printed()}`
+  }
+  await network.startClock()
+  return { released, network, data, run }
+}
+
+test.serial('sessions and groups at level 4 survive a move to 885565d1, and a rollback', async (t) => {
+  const { released, network, data, run } = await setUp(t)
+  const old = await network.startServer('a', undefined, data('a'), released)
+  t.regex(await run(['level', '4', '-rp', String(old.port)]), /^0 /)
+  const { port } = await network.startServer('b', 'a', data('b'))
+  const atNew = ['-rp', String(port)]
+
+  const session = { clientId: 'lamp', clean: false }
+  const lamp = new RawMqtt(t, port, 4)
+  await lamp.connect(session)
+  await lamp.publish('state', 'on', { retain: true })
+  for (const qos of [2, 1] as const) await lamp.subscribe('commands', { qos })
+  await lamp.disconnect()
+  const backend = await connect({ servers: [`localhost:${port}`], broadcasts: false })
+  t.teardown(() => backend.close({ now: true }))
+  const consumer = await backend.consume('jobs', { group: 'mailer' }, () => undefined)
+  await consumer.stop()
+  await backend.send({ to: 'ann' }, { topic: 'jobs' })
+  await backend.send({ turn: 'off' }, { topic: 'commands' })
+  await backend.close()
+  t.regex(await run(['groups', 'retry', 'mailer', ...atNew]), /^1 .*then run "jwp level 5"/s)
+  const backup = join(network.folder, 'backup')
+  t.regex(await run(['backup', backup, ...atNew]), /^0 /)
+  t.regex(await run(['restore', backup, ...data('restored')], released), /^0 /)
+
+  await network.kill('b')
+  await network.kill('a')
+  t.notRegex(old.printed(), /malformed|protocol error/)
+  await network.startServer('b', undefined, data('b'), released)
+  t.like(await network.status('b'), { levels: { log: 4 } })
+  const returned = new RawMqtt(t, port, 4)
+  t.true((await returned.connect(session)).sessionPresent)
+  t.regex(await returned.text(), /"turn":"off"/)
+  await returned.subscribe('state')
+  t.is(await returned.text(), 'on')
+  const worker = await connect({ servers: [`localhost:${port}`], broadcasts: false })
+  t.teardown(() => worker.close({ now: true }))
+  const jobs: unknown[] = []
+  await worker.consume('jobs', { group: 'mailer' }, ({ activity }) => void jobs.push(activity['to']))
+  t.is(await eventually('the job runs', () => jobs[0]), 'ann')
+})
+
+test.serial('885565d1 refuses a strict cluster, its folder and its backup', async (t) => {
+  const { released, network, data, run } = await setUp(t)
+  const { port } = await network.startServer('a', undefined, ['--strict', '--min-in-sync', '1', ...data('a')])
+  const backup = join(network.folder, 'backup')
+  await eventually('a serves', async () => (await network.status('a'))?.strict?.service === 'on')
+  t.regex(await run(['backup', backup, '-rp', String(port)]), /^0 /)
+  t.regex(await run(['restore', backup, ...data('restored')], released), /^[1-9].*a newer version of JWP/s)
+
+  const own = ['server', '-lp', String(await network.portFor('b')), '-ms', 'bbb']
+  t.regex(await run([...own, '-rp', String(port), '-s', 'aaa'], released), /^4 /)
+  await network.kill('a')
+  t.regex(await run([...own, ...data('a')], released), /^[1-9].*written by another version of JWP/s)
+})
