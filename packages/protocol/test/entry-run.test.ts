@@ -151,6 +151,8 @@ test('entries become runs as long as they can be, and come out again', (t) => {
         t.false(
           before?.publisher === run.publisher &&
             before.kind === run.kind &&
+            before.topic === run.topic &&
+            before.retain === run.retain &&
             before.lastN + 1 === run.firstN &&
             before.epoch === run.epoch &&
             before.lastTimestamp + 1 === run.firstTimestamp,
@@ -172,6 +174,8 @@ test('what goes on is one run; a change of anything begins another', (t) => {
   t.deepEqual(counts(entry(1), entry(2, { timestamp: 20 })), [1, 1])
   t.deepEqual(counts(entry(1), entry(2, { epoch: asEpoch('2.a') })), [1, 1])
   t.deepEqual(counts(entry(1), entry(2, { kind: 'barrier' })), [1, 1])
+  t.deepEqual(counts(entry(1), entry(2, { topic: 'a' })), [1, 1])
+  t.deepEqual(counts(entry(1, { topic: 'a' }), entry(2, { topic: 'a', retain: 'keep' })), [1, 1])
   t.deepEqual(counts(entry(1), entry(2, { publisher: asPublisherId('q') })), [1, 1])
   const marker = entry(0, { publisher: noPublisher, kind: 'marker' })
   t.deepEqual(counts(marker, { ...marker, timestamp: 11 }), [1, 1], 'markers have no numbers')
