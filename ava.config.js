@@ -43,7 +43,7 @@ export default {
     ...(isGrouping ? groupTests(root, quickTests) : []),
   ],
   sortTestFiles: (a, b) => rankOf(a) - rankOf(b) || (a < b ? -1 : 1),
-  require: ['./test/lazy-source-maps.mjs'],
+  require: ['./test/lazy-source-maps.mjs', './test/property-seed.mjs'],
   // Tests start real processes and sockets: few files at once, each in a process of its own.
   workerThreads: false,
   concurrency: 2,

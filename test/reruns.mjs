@@ -1,25 +1,24 @@
 // Which failed test files run a second time. Real processes depend on the machine's load. Any other failure is a fault,
-// which a second run with other random inputs would hide.
+// which a second run could hide.
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
 const simulatorTests = /[\\/]packages[\\/]simulator[\\/]/
-const imports = /^(?:import|(?:import|export)\b.*? from) ['"]([^'"]+)['"]/gm
+const importLines = /^(?:import|(?:import|export)\b.*? from) ['"]([^'"]+)['"]/gm
 const launchers = /^(node:child_process|playwright-core)$|\/(subprocess|(check|etcd|jwp)-process)\.js$/
-const propertyFailure = /\bProperty (failed|interrupted) after \d+ tests?/
+
+const importsOf = (file) => [...readFileSync(file, 'utf8').matchAll(importLines)].map(([, name]) => name)
 
 /** Whether the file, or a test helper that it imports, imports something that starts processes. */
 export function startsProcesses(file, seen = new Set()) {
   if (seen.has(file) || !existsSync(file)) return false
   seen.add(file)
-  return [...readFileSync(file, 'utf8').matchAll(imports)].some(
-    ([, name]) =>
+  return importsOf(file).some(
+    (name) =>
       launchers.test(name) || (name.startsWith('.') && startsProcesses(resolve(dirname(file), name), seen)),
   )
 }
 
 /** @param file the absolute path of a compiled test file */
-export const mayRerun = (file, failures) =>
-  !simulatorTests.test(file) &&
-  !failures.some(({ error }) => propertyFailure.test(error)) &&
-  startsProcesses(file)
+export const mayRerun = (file) =>
+  !simulatorTests.test(file) && startsProcesses(file) && !importsOf(file).includes('fast-check')

@@ -68,7 +68,7 @@ function report(verdict, file, { title, error }) {
 const outcomes = await runAva({ isGrouping })
 const flaky = []
 for (const [file, first] of outcomes) {
-  if (!hasFailed(first) || file === '' || !mayRerun(file, first.failures)) continue
+  if (!hasFailed(first) || file === '' || !mayRerun(file)) continue
   say(`\nRunning ${nameOf(file)} again, alone.`)
   const again = await runAva({ onlyFile: nameOf(file) })
   if (!again.has(file) || [...again.values()].some(hasFailed)) continue

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
+import fc from 'fast-check'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
@@ -79,7 +80,7 @@ test('unit, simulator and property tests run once, and a second failure counts',
     ...testFile(
       'property',
       `${startsProcesses}import fc from 'fast-check'
-      test('holds', (t) => { fc.assert(fc.property(fc.nat(), () => !isFirst)); t.pass() })`,
+      test('holds', (t) => { fc.assert(fc.property(fc.nat(), () => t.false(isFirst))) })`,
     ),
     ...testFile('broken', `${startsProcesses}test('never', (t) => t.fail())`),
     ...testFile('empty', ''),
@@ -93,6 +94,10 @@ test('unit, simulator and property tests run once, and a second failure counts',
     'FAILED test/dist/property.test.js › holds',
     'FAILED test/dist/unit.test.js › heals',
   ])
+})
+
+test('property tests have a seed', (t) => {
+  t.is(fc.readConfigureGlobal().seed, Number(process.env['PROPERTY_SEED'] ?? 1))
 })
 
 test('a run in which no file matches fails', (t) => {
