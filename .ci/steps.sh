@@ -37,15 +37,17 @@ require() {
 suite() {
   local status=0 counts='^([0-9]+) passed, ([0-9]+) failed(, ([0-9]+) skipped)?$'
   capture "$@" || status=$?
-  if [[ ! $(tail -n 1 "$scratch/output") =~ $counts ]] || ((status != 0 && BASH_REMATCH[2] == 0)); then
+  # npm may print notices after it.
+  awk '/^Summary:$/ { lines = ""; next } { lines = lines $0 "\n" } /^[0-9]+ passed, / { summary = lines }
+    END { printf "%s", summary }' "$scratch/output" >"$scratch/summary"
+  if [[ ! $(tail -n 1 "$scratch/summary") =~ $counts ]] || ((status != 0 && BASH_REMATCH[2] == 0)); then
     count_failure "$@"
     return
   fi
   passed=$((passed + BASH_REMATCH[1]))
   failed=$((failed + BASH_REMATCH[2]))
   skipped=$((skipped + ${BASH_REMATCH[4]:-0}))
-  sed '$d' "$scratch/output" | awk '/^Summary:$/ { summary = ""; next } { summary = summary $0 "\n" }
-    END { printf "%s", summary }' >>"$scratch/report"
+  sed '$d' "$scratch/summary" >>"$scratch/report"
 }
 
 finish() {

@@ -107,7 +107,7 @@ test('a run in which no file matches fails', (t) => {
 /** @param cases of a shell `case` over the arguments of `npm`; by default it succeeds, and 3 tests pass */
 function runGate(t: ExecutionContext, cases: string) {
   const cwd = project(t, {
-    'bin/npm': `#!/bin/sh\ncase "$*" in\n${cases}\ntest) printf 'Summary:\\n3 passed, 0 failed\\n';;\nesac\n`,
+    'bin/npm': `#!/bin/sh\ncase "$*" in\n${cases}\ntest) printf 'Summary:\\n3 passed, 0 failed\\nnpm notice\\n';;\nesac\n`,
     'bin/node': `#!/bin/sh\nprintf 'Summary:\\nFLAKY smoke › heals\\n2 passed, 0 failed\\n'\n`,
   })
   const env = { ...process.env, PATH: join(cwd, 'bin') + delimiter + process.env['PATH'] }
