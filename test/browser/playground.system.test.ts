@@ -27,6 +27,8 @@ async function playground(t: ExecutionContext): Promise<Playground> {
     faults,
     async open(hash, options = wide) {
       const context = await browser.newContext(options)
+      // A step of the tour takes up to 13 s, and longer when the machine cannot keep the pace.
+      context.setDefaultTimeout(120_000)
       watchFaults(context, address, faults)
       const page = await context.newPage()
       await page.goto(address + hash)
@@ -161,7 +163,7 @@ test.serial('each rule that servers may lack can be seen to be needed', async (t
   for (const label of missing) {
     await rules.selectOption({ label })
     await page.getByRole('button', { name: 'Show me' }).click()
-    await page.locator('.lamps li.broken').waitFor({ timeout: 120_000 })
+    await page.locator('.lamps li.broken').waitFor()
     t.regex(await page.locator('.lamps p.broken').innerText(), /^Broken: ./)
     t.is(await page.getByRole('button', { name: 'Show me' }).count(), 0, 'it says why instead')
   }

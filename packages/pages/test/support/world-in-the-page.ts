@@ -10,9 +10,14 @@ interface Asked {
   readonly closer?: string
   /** Name of the rule that its servers do not have. */
   readonly without?: string | undefined
+  /** What the page says next, before the world has reached that moment. */
+  readonly atOnce?: readonly ToWorld[]
 }
 
-export async function seenInThePage(scene: Scene, { atMs, closer, without }: Asked): Promise<FromWorld> {
+export async function seenInThePage(
+  scene: Scene,
+  { atMs, closer, without, atOnce = [] }: Asked,
+): Promise<FromWorld> {
   const file = without === undefined ? 'world.js' : `without/${without}.js`
   const code = readFileSync(new URL(`../../../dist/site/play/${file}`, import.meta.url), 'utf8')
   const page: { onmessage?: (event: { readonly data: ToWorld }) => void } = {}
@@ -30,6 +35,7 @@ export async function seenInThePage(scene: Scene, { atMs, closer, without }: Ask
     page.onmessage?.({ data: { say: 'pace', pace: 0 } })
     page.onmessage?.({ data: { say: 'look', name: closer } })
     page.onmessage?.({ data: { say: 'open', opening: 1, scene, atMs } })
+    for (const data of atOnce) page.onmessage?.({ data })
   })
   for (const timer of timers) clearTimeout(timer)
   return seen

@@ -53,7 +53,8 @@ function hear(data: ToWorld): void {
       step()
       break
     case 'act':
-      world?.plan({ atMs: world.atMs, does: data.does, to: data.to })
+      // While it catches up, how far it has come depends on the machine: the act belongs to the moment asked for.
+      world?.plan({ atMs: Math.max(world.atMs, catchUpToMs), does: data.does, to: data.to })
       break
     case 'look':
       looksAt = data.name

@@ -1,0 +1,14 @@
+import test from 'ava'
+import { placeOfStep, tour, tourStateOf } from '#dist/play/plan/tour.js'
+import { seenInThePage } from './support/world-in-the-page.js'
+
+test('the lamp turns red also for a visitor who acts before the step has reached its moment', async (t) => {
+  const step = tour.find(({ without }) => without !== undefined)!
+  const { scene, without, atMs } = placeOfStep(tour.indexOf(step) + 1)
+  const { does, to } = step.tasks[0]!
+  const { acts } = await seenInThePage(scene, { atMs: atMs!, without, atOnce: [{ say: 'act', does, to }] })
+  t.deepEqual(acts, [{ atMs, does, to }])
+
+  const { picture } = await seenInThePage({ ...scene, acts }, { atMs: atMs! + 1_000, without })
+  t.deepEqual(tourStateOf(step, acts, picture), { task: undefined, isUnderWay: false })
+})
