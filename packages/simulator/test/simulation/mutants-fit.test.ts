@@ -1,6 +1,7 @@
 /** Every mutant names a piece of the compiled code that is there exactly once. Cheap: no world is run. */
 import test from 'ava'
 import { existsSync, readFileSync } from 'node:fs'
+import { mutantPlanOf } from '../support/mutant-plans.js'
 import { mutants } from '../support/mutants.js'
 
 const packages = new URL('../../../../', import.meta.url)
@@ -11,6 +12,7 @@ for (const { title, file, from, to, in: worlds } of mutants) {
     const code = readFileSync(new URL(file, packages), 'utf8')
     t.is(code.split(from).length - 1, 1, `in ${file}: ${from}`)
     t.not(from, to)
+    t.truthy(mutantPlanOf(title), 'it has no stored plan: run keep-mutant-plans.js')
     if (worlds.endsWith('.json')) t.true(existsSync(new URL(worlds, keptPlans)), worlds)
   })
 }

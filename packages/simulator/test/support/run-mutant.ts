@@ -1,6 +1,6 @@
 /**
- * A process of its own for one mutant: runs worlds until one of them breaks a promise that holds without the mutant, and prints what it
- * broke; nothing, if none did. Arguments: the mutant as JSON, and `keep` to look for the world anew, make it small, and keep it.
+ * A process of its own for one mutant: runs its stored plan, and prints the guarantee that breaks only with the mutant;
+ * nothing, if none does. Arguments: the mutant as JSON, and `keep` to search for a new plan, shrink it and store it.
  */
 import { readFile } from 'node:fs/promises'
 import { register } from 'node:module'
@@ -24,11 +24,9 @@ const mutated = (await import(`${import.meta.resolve('@jwp/simulator/world')}?mu
 const maxOtherChances = 400
 
 const smallPlan = mutantPlanOf(mutant.title)
-if (smallPlan === undefined || !(lookAt(smallPlan) || lookAround(smallPlan))) await lookFurther()
-
-function lookAt(plan: WorldPlan): boolean {
-  return !isKeeping && tell('its small world', plan)
-}
+if (!isKeeping) {
+  if (smallPlan !== undefined) tell('its small world', smallPlan)
+} else if (smallPlan === undefined || !lookAround(smallPlan)) await lookFurther()
 
 /** The same servers, clients and faults, with other delays. */
 function lookAround(plan: WorldPlan): boolean {
