@@ -2,6 +2,7 @@
  * Ports that no process on this machine listens on, and that the system gives to no connection that is dialled
  * meanwhile.
  */
+import { createSocket } from 'node:dgram'
 import getPort from 'get-port'
 
 /** Below the ports that Linux, macOS and Windows take for outgoing connections, above those that services have. */
@@ -9,9 +10,11 @@ const lowest = 15_000
 const count = 17_000
 /** So many that are taken one after another: then the system may choose. */
 const maxAttempts = 50
+/** Long enough for a process to start, and to be killed and restarted on its port. */
+const reservedMs = 600_000
 
 /**
- * None is given twice by this process for a while; another process may still be quicker.
+ * Each is reserved: for ten minutes, or until this process ends, no JWP process on this machine is given it again.
  * @param host the address that they must be free at; all addresses, unless said.
  */
 export async function freePorts(wanted: number, host?: string): Promise<number[]> {
@@ -20,10 +23,13 @@ export async function freePorts(wanted: number, host?: string): Promise<number[]
   return ports
 }
 
-export function freePort(host?: string): Promise<number> {
+export async function freePort(host?: string): Promise<number> {
   // Left to itself, get-port takes one that a connection may have by the time it is listened on.
-  const port = Array.from({ length: maxAttempts }, () => anyPort(count))
-  return getPort(host === undefined ? { port } : { port, host })
+  for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+    const port = anyPort(count)
+    if (await take(port, host)) return port
+  }
+  return getPort(host === undefined ? {} : { host })
 }
 
 /** The first of so many ports in a row. */
@@ -36,8 +42,30 @@ export async function freePortRange(wanted: number): Promise<number> {
 }
 
 async function areFree(first: number, wanted: number): Promise<boolean> {
-  for (let port = first; port < first + wanted; port++) if ((await getPort({ port })) !== port) return false
+  for (let port = first; port < first + wanted; port++) if (!(await take(port))) return false
   return true
+}
+
+/** It reserves first, since get-port's probe listens for a moment, which would make the port's owner fail. */
+async function take(port: number, host?: string): Promise<boolean> {
+  return (await reserve(port)) && (await getPort(host === undefined ? { port } : { port, host })) === port
+}
+
+/** The UDP port of the same number is the lock: it leaves the TCP port free, and a killed process releases it. */
+function reserve(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const lock = createSocket('udp4').unref()
+    const release = setTimeout(() => lock.close(), reservedMs).unref()
+    lock.on('error', ({ code }: NodeJS.ErrnoException) => {
+      clearTimeout(release)
+      lock.close()
+      // Where UDP is not allowed, nothing can be reserved.
+      resolve(code !== 'EADDRINUSE')
+    })
+    lock.bind({ port, address: '127.0.0.1', exclusive: true }, () => {
+      resolve(true)
+    })
+  })
 }
 
 const anyPort = (among: number): number => lowest + Math.floor(Math.random() * among)

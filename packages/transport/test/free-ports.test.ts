@@ -1,6 +1,7 @@
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
-import { freePortRange, freePorts } from '@jwp/transport'
+import { freePort, freePortRange, freePorts } from '@jwp/transport'
 import test from 'ava'
 
 test('ports that can be listened on, none twice, none of those that outgoing connections get', async (t) => {
@@ -21,6 +22,22 @@ test('ports in a row, all of them free', async (t) => {
   const listening = Array.from({ length: 10 }, (_, at) => createServer().listen(first + at))
   await t.notThrowsAsync(Promise.all(listening.map((server) => once(server, 'listening'))))
   for (const server of listening) server.close()
+})
+
+test('another process is not given a port that is reserved but not yet listened on', async (t) => {
+  for (const port of [await freePort(), (await freePortRange(3)) + 2]) {
+    // Its first choice is that port.
+    const program = `
+      import { freePort } from '@jwp/transport'
+      const { random } = Math
+      Math.random = () => ((Math.random = random), ${(port - 15_000 + 0.5) / 17_000})
+      console.log(await freePort())`
+    const given = execFileSync(process.execPath, ['--input-type=module', '--eval', program], {
+      encoding: 'utf8',
+    })
+    t.regex(given, /^\d+\n$/)
+    t.not(Number(given), port)
+  }
 })
 
 test('a machine without such an address gets a clear error', async (t) => {
