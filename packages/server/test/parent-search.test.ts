@@ -465,6 +465,14 @@ test('a name in use is at first perhaps our own last run; when it stays so the s
   t.is(bench.stops[0]?.exitCode, 4)
 })
 
+test('a server whose name is in use founds no cluster of its own while a long heartbeat timeout runs', (t) => {
+  const bench = new Bench({ remote: address('r'), timing: { silenceLimitMs: 30_000 } })
+  bench.begin([], [], { r: { is: 'refuses', refusal: { why: 'taken' } } })
+  bench.pass(31_000)
+  t.deepEqual(bench.founded, [])
+  t.is(bench.stops[0]?.exitCode, 4)
+})
+
 test('the server that it was told to join is preferred to others that would take it', (t) => {
   const bench = new Bench({ remote: address('r'), contacts: [address('x')], disk: {} })
   bench.begin([], [], { r: silent, x: takesUs })

@@ -43,7 +43,8 @@ export class ConfiguredParent {
     this.took()
     this.#silentSinceMs = undefined
     this.#isLost = false
-    this.#cannotAcceptUs = answer.is === 'orphan' || answer.is === 'useless'
+    // A name in use is freed within the heartbeat timeout, or this server stops then.
+    this.#cannotAcceptUs = answer.is === 'orphan' || (answer.is === 'useless' && answer.why !== 'taken')
   }
 
   /** Whether to keep waiting for it, however long we have been an orphan. */
