@@ -29,7 +29,7 @@ for (const name of ['', ...readdirSync(at('packages'))]) {
   if (!existsSync(at(`${folder}/dist`))) continue
   for (const file of readdirSync(at(`${folder}/dist`), { recursive: true }).sort()) {
     if (!file.endsWith('.test.js') || (isGrouping && file.startsWith('grouped/'))) continue
-    // tsc keeps the output of a renamed or deleted test, which would go on running.
+    // tsc keeps the output of a renamed or deleted test until the next `npm run build`.
     if (!existsSync(at(`${folder}/${file.slice(0, -2)}ts`))) staleTests.push(`${folder}/dist/${file}`)
     else if (!file.endsWith('.system.test.js'))
       (quickTests[name || 'test'] ??= []).push(`${folder}/dist/${file}`)
@@ -43,7 +43,7 @@ export default {
     ...(isGrouping ? groupTests(root, quickTests) : []),
   ],
   sortTestFiles: (a, b) => rankOf(a) - rankOf(b) || (a < b ? -1 : 1),
-  require: ['./test/lazy-source-maps.mjs', './test/property-seed.mjs'],
+  require: ['./test/isolation.mjs', './test/lazy-source-maps.mjs', './test/property-seed.mjs'],
   // Tests start real processes and sockets: few files at once, each in a process of its own.
   workerThreads: false,
   concurrency: 2,

@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, write
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { parseEnv } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import fc from 'fast-check'
 
@@ -43,7 +44,12 @@ const failsOnce = `test('heals', (t) => { t.false(isFirst, 'no parent yet') })`
 
 function runTests(t: ExecutionContext, files: Record<string, string>, ...argv: string[]) {
   const cwd = project(t, files)
-  const { status, stdout } = spawnSync(process.execPath, ['test/run.mjs', ...argv], { cwd, encoding: 'utf8' })
+  const env = { ...process.env, ...parseEnv(files['.env'] ?? '') }
+  const { status, stdout } = spawnSync(process.execPath, ['test/run.mjs', ...argv], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  })
   const summary = stdout.slice(stdout.lastIndexOf('\nSummary:\n'))
   const verdicts = (summary.match(/^(FLAKY|FAILED) .*/gm) ?? []).sort()
   const reruns = stdout.match(/(?<=^Running test\/dist\/)\w+/gm) ?? []
@@ -94,6 +100,50 @@ test('unit, simulator and property tests run once, and a second failure counts',
     'FAILED test/dist/property.test.js › holds',
     'FAILED test/dist/unit.test.js › heals',
   ])
+})
+
+test('tests that start processes run one at a time, without the variables of the product', (t) => {
+  const overlap = (isExpected: boolean) => `
+    let running = 0, most = 0
+    for (const title of ['one', 'other'])
+      test(title, async (t) => {
+        most = Math.max(most, ++running)
+        await new Promise(setImmediate)
+        running--
+        t.deepEqual([most > 1, process.env.JWP_ACCESS, process.env.JWP_FLIPS], [${isExpected}, undefined, '7'])
+      })`
+  const run = runTests(t, {
+    '.env': 'JWP_ACCESS=closed\nJWP_FLIPS=7',
+    ...testFile('cluster', startsProcesses + overlap(false)),
+    ...testFile('unit', overlap(true)),
+  })
+  t.like(run, { status: 0, counts: '4 passed, 0 failed', reruns: [] })
+})
+
+test('a wait without a deadline fails its own test, and later tests run', (t) => {
+  const run = runTests(t, {
+    '.env': 'TEST_TIMEOUT_MS=100',
+    ...testFile(
+      'waits',
+      `test.serial('hangs', (t) => new Promise(() => { const timer = setInterval(() => {}, 1000); t.teardown(() => clearInterval(timer)) }))
+      test.serial('has a limit of its own', async (t) => { t.timeout(60_000); await new Promise((done) => setTimeout(done, 200)); t.pass() })`,
+    ),
+  })
+  t.like(run, { counts: '1 passed, 1 failed', verdicts: ['FAILED test/dist/waits.test.js › hangs'] })
+  t.regex(run.summary, /no assertion for 100 ms/)
+})
+
+test('the build removes the output of deleted sources, and nothing else', (t) => {
+  const compiled = (name: string) => ['.js', '.js.map', '.d.ts', '.d.ts.map'].map((ending) => name + ending)
+  const kept = [...compiled('card'), ...compiled('main'), 'bundle.js']
+  const cwd = project(t, {
+    'packages/cli/src/main.ts': '',
+    'packages/cli/src/card.tsx': '',
+    ...Object.fromEntries([...kept, ...compiled('gone')].map((file) => [`packages/cli/dist/${file}`, ''])),
+  })
+  cpSync(join(root, 'packages/remove-stale-output.js'), join(cwd, 'packages/remove-stale-output.js'))
+  t.is(spawnSync(process.execPath, ['packages/remove-stale-output.js'], { cwd }).status, 0)
+  t.deepEqual(readdirSync(join(cwd, 'packages/cli/dist')).sort(), kept.sort())
 })
 
 test('property tests have a seed', (t) => {

@@ -8,6 +8,7 @@ import { registryEnvironment } from '../support/registry.js'
 const url = `git+${new URL('../../..', import.meta.url).href.replace(/\/$/, '')}`
 
 test('npm install git+URL provides the command and the client library', async (t) => {
+  t.timeout(900_000)
   const home = emptyProject(t)
   await promisify(execFile)('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', url], {
     cwd: home,

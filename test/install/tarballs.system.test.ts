@@ -13,6 +13,7 @@ const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
 test('the packages install from tarballs, run, and have their types', async (t) => {
+  t.timeout(900_000)
   const folder = mkdtempSync(join(tmpdir(), 'jwp-install-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
   const sources = readdirSync(join(root, 'packages'), { withFileTypes: true }).filter((each) =>

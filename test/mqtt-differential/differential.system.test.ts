@@ -40,8 +40,7 @@ async function startTargets(t: ExecutionContext): Promise<Target[]> {
   const network = new RealNetwork(t)
   await network.startClock()
   // A busy machine must not cause a failover.
-  const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, ['--silence-limit', '30s'])
+  const start = (letter: string, parent?: string) => network.startServer(letter, parent)
   const [lone, root] = await Promise.all([start('z'), start('a')])
   const children = await Promise.all(['b', 'c'].map((letter) => start(letter, 'a')))
   const targets = [

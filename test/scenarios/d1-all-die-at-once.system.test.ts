@@ -78,7 +78,7 @@ test('D1: a single server that comes back goes on from its own disk, and misses 
 
 for (const ackLevel of ['held', 'logged'] as const) {
   test(`D1: what was acknowledged as ${ackLevel} outlives its publisher, all servers and a reader's server that was asleep`, async (t) => {
-    const network = new RealNetwork(t)
+    const network = new RealNetwork(t, { productTimeouts: true })
     const start = (letter: string) =>
       network.startServer(letter, parents[letter], ['--data', join(network.folder, `data-${letter}`)])
     await network.startClock()

@@ -11,7 +11,7 @@ import { kill, NamedClients, printedTexts, untilOnline, untilPrinted } from '../
 import { RealNetwork } from '../support/real-network.js'
 
 test('F4: what is sent while the tree is apart reaches all clients once it is whole', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   await network.startServer('a')
   await network.startServer('b', 'a', ['-time_before_reconnect', '10000'])
@@ -43,7 +43,7 @@ test('F4: what is sent while the tree is apart reaches all clients once it is wh
 })
 
 test('F4: a registered user whose server and program die logs in elsewhere, and has missed nothing', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   await network.startServer('a')
   await network.startServer('b', 'a')

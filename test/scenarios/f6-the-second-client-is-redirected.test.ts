@@ -32,7 +32,7 @@ test('F6: the second of two clients at one server is redirected to the other', a
 })
 
 test('F6: no client is redirected to a server that is dead', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   network.balance = true
   await network.startClock()
   const a = await network.startServer('a')

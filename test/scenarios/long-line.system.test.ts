@@ -11,7 +11,7 @@ const defaultLimitMs = 120_000
 
 for (const oneWayMs of [70, 200]) {
   test(`${2 * oneWayMs} ms: a server joins, and founds nothing`, async (t) => {
-    const network = new RealNetwork(t)
+    const network = new RealNetwork(t, { productTimeouts: true })
     await network.startClock()
     const a = await network.startServer('a')
     const line = await LongLine.to(t, a.port, oneWayMs)
@@ -31,7 +31,7 @@ for (const oneWayMs of [70, 200]) {
 }
 
 test('400 ms: a server comes back on its disk', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   const a = await network.startServer('a')
   const line = await LongLine.to(t, a.port, 200)
@@ -52,7 +52,7 @@ test('400 ms: a server comes back on its disk', async (t) => {
 })
 
 test('400 ms: two trees become one after a partition', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   // Each knows the other by the line between them only.
   const [toA, toB] = [await network.portFor('a'), await network.portFor('b')]
@@ -78,7 +78,7 @@ test('400 ms: two trees become one after a partition', async (t) => {
 })
 
 test('300 ms: a root that is alone has the time from its clock', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   const clock = await network.startClock()
   const line = await LongLine.to(t, clock.port, 150)
   network.clockPlaces = `localhost:${line.port}`

@@ -24,7 +24,7 @@ interface Stage {
 
 /** Root a with b and c below it, and ann registered. */
 async function setUp(t: ExecutionContext, flags: readonly string[] = []): Promise<Stage> {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   await network.startServer('a', undefined, flags)
   await Promise.all([network.startServer('b', 'a', flags), network.startServer('c', 'a', flags)])

@@ -7,7 +7,7 @@ import { RealNetwork } from '../support/real-network.js'
 
 /** Each server has one client, whose will is the server's letter. */
 async function cluster(t: ExecutionContext, grace: string, graceAtC = grace) {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   const clients = new Map<string, RawMqtt>()
   for (const letter of 'abc') {

@@ -19,7 +19,7 @@ const isOneRun = (numbers: readonly number[], last: number): boolean =>
   numbers.at(-1) === last && numbers.every((n, i) => n === numbers[0]! + i)
 
 test('after a blackout only users who came back are online, and no user has missed anything', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   const start = (letter: string, parent?: string) =>
     network.startServer(letter, parent, ['--data', join(network.folder, letter), '--data-sync', 'off'])

@@ -6,7 +6,7 @@ import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
 test('a connection to the clock that hangs is given up, and a new one serves', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   const clock = await network.startClock()
   const relay = await HangingRelay.before(t, clock.port)
   network.clockPlaces = `127.0.0.1:${relay.port}`

@@ -47,7 +47,7 @@ const aheadOfUs = (unixMs: number): number => unixMs - Date.now()
 const isAbout = (ms: number, wantedMs: number): boolean => Math.abs(ms - wantedMs) < slackMs
 
 test('a root without a clock: hybrid time goes on an hour later, and does not follow the calendar back', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   const machine = new SleepingMachine(network.folder, 'a')
   const a = await network.startServer('a', undefined, [], { environment: machine.environment })
   const stamps = await Stamps.at(t, a)
@@ -76,7 +76,7 @@ test('a root without a clock: hybrid time goes on an hour later, and does not fo
 })
 
 test('a process that is only stopped has no sleep to tell of', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   const a = await network.startServer('a')
   const stamps = await Stamps.at(t, a)
   await stamps.next()
@@ -89,7 +89,7 @@ test('a process that is only stopped has no sleep to tell of', async (t) => {
 })
 
 test('a child whose machine sleeps gets the time of the tree, and keeps its parent', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   await network.startServer('a')
   const machine = new SleepingMachine(network.folder, 'b')
@@ -103,7 +103,7 @@ test('a child whose machine sleeps gets the time of the tree, and keeps its pare
 })
 
 test('the clock: what it grants follows the calendar of its machine forward, and never goes back', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   const machine = new SleepingMachine(network.folder, 'clock')
   const clock = await network.startClock(machine.environment)
   const a = await network.startServer('a')

@@ -6,7 +6,7 @@ import { RealNetwork } from '../support/real-network.js'
 import { SlowLine } from '../support/slow-line.js'
 
 test('a server joins over a line on which its log takes seconds, and no server is taken for dead', async (t) => {
-  const network = new RealNetwork(t)
+  const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   const a = await network.startServer('a')
   const count = 2_000

@@ -19,6 +19,8 @@ export function ask(whom: { port: number; path: string; tls: boolean }): Promise
       response.on('end', () => resolve({ ok: response.statusCode === 200, text }))
       response.on('error', () => resolve(undefined))
     })
+    // A stopped process accepts connections, and the caller's own deadline passes only between two requests.
+    request.setTimeout(20_000, () => request.destroy())
     request.on('error', () => resolve(undefined))
   })
 }

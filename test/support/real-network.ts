@@ -42,6 +42,12 @@ export interface StartedServer {
   readonly pid: number
 }
 
+/**
+ * A busy machine must not reshape the tree under a test, nor a nearly full disk limit its history. Flags override these
+ * variables, and servers pass them on to those that they start.
+ */
+export const steadyEnvironment = { JWP_SILENCE_LIMIT: '15s', JWP_HISTORY_MIN_FREE: '16MiB' }
+
 export class RealNetwork {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-scenario-'))
   readonly servers = new Map<string, JwpProcess>()
@@ -58,9 +64,12 @@ export class RealNetwork {
   readonly #all: JwpProcess[] = []
   readonly #ports = new Map<string, number>()
   readonly #t: ExecutionContext
+  readonly #environment: Record<string, string> = { ...steadyEnvironment, JWP_RUNTIME_DIR: this.folder }
 
-  constructor(t: ExecutionContext) {
+  /** @param options `productTimeouts` is for tests in which a server must notice, or tolerate, silence */
+  constructor(t: ExecutionContext, { productTimeouts = false } = {}) {
     this.#t = t
+    if (productTimeouts) delete this.#environment['JWP_SILENCE_LIMIT']
     t.teardown(() => this.#end())
   }
 
@@ -160,7 +169,7 @@ export class RealNetwork {
     const running = new Subprocess(command, {
       stdio: 'pipe',
       keptCharacters: Infinity,
-      env: { ...process.env, JWP_RUNTIME_DIR: this.folder, ...environment },
+      env: { ...process.env, ...this.#environment, ...environment },
     })
     const { child, ended } = running
     const started: JwpProcess = { letter, port, child, argv, printed: () => running.printed, ended }

@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url'
 import { eventually, freePortRange } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 import { ask } from './ask-http.js'
+import { steadyEnvironment } from './real-network.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
@@ -50,6 +51,7 @@ export function stepsOf(markdown: string): Step[] {
 export class Walkthrough {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-docs-'))
   readonly environment: Record<string, string> = {
+    ...steadyEnvironment,
     JWP_RUNTIME_DIR: this.folder,
     XDG_STATE_HOME: this.folder,
     PATH: `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`,

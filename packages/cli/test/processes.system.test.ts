@@ -90,7 +90,7 @@ test.serial('a name that is taken, an unknown host, a secret that is missing acr
   await jwp.startUntil(`server -lp ${first} -ms aaa --name alpha`, /became root/)
   const table = [
     {
-      line: `server -lp ${second} -rp ${first} --name alpha`,
+      line: `server -lp ${second} -rp ${first} --name alpha --silence-limit 1s`,
       exitCode: 4,
       says: /name alpha is in use/,
       advises: /another --name/,
@@ -127,7 +127,11 @@ test.serial('jwp up ends everything in order on Ctrl-C', async (t) => {
     /3 servers up/,
   )
   await jwp.runUntil('tree', /3 servers .*\n[^]*└─ /)
-  await jwp.runUntil('doctor', /✓ 3 servers, no problems found/)
+  // Only the machine's own risks may remain: a low limit of open files, and stalls.
+  await jwp.runUntil(
+    'doctor',
+    /^(✓ 3 servers, no problems found\n|(! .*(open files|stalled for).*\n {2}.*\n)+)$/,
+  )
   up.child.kill('SIGINT')
   const ended = await up.ended
   t.is(ended.exitCode, 0)

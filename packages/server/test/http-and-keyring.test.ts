@@ -145,7 +145,7 @@ test('a wrong parent secret, or a name that is taken, ends the server with a wor
     info: `localhost:${root.port} refused this server: wrong secret`,
     code: 'secret',
   })
-  const twin = await serve(t, { remote, name: 'bob' })
+  const twin = await serve(t, { remote, name: 'bob', silenceLimitMs: 1_000 })
   t.like(await twin.stopped, { exitCode: 4, info: 'the name bob is in use in that cluster' })
 })
 

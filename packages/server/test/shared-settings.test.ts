@@ -25,7 +25,7 @@ test('other programs, key sources and missing options are', (t) => {
 })
 
 test('the retention is compared, as it is after a reload', async (t) => {
-  const server = await serve(t)
+  const server = await serve(t, { silenceLimitMs: serverOptions.silenceLimitMs.default })
   server.renew({ limits: { retentionMs: 60_000 } })
   t.deepEqual(
     settingMismatches('b', server.status().settings, sharedSettings(serverOptions, { retentionMs: 60_000 })),

@@ -15,7 +15,8 @@ export class JwpSession {
 
   /** What its commands find in their environment. */
   get environment(): Readonly<Record<string, string>> {
-    return { JWP_RUNTIME_DIR: this.folder }
+    // Neither a busy machine nor a nearly full disk may change what servers do.
+    return { JWP_RUNTIME_DIR: this.folder, JWP_SILENCE_LIMIT: '15s', JWP_HISTORY_MIN_FREE: '16MiB' }
   }
 
   /** A command that ends by itself. `line`: what a user would type after `jwp`. */

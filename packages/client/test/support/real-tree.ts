@@ -24,6 +24,8 @@ export const start = async (
   startServer({
     listenPort: await freePort(),
     balance: false,
+    // A busy machine must not reshape the tree.
+    silenceLimitMs: 15_000,
     bindHost: '127.0.0.1',
     advertisedHost: '127.0.0.1',
     secret: 'test',

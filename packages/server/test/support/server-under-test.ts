@@ -24,6 +24,9 @@ export async function serve(
     // Not port 0: the system may give that one to a connection before a test listens on it again.
     listenPort: await freePort(),
     balance: false,
+    // Neither a busy machine nor a nearly full disk may change what it does.
+    silenceLimitMs: 15_000,
+    historyMinFreeBytes: 16 * 1_048_576,
     clock: { host: 'localhost', port: 1 },
     log: { silent: true },
     ...options,

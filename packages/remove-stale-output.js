@@ -1,0 +1,27 @@
+/** Removes what tsc compiled from sources that are gone: it would still be run as a command or a test, and be packed. */
+import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+const root = fileURLToPath(new URL('../', import.meta.url))
+const projects = [
+  ['test', '.'],
+  ['bench', '.'],
+  ...readdirSync(join(root, 'packages')).flatMap((name) => [
+    [`packages/${name}`, 'src'],
+    [`packages/${name}/test`, '.'],
+  ]),
+]
+
+for (const [project, sources] of projects) {
+  const output = join(root, project, 'dist')
+  if (!existsSync(output)) continue
+  for (const file of readdirSync(output, { recursive: true })) {
+    // Bundles have no declarations.
+    if (!file.endsWith('.d.ts')) continue
+    const name = file.slice(0, -'.d.ts'.length)
+    if (['.ts', '.tsx'].some((ending) => existsSync(join(root, project, sources, name + ending)))) continue
+    for (const ending of ['.js', '.js.map', '.d.ts', '.d.ts.map'])
+      rmSync(join(output, name + ending), { force: true })
+  }
+}
