@@ -41,7 +41,7 @@ if (argv[0] === '--suite') {
 }
 
 /** @param settings for ava.config.js */
-async function runAva(settings) {
+async function runAva(settings, argv) {
   const folder = mkdtempSync(join(tmpdir(), 'jwp-outcomes-'))
   const outcomesPath = join(folder, 'outcomes')
   const env = { ...process.env, JWP_TEST_RUN: JSON.stringify({ ...settings, outcomesPath }) }
@@ -65,12 +65,14 @@ function report(verdict, file, { title, error }) {
   if (error !== '') say(error.replace(/^/gm, '    '))
 }
 
-const outcomes = await runAva({ isGrouping })
+const outcomes = await runAva({ isGrouping }, argv)
 const flaky = []
 for (const [file, first] of outcomes) {
   if (!hasFailed(first) || file === '' || !mayRerun(file)) continue
   say(`\nRunning ${nameOf(file)} again, alone.`)
-  const again = await runAva({ onlyFile: nameOf(file) })
+  // ava runs every file that is named, whatever its configuration says.
+  const flags = argv.filter((argument) => !argument.endsWith('.js'))
+  const again = await runAva({ onlyFile: nameOf(file) }, flags)
   if (!again.has(file) || [...again.values()].some(hasFailed)) continue
   outcomes.set(file, again.get(file))
   flaky.push([file, first.failures])

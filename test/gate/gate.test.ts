@@ -79,6 +79,15 @@ test('a file that starts processes and passes its second run is flaky, and count
   t.regex(run.summary, /heals\n {4}no parent yet\n[^]*at .*asserts\.test\.js:\d+/)
 })
 
+test('of several named files, only the failed one runs again', (t) => {
+  const files = {
+    ...testFile('flaky', startsProcesses + failsOnce),
+    ...testFile('once', `test('once', (t) => t.true(isFirst))`),
+  }
+  const run = runTests(t, files, 'test/dist/flaky.test.js', 'test/dist/once.test.js')
+  t.like(run, { status: 0, verdicts: ['FLAKY test/dist/flaky.test.js › heals'] })
+})
+
 test('unit, simulator and property tests run once, and a second failure counts', (t) => {
   const run = runTests(t, {
     ...testFile('unit', failsOnce),
