@@ -17,7 +17,7 @@ export const hasOrigin = (socket: object): boolean => origins.has(socket)
 export type PeerCertificate =
   | { readonly name: string; readonly expiresUnixMs: number }
   /** `isForLogin` is false for a server's certificate, and where no client certificates are accepted. */
-  | { readonly flaw: string; readonly isForLogin: boolean }
+  | { readonly flaw: string; readonly isForLogin: boolean; readonly claimedName?: string | undefined }
 
 const certificates = new WeakMap<object, PeerCertificate>()
 

@@ -37,24 +37,45 @@ export class PeerTrust {
       return { flaw, certificate: undefined }
     }
     const flaw = flawOf(socket, notOfCluster)
-    const noUser = (why: string, isForLogin: boolean): PeerCertificate => ({ flaw: why, isForLogin })
+    const claimedName = commonNameOf(leaf)
+    const noUser = (why: string, isForLogin: boolean): PeerCertificate => ({
+      flaw: why,
+      isForLogin,
+      claimedName,
+    })
     if (this.#clientCa === undefined)
       return { flaw, certificate: noUser('this server accepts no client certificates (--client-ca)', false) }
     if (flaw !== undefined) return { flaw, certificate: noUser(flawOf(socket, notOfClients)!, true) }
     const chain = chainOf(leaf as DetailedPeerCertificate)
     if (leadsTo(chain, this.#clientCa))
-      return { flaw: notOfCluster, certificate: userOf(leaf as DetailedPeerCertificate) }
+      return {
+        flaw: notOfCluster,
+        certificate:
+          claimedName === undefined
+            ? noUser('your certificate must have exactly one common name', true)
+            : { name: claimedName, expiresUnixMs: expiryOf(chain, this.#clientCa) },
+      }
     const isMember = leadsTo(chain, this.#clusterCa)
     return { flaw: isMember ? undefined : notOfCluster, certificate: noUser(notOfClients, !isMember) }
   }
 }
 
-function userOf({ subject, valid_to: validTo }: DetailedPeerCertificate): PeerCertificate {
+function commonNameOf({ subject }: Partial<DetailedPeerCertificate>): string | undefined {
   // Node gives several common names as an array.
   const name: unknown = (subject as { CN?: unknown } | undefined)?.CN
-  if (typeof name !== 'string' || name === '')
-    return { flaw: 'your certificate must have exactly one common name', isForLogin: true }
-  return { name, expiresUnixMs: Date.parse(validTo) }
+  return typeof name === 'string' && name !== '' ? name : undefined
+}
+
+/** The first expiry from the leaf up to the root. Of a CA that was renewed with its key, the newest certificate counts. */
+function expiryOf(chain: readonly X509Certificate[], authorities: readonly X509Certificate[]): number {
+  const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo)
+  const issuers = [...chain.slice(1), ...authorities].sort((a, b) => endOf(b) - endOf(a))
+  const path = chain.slice(0, 1)
+  for (;;) {
+    const issuer = issuers.find((each) => isSignedBy(path.at(-1)!, each))
+    if (issuer === undefined || path.includes(issuer)) return Math.min(...path.map(endOf))
+    path.push(issuer)
+  }
 }
 
 /** The leaf, and those of its issuers that are CAs and have really signed. Node links them by name alone. */
@@ -88,7 +109,9 @@ function flawOf(socket: TLSSocket, unknownCa: string): string | undefined {
     case 'CERT_SIGNATURE_FAILURE':
       return unknownCa
     case 'CERT_HAS_EXPIRED':
-      return 'your certificate has expired'
+      return Date.parse(socket.getPeerCertificate().valid_to) > Date.now()
+        ? 'a CA of your certificate has expired'
+        : 'your certificate has expired'
     case 'CERT_NOT_YET_VALID':
       return 'your certificate is not valid yet'
     default:

@@ -120,11 +120,13 @@ export class ClientShell {
     return this.#connections.get(client)?.remoteHost
   }
 
-  sourceOf(client: ClientId): Pick<RefusedClient, 'address' | 'protocol'> {
+  sourceOf(client: ClientId): Pick<RefusedClient, 'address' | 'certificate' | 'protocol'> {
     const connection = this.#connections.get(client)
     const isHttp = connection !== undefined && 'onCommand' in connection
     const protocol = isHttp ? 'http' : connection?.dialect === 'mqtt' ? 'mqtt' : 'json'
-    return { address: connection?.remoteHost ?? '', protocol }
+    const shown = connection?.certificate
+    const certificate = shown && ('name' in shown ? shown.name : shown.claimedName)
+    return { address: connection?.remoteHost ?? '', protocol, certificate }
   }
 
   tell({ client, command }: ServerEffectOf<'send-to-client'>): void {

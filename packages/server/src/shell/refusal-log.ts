@@ -1,5 +1,5 @@
 /** Counts refused logins and protocol errors, and logs them at a bounded rate. */
-import { refusalCodes } from '@jwp/protocol'
+import { anonymous, refusalCodes } from '@jwp/protocol'
 import type { ServerEffectOf } from '@jwp/server/core'
 import { addressGroup } from '@jwp/transport'
 
@@ -8,6 +8,8 @@ const protocols = ['json', 'http', 'mqtt', 'tls'] as const
 
 export interface RefusedClient extends Omit<ServerEffectOf<'client-refused'>, 'client' | 'type'> {
   readonly address: string
+  /** The common name of its certificate, valid or not. */
+  readonly certificate?: string | undefined
   readonly protocol: (typeof protocols)[number]
 }
 
@@ -40,7 +42,11 @@ export class RefusalLog implements RefusalCounts {
     if (kind === 'protocol') this.protocolErrors.set(protocol, this.protocolErrors.get(protocol)! + 1)
     else this.loginFailures.set(code, this.loginFailures.get(code)! + 1)
     this.#timer ??= setTimeout(() => this.flush(), windowMs).unref()
-    const [username, clientId] = [texts.username, texts.clientId].map((name) =>
+    // A client that gives no name of its own means that of its certificate.
+    const hasName = (texts.username ?? '') !== '' && texts.username !== anonymous
+    const user = hasName ? texts.username : (texts.certificate ?? texts.username)
+    const other = user === texts.certificate ? undefined : texts.certificate
+    const [username, clientId, certificate] = [user, texts.clientId, other].map((name) =>
       name === '' ? undefined : name?.slice(0, maxNameLength),
     )
     const info = texts.info.slice(0, maxInfoLength)
@@ -52,6 +58,7 @@ export class RefusalLog implements RefusalCounts {
       address,
       username,
       clientId,
+      certificate,
       code === 'unavailable' || info,
     ])
     if (!this.#mayLog(key, addressGroup(address))) return void this.#suppressed++
@@ -59,11 +66,13 @@ export class RefusalLog implements RefusalCounts {
       `${protocol} from ${address}`,
       ...(username === undefined ? [] : [`user ${JSON.stringify(username)}`]),
       ...(clientId === undefined ? [] : [`client id ${JSON.stringify(clientId)}`]),
+      ...(certificate === undefined ? [] : [`certificate ${JSON.stringify(certificate)}`]),
     ]
     const what = kind === 'protocol' ? 'protocol error' : `${kind} refused`
     const event = kind === 'protocol' ? 'protocol-error' : 'login-refused'
     this.warn(`${what} (${code}): ${who.join(', ')}: ${JSON.stringify(info)}`, {
       ...{ event, code, protocol, address, username, clientId, info },
+      ...(certificate !== undefined && { certificate }),
     })
   }
 

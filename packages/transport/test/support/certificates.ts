@@ -39,10 +39,10 @@ export class TestAuthority {
   #issued = 0
 
   /** @param parent signs it; without one it is a root */
-  constructor(name = 'a CA for tests', parent?: TestAuthority) {
+  constructor(name = 'a CA for tests', parent?: TestAuthority, days = 30) {
     this.#name = name
     const isCa = extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }))
-    writeFileSync(this.ca, (parent ?? this).#sign(name, this.#keys.publicKey, 30, isCa))
+    writeFileSync(this.ca, (parent ?? this).#sign(name, this.#keys.publicKey, days, isCa))
   }
 
   /** @param days until it expires; negative for an expired certificate. */
