@@ -128,6 +128,74 @@ test.serial('kicks, bans and expiry end a login by certificate', async (t) => {
   t.regex(String(await new Promise((resolve) => brief.once('closed', resolve))), /has expired/)
 })
 
+test.serial('the ban of a certificate outlasts "add" and "delete" of its name', async (t) => {
+  const { logIn, users } = await start(t)
+  for (const commands of [
+    ['ban', 'add', 'delete'],
+    ['add', 'ban', 'delete', 'add'],
+  ]) {
+    const name = `${commands[0]}-first`
+    const tls = tlsOf(name)
+    for (const [k, command] of commands.entries()) {
+      const printed = await users(command, name)
+      if (k < commands.indexOf('ban')) continue
+      if (command !== 'ban') t.regex(printed, / stays banned/)
+      await t.throwsAsync(logIn({ tls }), { code: 'banned' }, commands.slice(0, k + 1).join())
+    }
+    await users('unban', name)
+    await (await logIn({ tls })).close()
+  }
+})
+
+test.serial('the library and the commands switch to a renewed certificate at the expiry', async (t) => {
+  const { network, port, logIn } = await start(t)
+  const files = filesOf('lamp', devices, 8 / 86_400)
+  const sub = network.start('sub', 0, [
+    'sub',
+    't',
+    '--count',
+    '1',
+    '-rp',
+    String(port),
+    ...network.tlsFlags(files),
+  ])
+  const lamp = await logIn({ tls: () => Promise.resolve(identityFrom(files)) })
+  const topic = lamp.subscribe('t')
+  await eventually('both are online', async () => (await network.status('a'))?.clients === 2)
+  const renewed = filesOf('lamp')
+  for (const file of ['cert', 'key'] as const) copyFileSync(renewed[file], files[file])
+  await new Promise((resolve) => lamp.once('connected', resolve))
+  await (await logIn({ tls: tlsOf('switch') })).send({ is: 'on' }, { topic: 't' })
+  t.like(await topic[Symbol.asyncIterator]().next(), { value: { activity: { is: 'on' } } })
+  t.is(await sub.ended, 0, sub.printed())
+
+  // A key that is not the certificate's, as in the middle of a renewal.
+  copyFileSync(filesOf('lamp').key, files.key)
+  const warning = new Promise((resolve) => lamp.once('warning', resolve))
+  await network.kill('a')
+  t.regex(JSON.stringify(await warning), /previous TLS settings stay in use/)
+  await network.startServer('a', undefined, flags)
+  await eventually('it is back', async () => (await network.status('a'))?.clients === 1)
+})
+
+test.serial('a login ends with its intermediate CA, and the log names expired certificates', async (t) => {
+  const { server, port, logIn } = await start(t)
+  const expired = (name: string) => ({ host: 'localhost', port, agent: false, ...tlsOf(name, devices, -1) })
+  await t.throwsAsync(logIn({ tls: tlsOf('by json', devices, -1) }))
+  await t.throwsAsync(connectAsync(`mqtts://localhost:${port}`, tlsOf('by mqtt', devices, -1), false))
+  await once(request({ ...expired('by http'), path: '/events' }).end(), 'response')
+  for (const protocol of ['json', 'mqtt', 'http'])
+    await eventually(
+      () => `${protocol} in ${server.printed()}`,
+      () => new RegExp(`${protocol} from \\S+ user "by ${protocol}".*has expired`).test(server.printed()),
+    )
+
+  const brief = new TestAuthority('brief', devices, 4 / 86_400)
+  t.teardown(() => brief.end())
+  const lamp = await logIn({ tls: tlsOf('lamp', brief) })
+  t.regex(String(await new Promise((resolve) => lamp.once('closed', resolve))), /has expired/)
+})
+
 test.serial('a client certificate admits no server and no tool, even with the secret', async (t) => {
   const { network, port, jwp } = await start(t)
   const listenPort = String(await network.portFor('b'))

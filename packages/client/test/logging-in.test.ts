@@ -32,6 +32,7 @@ test('the first login asks for the features and shows no session', (t) => {
         'history',
         'raw',
         'groups',
+        'logout',
       ],
       versions: [1, 1],
       ackLevel: 'held',

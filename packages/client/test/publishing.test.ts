@@ -177,3 +177,39 @@ test('each message settles with its place in the log, by whatever line that is l
   t.is(login['placedUpTo'], 5)
   t.deepEqual(settled(), [[6, at(40)]])
 })
+
+const noRoom = {
+  command: 'INVALID_MESSAGE',
+  code: 'no-room',
+  info: 'a new session cannot publish: it is full',
+}
+
+test('a session that has no room fails its messages for certain, and numbers the next one 1 again', (t) => {
+  const bench = new CoreBench()
+  bench.logIn()
+  const tickets = [bench.publish({ a: 1 }), bench.publish({ a: 2 })]
+  bench.say(noRoom)
+  t.deepEqual(
+    bench.takeAll('failed'),
+    tickets.map((ticket) => ({
+      type: 'failed',
+      ticket,
+      mayHaveHappened: false,
+      info: noRoom.info,
+      reason: 'no-room',
+    })),
+  )
+  bench.give({ type: 'connected' })
+  bench.say(welcomeLine())
+  bench.publish({ a: 3 })
+  t.like(messages(bench), [{ id: 1, activity: { a: 3 } }])
+})
+
+test('that refusal is not certain for a message that an earlier server has got', (t) => {
+  const bench = new CoreBench()
+  bench.logIn()
+  bench.publish({ a: 1 })
+  moveOn(bench, {})
+  bench.say(noRoom)
+  t.deepEqual(bench.takeAll('failed'), [])
+})

@@ -90,9 +90,9 @@ test('a program hears how much is lost when its login was told so', async (t) =>
 })
 
 /** A named client that has handled one message, and has not confirmed it. */
-function afterOneMessage(): CoreBench {
+function afterOneMessage(welcome = {}): CoreBench {
   const bench = new CoreBench({ username: 'aaron', secret: 'x' })
-  bench.logIn()
+  bench.logIn(welcome)
   bench.say(broadcastLine({ index: 1, n: 1 }))
   bench.give({ type: 'handled', epoch: asEpoch('1.root#1'), index: 1 })
   bench.take()
@@ -118,12 +118,39 @@ for (const when of ['before', 'after'])
     t.deepEqual(bench.takeAll('stop'), [{ type: 'stop', error: undefined }])
   })
 
-test('a close without a server ends after two seconds', (t) => {
+const confirming = { features: ['ack', 'resume', 'logout'] }
+
+test('a close ends with LOGOUT_SUCCESS, and is repeated at the next server without it', (t) => {
+  const bench = afterOneMessage(confirming)
+  bench.give({ type: 'close', gracefully: true })
+  bench.give({ type: 'disconnected' })
+  bench.give({ type: 'connected' })
+  t.deepEqual(bench.takeAll('stop'), [])
+  bench.say(welcomeLine({ ...confirming, at: 1, lineage: [['1.root#1', 1]] }))
+  t.like(bench.takeAll('send'), [
+    { command: { command: 'DELIVERED', index: 1 } },
+    { command: { command: 'LOGOUT' } },
+  ])
+  bench.say({ command: 'LOGOUT_SUCCESS' })
+  t.deepEqual(bench.takeAll('stop'), [{ type: 'stop', error: undefined }])
+})
+
+test('a close does not take back a session that another program has taken over', (t) => {
+  const bench = afterOneMessage(confirming)
+  bench.give({ type: 'close', gracefully: true })
+  bench.say({ command: 'AUTHENTICATION_FAIL', code: 'session-taken-over', info: 'taken over' })
+  t.deepEqual(bench.takeAll('stop'), [{ type: 'stop', error: undefined }])
+})
+
+test('a close without a server ends after five seconds, with a warning', (t) => {
   const bench = afterOneMessage()
   bench.give({ type: 'disconnected' })
   bench.give({ type: 'close', gracefully: true })
-  bench.advance(1_999)
+  bench.advance(4_999)
   t.is(bench.takeAll('stop').length, 0)
   bench.advance(1)
-  t.is(bench.takeAll('stop').length, 1)
+  t.like(
+    bench.take().filter(({ type }) => type === 'stop' || type === 'report'),
+    [{ event: { event: 'warning' } }, { type: 'stop' }],
+  )
 })

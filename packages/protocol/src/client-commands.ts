@@ -22,6 +22,7 @@ export const features = [
   'history',
   'raw',
   'groups',
+  'logout',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -286,6 +287,8 @@ export type ServerCommand =
       readonly missedAfter?: LogIndex
     }
   | { readonly command: 'LOGIN_FAILED'; readonly info: string; readonly code?: RefusalCode }
+  /** With `logout`: what the client has confirmed is committed. */
+  | { readonly command: 'LOGOUT_SUCCESS' }
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }
   | { readonly command: 'REGISTER_SUCCESS'; readonly info: string }
   | { readonly command: 'REGISTER_FAILED'; readonly info: string; readonly code?: RefusalCode }

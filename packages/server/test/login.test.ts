@@ -75,6 +75,7 @@ class Bench extends Ground {
   )
   readonly directory = {
     heldSince: () => 0,
+    banOf: () => undefined,
     find: (): User | undefined =>
       this.owner && { ...this.owner, account: this.owner.salt, ban: undefined, index: 1 },
   }

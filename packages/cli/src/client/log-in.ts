@@ -23,6 +23,8 @@ export interface LoginSettings {
   readonly device: string | undefined
   /** Undefined: plain. */
   readonly tls: ClientTls | undefined
+  /** Called before each connection, since the files may have been renewed. */
+  readonly rereadTls?: (() => ClientTls) | undefined
 }
 
 /** A network that is healing may need a moment; after this long something else is wrong. */
@@ -48,7 +50,7 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
       secret: settings.secret ?? newSecret,
       token: settings.token,
       device: settings.device,
-      tls,
+      tls: settings.rereadTls ?? tls,
       withinMs: onlineLimitMs,
     })
   } catch (error) {

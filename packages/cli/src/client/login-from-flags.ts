@@ -1,4 +1,6 @@
 /** What was typed, as the login takes it: secrets and certificates are read from where they are. */
+import { statSync } from 'node:fs'
+import type { ClientTls } from '@jwp/client'
 import type { Settings } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
 import { loginOptions, type usualPort } from '../options/login-options.js'
@@ -19,18 +21,19 @@ export function loginFromFlags(
     tlsKeyFile,
   }: Settings<typeof loginOptions & typeof usualPort>,
   flags: Readonly<Record<string, unknown>>,
-): Pick<LoginSettings, 'server' | 'username' | 'secret' | 'token' | 'device' | 'tls'> {
+): Pick<LoginSettings, 'server' | 'username' | 'secret' | 'token' | 'device' | 'tls' | 'rereadTls'> {
   const token = givenSecret(loginOptions.token, flags)
   const hasSecret = username !== undefined && token === undefined
   if (device !== undefined && (username ?? token ?? tlsCertFile) === undefined)
     throw CliFailure.usage('--device needs a user', 'add -u <name>, a token or --tls-cert')
-  const files = {
+  const paths = [tlsCaFile, tlsCertFile, tlsKeyFile].filter((path) => path !== undefined)
+  const readTls = (): ClientTls => ({
     ...(tlsCaFile !== undefined && { ca: readPem(tlsCaFile) }),
     ...(tlsCertFile !== undefined && {
       cert: readPem(tlsCertFile),
       key: readPem(tlsKeyFile!, { isKey: true }),
     }),
-  }
+  })
   return {
     server: { hostname: host, port },
     username,
@@ -38,6 +41,8 @@ export function loginFromFlags(
     // Whoever has written the file may write a new token there before the old one ends.
     token: token === undefined ? undefined : () => givenSecret(loginOptions.token, flags) ?? token,
     device,
-    tls: tls || Object.keys(files).length > 0 ? files : undefined,
+    tls: tls || paths.length > 0 ? readTls() : undefined,
+    // A pipe can be read only once.
+    rereadTls: paths.length > 0 && paths.every((path) => statSync(path).isFile()) ? readTls : undefined,
   }
 }

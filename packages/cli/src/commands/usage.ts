@@ -38,7 +38,7 @@ export default operatorCommand({
     as: operatorOptions.as,
   },
   advice: 'jwp usage',
-  async run({ action = 'list', user, kind, yes, json, as }, server) {
+  async run({ action = 'list', user, kind, yes, json, as, ...place }, server) {
     if (!['list', 'show', 'clear'].includes(action))
       throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, clear`)
     if (action === 'list' ? user !== undefined : !user)
@@ -47,7 +47,9 @@ export default operatorCommand({
       throw wrong(`only "clear" takes a kind, which is one of ${Object.keys(nouns).join(', ')}`)
     if (action !== 'clear') {
       const query = user === undefined ? '' : `?user=${encodeURIComponent(user)}`
-      const { quotas } = await server.ask<{ quotas: ReturnType<ServerCore['usage']> }>(`/usage${query}`)
+      const answer = await server.ask<{ quotas: ReturnType<ServerCore['usage']> }>(`/usage${query}`)
+      const { withClusterRefusals } = await import('../usage/cluster-refusals.js')
+      const quotas = await withClusterRefusals(answer.quotas, place)
       if (json) return printJson({ quotas })
       const { drawUsage } = await import('../usage/draw-usage.js')
       return print(drawUsage(quotas, user !== undefined))

@@ -21,6 +21,8 @@ export interface NetworkSession extends ToldSession {
 
 export interface NetworkSessions {
   readonly sessions: readonly NetworkSession[]
+  /** The servers that have answered. */
+  readonly servers: readonly ServerStatus[]
   /** Servers whose users are not among them. */
   readonly silent: readonly SilentServer[]
 }
@@ -29,7 +31,7 @@ export interface NetworkSessions {
 export async function networkSessions(asked: AskedPlace): Promise<NetworkSessions> {
   const sessions = new Map<ServerId, readonly NetworkSession[]>()
   const { host, port } = operatorPlace(asked, elsewhere)
-  const { failures, silent } = await walkNetwork([{ host, port, secret: '' }], async (target) => {
+  const { failures, servers, silent } = await walkNetwork([{ host, port, secret: '' }], async (target) => {
     // Servers of one machine may each have a token of their own, which the keyring knows; else one is the network's.
     const place = operatorPlace({ ...asked, host: target.host, port: target.port }, elsewhere)
     const answer = operatorAnswer(await askAsOperator(place, '/users', undefined), 'jwp users', 'jwp tree')
@@ -41,7 +43,7 @@ export async function networkSessions(asked: AskedPlace): Promise<NetworkSession
     return status
   })
   if (failures.length > 0) throw failures[0]
-  return { sessions: [...sessions.values()].flat().sort(byName), silent }
+  return { sessions: [...sessions.values()].flat().sort(byName), servers, silent }
 }
 
 /** The command that names a server of another machine. */

@@ -1,6 +1,7 @@
 /** `jwp users`: who is online and what is known of whom, and changes of accounts. */
 import { randomBytes } from 'node:crypto'
 import { visibleLines, visibleText } from '@jwp/protocol'
+import type { ServerCore } from '@jwp/server/core'
 import type { AskedPlace } from '../access/ask-as-operator.js'
 import type { OperatorClient } from '../access/operator-answer.js'
 import { operatorName } from '../access/operator-name.js'
@@ -22,6 +23,11 @@ export interface UsersRequest extends AskedPlace {
 }
 
 const changes = ['kick', 'ban', 'unban', 'passwd', 'delete', 'add'] as const
+/** What others may still use after its owner is deleted, by quota. */
+const outlasting: Readonly<Record<string, string>> = {
+  'retained-bytes': 'retained messages',
+  groups: 'consumer groups',
+}
 type Change = (typeof changes)[number]
 
 /** @throws CliFailure */
@@ -72,7 +78,29 @@ async function make(does: Change, username: string, asked: UsersRequest): Promis
   const change = { username, does, secret, why: asked.reason, by: operatorName(asked.as) }
   const { index } = await asked.server.ask('/users', change)
   print(`done: applies after log index ${index}`)
+  if (does === 'add' || does === 'delete') await sayWhatRemains(does, username, asked.server)
   // On stderr, so that it never ends in a file of answers.
   if (secret !== undefined && asked.newSecret === undefined)
     process.stderr.write(`new password for ${visibleText(username)}: ${secret}\n`)
+}
+
+/** The change is made, so a failure here is none of the command. */
+async function sayWhatRemains(
+  does: 'add' | 'delete',
+  username: string,
+  server: OperatorClient,
+): Promise<void> {
+  const [name, shown] = [encodeURIComponent(username), visibleText(username)]
+  const ask = <Answer>(path: string): Promise<Answer | undefined> =>
+    server.ask<Answer>(path).catch(() => undefined)
+  const known = await ask<{ user: KnownUser }>(`/users?name=${name}`)
+  if (known?.user.banned !== undefined)
+    process.stderr.write(`${shown} stays banned until "jwp users unban"\n`)
+  if (does === 'add') return
+  const usage = await ask<{ quotas: ReturnType<ServerCore['usage']> }>(`/usage?user=${name}`)
+  const kept = (usage?.quotas ?? []).flatMap(({ name, users }) =>
+    (users[0]?.used ?? 0) > 0 ? (outlasting[name] ?? []) : [],
+  )
+  if (kept.length > 0)
+    process.stderr.write(`the ${kept.join(' and ')} of ${shown} stay until "jwp usage clear"\n`)
 }

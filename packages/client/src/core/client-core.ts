@@ -197,7 +197,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'connect-failed':
         return this.#search.connectFailed(input.info)
       case 'disconnected':
-        if (this.#closing.hasLoggedOut) return this.#stop(undefined)
+        if (this.#closing.hasLoggedOut && !this.#login.serverConfirmsLogout) return this.#stop(undefined)
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#wayBack()
@@ -250,7 +250,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const command = commandOf(value)
     if (command === undefined) return this.#search.leave('it does not speak the protocol')
     const { name, fields } = command
-    if (this.#closing.hasLoggedOut && name !== 'REDIRECT') return
+    if (this.#closing.hasLoggedOut && name !== 'REDIRECT')
+      return this.#closing.answered(name, refusalCodeOf(fields))
     switch (name) {
       case 'ACTIVITY_BROADCAST':
         if (fields['job'] === true) return this.#consuming.job(fields)
@@ -340,6 +341,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   /** Once may be an accident of healing; again and again, with nothing logged between, it is about us. */
   #refused(name: string, info: string, code: RefusalCode | undefined): void {
     if (code === 'unknown-command') this.#ownSecret.unsupported(info)
+    if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
     // Taking the session back would start a fight with the other program.
     if (code === 'session-taken-over') this.#stop({ kind: 'taken-over', info, code })
     else if (name === 'REGISTER_FAILED' || !this.#retryBudget.spendOnRefusal())

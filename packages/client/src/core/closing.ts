@@ -1,8 +1,9 @@
 /**
- * A graceful close. What a named user has handled must reach a server, or its next login repeats it. A server that has
- * sent a redirect ignores further commands, so the client waits for the end of the connection, and confirms again at
- * the next server if a redirect comes first.
+ * A graceful close. What a named user has handled must be committed, or its next login repeats it. So the client waits
+ * for LOGOUT_SUCCESS, and confirms again at the next server if a redirect or the end of the connection comes first. An
+ * older server only closes the connection.
  */
+import { isTemporary, type RefusalCode } from '@jwp/protocol'
 import type { LogProgress } from './log-progress.js'
 import type { Outbox } from './outbox.js'
 import type { OwnMessages } from './own-messages.js'
@@ -10,14 +11,15 @@ import type { ServerSearch } from './server-search.js'
 
 export interface ClosingNeeds {
   readonly time: { readonly nowMs: number }
-  readonly outbox: Pick<Outbox, 'send'>
+  readonly outbox: Pick<Outbox, 'report' | 'send'>
   readonly search: Pick<ServerSearch, 'isOnline'>
   readonly own: Pick<OwnMessages, 'isSettled'>
   readonly progress: Pick<LogProgress, 'confirm' | 'hasHandled'>
   readonly stop: () => void
 }
 
-const confirmWithinMs = 2_000
+const confirmWithinMs = 5_000
+const refusals = ['LOGIN_FAILED', 'REGISTER_FAILED', 'AUTHENTICATION_FAIL', 'INVALID_MESSAGE']
 
 export class Closing {
   isOn = false
@@ -29,11 +31,19 @@ export class Closing {
 
   /** Call whenever its own messages may be settled, after a login, and at the deadline. */
   advance(): void {
-    const { time, search, own, progress, stop } = this.needs
+    const { time, outbox, search, own, progress, stop } = this.needs
     if (!this.isOn || !own.isSettled) return
     this.deadlineMs ??= time.nowMs + confirmWithinMs
-    if (!progress.hasHandled || time.nowMs >= this.deadlineMs) stop()
-    else if (search.isOnline) this.logOut()
+    if (!progress.hasHandled) return stop()
+    if (time.nowMs < this.deadlineMs) return search.isOnline ? this.logOut() : undefined
+    const info = `no server confirmed the close within ${confirmWithinMs} ms: the last handled messages may come again`
+    outbox.report({ event: 'warning', info })
+    stop()
+  }
+
+  /** A command after LOGOUT. After a final refusal, no other server would take the confirmation. */
+  answered(name: string, code: RefusalCode | undefined): void {
+    if (name === 'LOGOUT_SUCCESS' || (refusals.includes(name) && !isTemporary(code))) this.needs.stop()
   }
 
   logOut(): void {

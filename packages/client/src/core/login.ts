@@ -66,6 +66,7 @@ export class Login {
   #serverHasTopics = false
   #serverHasRaw = false
   isServerStrict = false
+  serverConfirmsLogout = false
 
   constructor(needs: LoginNeeds) {
     this.#needs = needs
@@ -104,7 +105,9 @@ export class Login {
     if (code === 'bad-session' && this.#wasOnline && info.includes('predates the restore'))
       return this.#restored()
     if (ownSecret.hasAnother()) return search.comeBack(info)
-    const mayRetry = options.hasTokenFunction === true && !search.isOnline
+    const mayDiffer =
+      options.hasTokenFunction === true || (options.hasTlsFunction === true && this.#wasOnline)
+    const mayRetry = mayDiffer && !search.isOnline
     const pauseMs = mayRetry ? this.#tokenRetries.pauseMsAfter(code) : undefined
     if (pauseMs === undefined) stop({ kind: 'login-failed', info, code })
     else search.leave(info, pauseMs)
@@ -125,6 +128,7 @@ export class Login {
     this.#needs.ownSecret.takeTicket(fields)
     this.#serverHasTopics = welcome.hasTopics
     this.#serverHasRaw = welcome.hasRaw
+    this.serverConfirmsLogout = welcome.hasLogout === true
     this.isServerStrict = welcome.isStrict === true
     const lacking = this.#lacking(welcome)
     if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)

@@ -11,6 +11,8 @@ export interface ClientOptions {
   readonly secret: string | undefined
   /** The shell asks a function for the token of each login, so a rejected login may succeed later. Default: false. */
   readonly hasTokenFunction?: boolean
+  /** Likewise for the certificate. */
+  readonly hasTlsFunction?: boolean
   /** When a message counts as acknowledged; normally `logged`. */
   readonly ackLevel: AckLevel
   /** Track which users are online. */

@@ -120,6 +120,11 @@ export class OwnMessages {
     return id <= this.#everSentUpTo ? this.#kept[id - this.#firstId]?.ticket : undefined
   }
 
+  /** Some went out on an earlier connection. */
+  get wasSentBefore(): boolean {
+    return this.#sentBeforeUpTo > 0
+  }
+
   /** Sent on this connection, and not yet in the log. */
   get isInFlight(): boolean {
     return this.#sentUpTo > this.#loggedUpTo

@@ -124,6 +124,22 @@ export class Publishing {
     this.#withdraw(id, reason, info)
   }
 
+  /**
+   * The server has no room for another publisher, so it has taken none of our messages, and closes the connection.
+   * @returns false if that is not its reason, or an earlier server may still publish them
+   */
+  sessionRefused(info: string): boolean {
+    const { own, outbox, search, onSettled } = this.#needs
+    if (!info.startsWith('a new session cannot publish') || own.wasSentBefore) return false
+    const { sent, unsent } = own.abandon()
+    own.renumber()
+    for (const { ticket } of [...sent, ...unsent])
+      outbox.push({ type: 'failed', ticket, mayHaveHappened: false, info, reason: 'no-room' })
+    search.leave(info)
+    onSettled()
+    return true
+  }
+
   #withdraw(id: number, reason: NotPublishedReason, info: string): void {
     const { own, outbox } = this.#needs
     const refused = own.refuse(id, reason, info)

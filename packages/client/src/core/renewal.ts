@@ -18,7 +18,7 @@ const shortestWaitMs = 400
 const answerWithinMs = 15_000
 
 export interface RenewalNeeds {
-  readonly options: Pick<ClientOptions, 'secret' | 'username'>
+  readonly options: Pick<ClientOptions, 'hasTlsFunction' | 'secret' | 'username'>
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
   readonly isOnline: () => boolean
@@ -84,7 +84,9 @@ export class Renewal {
 
   failed(fields: Fields): void {
     const [info, code] = [`the login was not renewed: ${infoOf(fields)}`, refusalCodeOf(fields)]
-    if (this.#sent.length === 0 && !this.#hasWarned) {
+    // A login by certificate is renewed by the next connection.
+    const isExpected = code === 'forbidden' && this.#needs.options.hasTlsFunction === true
+    if (this.#sent.length === 0 && !this.#hasWarned && !isExpected) {
       this.#hasWarned = true
       this.#needs.outbox.report({ event: 'warning', info })
     }

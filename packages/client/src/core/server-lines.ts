@@ -51,6 +51,8 @@ export interface Welcome {
   readonly hasHistory: boolean
   readonly hasRaw: boolean
   readonly hasGroups: boolean
+  /** It confirms a logout once that is committed. */
+  readonly hasLogout?: true
   readonly isStrict?: true
   /** Backlog to us, and kept no longer. */
   readonly missed: number
@@ -94,6 +96,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     hasHistory: has('history'),
     hasRaw: has('raw'),
     hasGroups: has('groups'),
+    ...(has('logout') && { hasLogout: true }),
     ...(fields['strict'] === true && { isStrict: true }),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,

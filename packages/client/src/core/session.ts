@@ -40,6 +40,7 @@ export function loginCommand(
       'history',
       'raw',
       'groups',
+      'logout',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

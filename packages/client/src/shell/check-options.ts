@@ -1,4 +1,5 @@
 /** Options that make no sense are refused before anything happens, in words that name the option. */
+import type { ClientTls } from '@jwp/lines'
 import {
   ackLevels,
   anonymous,
@@ -243,7 +244,7 @@ const signal: Check = (value, option) => {
     throw new BadOption(`${option} must be an AbortSignal, not ${shown(value)}`)
 }
 
-const tls: Check = (value, option) => {
+const tlsFiles: Check = (value, option) => {
   if (!isObject(value)) throw new BadOption(`${option} must be an object: { ca } or {}, not ${shown(value)}`)
   for (const [name, pem] of Object.entries(value)) {
     if (!['ca', 'cert', 'key'].includes(name))
@@ -259,6 +260,17 @@ const tls: Check = (value, option) => {
   }
   if ((value['cert'] === undefined) !== (value['key'] === undefined))
     throw new BadOption(`${option}.cert and ${option}.key must be given together`)
+}
+
+const tls: Check = (value, option) => {
+  if (typeof value !== 'function') tlsFiles(value, option)
+}
+
+/** Calls the `tls` function. @throws BadOption for an invalid result, or what the function throws */
+export async function tlsOf(source: () => ClientTls | Promise<ClientTls>): Promise<ClientTls> {
+  const value = await source()
+  tlsFiles(value, 'tls()')
+  return value
 }
 
 const limits: Check = (value, option) => {

@@ -8,7 +8,8 @@ import {
 } from '@jwp/client/core'
 import type { DialTls } from '@jwp/lines'
 import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
-import type { ConnectOptions } from './connect-options.js'
+import { tlsOf } from './check-options.js'
+import { dialTlsFrom, type ConnectOptions } from './connect-options.js'
 import { afterThisCode, afterThisTurn, alarmClock, dialServer, dialTlsOf, onWayBack } from './platform.js'
 import { noteRawPayload } from './raw-payload.js'
 import type { ServerLine } from './server-line.js'
@@ -21,6 +22,11 @@ export class ClientDriver {
   readonly #driver: MachineDriver<ClientInput, ClientEffect>
   readonly #observe: (effect: ClientEffect) => void
   #tls: DialTls | undefined
+  /** Asked before each attempt but the first. */
+  readonly #tlsSource: Parameters<typeof tlsOf>[0] | undefined
+  #hasDialled = false
+  /** Why its last call failed. */
+  #tlsFailure: string | undefined
   /** What a login is completed with; undefined: it is whole. */
   readonly #proof: (() => Promise<{ secret: string } | { token: string }>) | undefined
   readonly #stopListening: () => void
@@ -32,7 +38,12 @@ export class ClientDriver {
 
   /** `observe` gets what is not the socket's business: deliveries, settlements, reports, the end. */
   constructor(
-    { secret, token, ...options }: Omit<ClientOptions, 'secret'> & Pick<ConnectOptions, 'secret' | 'token'>,
+    {
+      secret,
+      token,
+      tls: tlsOption,
+      ...options
+    }: Omit<ClientOptions, 'secret'> & Pick<ConnectOptions, 'secret' | 'tls' | 'token'>,
     tls: DialTls | undefined,
     observe: (effect: ClientEffect) => void,
   ) {
@@ -43,7 +54,9 @@ export class ClientDriver {
       ...options,
       secret: typeof secret === 'function' ? undefined : secret,
       hasTokenFunction: typeof token === 'function',
+      hasTlsFunction: typeof tlsOption === 'function',
     })
+    this.#tlsSource = typeof tlsOption === 'function' ? tlsOption : undefined
     this.#tls = tls
     this.#observe = observe
     this.#driver = new MachineDriver<ClientInput, ClientEffect>(this.#core, {
@@ -135,6 +148,28 @@ export class ClientDriver {
   }
 
   #dial(endpoint: Endpoint): void {
+    const source = this.#hasDialled ? this.#tlsSource : undefined
+    this.#hasDialled = true
+    if (source === undefined) return this.#open(endpoint)
+    const waiting = (this.#dialling = { cancel: () => undefined })
+    void this.#renewTls(source).then(() => {
+      if (this.#dialling === waiting) this.#open(endpoint)
+    })
+  }
+
+  /** The files may be half replaced, while the last certificate is still valid. */
+  async #renewTls(source: Parameters<typeof tlsOf>[0]): Promise<void> {
+    try {
+      this.#tls = dialTlsFrom(await tlsOf(source))
+      this.#tlsFailure = undefined
+    } catch (error) {
+      const info = `the previous TLS settings stay in use: ${error instanceof Error ? error.message : String(error)}`
+      if (info !== this.#tlsFailure) this.#tell({ type: 'report', event: { event: 'warning', info } })
+      this.#tlsFailure = info
+    }
+  }
+
+  #open(endpoint: Endpoint): void {
     this.#dialling = dialServer(
       { ...endpoint, tls: this.#tls },
       {

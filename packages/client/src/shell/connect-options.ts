@@ -42,8 +42,10 @@ export interface ConnectOptions {
   /**
    * Enables TLS (default: off). A server's certificate must name its host and be signed by `ca` (PEM), or with `{}` by
    * one of the system's CAs. With `cert` and `key`, in Node, the client logs in under the certificate's common name.
+   * A function is called before each connection attempt, so it can supply a renewed certificate. If a later call fails,
+   * the last result is used, with a `'warning'` event.
    */
-  readonly tls?: ClientTls | undefined
+  readonly tls?: ClientTls | (() => ClientTls | Promise<ClientTls>) | undefined
   /** Tracks which users are online, in `'presence'` events and `connection.online`. It costs nothing when off. */
   readonly presence?: boolean | undefined
   /** Also receive messages without a topic. With `false`, the client receives only its subscriptions. */
@@ -90,7 +92,10 @@ export function dialTlsFrom(tls: ClientTls | undefined): DialTls | undefined {
 }
 
 /** @throws BadOption when a name comes without its secret, or a device without a name. */
-export function credentialsFrom({ username, secret, token, device, tls }: ConnectOptions): {
+export function credentialsFrom(
+  { username, secret, token, device }: ConnectOptions,
+  tls: ClientTls | undefined,
+): {
   /** Empty: the token or certificate determines it. */
   username: string
   secret: ConnectOptions['secret']

@@ -1,6 +1,7 @@
 /** Connecting to a cluster. */
+import type { ClientTls } from '@jwp/lines'
 import { Connection } from './connection.js'
-import { checkConnectOptions } from './check-options.js'
+import { checkConnectOptions, tlsOf } from './check-options.js'
 import type { ConnectOptions } from './connect-options.js'
 import { inTime } from './deadline.js'
 import { connectDefaults } from './defaults.js'
@@ -19,12 +20,42 @@ import { NotConnected } from './errors.js'
 export function connect(options: ConnectOptions): Promise<Connection> {
   return new Promise((resolve, reject) => {
     checkConnectOptions(options)
-    const { signal, withinMs = connectDefaults.withinMs } = options
-    if (signal?.aborted === true) {
-      reject(new NotConnected('aborted before connecting'))
-      return
+    const { signal, tls, withinMs = connectDefaults.withinMs } = options
+    if (signal?.aborted === true) reject(new NotConnected('aborted before connecting'))
+    else if (typeof tls !== 'function') open(options, withinMs).then(resolve, reject)
+    else {
+      const untilMs = performance.now() + withinMs
+      firstTls(tls, withinMs, signal)
+        .then((first) => open(options, Math.max(0, Math.round(untilMs - performance.now())), first))
+        .then(resolve, reject)
     }
-    const connection = new Connection(options)
+  })
+}
+
+/** The first result of a `tls` function says whether the client has a certificate, and so a name. */
+function firstTls(
+  source: Parameters<typeof tlsOf>[0],
+  withinMs: number,
+  signal: AbortSignal | undefined,
+): Promise<ClientTls> {
+  let end = (): void => undefined
+  return new Promise<ClientTls>((resolve, reject) => {
+    const abort = (): void => reject(new NotConnected('aborted while connecting'))
+    const met = inTime(withinMs, () =>
+      reject(new NotConnected(`the tls function did not answer within ${withinMs} ms`)),
+    )
+    signal?.addEventListener('abort', abort)
+    end = () => {
+      met()
+      signal?.removeEventListener('abort', abort)
+    }
+    tlsOf(source).then(resolve, reject)
+  }).finally(() => end())
+}
+
+function open(options: ConnectOptions, withinMs: number, tls?: ClientTls): Promise<Connection> {
+  return new Promise((resolve, reject) => {
+    const connection = new Connection(options, tls)
     let why = 'aborted while connecting'
     let last = 'no server has responded yet'
     const met = inTime(withinMs, () => {

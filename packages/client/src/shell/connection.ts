@@ -1,4 +1,5 @@
 /** The public connection to a cluster, which survives the loss of its server. */
+import type { ClientTls } from '@jwp/lines'
 import {
   anonymous,
   answerTopicOf,
@@ -114,10 +115,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
   readonly #emit: Emit = (event, ...args) => emitGuarded(this, event, args)
 
-  /** Use `connect`. */
-  constructor(options: ConnectOptions) {
+  /** Use `connect`. @param firstTls what a `tls` function has returned first */
+  constructor(options: ConnectOptions, firstTls: ClientTls = {}) {
     super()
-    const { username, secret, token } = credentialsFrom(options)
+    const tls = typeof options.tls === 'function' ? firstTls : options.tls
+    const { username, secret, token } = credentialsFrom(options, tls)
     this.#username = username
     this.#device = options.device
     const resumes = savedSessionFrom(options, username)
@@ -138,6 +140,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         username,
         secret,
         token,
+        tls: options.tls,
         ackLevel: options.ackLevel ?? connectDefaults.ackLevel,
         presence: options.presence ?? connectDefaults.presence,
         broadcasts: options.broadcasts ?? connectDefaults.broadcasts,
@@ -149,7 +152,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         seed: randomSeed(),
         limits: { ...defaultClientLimits, ...options.limits },
       },
-      dialTlsFrom(options.tls),
+      dialTlsFrom(tls),
       (effect) => {
         this.#observe(effect)
       },
@@ -450,7 +453,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   /**
    * Closes the connection, and resolves when it is closed. Unless `now` is set, it first stops its consumers and waits
-   * until all sends are acknowledged.
+   * until all sends are acknowledged. It then waits up to 5 s until the cluster has committed what a named user has
+   * handled, and emits a `'warning'` if that fails.
    * @param options.withinMs the timeout in milliseconds, after which pending sends fail as described for `send`
    * (default: `closeDefaults`)
    */

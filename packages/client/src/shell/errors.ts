@@ -86,7 +86,7 @@ export class MessageRefused extends NotPublished {
 }
 
 /** The message was sent, and the outcome is unknown: sending it again may publish it twice. */
-export class MaybePublished extends ClientError {
+export class MaybePublished extends RefusalError {
   override readonly name = 'MaybePublished'
 }
 

@@ -50,9 +50,9 @@ export class OpenSends {
     this.#take(effect.ticket)?.resolve(receiptOf(effect))
   }
 
-  failed({ ticket, mayHaveHappened, info, reason }: Extract<ClientEffect, { type: 'failed' }>): void {
+  failed({ ticket, mayHaveHappened, info, reason, code }: Extract<ClientEffect, { type: 'failed' }>): void {
     const error = mayHaveHappened
-      ? new MaybePublished(info)
+      ? new MaybePublished(info, { code })
       : reason === undefined
         ? new NotPublished(info)
         : new MessageRefused(info, reason)

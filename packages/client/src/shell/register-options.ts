@@ -8,7 +8,7 @@ export interface RegisterOptions {
   readonly username: string
   readonly secret: string
   /** As in `ConnectOptions`. */
-  readonly tls?: ClientTls | undefined
+  readonly tls?: ClientTls | (() => ClientTls | Promise<ClientTls>) | undefined
   /** The timeout for connecting to one server and for its response, in milliseconds. Default: `registerDefaults`. */
   readonly withinMs?: number
 }

@@ -2,7 +2,7 @@
 import { refusalCodeOf } from '@jwp/client/core'
 import type { DialTls } from '@jwp/lines'
 import type { Endpoint } from '@jwp/protocol'
-import { checkRegisterOptions } from './check-options.js'
+import { checkRegisterOptions, tlsOf } from './check-options.js'
 import { endpointsFrom } from './addresses.js'
 import { dialTlsFrom } from './connect-options.js'
 import { inTime } from './deadline.js'
@@ -22,7 +22,7 @@ import type { ServerLine } from './server-line.js'
 export async function register(options: RegisterOptions): Promise<void> {
   checkRegisterOptions(options)
   let last = new RegisterFailed('no server was given')
-  const tls = dialTlsFrom(options.tls)
+  const tls = dialTlsFrom(typeof options.tls === 'function' ? await tlsOf(options.tls) : options.tls)
   for (const endpoint of endpointsFrom(options)) {
     const connection = await open(endpoint, tls, options.withinMs ?? registerDefaults.withinMs)
     if (connection instanceof RegisterFailed) last = connection

@@ -56,6 +56,7 @@ export interface Inspection {
   readonly retained: (topic: string) => Uint8Array | undefined
   readonly knowsUser: (username: string) => boolean
   readonly user: Directory['find']
+  readonly isBanned: (username: string) => boolean
   /** Account changes. */
   readonly accounts: () => readonly AccountRow[]
   /** Clients logged in here. */
@@ -107,6 +108,7 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
     clockMode: needs.sequencer.mode,
     places: { taken: capacity.count, waiting: capacity.waitingCount },
     user: (username) => directory.find(username),
+    isBanned: (username) => directory.banOf(username) !== undefined,
     retained: (topic) => needs.retained.of(topic)?.line,
     knowsUser: (username) => directory.find(username) !== undefined,
     entryAt: (index) => log.at(index),

@@ -222,7 +222,7 @@ export class World implements FaultScene {
     for (const { name, servers, startAtMs } of members) {
       const options = this.#withServers(servers, {
         name,
-        isBanned: () => this.alive().some(({ core }) => core.inspect().user(name)?.ban !== undefined),
+        isBanned: () => this.alive().some(({ core }) => core.inspect().isBanned(name)),
       })
       this.queue.after(startAtMs, () => this.members.push(new MemberClient(this.#parts, options)))
     }

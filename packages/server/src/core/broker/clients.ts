@@ -9,10 +9,12 @@ import type { Consumers } from './groups/consumers.js'
 import type { Pages } from './delivery/pages.js'
 import type { SilentClients } from './delivery/silent-clients.js'
 import type { Logins } from './logins/create-logins.js'
+import type { Logouts } from './presence/logouts.js'
 
 interface ClientsNeeds extends Logins {
   readonly silence: Pick<SilentClients, 'heard' | 'opened'>
   readonly loginGate: Pick<LoginGate, 'holds' | 'isOpen' | 'wait'>
+  readonly logouts: Pick<Logouts, 'begin' | 'socketClosed'>
   readonly pages: Pick<Pages, 'request'>
   readonly consumers: Pick<Consumers, 'consume' | 'settle' | 'unconsume'>
 }
@@ -96,7 +98,8 @@ export class Clients {
   }
 
   closed(client: ClientId, isReset = false): void {
-    const { outbox, sessions, tracker } = this.needs
+    const { outbox, sessions, tracker, logouts } = this.needs
+    logouts.socketClosed(client)
     tracker.ended(client, isReset)
     if (outbox.adapter?.lingers(client) !== true) sessions.remove(client, { isReset })
   }
@@ -161,8 +164,7 @@ export class Clients {
       case 'pong':
         return
       case 'logout':
-        // The client is closing the connection itself, so it does not want unread output.
-        return needs.sessions.close(client, { isEnding: false })
+        return needs.logouts.begin(client)
       case 'impersonate':
         return needs.sessions.refuse(client, 'identity', notAServer, { kind: 'protocol' })
     }

@@ -43,6 +43,7 @@ import { Shutdown } from './placement/shutdown.js'
 import { AbsentDevices } from './presence/absent-devices.js'
 import { DurableCursors } from './durable/durable-cursors.js'
 import { ForgottenDevices } from './presence/forgotten-devices.js'
+import { Logouts } from './presence/logouts.js'
 import { MembershipSweep } from './presence/membership-sweep.js'
 import { Moves } from './presence/moves.js'
 import { PresenceTracker } from './presence/presence-tracker.js'
@@ -151,7 +152,11 @@ export function createBroker(
   }
   const past = createHistory({ ...below, ...tables, historyStore })
   const connectionUsage = new ConnectionUsage()
-  const publisherOwners = new PublisherOwners({ ...below, sessions })
+  const publisherOwners: PublisherOwners = new PublisherOwners({
+    ...below,
+    sessions,
+    quota: () => quotas.publishers,
+  })
   const logMemory = new LogMemory({ ...below, ...past, copying: [presence, groups] })
   const clusterMemoryBytes = (): number => loads.quotaMemoryBytes
   const quotas = createQuotas({
@@ -248,7 +253,9 @@ export function createBroker(
   const logins: Logins = createLogins(served)
   const { registration, tickets, dismissals, catchingUp, loginFlood } = logins
   const all = { ...served, ...logins }
-  const clients = new Clients({ ...all, loginGate: new LoginGate(all) })
+  const logouts = new Logouts(base)
+  const sessionDeadlines = new SessionDeadlines({ ...all, droppedBacklogs })
+  const clients = new Clients({ ...all, logouts, loginGate: new LoginGate(all) })
   const accessChanges = new AccessChanges(base)
   const retentionChanges = new RetentionChanges({ ...base, droppedBacklogs })
   const accountChanges = new AccountChanges(all)
@@ -291,6 +298,7 @@ export function createBroker(
     },
     tables: new BrokerTables({
       ...base,
+      publisherOwners,
       registration,
       accountChanges,
       retentionChanges,
@@ -298,7 +306,7 @@ export function createBroker(
     }),
     logMemory,
     conditions: options.strict && new Conditions(base),
-    publisherQuota: publisherOwners.pressureOn(quotas.publishers),
+    publisherQuota: publisherOwners.pressure,
     screening,
     archiver: past.archiver,
     cursors,
@@ -337,6 +345,7 @@ export function createBroker(
       replays,
       registration,
       dismissals,
+      { apply: (entry, index) => sessionDeadlines.applied(entry, index) },
       tables.forgottenDevices,
       presence,
       acknowledgements,
@@ -375,8 +384,10 @@ export function createBroker(
       past.remoteReads,
       pages,
       watchQuotas(quotas, time),
+      publisherOwners,
+      logouts,
       new IdleConnections(base),
-      new SessionDeadlines({ ...all, droppedBacklogs }),
+      sessionDeadlines,
       new RetainedExpiry(base),
       work.groupReports,
       members,
@@ -384,7 +395,15 @@ export function createBroker(
       below.lossLedger,
     ],
     /** Components whose deadlines a traffic-only turn can change. */
-    timedByTraffic: [tracker, fanOut, members, dispatcher, past.remoteReads, below.lossLedger],
+    timedByTraffic: [
+      publisherOwners,
+      tracker,
+      fanOut,
+      members,
+      dispatcher,
+      past.remoteReads,
+      below.lossLedger,
+    ],
     /** What the server's inputs, turns and status need. */
     parts: {
       ...{ ...all, clients, accessChanges, accountChanges, retentionChanges },

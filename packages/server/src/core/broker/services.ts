@@ -62,3 +62,4 @@ export interface GroupServices {
   readonly groups: Only<'groups', 'all' | 'idOf'>
   readonly groupReports: Only<'groupReports', 'hasMissedFor'>
 }
+export { maxShownId, sessionKeyOf } from './persistent/session-owners.js'

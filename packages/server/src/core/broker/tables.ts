@@ -21,6 +21,7 @@ import { policiesTable } from './retention/policies.js'
 import { purgesTable } from './retention/purges.js'
 import { clearsTable } from './retention/retained-clears.js'
 import { retainedTable } from './retention/retained.js'
+import { publisherOwnersTable } from './sessions/publisher-owners.js'
 import type { CoreOptions } from '../base/options.js'
 
 /** Each projection, by its name in the broker, with its storage. Merge rules run in this order. */
@@ -37,6 +38,7 @@ const projections = [
   ['persistent', sessionsTable],
   ['groups', groupsTable],
   ['forgottenDevices', forgottenDevicesTable],
+  ['publisherOwners', publisherOwnersTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)

@@ -6,6 +6,9 @@ import { jsonOf } from './read-bytes.js'
 
 type Mark = readonly [publisher: string, n: number]
 
+/** The account id under which the log has the ban of a name: "outside" in hex. */
+const ofTheName = '6f757473696465'
+
 interface Said {
   readonly username: string
   readonly account: string
@@ -78,10 +81,17 @@ export class AccountModel {
     const owner = this.#ownerOf(username)
     if (owner === undefined) return undefined
     const account = owner.account ?? owner.salt
-    const stands = (does: Said['does']): readonly Said[] => this.#standing(username, account, does)
-    const secrets = stands('secret').map(({ secret }) => secret!)
+    const secrets = this.#standing(username, account, 'secret').map(({ secret }) => secret!)
     const { salt, verifier } = secrets.findLast(({ isOperators }) => isOperators) ?? secrets.at(-1) ?? owner
-    return { account, salt, verifier, isBanned: stands('ban').some(({ ban }) => ban!.isBanned) }
+    return { account, salt, verifier, isBanned: this.isBanned(username) }
+  }
+
+  /** By a ban of its present account, or of the name. */
+  isBanned(username: string): boolean {
+    const owner = this.#ownerOf(username)
+    return [ofTheName, ...(owner === undefined ? [] : [owner.account ?? owner.salt])].some((account) =>
+      this.#standing(username, account, 'ban').some(({ ban }) => ban!.isBanned),
+    )
   }
 
   /** A change stands unless somebody who knew it has said something else since. */

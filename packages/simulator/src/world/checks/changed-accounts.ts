@@ -60,9 +60,9 @@ export class ChangedAccounts extends Checker implements Observer {
       const owner = model.find(username)
       const isIn = `${username} is in at ${server.id}`
       if (model.isDeleted(username, account)) this.accuse('deleted users are logged out', isIn)
+      if (model.isBanned(username)) this.accuse('banned users are logged out', isIn)
       if (owner === undefined) continue
       if (owner.account !== account) this.accuse('a name has one owner', isIn)
-      else if (owner.isBanned) this.accuse('banned users are logged out', isIn)
       else if (owner.verifier !== verifier && !this.#isAheadOfLog(server, verifier))
         this.accuse('an old password is rejected', isIn)
     }

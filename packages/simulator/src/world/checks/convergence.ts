@@ -57,7 +57,7 @@ function whyClientsWait(world: World, root: ServerProcess): string | undefined {
   for (const { name, increments } of world.counters)
     if (increments.some(({ outcome }) => outcome === 'open')) return `${name} waits for an acknowledgement`
   for (const member of world.members) {
-    const why = member.whyWaiting(root.core.inspect().user(member.username))
+    const why = member.whyWaiting(root.core.inspect().isBanned(member.username))
     if (why !== undefined) return `${member.username} ${why}`
   }
   for (const client of world.mqttClients) {

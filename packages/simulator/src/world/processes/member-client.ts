@@ -80,10 +80,10 @@ export class MemberClient {
     this.#isPublishing = false
   }
 
-  /** @param account as the log tells, if there is one */
-  whyWaiting(account: { readonly ban: object | undefined } | undefined): string | undefined {
+  /** @param isBanned as the log tells */
+  whyWaiting(isBanned: boolean): string | undefined {
     if (this.endpoint !== undefined) return undefined
-    if (account?.ban === undefined) return 'is not logged in'
+    if (!isBanned) return 'is not logged in'
     return this.#hasGivenUp ? undefined : 'has not heard that it is banned'
   }
 
@@ -144,7 +144,11 @@ export class MemberClient {
     this.#hasGivenUp = !this.#isPublishing && code === 'banned'
     if (this.#hasGivenUp) return this.#awaitEndOfBan()
     queue.after(random.between(200, 900), () => {
-      if (code === 'not-registered' || code === 'account-deleted') return this.#register()
+      // A ban outlasts the account, and refuses the registration.
+      if (code === 'not-registered' || code === 'account-deleted')
+        return this.options.isBanned()
+          ? this.#stopped({ kind: 'login-failed', info, code: 'banned' })
+          : this.#register()
       // The one that was just tried is the last to be tried again.
       const next = this.#secrets.pop()!
       this.#secrets.unshift(next)

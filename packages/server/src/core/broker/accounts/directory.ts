@@ -21,6 +21,7 @@ import {
   type StoredTable,
   type TableProjection,
 } from '../common/projection.js'
+import { outsideUser } from './outside-user.js'
 import { registrationIn } from './registration-in.js'
 
 /** `salt` and `verifier` belong to the current password. */
@@ -39,7 +40,7 @@ export interface RegisterOutcome {
 
 export interface DirectoryNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'changeAt'>
+  readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'rowOf' | 'changeAt'>
   readonly onRegistered: (outcome: RegisterOutcome) => void
 }
 
@@ -83,7 +84,21 @@ export class Directory implements TableProjection {
     if (user === undefined) return undefined
     const row = this.needs.amendments.of(user)
     const { salt, verifier } = secretWordOf(row) ?? user
-    return { username, salt, verifier, index: user.index, account: accountOf(user), ban: banOf(row) }
+    return {
+      username,
+      salt,
+      verifier,
+      index: user.index,
+      account: accountOf(user),
+      ban: this.banOf(username),
+    }
+  }
+
+  /** The ban of the name's account, or of the name itself, which outlasts accounts. */
+  banOf(username: string): BanWord | undefined {
+    const { amendments } = this.needs
+    const user = this.#users.get(username)
+    return banOf(user && amendments.of(user)) ?? outsideUser(username, amendments).ban
   }
 
   /** The name's account was deleted, and it has no new owner. */

@@ -3,10 +3,10 @@ import { anonymous, refusal, type Refusal } from '@jwp/protocol'
 import type { Member } from '../common/client-state.js'
 import type { Amendments } from './amendments.js'
 import type { Directory, User } from './directory.js'
-import { outsideAccount, outsideUser } from './outside-user.js'
+import { outsideAccount } from './outside-user.js'
 
 export interface MemberRightsNeeds {
-  readonly directory: Pick<Directory, 'find'>
+  readonly directory: Pick<Directory, 'banOf' | 'find'>
   readonly amendments: Pick<Amendments, 'rowOf'>
 }
 
@@ -18,17 +18,16 @@ export class MemberRights {
     if (username === anonymous || account === undefined) return undefined
     const { directory, amendments } = this.needs
     const owner = directory.find(username)
-    if (account === outsideAccount && (owner === undefined || owner.account === account)) {
-      const user = outsideUser(username, amendments)
-      return user.ban === undefined ? undefined : banned(user)
-    }
+    const ban = directory.banOf(username)
+    const ifBanned = ban && banned({ username, ban })
+    if (account === outsideAccount && (owner === undefined || owner.account === account)) return ifBanned
     if (owner?.account !== account) {
       if (amendments.rowOf({ username, account })?.isDeleted === true)
         return refusal('account-deleted', `${username} was deleted`)
       // No owner: the registration has not reached this server yet.
-      return owner === undefined ? undefined : nameTaken(username)
+      return owner === undefined ? ifBanned : nameTaken(username)
     }
-    if (owner.ban !== undefined) return banned(owner)
+    if (ifBanned !== undefined) return ifBanned
     // A login by certificate does not depend on the password.
     if (verifier === undefined) return undefined
     return owner.verifier === verifier

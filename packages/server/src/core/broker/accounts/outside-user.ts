@@ -1,7 +1,9 @@
-/** An externally authenticated user as the log knows it: not registered, but possibly banned. */
-import { banOf } from '@jwp/protocol'
+/**
+ * An externally authenticated user as the log knows it: not registered, but possibly banned. Such a ban is on the name,
+ * and applies to all of its accounts.
+ */
+import { banOf, type AccountKey, type BanWord } from '@jwp/protocol'
 import type { Amendments } from './amendments.js'
-import type { User } from './directory.js'
 import type { CoreOptions } from '../../base/options.js'
 
 /** The account id of all external users: "outside" in hex. Other accounts use their salts, which are longer. */
@@ -11,7 +13,9 @@ export const outsideAccount = '6f757473696465'
 export const hasOutsideUsers = (options: Pick<CoreOptions, 'limits' | 'outsideAccounts'>): boolean =>
   options.outsideAccounts === true || options.limits.clientCa !== undefined
 
-export type AccountOwner = Pick<User, 'account' | 'ban' | 'username'>
+export interface AccountOwner extends AccountKey {
+  readonly ban: BanWord | undefined
+}
 
 export function outsideUser(username: string, amendments: Pick<Amendments, 'rowOf'>): AccountOwner {
   const key = { username, account: outsideAccount }

@@ -68,6 +68,7 @@ export type ClientEvent = Readonly<
   | StreamNotice
   | ({ type: 'refused' } & RefusedRequest & Jwp.Refusal)
   | ({ type: 'logged-in' } & LoggedIn)
+  | { type: 'logged-out' }
   | { type: 'login-renewed'; expiresInMs?: number }
   | { type: 'registered' | 'password-changed'; info: string; ticket?: string }
   | { type: 'redirected'; to: Pick<Jwp.Address, 'host' | 'port'> }

@@ -111,6 +111,8 @@ export const noFeatures = {
   wantsServers: false,
   wantsTickets: false,
   renewsLogin: false,
+  /** After its logout it waits to be told that its offset is committed. */
+  awaitsLogout: false,
   /** If its user name is not registered, it is `anonymous`. */
   fallsBackToAnonymous: false,
 }

@@ -39,9 +39,9 @@ function asRecords(name: string, rows: Iterable<readonly [string, unknown]>): Pi
 }
 
 export abstract class KeyedTable<Row> implements TableProjection {
-  readonly #map = new UndoMap<string, Row>((key, row) => {
+  readonly #map = new UndoMap<string, Row>((key, row, before) => {
     this.#revision++
-    this.written?.(key, row)
+    this.written?.(key, row, before)
   })
   #revision = 0
 
@@ -101,7 +101,7 @@ export abstract class KeyedTable<Row> implements TableProjection {
   }
 
   /** Called for each change of a row, for tables that keep an index. */
-  protected written?(key: string, row: Row | undefined): void
+  protected written?(key: string, row: Row | undefined, before: Row | undefined): void
 }
 
 /** An entry's JSON body. Every server skips a malformed one, so that it cannot break the log. */

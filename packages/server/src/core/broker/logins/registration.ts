@@ -12,7 +12,7 @@ import { whyNoHash } from './jobs.js'
 import { whyNoName, whyNoSecret } from '../accounts/name-rules.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { Dismissals } from './dismissals.js'
-import { nameTaken } from '../accounts/member-rights.js'
+import { banned, nameTaken } from '../accounts/member-rights.js'
 import { hasOutsideUsers } from '../accounts/outside-user.js'
 import { unknownOwner } from '../quotas/usage.js'
 import type { LoginParts } from './parts.js'
@@ -59,6 +59,8 @@ export class Registration implements LogProjection {
     const whyNotSecret = whyNoSecret(secret)
     if (whyNotSecret !== undefined) return notRegistered(username, 'bad-password', whyNotSecret)
     if (directory.find(username) !== undefined) return nameTaken(username)
+    const ban = directory.banOf(username)
+    if (ban !== undefined) return banned({ username, ban })
     const noRoom = quotas.users.whyNot(unknownOwner, 1)
     if (noRoom !== undefined) return notRegistered(username, 'no-room', noRoom)
     const wait = loginGuard.whyNot(client, username)
@@ -99,6 +101,7 @@ export class Registration implements LogProjection {
       // The entry was dropped with a diverged history, and the name is still free.
       if (owner === undefined) return this.#enter(client, secret, account)
       if (owner.verifier !== verifier) return this.#fail(client, username, nameTaken(username))
+      if (owner.ban !== undefined) return this.#fail(client, username, banned(owner))
       decisions.end(client)
       client.registered = { username, secret, verifier, account: salt }
       outbox.sendToClient(client.id, { type: 'registered', info: `register success for ${username}` })

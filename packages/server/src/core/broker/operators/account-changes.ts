@@ -1,7 +1,6 @@
 /** Account changes by operators. Each is a log entry, and is answered once it is applied here. */
 import {
   anonymous,
-  banOf,
   maxKickedConnections,
   maxUsernameBytes,
   secretWordOf,
@@ -19,6 +18,7 @@ import {
   outsideUser,
   type AccountOwner,
 } from '../accounts/outside-user.js'
+import { levelFive } from '../common/level-five.js'
 import type { Logins } from '../logins/create-logins.js'
 
 /** An operator's change to an account. */
@@ -39,7 +39,7 @@ export class AccountChanges {
   make(request: number, change: AccountChange): void {
     const { username } = change
     if (change.does === 'add') return this.#add(request, username, change.secret)
-    const user = this.needs.directory.find(username) ?? this.#externalUser(username)
+    const user = this.needs.directory.find(username) ?? this.#withoutAccount(change)
     const whyNot =
       this.needs.levelGate.whyNot('account') ??
       (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
@@ -77,15 +77,17 @@ export class AccountChanges {
     })
   }
 
-  /** Any valid name may exist externally, so it can be banned before its first login. */
-  #externalUser(username: string): AccountOwner | undefined {
+  /** Any valid name may exist externally, so it can be banned before its first login. A deleted one may be banned still. */
+  #withoutAccount({ username, does }: AccountChange): AccountOwner | undefined {
     const { options, amendments } = this.needs
+    const user = outsideUser(username, amendments)
+    if (user.ban !== undefined && (does === 'ban' || does === 'unban')) return user
     const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
-    return hasOutsideUsers(options) && isName ? outsideUser(username, amendments) : undefined
+    return hasOutsideUsers(options) && isName ? user : undefined
   }
 
   #whyNot({ username, account, ban }: AccountOwner, change: AccountChange): string | undefined {
-    const isOutside = account === outsideAccount && hasOutsideUsers(this.needs.options)
+    const isOutside = account === outsideAccount && (hasOutsideUsers(this.needs.options) || ban !== undefined)
     if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
       return `${keptElsewhere(username)}: change it there, or ban it here`
     switch (change.does) {
@@ -148,6 +150,7 @@ export class AccountChanges {
     const { levelGate, ownEntries, outbox } = this.needs
     const whyNot = levelGate.open('account')
     if (whyNot !== undefined) return this.#refuse(request, whyNot)
+    this.#changeBanOfName(user, action)
     const body: AccountBody = { username: user.username, account: user.account, by, ...action }
     ownEntries.publishJson('account', body, (index: LogIndex) => {
       const info = this.#whyOverridden(user, action)
@@ -156,13 +159,37 @@ export class AccountChanges {
     })
   }
 
+  /**
+   * An account's ban ends with the account, so its name is banned too. Older servers would not lift that ban, so among
+   * them it waits for the deletion. The entry names no operator, and the audit log shows one change.
+   */
+  #changeBanOfName({ username, account, ban: before }: AccountOwner, action: AccountDeed): void {
+    const { amendments, levelGate, ownEntries } = this.needs
+    const ban = action.does === 'ban' ? action.ban : action.does === 'delete' ? before : undefined
+    if (ban === undefined || account === outsideAccount) return
+    const name = outsideUser(username, amendments)
+    const isNeeded =
+      action.does === 'delete'
+        ? name.ban === undefined
+        : name.ban !== undefined || (ban.isBanned && !levelGate.needsOperator(levelFive))
+    if (!isNeeded) return
+    const knows = this.#rowOf(name)?.ban?.knows ?? []
+    ownEntries.publishJson('account', {
+      username,
+      account: name.account,
+      does: 'ban',
+      ban,
+      knows,
+    } satisfies AccountBody)
+  }
+
   /** Reports a stricter concurrent change that overrode this one, since the operator may not know of it. */
   #whyOverridden(user: AccountOwner, action: AccountDeed): string | undefined {
     const { username } = user
     const row = this.#rowOf(user)
     if (row?.isDeleted === true)
       return action.does === 'delete' ? undefined : `${username} was deleted concurrently`
-    if (action.does === 'ban' && !action.ban.isBanned && banOf(row) !== undefined)
+    if (action.does === 'ban' && !action.ban.isBanned && this.needs.directory.banOf(username) !== undefined)
       return `${username} stays banned because of a concurrent ban: repeat the command to override it`
     if (action.does === 'secret' && secretWordOf(row)?.verifier !== action.secret.verifier)
       return `another operator changed the password of ${username} concurrently: repeat the command to override it`

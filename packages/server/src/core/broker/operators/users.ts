@@ -59,11 +59,11 @@ export class Users {
 
   names(): Iterable<string> {
     const { options, directory, amendments, presence } = this.needs
-    if (!hasOutsideUsers(options)) return directory.names()
     const names = new Set(directory.names())
     for (const { username, account } of amendments.rows())
       if (account === outsideAccount && this.#externalUser(username) !== undefined) names.add(username)
-    for (const [recipient] of presence.rows()) names.add(userOfRecipient(recipient))
+    if (hasOutsideUsers(options))
+      for (const [recipient] of presence.rows()) names.add(userOfRecipient(recipient))
     return names
   }
 
@@ -81,12 +81,13 @@ export class Users {
     }
   }
 
-  /** An external user is known once it has logged in or been banned. */
+  /** A name without an account is known if it is banned, or an external user has logged in with it. */
   #externalUser(username: string): AccountOwner | undefined {
     const { options, amendments, presence } = this.needs
-    if (!hasOutsideUsers(options)) return undefined
     const user = outsideUser(username, amendments)
-    const wasHere = presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
+    const wasHere =
+      hasOutsideUsers(options) &&
+      presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
     return wasHere || user.ban !== undefined ? user : undefined
   }
 

@@ -1,15 +1,16 @@
-/** The root ends the sessions of gone servers, expires offline ones, and publishes wills that are due. */
-import { asPublisherId } from '@jwp/protocol'
+/**
+ * The root ends the sessions of gone servers and deleted accounts, expires offline ones, and publishes wills that are due.
+ */
+import { asPublisherId, type LogEntry, type LogIndex } from '@jwp/protocol'
 import type { Isolation } from './isolation.js'
-import type { PersistentSessions } from './persistent-sessions.js'
 import { noWait, type OperationBatcher, type PendingEntry } from './operation-batcher.js'
 import type { Operation, WillRow } from './rows.js'
 import { LogDeadlines } from '../common/log-deadlines.js'
 import type { BacklogEnds } from '../common/loss-ledger.js'
-import type { CommonParts } from '../common/parts.js'
+import type { TableParts } from './parts.js'
+import { SessionOwners } from './session-owners.js'
 
-export interface SessionDeadlinesNeeds extends CommonParts {
-  readonly persistent: PersistentSessions
+export interface SessionDeadlinesNeeds extends TableParts {
   readonly sessionOperations: OperationBatcher<Operation>
   readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
   readonly isolation: Pick<Isolation, 'isSilent'>
@@ -43,9 +44,18 @@ export class SessionDeadlines {
   #pending = noWait
 
   readonly #deadlines: LogDeadlines
+  readonly #owners: SessionOwners
 
   constructor(private readonly needs: SessionDeadlinesNeeds) {
     this.#deadlines = new LogDeadlines(needs)
+    this.#owners = new SessionOwners(needs)
+  }
+
+  /** After a deletion it checks at once, so that the room is free before the name is registered again. */
+  applied({ kind }: LogEntry, index: LogIndex): void {
+    if (kind !== 'account' && kind !== 'register') return
+    this.#checked = -1
+    if (kind === 'account' && this.needs.directory.freedAt(index) !== undefined) this.#checkedMs = -Infinity
   }
 
   tick(): void {
@@ -84,6 +94,10 @@ export class SessionDeadlines {
     let counted = 0
     for (const key of persistent.keys()) {
       const row = persistent.sessions.get(key)
+      if (row !== undefined && this.#owners.isAbandoned(key, row)) {
+        this.#remove(key, row.stamp)
+        continue
+      }
       const isConnected = row !== undefined && row.endedAt === undefined
       if (isConnected && lost.has(row.home))
         this.#pending = sessionOperations.add({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
@@ -103,12 +117,39 @@ export class SessionDeadlines {
       }
       // A new connection publishes the will of the one before.
       if (isConnected) continue
-      for (const [, will] of persistent.all(key, 'w')) {
-        if (will.dueAt === undefined || !this.#isDue(this.#deadlines.of(will, will.dueAt))) continue
-        const published = this.needs.publishing.publishWill(will)
-        if (this.#pending.n !== Infinity) this.#pending = published
+      for (const [stamp, will] of persistent.all(key, 'w')) {
+        if (this.#isRemoved(will.author?.username ?? persistent.takenBy(key)!.owner))
+          this.#end(key, Number(stamp))
+        else if (will.dueAt !== undefined && this.#isDue(this.#deadlines.of(will, will.dueAt))) {
+          const published = this.needs.publishing.publishWill(will)
+          if (this.#pending.n !== Infinity) this.#pending = published
+        }
       }
     }
+  }
+
+  /** The user is banned or deleted, and so publishes no will. */
+  #isRemoved(username: string): boolean {
+    const { directory } = this.needs
+    return directory.banOf(username) !== undefined || directory.isFree(username)
+  }
+
+  #remove(key: string, stamp: number): void {
+    const { persistent, sessionOperations } = this.needs
+    for (const [its] of persistent.all(key, 'w')) if (Number(its) !== stamp) this.#end(key, Number(its))
+    this.#end(key, stamp)
+    this.#pending = sessionOperations.add({ does: 'expire', key, stamp })
+  }
+
+  /** Drops the will of this connection. If it is still connected, its session ends too. */
+  #end(key: string, stamp: number): void {
+    this.#pending = this.needs.sessionOperations.add({
+      does: 'end',
+      key,
+      stamp,
+      expiryMs: 0,
+      keepsWill: false,
+    })
   }
 
   /** Sets the next check if that time has not come. */

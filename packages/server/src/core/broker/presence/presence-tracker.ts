@@ -49,6 +49,7 @@ interface Local {
   ending?: Ending
   /** The final offset, once it has left. */
   had?: LogIndex
+  whenLoggedOut?: (() => void) | undefined
 }
 
 interface Ending {
@@ -119,10 +120,16 @@ export class PresenceTracker implements LogProjection, SessionListener {
     )
   }
 
-  leave(client: ClientId, { isReset = false, isMoving = false, isEnding = false }: Departure = {}): void {
+  /** @param whenLogged called once the logout is applied */
+  leave(
+    client: ClientId,
+    { isReset = false, isMoving = false, isEnding = false }: Departure = {},
+    whenLogged?: () => void,
+  ): void {
     const local = this.#locals.get(client)
     if (local === undefined) return
     this.#locals.delete(client)
+    local.whenLoggedOut = whenLogged
     const [written, certain] = [this.#positionOf(local), this.#certainOf(local)]
     if (isReset || !isEnding || certain === written) return this.#left(local, isReset, isMoving)
     const untilMs = this.needs.time.nowMs + settledAfterMs
@@ -299,7 +306,10 @@ export class PresenceTracker implements LogProjection, SessionListener {
       ...(isMoving ? { moving: true } : {}),
       ...(presence.isConnected(self.publisher, connection) ? { recipient } : {}),
     }
-    this.needs.ownEntries.publishJson('logout', body, () => this.#untrack(local))
+    this.needs.ownEntries.publishJson('logout', body, () => {
+      this.#untrack(local)
+      local.whenLoggedOut?.()
+    })
   }
 
   #untrack(local: Local): void {

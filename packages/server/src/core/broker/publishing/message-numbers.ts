@@ -122,6 +122,7 @@ export class MessageNumbers {
       this.#holderOf(session).member!.username,
       1,
     )
+    // The library matches this text.
     if (whyNot !== undefined) throw new InvalidCommand(`a new session cannot publish: ${whyNot}`, 'no-room')
   }
 

@@ -1,45 +1,79 @@
 /**
  * The user of each publisher session that the log tracks for deduplication. A session's id does not reveal its user, so
- * it is taken from the session's first message. Owners are not stored: older sessions count as those of one unknown user.
+ * it is taken from the session's first message, which a restarted server may no longer have. Once a good part of the
+ * quota is in use, servers therefore log the owners of the sessions that they admitted, for a table (feature level 5).
  */
-import type { LogEntry, LogRun, PublisherId } from '@jwp/protocol'
+import {
+  list,
+  maxUsernameBytes,
+  pair,
+  publisherShape,
+  text,
+  type LogEntry,
+  type LogIndex,
+  type LogRun,
+  type PublisherId,
+} from '@jwp/protocol'
 import type { ReplicationHost } from '../../replication/host.js'
-import type { LogProjection } from '../../replication/services.js'
+import type { Restart } from '../../replication/services.js'
 import type { Sessions } from './sessions.js'
 import type { Quota } from '../quotas/quota.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
+import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
+import { levelFive } from '../common/level-five.js'
 import type { CommonParts } from '../common/parts.js'
 
-export interface PublisherOwnersNeeds extends Pick<CommonParts, 'codec' | 'log'> {
+export interface PublisherOwnersNeeds extends CommonParts {
   readonly sessions: Pick<Sessions, 'appliedNumber' | 'publisherCount'>
+  readonly quota: () => Pick<Quota, 'limit' | 'roomOf'>
 }
+
+const userShape = text(8 * maxUsernameBytes)
+export const publisherOwnersTable = keyedTable<string>('publisher-owners', userShape)
+
+const maxPerEntry = 1_000
+/** The body of a `keep` entry that names owners. One that renews sessions lists only their ids. */
+const ownersShape = list(pair(publisherShape, userShape), maxPerEntry)
+/** Below this share of the quota, unknown owners leave the reserve almost whole, and cost no entries. */
+const storedFromShare = 1 / 16
 
 /** The others are servers, whose ids have a `#`. */
 const isSessionPublisher = (publisher: PublisherId): boolean => !publisher.includes('#')
 
 /** Follows `Sessions` in the list of projections. */
-export class PublisherOwners implements LogProjection {
-  readonly #owners = new Map<PublisherId, string>()
+export class PublisherOwners extends KeyedTable<string> {
+  /** Owners that this server knows, and the table does not. */
+  readonly #unstored = new Map<PublisherId, string>()
+  /** Those of them that this server has admitted and not yet logged. */
+  readonly #toLog = new Set<PublisherId>()
+  #isLogging = false
   readonly #usage = new Usage()
 
-  constructor(private readonly needs: PublisherOwnersNeeds) {}
+  constructor(private readonly needs: PublisherOwnersNeeds) {
+    super(publisherOwnersTable)
+  }
 
   get usage(): Usage {
-    this.#usage.set(unknownOwner, this.needs.sessions.publisherCount - this.#owners.size)
+    const known = this.rows.size + this.#unstored.size
+    this.#usage.set(unknownOwner, Math.max(0, this.needs.sessions.publisherCount - known))
     return this.#usage
   }
 
   /** Whether the table is nearly full, and which sessions may therefore expire early. */
-  pressureOn(quota: Pick<Quota, 'limit' | 'roomOf'>): ReplicationHost['publisherQuota'] {
-    const { sessions } = this.needs
+  get pressure(): ReplicationHost['publisherQuota'] {
+    const { sessions, quota } = this.needs
     return {
       get isCrowded() {
-        return sessions.publisherCount > 0.75 * quota.limit
+        return sessions.publisherCount > 0.75 * quota().limit
       },
-      isSurplus: (publisher) =>
-        isSessionPublisher(publisher) &&
-        this.usage.of(this.#owners.get(publisher) ?? unknownOwner) > quota.limit / 16 &&
-        quota.roomOf(this.#owners.get(publisher) ?? unknownOwner) < quota.limit / 8,
+      isSurplus: (publisher) => {
+        const user = this.#ownerOf(publisher) ?? unknownOwner
+        return (
+          isSessionPublisher(publisher) &&
+          this.usage.of(user) > quota().limit / 16 &&
+          quota().roomOf(user) < quota().limit / 8
+        )
+      },
     }
   }
 
@@ -47,34 +81,89 @@ export class PublisherOwners implements LogProjection {
     if (run.firstN === 1) this.#began(run.publisher, this.needs.codec.userOf(run.bodyAt(0)))
   }
 
-  apply(entry: LogEntry): void {
+  apply(entry: LogEntry, index: LogIndex): void {
+    const { log, sessions, clusterLevel, platform } = this.needs
     if (entry.n === 1) this.#began(entry.publisher, unknownOwner)
-    if (entry.kind === 'expire')
-      this.#forgetGone(this.needs.log.marksOf(entry).map(([publisher]) => publisher))
+    if (entry.kind === 'keep' && clusterLevel.inLog >= levelFive)
+      for (const [publisher, user] of bodyOf(entry, ownersShape, platform) ?? [])
+        if (sessions.appliedNumber(publisher) > 0) this.put(index, publisher, user)
+    if (entry.kind !== 'expire') return
+    const gone = log.marksOf(entry).flatMap(([id]) => (sessions.appliedNumber(id) === 0 ? [id] : []))
+    for (const publisher of gone) if (this.rows.has(publisher)) this.put(index, publisher, undefined)
+    this.#forgetGone(gone)
   }
 
-  truncateTo(_end: number, removed: readonly LogRun[]): void {
+  override truncateTo(end: LogIndex, removed: readonly LogRun[] = []): void {
+    super.truncateTo(end)
     this.#forgetGone(removed.map(({ publisher }) => publisher))
   }
 
-  restart(): void {
-    this.#forgetGone(this.#owners.keys())
+  override restart(restart: Restart): void {
+    super.restart(restart)
+    this.#forgetGone(this.#unstored.keys())
+  }
+
+  /** One entry is in flight at a time, so that a burst of sessions shares it. */
+  tick(): void {
+    const { levelGate, ownEntries } = this.needs
+    if (this.nextDeadlineMs() === undefined || levelGate.open(levelFive) !== undefined) return
+    const owners: (readonly [PublisherId, string])[] = []
+    for (const publisher of this.#toLog) {
+      this.#toLog.delete(publisher)
+      if (owners.push([publisher, this.#unstored.get(publisher)!]) === maxPerEntry) break
+    }
+    this.#isLogging = true
+    ownEntries.publishJson('keep', owners, () => {
+      this.#isLogging = false
+    })
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const { sessions, quota, levelGate, time } = this.needs
+    if (this.#isLogging || this.#toLog.size === 0) return undefined
+    const isDue = sessions.publisherCount > storedFromShare * quota().limit
+    return isDue && levelGate.whyNot(levelFive) === undefined ? time.nowMs : undefined
+  }
+
+  protected override written(key: string, user: string | undefined, before: string | undefined): void {
+    const publisher = key as PublisherId
+    this.#forget(publisher)
+    if (before !== undefined) this.#usage.add(before, -1)
+    if (user !== undefined) this.#usage.add(user, 1)
+    // A truncation or a snapshot has taken the row, but not the session.
+    else if (before !== undefined && this.needs.sessions.appliedNumber(publisher) > 0)
+      this.#remember(publisher, before)
+  }
+
+  #ownerOf(publisher: PublisherId): string | undefined {
+    return this.rows.get(publisher) ?? this.#unstored.get(publisher)
   }
 
   /** @param named by its first entry; only the server that admitted a withdrawal knows whose it is */
   #began(publisher: PublisherId, named: string): void {
-    const user = this.#usage.settle(publisher) ?? named
-    if (user === unknownOwner || !isSessionPublisher(publisher) || this.#owners.has(publisher)) return
-    this.#owners.set(publisher, user)
+    const admitted = this.#usage.settle(publisher)
+    const user = admitted ?? named
+    if (user === unknownOwner || !isSessionPublisher(publisher) || this.#ownerOf(publisher) !== undefined)
+      return
+    this.#remember(publisher, user)
+    if (admitted !== undefined) this.#toLog.add(publisher)
+  }
+
+  #remember(publisher: PublisherId, user: string): void {
+    this.#unstored.set(publisher, user)
     this.#usage.add(user, 1)
   }
 
   #forgetGone(publishers: Iterable<PublisherId>): void {
-    for (const publisher of publishers) {
-      const user = this.#owners.get(publisher)
-      if (user === undefined || this.needs.sessions.appliedNumber(publisher) > 0) continue
-      this.#owners.delete(publisher)
-      this.#usage.add(user, -1)
-    }
+    for (const publisher of publishers)
+      if (this.needs.sessions.appliedNumber(publisher) === 0) this.#forget(publisher)
+  }
+
+  #forget(publisher: PublisherId): void {
+    const user = this.#unstored.get(publisher)
+    if (user === undefined) return
+    this.#unstored.delete(publisher)
+    this.#toLog.delete(publisher)
+    this.#usage.add(user, -1)
   }
 }

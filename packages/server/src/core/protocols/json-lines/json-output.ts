@@ -20,6 +20,7 @@ type PlainEvent = Exclude<ClientEvent, { type: 'refused' | 'redirected' }>
 
 const names = {
   'logged-in': 'LOGIN_SUCCESS',
+  'logged-out': 'LOGOUT_SUCCESS',
   'login-renewed': 'RENEW_SUCCESS',
   registered: 'REGISTER_SUCCESS',
   'password-changed': 'PASSWD_SUCCESS',

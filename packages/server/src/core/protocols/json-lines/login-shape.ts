@@ -48,6 +48,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     acceptsRefusals: names.includes('refusals'),
     wantsTickets: names.includes('tickets'),
     renewsLogin: names.includes('renewal'),
+    awaitsLogout: names.includes('logout'),
     acceptsGaps: false,
     joinsGroups: names.includes('groups'),
     readsHistory: names.includes('history'),

@@ -1,5 +1,5 @@
 /** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
-import { noWait, type Holder, type WillRow } from '../../broker/services.js'
+import { maxShownId, noWait, sessionKeyOf, type Holder, type WillRow } from '../../broker/services.js'
 import type { ClientState, Member } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type Connect } from './packets.js'
@@ -8,7 +8,6 @@ import type { Rejection } from './refusals.js'
 
 /** How long a live server gets to log the previous connection's final progress. A dead one costs this delay. */
 const handoverMs = 500
-const maxShownId = 256
 
 export class Connecting implements Holder {
   readonly key: string
@@ -32,11 +31,7 @@ export class Connecting implements Holder {
     readonly clientId: string,
   ) {
     const member = (this.member = client.member!)
-    // A name's next owner has another account, and inherits no session.
-    this.key = needs.platform
-      .sha256Hex(JSON.stringify([member.username, member.account, clientId]))
-      .slice(-32)
-      .replaceAll('/', '_')
+    this.key = sessionKeyOf(needs.platform, member, clientId)
     this.expiryMs = Math.min(1_000 * packet.sessionExpirySeconds, needs.options.limits.backlogMs)
   }
 

@@ -134,6 +134,8 @@ export class Connection {
     else if (event.type === 'redirected') this.#tellUnavailable('use another server')
     else if (event.type === 'refused') {
       const { code, info } = event
+      // A will is a message of its user, who may publish no more.
+      if (code === 'banned' || code === 'account-deleted' || code === 'name-taken') this.#keepsWill = false
       const isBadLogin = code === 'malformed' && this.session === undefined
       this.#tell({ reason: isBadLogin ? reasons.badCredentials : reasonFor(code), info }, code)
     }

@@ -1,0 +1,68 @@
+/** The quota `publishers`, with real restarts. */
+import { join } from 'node:path'
+import { connect, MessageRefused, register, type Connection } from '@jwp/client'
+import test from 'ava'
+import { RealNetwork } from '../support/real-network.js'
+
+test('restarts give the heaviest publisher no more room, and its refusals are definite', async (t) => {
+  const network = new RealNetwork(t)
+  const start = (letter: string, parent?: string) =>
+    network.startServer(letter, parent, [
+      ...['--quota-memory', '1MiB', '--data', join(network.folder, letter), '--trusted-address', '127.0.0.1'],
+    ])
+  await network.startClock()
+  const { port } = await start('a')
+  await start('b', 'a')
+  const at = (letter: string) => `127.0.0.1:${network.server(letter).port}`
+  const open = async (username: string, letter = 'b'): Promise<Connection> => {
+    const connection = await connect({ servers: at(letter), username, secret: 'pw', broadcasts: false })
+    t.teardown(() => connection.close({ now: true }))
+    return connection
+  }
+  const fill = async (): Promise<number> => {
+    for (let count = 0; ; count++) {
+      const connection = await open('greedy')
+      const error: unknown = await connection.send({}).then(
+        () => undefined,
+        (error: unknown) => error,
+      )
+      await connection.close()
+      if (error === undefined) continue
+      t.true(error instanceof MessageRefused && error.reason === 'no-room', (error as Error).stack)
+      return count
+    }
+  }
+  for (const username of ['greedy', 'modest']) await register({ servers: at('a'), username, secret: 'pw' })
+  const modest = await open('modest')
+  await modest.send({})
+  t.true((await fill()) > 100)
+
+  const refused = await open('greedy')
+  const news = refused.subscribe('news')
+  await news.ready
+  const outcomes = await Promise.allSettled([1, 2, 3].map((n) => refused.send({ n }, { topic: 'news' })))
+  for (const outcome of outcomes) t.like(outcome, { reason: { name: 'MessageRefused', reason: 'no-room' } })
+  await modest.send({ n: 4 }, { topic: 'news' })
+  t.like(await news[Symbol.asyncIterator]().next(), { value: { activity: { n: 4 } } }, 'it still reads')
+  await refused.close()
+
+  const usage = async (): Promise<string> => {
+    const command = network.start('usage', 0, ['usage', '-rp', String(port)])
+    await command.ended
+    return /^publishers .*/m.exec(command.printed())![0]
+  }
+  t.regex(await usage(), /% +2 +greedy 1\d\d/, 'the refusals of b count at a')
+
+  for (const _restart of [1, 2]) {
+    // The first messages of the sessions leave the log.
+    await Promise.all(
+      Array.from({ length: 3_000 }, (_, k) => modest.send({}, { topic: `t/${k % 2}`, retain: true })),
+    )
+    await network.kill('a', 'b')
+    await Promise.all([start('a'), start('b', 'a')])
+    await network.untilOneTree('a', 'b')
+    t.is(await fill(), 0)
+    t.regex(await usage(), /greedy 1\d\d/)
+  }
+  await t.notThrowsAsync((await open('modest', 'a')).send({}))
+})

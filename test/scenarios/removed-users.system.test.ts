@@ -1,0 +1,116 @@
+/** What a ban and a deletion do to everything that a user leaves behind. */
+import { connect, register } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { RawMqtt, type ConnectFields } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+
+/** Users and operators are at b, and the root is a. */
+async function start(t: ExecutionContext, ...flags: string[]) {
+  const network = new RealNetwork(t)
+  await network.startServer('a', undefined, flags)
+  const { port } = await network.startServer('b', 'a', flags)
+  const jwp = async (line: string): Promise<string> => {
+    const command = network.start('tool', 0, [...line.split(' '), '-rp', String(port)])
+    t.is(await command.ended, 0, `${line}: ${command.printed()}`)
+    return command.printed()
+  }
+  const device = async (username: string, clientId: string, fields: ConnectFields = {}) => {
+    const client = new RawMqtt(t, port, 5)
+    const persistent = { clean: false, properties: { sessionExpiryInterval: 3_600 } }
+    const connack = await client.connect({
+      username,
+      password: Buffer.from('pw'),
+      clientId,
+      ...persistent,
+      ...fields,
+    })
+    return Object.assign(client, { connack })
+  }
+  const add = (username: string) => jwp(`users add ${username} --new-secret pw`)
+  return { network, port, jwp, device, add, login: { servers: `localhost:${port}`, secret: 'pw' } }
+}
+
+for (const flags of [[], ['--level', 'keep']])
+  test(`only unban lifts a ban, whatever becomes of the account ${flags.join(' ')}`, async (t) => {
+    const { jwp, add, login } = await start(t, ...flags)
+    if (flags.length > 0) await jwp('level 2')
+    const ann = { ...login, username: 'ann' }
+    await add('ann')
+    await jwp('users ban ann --reason spam')
+    t.regex(await jwp('users delete ann'), /ann stays banned/)
+    await t.throwsAsync(register(ann), { code: 'banned' })
+    t.regex(await jwp('users list --all'), /ann.*banned.*spam/)
+    t.regex(await add('ann'), /ann stays banned/)
+    await t.throwsAsync(connect(ann), { code: 'banned', message: /spam/ })
+    await jwp('users unban ann')
+    await (await connect(ann)).close()
+
+    await jwp('users ban ann')
+    await jwp('users delete ann')
+    await jwp('users unban ann')
+    await register(ann)
+    await (await connect(ann)).close()
+    t.is((await jwp('log --admin')).match(/\bban ann/g)?.length, 2)
+  })
+
+test('a banned or deleted user publishes no will, and a kicked one does', async (t) => {
+  const { network, jwp, device, add } = await start(t)
+  const watcher = new RawMqtt(t, network.server('a').port, 5)
+  await watcher.connect()
+  await watcher.subscribe('wills')
+  const will = (payload: string, willDelayInterval: number) => ({
+    will: { topic: 'wills', payload: Buffer.from(payload), properties: { willDelayInterval } },
+  })
+  const clients = []
+  for (const action of ['ban', 'delete', 'kick']) {
+    await add(action)
+    await device(action, 'at once', will(`${action} at once`, 0))
+    await device(action, 'delayed', will(`${action} delayed`, 1))
+    clients.push(await device(action, 'offline', will(`${action} offline`, 3_000)))
+  }
+  for (const client of clients) client.socket.destroy()
+  await eventually(
+    'three are offline',
+    async () => (await jwp('sessions')).match(/offline since/g)?.length === 3,
+  )
+  for (const action of ['ban', 'delete', 'kick']) await jwp(`users ${action} ${action}`)
+  await add('delete')
+  await jwp('users unban ban')
+  // A clean start makes a pending will due.
+  for (const action of ['ban', 'delete', 'kick']) await device(action, 'offline', { clean: true })
+  const heard = []
+  while (heard.length < 3) heard.push(await watcher.text())
+  await watcher.publish('wills', 'last')
+  t.deepEqual(await watcher.messagesUntil('last'), [])
+  t.deepEqual(heard.sort(), ['kick at once', 'kick delayed', 'kick offline'])
+  t.true((await device('ban', 'delayed')).connack.sessionPresent, 'a ban keeps the sessions')
+})
+
+test('a deletion frees the sessions of the account, and names what stays', async (t) => {
+  const { network, jwp, device, add } = await start(t, '--mqtt-max-sessions', '32')
+  const ids = Array.from({ length: 20 }, (_, k) => `${k}`.padEnd(k === 0 ? 300 : 5, 'x'))
+  await Promise.all([add('fleet'), add('other')])
+  await (await device('other', 'kept')).disconnect()
+  for (const [k, id] of ids.entries()) {
+    const client = await device('fleet', id)
+    await client.subscribe(k === 1 ? '$share/workers/jobs' : 'commands', { qos: 1 })
+    if (k === 2) await client.publish('state', 'on', { retain: true })
+    if (k % 2 === 1) await client.disconnect()
+  }
+  t.regex(await jwp('users delete fleet'), /the retained messages .*of fleet stay/)
+  t.notRegex(await jwp('sessions'), /fleet/)
+  await eventually(
+    'its shared subscription has ended',
+    async () => !(await jwp('groups')).includes('workers'),
+  )
+  await add('fleet')
+  for (const id of ids) t.like((await device('fleet', id)).connack, { reasonCode: 0, sessionPresent: false })
+
+  // A new root leaves the sessions of the name's new account alone.
+  await network.kill('a')
+  await network.untilOneTree('b')
+  t.true((await device('fleet', ids[0]!)).connack.sessionPresent)
+  t.true((await device('fleet', ids[5]!)).connack.sessionPresent)
+  t.true((await device('other', 'kept')).connack.sessionPresent)
+})
