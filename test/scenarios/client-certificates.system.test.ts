@@ -145,6 +145,11 @@ test.serial('the ban of a certificate outlasts "add" and "delete" of its name', 
     await users('unban', name)
     await (await logIn({ tls })).close()
   }
+  // Its certificate has taken over the deleted name.
+  const secret = /password for \S+ (\S+)/.exec(await users('add', 'ban-first'))![1]
+  t.is((await logIn({ tls: { ca }, username: 'ban-first', secret })).username, 'ban-first')
+  await users('delete', 'ban-first')
+  t.is((await logIn({ tls: tlsOf('ban-first') })).username, 'ban-first')
 })
 
 test.serial('the library and the commands switch to a renewed certificate at the expiry', async (t) => {

@@ -4,7 +4,7 @@ import { connect, register } from '@jwp/client'
 import test from 'ava'
 import { RealNetwork } from '../support/real-network.js'
 
-for (const fault of ['is healthy', 'stalls', 'is killed', 'has a parent that stalls'])
+for (const fault of ['is healthy', 'stalls', 'is killed', 'never wakes', 'has a parent that stalls'])
   test(`a close waits for the commit if its server ${fault}`, async (t) => {
     const network = new RealNetwork(t)
     await network.startClock()
@@ -32,7 +32,9 @@ for (const fault of ['is healthy', 'stalls', 'is killed', 'has a parent that sta
     first.connection.on('warning', (warning) => warnings.push(warning))
     const { child } = network.server(fault === 'has a parent that stalls' ? 'b' : 'c')
     if (fault !== 'is healthy') child.kill('SIGSTOP')
-    const ended = sleep(500).then(() => child.kill(fault === 'is killed' ? 'SIGKILL' : 'SIGCONT'))
+    const ended = sleep(500).then(
+      () => fault === 'never wakes' || child.kill(fault === 'is killed' ? 'SIGKILL' : 'SIGCONT'),
+    )
     await first.connection.close()
 
     const second = await open('a')

@@ -66,3 +66,23 @@ test('restarts give the heaviest publisher no more room, and its refusals are de
   }
   await t.notThrowsAsync((await open('modest', 'a')).send({}))
 })
+
+test('both entries of an Idempotency-Key count for its user, also where its server is not asked', async (t) => {
+  const network = new RealNetwork(t)
+  const flags = ['--quota-memory', '1MiB', '--level', 'keep', '--trusted-address', '127.0.0.1']
+  const a = await network.startServer('a', undefined, flags)
+  const { port } = await network.startServer('b', 'a', flags)
+  await register({ servers: `127.0.0.1:${port}`, username: 'greedy', secret: 'pw' })
+  const headers = { authorization: `Basic ${btoa('greedy:pw')}`, 'content-type': 'application/json' }
+  let keys = 0
+  for (; ; keys++) {
+    const request = { method: 'POST', headers: { ...headers, 'idempotency-key': `${keys}` }, body: '{}' }
+    const answer = await fetch(`http://127.0.0.1:${port}/publish`, request)
+    await answer.text()
+    if (!answer.ok) break
+  }
+  t.is(keys, 54, '15/16 of 116, two each')
+  const usage = network.start('usage', 0, ['usage', '-rp', String(a.port)])
+  await usage.ended
+  t.regex(usage.printed(), /^publishers +108 +116 .* greedy 108$/m)
+})

@@ -51,7 +51,10 @@ for (const flags of [[], ['--level', 'keep']])
     await jwp('users unban ann')
     await register(ann)
     await (await connect(ann)).close()
-    t.is((await jwp('log --admin')).match(/\bban ann/g)?.length, 2)
+    t.deepEqual(
+      (await jwp('log --admin')).match(/\w+(?= ann)/g),
+      'add ban delete add unban ban delete unban'.split(' '),
+    )
   })
 
 test('a banned or deleted user publishes no will, and a kicked one does', async (t) => {
@@ -85,6 +88,22 @@ test('a banned or deleted user publishes no will, and a kicked one does', async 
   t.deepEqual(await watcher.messagesUntil('last'), [])
   t.deepEqual(heard.sort(), ['kick at once', 'kick delayed', 'kick offline'])
   t.true((await device('ban', 'delayed')).connack.sessionPresent, 'a ban keeps the sessions')
+})
+
+test('a ban drops the wills at a lost server, also if it is lifted before they are due', async (t) => {
+  const { network, jwp, device, add } = await start(t, '--mqtt-will-grace', '1h')
+  const { port } = await network.startServer('c', 'a', ['--mqtt-will-grace', '1h'])
+  await add('ann')
+  const login = { username: 'ann', password: Buffer.from('pw'), clientId: 'lamp' }
+  await new RawMqtt(t, port, 5).connect({ ...login, will: { topic: 'wills', payload: Buffer.from('gone') } })
+  await network.kill('c')
+  await jwp('users ban ann')
+  await eventually('its connection has ended', async () => !(await jwp('sessions')).includes('lamp'))
+  await jwp('users unban ann')
+  const watcher = await device('ann', 'watcher')
+  await watcher.subscribe('wills')
+  await (await device('ann', 'lamp')).publish('wills', 'last')
+  t.deepEqual(await watcher.messagesUntil('last'), [])
 })
 
 test('a deletion frees the sessions of the account, and names what stays', async (t) => {

@@ -8,7 +8,12 @@ import { platform } from './support/pieces.js'
 
 class Tables {
   readonly amendments = new Amendments({ platform })
-  readonly directory = new Directory({ platform, amendments: this.amendments, onRegistered: () => undefined })
+  readonly directory = new Directory({
+    platform,
+    amendments: this.amendments,
+    clusterLevel: { inLog: 4 },
+    onRegistered: () => undefined,
+  })
   readonly #both = [this.amendments, this.directory]
 
   apply(entries: readonly LogEntry[], from: number): this {

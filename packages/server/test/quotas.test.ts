@@ -256,8 +256,7 @@ test('a full table of publishers refuses new sessions, and frees idle ones after
   resident(message)
   let count = 1
   while (count < 1_000 && visit()['command'] === 'ACTIVITY_ACK') count++
-  // The server logs the owners, and so takes one slot itself.
-  t.is(count, 217)
+  t.is(count, 218)
   t.like(visit(), { command: 'INVALID_MESSAGE', code: 'no-room' })
   for (let id = 2; id < 12; id++) {
     t.like(resident({ ...message, id }).at(-1), { command: 'ACTIVITY_ACK', id })

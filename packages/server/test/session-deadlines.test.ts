@@ -36,6 +36,7 @@ function lossOf(silentUntilMs: number, expiredSessions = 0): number {
       wallClock: { hybridMs: Infinity },
       droppedBacklogs: { expire: () => undefined },
       persistent,
+      directory: { banOf: () => undefined },
       amendments: { deletedOf: () => [] },
       options: { timing: { willGraceMs: 10_000 }, limits: { backlogMs: 1 } },
       children: { treeSize: () => 2 },

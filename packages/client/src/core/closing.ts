@@ -1,7 +1,7 @@
 /**
  * A graceful close. What a named user has handled must be committed, or its next login repeats it. So the client waits
- * for LOGOUT_SUCCESS, and confirms again at the next server if a redirect or the end of the connection comes first. An
- * older server only closes the connection.
+ * for LOGOUT_SUCCESS, and confirms again at the next server if a redirect, silence or the end of the connection comes
+ * first. An older server only closes the connection.
  */
 import { isTemporary, type RefusalCode } from '@jwp/protocol'
 import type { LogProgress } from './log-progress.js'
@@ -12,33 +12,43 @@ import type { ServerSearch } from './server-search.js'
 export interface ClosingNeeds {
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'report' | 'send'>
-  readonly search: Pick<ServerSearch, 'isOnline'>
+  readonly search: Pick<ServerSearch, 'isOnline' | 'leave'>
   readonly own: Pick<OwnMessages, 'isSettled'>
   readonly progress: Pick<LogProgress, 'confirm' | 'hasHandled'>
   readonly stop: () => void
 }
 
 const confirmWithinMs = 5_000
+/** A server that takes longer may have stalled, and this leaves time for another. */
+const answerWithinMs = 2_000
 const refusals = ['LOGIN_FAILED', 'REGISTER_FAILED', 'AUTHENTICATION_FAIL', 'INVALID_MESSAGE']
 
 export class Closing {
   isOn = false
   /** LOGOUT was sent on this connection. */
   hasLoggedOut = false
-  deadlineMs: number | undefined
+  #untilMs: number | undefined
+  #loggedOutMs = 0
 
   constructor(private readonly needs: ClosingNeeds) {}
+
+  get deadlineMs(): number | undefined {
+    if (this.#untilMs === undefined || !this.hasLoggedOut) return this.#untilMs
+    return Math.min(this.#untilMs, this.#loggedOutMs + answerWithinMs)
+  }
 
   /** Call whenever its own messages may be settled, after a login, and at the deadline. */
   advance(): void {
     const { time, outbox, search, own, progress, stop } = this.needs
     if (!this.isOn || !own.isSettled) return
-    this.deadlineMs ??= time.nowMs + confirmWithinMs
-    if (!progress.hasHandled) return stop()
-    if (time.nowMs < this.deadlineMs) return search.isOnline ? this.logOut() : undefined
-    const info = `no server confirmed the close within ${confirmWithinMs} ms: the last handled messages may come again`
-    outbox.report({ event: 'warning', info })
-    stop()
+    this.#untilMs ??= time.nowMs + confirmWithinMs
+    if (!progress.hasHandled) stop()
+    else if (time.nowMs >= this.#untilMs) {
+      const info = `no server confirmed the close within ${confirmWithinMs} ms: the last handled messages may come again`
+      outbox.report({ event: 'warning', info })
+      stop()
+    } else if (time.nowMs >= this.deadlineMs!) search.leave('it did not confirm the logout')
+    else if (search.isOnline) this.logOut()
   }
 
   /** A command after LOGOUT. After a final refusal, no other server would take the confirmation. */
@@ -49,6 +59,7 @@ export class Closing {
   logOut(): void {
     if (this.hasLoggedOut) return
     this.hasLoggedOut = true
+    this.#loggedOutMs = this.needs.time.nowMs
     this.needs.progress.confirm()
     this.needs.outbox.send({ command: 'LOGOUT' })
   }

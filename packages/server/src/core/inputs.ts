@@ -66,8 +66,11 @@ export type ServerInput =
   | { readonly type: 'calendar'; readonly unixMs: number }
 
   // Clients
-  /** Logs an empty first entry of this publisher, so that all servers know it until it expires. */
-  | { readonly type: 'record-publisher'; readonly publisher: PublisherId }
+  /**
+   * Logs a first entry of this publisher, so that all servers know it until it expires. It counts for the user of the
+   * session `beside`.
+   */
+  | { readonly type: 'record-publisher'; readonly publisher: PublisherId; readonly beside?: PublisherId }
   /** From an adapter that decodes in the shell. */
   | { readonly type: 'client-command'; readonly client: ClientId; readonly command: Decoded<Command> }
   /** An unparsable line; `info` is the protocol's error text. */

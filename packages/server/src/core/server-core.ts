@@ -230,7 +230,10 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'client-ended':
         return components.clients.ended(input.client)
       case 'record-publisher':
-        return components.messageNumbers.recordPublisher(input.publisher)
+        return components.messageNumbers.recordPublisher(
+          input.publisher,
+          input.beside && components.publisherOwners.ownerOf(input.beside),
+        )
       case 'client-blocked':
         return components.streams.blocked(input.client)
       case 'client-drained':

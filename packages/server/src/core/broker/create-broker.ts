@@ -109,6 +109,7 @@ export function createBroker(
   const directory: Directory = new Directory({
     platform,
     amendments,
+    clusterLevel,
     onRegistered: (outcome) => registration.applied(outcome),
   })
   const presence: Presence = new Presence({
@@ -411,6 +412,7 @@ export function createBroker(
       removals: new Removals(base),
       users: new Users(base),
       messageNumbers: numbers,
+      publisherOwners,
     },
   }
 }

@@ -21,7 +21,8 @@ import {
   type StoredTable,
   type TableProjection,
 } from '../common/projection.js'
-import { outsideUser } from './outside-user.js'
+import { levelFive } from '../common/level-five.js'
+import { outsideAccount, outsideUser } from './outside-user.js'
 import { registrationIn } from './registration-in.js'
 
 /** `salt` and `verifier` belong to the current password. */
@@ -41,6 +42,7 @@ export interface RegisterOutcome {
 export interface DirectoryNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
   readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'rowOf' | 'changeAt'>
+  readonly clusterLevel: { readonly inLog: number }
   readonly onRegistered: (outcome: RegisterOutcome) => void
 }
 
@@ -127,9 +129,10 @@ export class Directory implements TableProjection {
     const body = entry.kind === 'register' ? registrationIn(entry, platform) : undefined
     if (body === undefined) return
     this.#freeIfDeleted(body.username, index)
-    const owner = this.#users.get(body.username)
     // The publisher may not have known of the deletion yet.
     const isDeleted = amendments.isDeleted(body)
+    if (!isDeleted) this.#freeIfExternal(body, index)
+    const owner = this.#users.get(body.username)
     if (owner === undefined && !isDeleted) {
       this.#users.set(body.username, registeredAt(index, body))
       if (amendments.deletedOf(body.username).length > 0) this.#freed = { index, username: body.username }
@@ -214,7 +217,18 @@ export class Directory implements TableProjection {
 
   #freeIfDeleted(username: string, index: LogIndex): void {
     const user = this.#users.get(username)
-    if (user === undefined || !this.needs.amendments.isDeleted(user)) return
+    if (user !== undefined && this.needs.amendments.isDeleted(user)) this.#free(user, index)
+  }
+
+  /** An external user that has taken a deleted name gives way to an account. Feature level 5. */
+  #freeIfExternal(body: RegisterBody, index: LogIndex): void {
+    const user = this.#users.get(body.username)
+    if (user === undefined || accountOf(user) !== outsideAccount || accountOf(body) === outsideAccount) return
+    if (this.needs.clusterLevel.inLog >= levelFive) this.#free(user, index)
+  }
+
+  #free(user: Registered, index: LogIndex): void {
+    const { username } = user
     this.#users.delete(username)
     this.#gone.push({ index, user })
     this.#freed = { index, username }

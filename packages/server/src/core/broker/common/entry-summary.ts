@@ -48,7 +48,7 @@ export function operatorActionIn(
   platform: Pick<Platform, 'decodeUtf8'>,
 ): OperatorAction | undefined {
   const { kind, body } = entry
-  // A barrier describes a removal that the following entries carry out. Older servers ignore its body.
+  // A barrier describes a change that the following entries carry out. Older servers ignore its body.
   if (kind === 'barrier' ? body.length === 0 : !operatorKinds.has(kind)) return undefined
   try {
     const value: unknown = JSON.parse(platform.decodeUtf8(body))

@@ -18,6 +18,7 @@ import {
   outsideUser,
   type AccountOwner,
 } from '../accounts/outside-user.js'
+import type { OperatorAction } from '../common/entry-summary.js'
 import { levelFive } from '../common/level-five.js'
 import type { Logins } from '../logins/create-logins.js'
 
@@ -38,7 +39,7 @@ export class AccountChanges {
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: AccountChange): void {
     const { username } = change
-    if (change.does === 'add') return this.#add(request, username, change.secret)
+    if (change.does === 'add') return this.#add(request, change)
     const user = this.needs.directory.find(username) ?? this.#withoutAccount(change)
     const whyNot =
       this.needs.levelGate.whyNot('account') ??
@@ -53,22 +54,26 @@ export class AccountChanges {
     this.needs.ownEntries.publishJson('account', change)
   }
 
-  #add(request: number, username: string, secret: string): void {
-    const { directory, jobs, registration, outbox } = this.needs
+  #add(request: number, { username, secret, by }: Extract<AccountChange, { secret: string }>): void {
+    const { directory, jobs, registration, outbox, levelGate, ownEntries } = this.needs
     const taken = `${username} is already registered`
     const badName =
       utf8Length(username) > maxUsernameBytes
         ? `has more than ${maxUsernameBytes} bytes`
         : whyNoName(username)
-    if (directory.find(username)?.account === outsideAccount)
-      return this.#refuse(request, keptElsewhere(username))
-    if (username === anonymous || directory.find(username) !== undefined) return this.#refuse(request, taken)
+    const owner = directory.find(username)
+    const isExternal = owner?.account === outsideAccount
+    if (username === anonymous || (owner !== undefined && !isExternal)) return this.#refuse(request, taken)
     const whyNot = badName === undefined ? whyNoSecret(secret) : `${username} ${badName}`
     if (whyNot !== undefined) return this.#refuse(request, whyNot)
     jobs.hashSecret(secret, undefined, (result) => {
       if (result.type !== 'secret-hashed')
         return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
+      const tooOld = isExternal ? levelGate.open(levelFive) : undefined
+      if (tooOld !== undefined) return this.#refuse(request, `${keptElsewhere(username)}: ${tooOld}`)
       const { salt, verifier } = result
+      // A registration does not name its operator.
+      ownEntries.publishJson('barrier', { by, says: `add ${username}` } satisfies OperatorAction)
       registration.enterAgain({ username, salt, verifier }, (index) => {
         if (directory.find(username)?.verifier === verifier)
           outbox.push({ type: 'answer-operator', request, index })

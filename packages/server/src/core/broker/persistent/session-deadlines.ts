@@ -88,7 +88,8 @@ export class SessionDeadlines {
   }
 
   #check(self: string): void {
-    const { time, options, log, persistent, sessionOperations, droppedBacklogs } = this.needs
+    const { time, options, log, persistent, sessionOperations, droppedBacklogs, directory } = this.needs
+    const isBanned = (username: string): boolean => directory.banOf(username) !== undefined
     this.#dueMs = Infinity
     const lost = this.#lostServers(self)
     let counted = 0
@@ -115,23 +116,17 @@ export class SessionDeadlines {
           this.#pending = sessionOperations.add({ does: 'expire', key, stamp: row.stamp })
         }
       }
-      // A new connection publishes the will of the one before.
-      if (isConnected) continue
+      // A new connection publishes the will of the one before. A ban must also end one whose server is lost.
+      if (isConnected && !isBanned(row.username)) continue
       for (const [stamp, will] of persistent.all(key, 'w')) {
-        if (this.#isRemoved(will.author?.username ?? persistent.takenBy(key)!.owner))
-          this.#end(key, Number(stamp))
+        const username = will.author?.username ?? persistent.takenBy(key)!.owner
+        if (isBanned(username) || directory.isFree(username)) this.#end(key, Number(stamp), row?.expiryMs)
         else if (will.dueAt !== undefined && this.#isDue(this.#deadlines.of(will, will.dueAt))) {
           const published = this.needs.publishing.publishWill(will)
           if (this.#pending.n !== Infinity) this.#pending = published
         }
       }
     }
-  }
-
-  /** The user is banned or deleted, and so publishes no will. */
-  #isRemoved(username: string): boolean {
-    const { directory } = this.needs
-    return directory.banOf(username) !== undefined || directory.isFree(username)
   }
 
   #remove(key: string, stamp: number): void {
@@ -141,13 +136,13 @@ export class SessionDeadlines {
     this.#pending = sessionOperations.add({ does: 'expire', key, stamp })
   }
 
-  /** Drops the will of this connection. If it is still connected, its session ends too. */
-  #end(key: string, stamp: number): void {
+  /** Drops the will of this connection. If it is still connected, it ends too. */
+  #end(key: string, stamp: number, expiryMs = 0): void {
     this.#pending = this.needs.sessionOperations.add({
       does: 'end',
       key,
       stamp,
-      expiryMs: 0,
+      expiryMs,
       keepsWill: false,
     })
   }

@@ -65,9 +65,13 @@ export class MessageNumbers {
     return this.needs.log.has(publisher, 1) || this.needs.queue.has(publisher, 1)
   }
 
-  recordPublisher(publisher: PublisherId): void {
+  /** It belongs to a message that is already published, so it is counted but never refused. */
+  recordPublisher(publisher: PublisherId, user: string | undefined): void {
     if (this.hasPublisher(publisher)) return
-    this.needs.uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body: withdrawn.body }))
+    const { quotas, platform, uplink } = this.needs
+    if (user !== undefined) quotas.publishers.claim(publisher, user, 1)
+    const body = user === undefined ? withdrawn.body : platform.encodeUtf8(JSON.stringify({ user }))
+    uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body }))
   }
 
   /** Whether a batch that starts with this id may take the fast path. A session's first message needs room. */

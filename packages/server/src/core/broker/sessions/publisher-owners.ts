@@ -8,6 +8,7 @@ import {
   maxUsernameBytes,
   pair,
   publisherShape,
+  record,
   text,
   type LogEntry,
   type LogIndex,
@@ -34,6 +35,8 @@ export const publisherOwnersTable = keyedTable<string>('publisher-owners', userS
 const maxPerEntry = 1_000
 /** The body of a `keep` entry that names owners. One that renews sessions lists only their ids. */
 const ownersShape = list(pair(publisherShape, userShape), maxPerEntry)
+/** A first entry that is no message may name its user. */
+const firstBarrierShape = record({ user: userShape })
 /** Below this share of the quota, unknown owners leave the reserve almost whole, and cost no entries. */
 const storedFromShare = 1 / 16
 
@@ -47,6 +50,8 @@ export class PublisherOwners extends KeyedTable<string> {
   /** Those of them that this server has admitted and not yet logged. */
   readonly #toLog = new Set<PublisherId>()
   #isLogging = false
+  /** Each run of a server is a publisher too. Clients cannot add those, so they take no room. */
+  readonly #servers = new Set<PublisherId>()
   readonly #usage = new Usage()
 
   constructor(private readonly needs: PublisherOwnersNeeds) {
@@ -54,8 +59,10 @@ export class PublisherOwners extends KeyedTable<string> {
   }
 
   get usage(): Usage {
-    const known = this.rows.size + this.#unstored.size
-    this.#usage.set(unknownOwner, Math.max(0, this.needs.sessions.publisherCount - known))
+    const { sessions } = this.needs
+    for (const server of this.#servers) if (sessions.appliedNumber(server) === 0) this.#servers.delete(server)
+    const known = this.rows.size + this.#unstored.size + this.#servers.size
+    this.#usage.set(unknownOwner, Math.max(0, sessions.publisherCount - known))
     return this.#usage
   }
 
@@ -67,7 +74,7 @@ export class PublisherOwners extends KeyedTable<string> {
         return sessions.publisherCount > 0.75 * quota().limit
       },
       isSurplus: (publisher) => {
-        const user = this.#ownerOf(publisher) ?? unknownOwner
+        const user = this.ownerOf(publisher) ?? unknownOwner
         return (
           isSessionPublisher(publisher) &&
           this.usage.of(user) > quota().limit / 16 &&
@@ -83,7 +90,10 @@ export class PublisherOwners extends KeyedTable<string> {
 
   apply(entry: LogEntry, index: LogIndex): void {
     const { log, sessions, clusterLevel, platform } = this.needs
-    if (entry.n === 1) this.#began(entry.publisher, unknownOwner)
+    if (entry.n === 1) {
+      const named = entry.kind === 'barrier' ? bodyOf(entry, firstBarrierShape, platform) : undefined
+      this.#began(entry.publisher, named?.user ?? unknownOwner)
+    }
     if (entry.kind === 'keep' && clusterLevel.inLog >= levelFive)
       for (const [publisher, user] of bodyOf(entry, ownersShape, platform) ?? [])
         if (sessions.appliedNumber(publisher) > 0) this.put(index, publisher, user)
@@ -100,6 +110,8 @@ export class PublisherOwners extends KeyedTable<string> {
 
   override restart(restart: Restart): void {
     super.restart(restart)
+    for (const [publisher] of restart.base.marks)
+      if (!isSessionPublisher(publisher)) this.#servers.add(publisher)
     this.#forgetGone(this.#unstored.keys())
   }
 
@@ -135,16 +147,16 @@ export class PublisherOwners extends KeyedTable<string> {
       this.#remember(publisher, before)
   }
 
-  #ownerOf(publisher: PublisherId): string | undefined {
+  ownerOf(publisher: PublisherId): string | undefined {
     return this.rows.get(publisher) ?? this.#unstored.get(publisher)
   }
 
   /** @param named by its first entry; only the server that admitted a withdrawal knows whose it is */
   #began(publisher: PublisherId, named: string): void {
+    if (!isSessionPublisher(publisher)) return void this.#servers.add(publisher)
     const admitted = this.#usage.settle(publisher)
     const user = admitted ?? named
-    if (user === unknownOwner || !isSessionPublisher(publisher) || this.#ownerOf(publisher) !== undefined)
-      return
+    if (user === unknownOwner || this.ownerOf(publisher) !== undefined) return
     this.#remember(publisher, user)
     if (admitted !== undefined) this.#toLog.add(publisher)
   }

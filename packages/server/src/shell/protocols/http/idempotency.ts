@@ -51,7 +51,7 @@ export function isSameMessage(
   const logged = { line: entry.body, topic: entry.topic, isRetained: entry.retain !== undefined }
   if (fingerprintOf(publisher, logged) !== fingerprint) return false
   // Logs an empty first entry of this publisher, unless there is one.
-  needs.handle({ type: 'record-publisher', publisher: fingerprint })
+  needs.handle({ type: 'record-publisher', publisher: fingerprint, beside: publisher })
   return true
 }
 
