@@ -139,11 +139,15 @@ export class DurableCursors {
       else if (served.get(filter) === 'implied' && !positions.has(filter)) positions.set(filter, index)
     if (positions.size === 0) return index
     const known = this.#known(client)
+    // The table ignores a release behind the device's cursor, and later confirmations would not repeat it.
+    const staysHeld = (filter: string, after: LogIndex): boolean =>
+      row?.held?.includes(filter) === true && after < row.cursor
     const changes = [...positions]
       .map(([filter, after]): Cursor => ({
         filter,
         after: Math.max(after, handledByOthers(row, filter)),
-        isHeld: after < index || (isShared(row) && known.get(filter)?.isHeld === true),
+        isHeld:
+          after < index || staysHeld(filter, after) || (isShared(row) && known.get(filter)?.isHeld === true),
       }))
       .filter(({ filter, after, isHeld }) => {
         const before = known.get(filter)
