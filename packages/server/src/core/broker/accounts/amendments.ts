@@ -46,6 +46,7 @@ export class Amendments implements TableProjection {
   readonly #table = new UndoMap<string, AccountRow>((_key, row, before) => this.#written(before, row))
   /** Deleted accounts by user name, oldest first. */
   readonly #deleted = new Map<string, string[]>()
+  readonly #everBanned = new Set<string>()
   #lastChange: { readonly index: LogIndex; readonly body: AccountBody } | undefined
 
   constructor(private readonly needs: Pick<CommonParts, 'platform'>) {}
@@ -65,6 +66,11 @@ export class Amendments implements TableProjection {
 
   isDeleted(registration: RegisterBody): boolean {
     return this.of(registration)?.isDeleted === true
+  }
+
+  /** A quick test for loops over many users. False: no row has a ban for this name. */
+  mayBeBanned(username: string): boolean {
+    return this.#everBanned.has(username)
   }
 
   deletedOf(username: string): readonly string[] {
@@ -138,6 +144,7 @@ export class Amendments implements TableProjection {
   /** At least one of the two is defined. */
   #written(old: AccountRow | undefined, row: AccountRow | undefined): void {
     const { username, account } = (row ?? old)!
+    if (row?.ban !== undefined) this.#everBanned.add(username)
     if (old?.isDeleted === row?.isDeleted) return
     const others = this.deletedOf(username).filter((each) => each !== account)
     const deleted = row?.isDeleted === true ? [...others, account].slice(-maxDeletedPerName) : others

@@ -41,7 +41,10 @@ export interface RegisterOutcome {
 
 export interface DirectoryNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
-  readonly amendments: Pick<Amendments, 'deletedOf' | 'isDeleted' | 'of' | 'rowOf' | 'changeAt'>
+  readonly amendments: Pick<
+    Amendments,
+    'deletedOf' | 'isDeleted' | 'mayBeBanned' | 'of' | 'rowOf' | 'changeAt'
+  >
   readonly clusterLevel: { readonly inLog: number }
   readonly onRegistered: (outcome: RegisterOutcome) => void
 }
@@ -99,6 +102,7 @@ export class Directory implements TableProjection {
   /** The ban of the name's account, or of the name itself, which outlasts accounts. */
   banOf(username: string): BanWord | undefined {
     const { amendments } = this.needs
+    if (!amendments.mayBeBanned(username)) return undefined
     const user = this.#users.get(username)
     return banOf(user && amendments.of(user)) ?? outsideUser(username, amendments).ban
   }
