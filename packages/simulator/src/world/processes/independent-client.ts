@@ -169,6 +169,7 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'ONLINE':
       case 'REGISTER_SUCCESS':
       case 'REGISTER_FAILED':
+      case 'LOGOUT_SUCCESS':
       case 'PASSWD_SUCCESS':
       case 'PASSWD_FAILED':
       case 'CONSUMING':
