@@ -179,8 +179,9 @@ test.serial('the library and the commands switch to a renewed certificate at the
   const warning = new Promise((resolve) => lamp.once('warning', resolve))
   await network.kill('a')
   t.regex(JSON.stringify(await warning), /previous TLS settings stay in use/)
+  const back = new Promise((resolve) => lamp.once('connected', resolve))
   await network.startServer('a', undefined, flags)
-  await eventually('it is back', async () => (await network.status('a'))?.clients === 1)
+  await back
 })
 
 test.serial('a login ends with its intermediate CA, and the log names expired certificates', async (t) => {
