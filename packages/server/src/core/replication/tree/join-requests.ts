@@ -153,11 +153,12 @@ export class JoinRequests {
 
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
-    const { merging, log, origins, host } = this.needs
+    const { merging, log, origins, host, strict } = this.needs
     if (merging.isMerging) return refuse('busy')
     const ranked = { ...requester, origin: originIn(requester) }
-    // As our child, an orphan of an older cluster would have its log replaced by ours.
-    if (!requester.root && origins.senior(ranked) === 'they') return refuse('senior')
+    // As our child, an orphan of an older cluster would have its log replaced by ours. In strict mode, its log
+    // can only be an uncommitted first term that the founder lost in a crash.
+    if (strict === undefined && !requester.root && origins.senior(ranked) === 'they') return refuse('senior')
     if (requester.root && merging.weAreJuniorTo(ranked)) {
       const ranksByLength = requester.origin === undefined && origins.senior(ranked) === 'they'
       if (address !== undefined) merging.askToMerge(address, ranksByLength)
