@@ -32,6 +32,8 @@ interface Part {
   readonly removedReliable?: readonly (readonly [topic: string, LogIndex])[] | undefined
   readonly untracked: Timestamp
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
+  /** The ranges whose messages the skip at each index stands for. Older servers ignore it. */
+  readonly skipOrigins?: readonly (readonly [LogIndex, readonly Range[]])[] | undefined
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
 
@@ -106,6 +108,7 @@ const part = record({
   removedReliable: maybe(list(pair(topic, count), maxRows)),
   untracked: count,
   skips: list(record({ index: count, publisher: text(352), from: count, to: count }), maxRows),
+  skipOrigins: maybe(list(pair(count, ranges), maxRows)),
   ages: list(pair(count, count), maxRows),
 })
 

@@ -121,7 +121,7 @@ test('removal marks travel with the range, and purged messages do not', (t) => {
   source.fill(0, base)
   source.archive.topics.markRemoved('busy', { index: 35, timestamp: 35 })
   source.archive.forgotten.merge([['', { index: 500, timestamp: 500 }]])
-  source.archive.addSkips([[ours, 7, asPublisherId('q'), 1, 4]])
+  source.archive.skips.add([[ours, 7, asPublisherId('q'), 1, 4]], [[ours, 7, [rangeOf(0, 5, theirs)]]])
   fresh.policies.purged = 15
   join(0, 1)
   run()
@@ -129,6 +129,7 @@ test('removal marks travel with the range, and purged messages do not', (t) => {
   t.like(fresh.archive.topics.all.get('busy'), { removedIndex: 35, removedTimestamp: 35 })
   t.deepEqual(fresh.archive.forgotten.rows, [['', { index: base, timestamp: base }]])
   t.is(fresh.losses.skippedIn([0, base]), 4)
+  t.deepEqual(fresh.archive.state.skipOrigins, [[ours, 7, [rangeOf(0, 5, theirs)]]])
 })
 
 test('a chunk that is damaged at the source is a gap until a server with an intact copy joins', (t) => {

@@ -22,7 +22,7 @@ function readerOf(request: Partial<ReadRequest> = {}): Reader {
     epochAt: () => epoch,
     activitiesBetween: (after: number, upTo: number) => upTo - after,
   }
-  const losses = new Losses(partial({ log, archive: { skips: [[epoch, 2, publisher, 1, 4]] } }))
+  const losses = new Losses(partial({ log, archive: { skips: { rows: [[epoch, 2, publisher, 1, 4]] } } }))
   const needs = { ...emptyHistory(log), log, losses }
   return new Reader(partial(needs), { filters: ['a'], broadcasts: false, start: 0, end: 10, ...request })
 }

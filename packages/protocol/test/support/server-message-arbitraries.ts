@@ -229,6 +229,7 @@ const part = fc.record({
     untracked: count,
   },
   skips: fc.array(fc.record({ index: count, publisher, from: count, to: count }), { maxLength: 3 }),
+  skipOrigins: fc.array(fc.tuple(count, ranges), { maxLength: 2 }),
   ages: fc.array(fc.tuple(count, count), { maxLength: 3 }),
 })
 

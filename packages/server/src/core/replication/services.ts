@@ -61,6 +61,7 @@ export type LogView = Pick<
   | 'runFrom'
   | 'runUpTo'
   | 'runsBetween'
+  | 'skipOriginAt'
   | 'skippedAt'
 >
 

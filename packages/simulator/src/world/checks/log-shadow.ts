@@ -201,7 +201,8 @@ export class LogShadow implements Observer {
 
 function shadowOf({ publisher, n, epoch, timestamp, kind, body, topic, retain }: LogEntry): ShadowEntry {
   const key = publisher === '' ? `marker ${epoch}` : entryKey(publisher, n)
-  const marks = (): [string, number][] => jsonOf(body) as [string, number][]
+  const marks = (): [string, number][] =>
+    (jsonOf(body) as unknown[]).filter(Array.isArray) as [string, number][]
   const skips = kind === 'skip' ? marks() : []
   const expires = kind === 'expire' ? marks() : []
   const registers = kind === 'register' ? (jsonOf(body) as RegisterBody) : undefined

@@ -54,7 +54,7 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'history that only one side had is not accounted for',
     file: 'server/dist/core/replication/log/snapshot-install.js',
-    from: 'this.#skipWhatOnlyWeHad(onlyOurs, living);',
+    from: 'this.#skipWhatOnlyWeHad(onlyOurs, living, origin);',
     to: '',
     in: 'both-sides-dropped-history.json',
   },

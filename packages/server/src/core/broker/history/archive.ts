@@ -1,5 +1,5 @@
 /** The messages that have left the log. Changes are staged here, and go to the store as one write. */
-import type { Epoch, LogIndex, LossStatus, PublisherId, Timestamp } from '@jwp/protocol'
+import type { LogIndex, LossStatus, Timestamp } from '@jwp/protocol'
 import type { LogView } from '../../replication/services.js'
 import { decodeSlices, type LooseChunk, type Slice } from './chunks.js'
 import { Damage, type DamageRow } from './damage.js'
@@ -7,11 +7,9 @@ import { Forgotten, type ForgottenRows, type NamedLosses } from './forgotten.js'
 import { MessageAges, type AgeMark } from './message-ages.js'
 import { union, within, without, type Range } from './ranges.js'
 import type { PolicyTable } from './rules.js'
+import { Skips, type Skip, type SkipOrigin } from './skips.js'
 import type { Batch, Chunk, HistoryStore, HistoryWrite } from './store.js'
 import { TopicRows } from './topic-rows.js'
-
-/** The entry at this position stands for these numbers, which only the other side of a partition had. */
-export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: PublisherId, from: number, to: number]
 
 export interface ArchiveState {
   readonly coverage: readonly Range[]
@@ -19,6 +17,7 @@ export interface ArchiveState {
   readonly forgotten: ForgottenRows
   /** Absent in what older releases wrote. */
   readonly tracked?: ForgottenRows
+  readonly skipOrigins?: readonly SkipOrigin[]
   readonly byName?: NamedLosses
   readonly damage?: readonly DamageRow[]
   /** For the operator, who should see them after a restart too. */
@@ -30,13 +29,12 @@ export interface ArchiveState {
 /** A scan has met a damaged chunk. Its range is no longer covered. */
 export class DamagedChunk extends Error {}
 
-const maxSkips = 10_000
-
 export class Archive {
   readonly topics: TopicRows
   readonly forgotten: Forgotten
   readonly ages = new MessageAges()
   readonly damage = new Damage()
+  readonly skips = new Skips()
   /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
   untracked: Timestamp = 0
   /** Changes whenever the chunks or the coverage do, except by appending to the end. */
@@ -49,7 +47,6 @@ export class Archive {
   readonly earlierLosses: readonly LossStatus[] = []
   /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
   #coverage: readonly Range[] = []
-  #skips: readonly Skip[] = []
   #staged: { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } | undefined
   /** The ranges of the write in progress. */
   #writing: readonly Range[] | undefined
@@ -66,7 +63,7 @@ export class Archive {
     const state = store.state() as ArchiveState | undefined
     if (state === undefined) return
     this.#coverage = state.coverage
-    this.#skips = state.skips
+    this.skips.add(state.skips, state.skipOrigins)
     this.untracked = state.untracked
     this.earlierLosses = state.losses ?? []
     this.damage.rows = state.damage ?? []
@@ -89,10 +86,6 @@ export class Archive {
     return end
   }
 
-  get skips(): readonly Skip[] {
-    return this.#skips
-  }
-
   /** Nothing may be added or deleted meanwhile. */
   get isWriting(): boolean {
     return this.#writing !== undefined || this.store.isLost === true
@@ -107,7 +100,8 @@ export class Archive {
     const { rows: forgotten, tracked, byName } = this.forgotten
     return {
       coverage,
-      skips,
+      skips: skips.rows,
+      skipOrigins: skips.origins,
       untracked,
       forgotten,
       tracked,
@@ -154,11 +148,6 @@ export class Archive {
     this.delete(chunk)
     this.#stage.add.push([rest, content])
     this.topics.added(rest)
-  }
-
-  addSkips(skips: readonly Skip[]): void {
-    const known = new Set(this.#skips.map(String))
-    this.#skips = [...this.#skips, ...skips.filter((skip) => !known.has(String(skip)))].slice(-maxSkips)
   }
 
   /** @throws DamagedChunk, unless the damage is known */

@@ -122,7 +122,12 @@ export class Archiver implements LogProjection {
 
   apply({ kind, epoch }: LogEntry, index: LogIndex): void {
     const { archive, log } = this.needs
-    if (kind === 'skip') archive.addSkips(log.skippedAt(index).map((skip) => [epoch, index, ...skip]))
+    if (kind !== 'skip') return
+    const origin = log.skipOriginAt(index)
+    archive.skips.add(
+      log.skippedAt(index).map((skip) => [epoch, index, ...skip]),
+      origin && [[epoch, index, rangesOf(origin.lineage, origin.after, Infinity)]],
+    )
   }
 
   truncateTo(): void {

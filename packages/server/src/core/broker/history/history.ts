@@ -9,7 +9,7 @@ import {
 } from '@jwp/protocol'
 import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
 import { DamagedChunk, type Archive } from './archive.js'
-import { cut, decodeSlices } from './chunks.js'
+import { decodeSlices } from './chunks.js'
 import { PolicyEnds } from './policy-ends.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
 import { clip, merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
@@ -166,7 +166,7 @@ export class History {
     const scans = [
       logTopics.scan(query),
       ...ours.map(scanOf),
-      ...theirs.map((range) => this.#unique(scanOf(range), range)),
+      ...theirs.map((range) => this.#unique(scanOf(range), range, isBackward)),
     ]
     try {
       archive.assertIntact()
@@ -223,22 +223,18 @@ export class History {
     return archive.store.isLost === true ? 0 : hole
   }
 
-  /**
-   * A merge appends the other side's messages to this log, or else logs a `skip` for their numbers. So of that side's
-   * archive, the skipped numbers are the ones that this log lacks. Expired publishers have no skip.
-   */
-  *#unique(scan: Iterable<Found>, { toTimestamp }: Range): Generator<Found> {
-    const { archive, options } = this.needs
-    const skips = archive.skips.filter(([epoch, index]) => this.#isOurs(epoch, index))
+  /** What only this range of another side has. Expired publishers have no skip. */
+  *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
+    const { archive, log, options } = this.needs
+    const ours = rangesOf(log.lineage, 0, Infinity)
+    const readable = [...archive.coverage, ...ours]
     const expiredUpTo = toTimestamp - options.limits.sessionLifetimeMs * ticksPerMs
     for (const item of scan) {
-      const { run, index } = item
-      if (run === undefined || timestampOf(item) <= expiredUpTo) yield item
-      else
-        for (const [, , publisher, from, to] of skips) {
-          const [start, end] = [run.countUpTo(from - 1), run.countUpTo(to)]
-          if (publisher === run.publisher && start < end) yield cut({ run, index }, start, end)
-        }
+      if (item.run === undefined || timestampOf(item) <= expiredUpTo) yield item
+      else {
+        const parts = archive.skips.uniqueIn(item, ours, readable)
+        yield* isBackward ? parts.reverse() : parts
+      }
     }
   }
 

@@ -92,7 +92,7 @@ export class Losses {
   /** The number of messages that `skip` entries in this interval stand for. */
   skippedIn([after, upTo]: Interval): number {
     const { archive, log } = this.needs
-    return archive.skips
+    return archive.skips.rows
       .filter(([epoch, index]) => index > after && index <= upTo && log.epochAt(index) === epoch)
       .reduce((sum, [, , , from, to]) => sum + Math.max(0, to - from + 1), 0)
   }

@@ -23,7 +23,7 @@ import { commonPrefix, cutLineage, epochNumber, lineageEnd, noPublisher } from '
 import type { LogCacheLimits, LogStore } from '../storage/log-store.js'
 import { ActivityCount } from './activity-count.js'
 import { LogCopy } from './log-copy.js'
-import { makesNumbersJump, PublisherNumbers } from './publisher-numbers.js'
+import { makesNumbersJump, PublisherNumbers, type DroppedBranch } from './publisher-numbers.js'
 import { sizeOfRun } from './run-size.js'
 import { TieredRuns } from './tiered-runs.js'
 
@@ -295,6 +295,12 @@ export class Log {
   skippedAt(index: LogIndex): (readonly [PublisherId, number, number])[] {
     const entry = this.at(index)
     return entry?.kind === 'skip' ? this.#lastNumbers.skippedBy(entry, index) : []
+  }
+
+  /** Where the numbers were logged that the retained `skip` entry at `index` covers. */
+  skipOriginAt(index: LogIndex): DroppedBranch | undefined {
+    const entry = this.at(index)
+    return entry?.kind === 'skip' ? this.#lastNumbers.originOf(entry) : undefined
   }
 
   /** The publishers and numbers in a `skip` or an `expire` entry. */

@@ -14,6 +14,7 @@ import {
   EntryRun,
 } from '@jwp/protocol'
 import type { LogProjection } from './log-projection.js'
+import type { DroppedBranch } from './publisher-numbers.js'
 import type { TreeParts } from '../parts.js'
 
 /** At about 100 bytes per mark, this keeps an entry near the maximum activity size. */
@@ -69,11 +70,12 @@ export class OwnEntries implements LogProjection {
   }
 
   /** Covers gaps in publishers' numbers. Uses a fresh publisher id each time, since ours may have a gap too. */
-  skip(marks: readonly PublisherMark[]): void {
+  skip(marks: readonly PublisherMark[], origin?: DroppedBranch): void {
     const { self, platform, random, publish } = this.needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
       const publisher = asPublisherId(`${self.id}/${random.below(2 ** 31).toString(36)}`)
-      const body = platform.encodeUtf8(JSON.stringify(marks.slice(from, from + maxMarksPerEntry)))
+      const some = marks.slice(from, from + maxMarksPerEntry)
+      const body = platform.encodeUtf8(JSON.stringify(origin === undefined ? some : [...some, origin]))
       publish(EntryRun.of({ publisher, n: 1, kind: 'skip', body }))
     }
   }

@@ -4,6 +4,7 @@
  */
 import type {
   EntryRun,
+  Lineage,
   LogEntry,
   LogIndex,
   LogRun,
@@ -13,6 +14,12 @@ import type {
   PublisherMark,
 } from '@jwp/protocol'
 import { noPublisher } from '@jwp/protocol'
+
+/** The part of a replaced log that had left its retention: the terms of its entries after an index. */
+export interface DroppedBranch {
+  readonly after: LogIndex
+  readonly lineage: Lineage
+}
 
 export class PublisherNumbers {
   readonly #numbers = new Map<PublisherId, number>()
@@ -88,6 +95,11 @@ export class PublisherNumbers {
     return this.#listOf(entry).filter(isMark)
   }
 
+  /** Where the numbers of a `skip` entry were logged. Older releases neither write nor read it. */
+  originOf(entry: PendingEntry): DroppedBranch | undefined {
+    return this.#listOf(entry).find(isBranch)
+  }
+
   /** The publishers that a `keep` entry names. */
   keepsOf(entry: PendingEntry): PublisherId[] {
     return this.#listOf(entry).filter((name) => typeof name === 'string') as PublisherId[]
@@ -129,6 +141,12 @@ export class PublisherNumbers {
 /** Each such entry is stored as a run of its own. */
 export function makesNumbersJump({ kind }: EntryRun): boolean {
   return kind === 'skip' || kind === 'expire'
+}
+
+function isBranch(value: unknown): value is DroppedBranch {
+  const { after, lineage } = (value ?? {}) as Partial<Record<keyof DroppedBranch, unknown>>
+  // A term has the shape of a mark.
+  return Number.isSafeInteger(after) && Array.isArray(lineage) && lineage.every(isMark)
 }
 
 function isMark(value: unknown): value is PublisherMark {

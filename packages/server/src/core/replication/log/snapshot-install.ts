@@ -12,6 +12,7 @@ import {
 } from '@jwp/protocol'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { LogIntake } from './log-intake.js'
+import type { DroppedBranch } from './publisher-numbers.js'
 import { SnapshotIntake } from './snapshot-intake.js'
 import type { Snapshot } from './snapshot-parts.js'
 import type { Truncation } from './truncation.js'
@@ -23,6 +24,9 @@ export interface SnapshotInstallNeeds extends LogParts {
   readonly intake: Pick<LogIntake, 'acknowledgeAll'>
   readonly uplink: Pick<Uplink, 'again'>
 }
+
+/** Keeps a `skip` entry small. */
+const maxOriginTerms = 100
 
 export class SnapshotInstall implements TreeListener {
   #intake: SnapshotIntake
@@ -102,6 +106,9 @@ export class SnapshotInstall implements TreeListener {
     // What this server has dropped of the common part is lost to no server, even if its publisher is forgotten by
     // now.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
+    const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
+    const origin =
+      lineage.length > 0 && lineage.length <= maxOriginTerms ? { after: common, lineage } : undefined
     const republish = host.tables.beforeSnapshot()
     const commonWithRoot = Math.max(common, this.#common)
     projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore })
@@ -114,7 +121,7 @@ export class SnapshotInstall implements TreeListener {
       children.drop(child, 'this server replaces its log by a snapshot')
     this.#unqueueWhatIsIn(snapshot.index)
     projections.endRestart(snapshot.index)
-    this.#skipWhatOnlyWeHad(onlyOurs, living)
+    this.#skipWhatOnlyWeHad(onlyOurs, living, origin)
     republish()
     uplink.again(truncated)
   }
@@ -147,12 +154,13 @@ export class SnapshotInstall implements TreeListener {
   #skipWhatOnlyWeHad(
     dropped: ReadonlyMap<PublisherId, number>,
     living: ReadonlyMap<PublisherId, number>,
+    origin: DroppedBranch | undefined,
   ): void {
     const { log, ownEntries, outbox } = this.needs
     const isAhead = ([publisher, last]: PublisherMark): boolean => last > log.lastNumber(publisher)
     const lost = [...dropped].filter(isAhead)
     // A live publisher has come at least as far as what was dropped of it here.
-    ownEntries.skip([...new Map([...dropped, ...living])].filter(isAhead))
+    ownEntries.skip([...new Map([...dropped, ...living])].filter(isAhead), origin)
     if (lost.length === 0) return
     const count = lost.reduce((sum, [publisher, last]) => sum + last - log.lastNumber(publisher), 0)
     outbox.report({ event: 'history-lost', count, publishers: lost.length })

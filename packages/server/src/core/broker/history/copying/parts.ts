@@ -5,6 +5,7 @@ import { DamagedChunk, type Archive } from '../archive.js'
 import { chunkOf, cut, decodeSlices, lastOf, slicesAfter, type LooseChunk, type Slice } from '../chunks.js'
 import { later, origin, type Position } from '../forgotten.js'
 import { within, type Range } from '../ranges.js'
+import type { Skip, SkipOrigin } from '../skips.js'
 import type { Chunk } from '../store.js'
 import type { ArchiveParts } from '../archive-parts.js'
 
@@ -88,6 +89,11 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   }
   const { rows } = archive.forgotten
   const tracked = forgotten.tracked.slice(0, maxMarks)
+  const isInRange = ([epoch, index]: Skip | SkipOrigin): boolean =>
+    epoch === range.epoch && index > range.from && index <= range.to
+  const skipOrigins = archive.skips.origins
+    .filter(isInRange)
+    .map(([, index, ranges]) => [index, ranges] as const)
   return {
     range,
     removed,
@@ -96,9 +102,10 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
     ...(removedReliable.length > 0 && { removedReliable }),
     byName: forgotten.byName,
     untracked: Math.max(archive.untracked, others.timestamp),
-    skips: archive.skips
-      .filter(([epoch, index]) => epoch === range.epoch && index > range.from && index <= range.to)
+    skips: archive.skips.rows
+      .filter(isInRange)
       .map(([, index, publisher, from, to]) => ({ index, publisher, from, to })),
+    ...(skipOrigins.length > 0 && { skipOrigins }),
     ages: archive.ages.marks,
   }
 }
@@ -162,6 +169,9 @@ export function importPart(
     )
   archive.forgotten.merge(part.forgotten, part.tracked, end, part.byName)
   archive.untracked = Math.max(archive.untracked, Math.min(part.untracked, toTimestamp))
-  archive.addSkips(part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]))
+  archive.skips.add(
+    part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]),
+    part.skipOrigins?.map((origin) => [epoch, ...origin]),
+  )
   archive.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))
 }

@@ -1,0 +1,56 @@
+/** Which archived messages of the sides that rejoined belong to the history. */
+import { asEpoch, asPublisherId, LogRun, type Epoch } from '@jwp/protocol'
+import test from 'ava'
+import { rangesOf } from '#dist/core/broker/history/ranges.js'
+import { Skips, type Skip } from '#dist/core/broker/history/skips.js'
+
+const [a, b, c] = [asEpoch('1.a'), asEpoch('2.b'), asEpoch('2.c')]
+const p = asPublisherId('p')
+const logOf = (epoch: Epoch, last = 100) => rangesOf([[epoch, last]], 0, Infinity)
+const all = [a, b, c].flatMap((epoch) => logOf(epoch))
+
+/** Of the numbers 1 to 6, at indexes 11 to 16 of this epoch. The surviving log is `a`. */
+function shown(skips: Skips, epoch: Epoch, readable = all) {
+  const ends = Uint32Array.of(1, 2, 3, 4, 5, 6)
+  const slice = { run: new LogRun(p, 'activity', 1, new Uint8Array(6), 0, ends, epoch, 1, 't'), index: 11 }
+  return skips
+    .uniqueIn(slice, logOf(a), readable)
+    .map(({ run }) => `${run.firstN}-${run.lastN}`)
+    .join()
+}
+
+test('a message that two sides have archived is shown from the one that rejoined first', (t) => {
+  const skips = new Skips()
+  skips.add([[a, 50, p, 2, 3]], [[a, 50, logOf(b)]])
+  skips.add([[a, 60, p, 4, 6]], [[a, 60, logOf(c)]])
+  t.deepEqual([shown(skips, b), shown(skips, c)], ['2-3', '4-6'])
+  t.is(shown(skips, c, logOf(c)), '2-3,4-6', 'unless its archive is missing')
+})
+
+test('a skip stands for the sides that its own side had merged with', (t) => {
+  const skips = new Skips()
+  skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
+  skips.add([[b, 40, p, 5, 6]], [[b, 40, logOf(c)]])
+  t.is(shown(skips, c), '5-6')
+})
+
+test('a skip stands for a term only as far as its side had it', (t) => {
+  const skips = new Skips()
+  skips.add([[a, 50, p, 1, 6]], [[a, 50, [...logOf(b, 12), ...logOf(c)]]])
+  t.is(shown(skips, b), '1-2')
+})
+
+test('skips without an origin show each number once and in order, however they arrive', (t) => {
+  const skips = new Skips()
+  skips.add([[a, 60, p, 3, 5]])
+  skips.add([[a, 50, p, 1, 3]])
+  t.is(shown(skips, b), '1-3,4-5')
+})
+
+test('a message stays in the history when its skip is evicted', (t) => {
+  const skips = new Skips()
+  skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
+  skips.add(Array.from({ length: 10_000 }, (_, k): Skip => [a, 60, asPublisherId(`q${k}`), 1, 1]))
+  t.is(shown(skips, b), '1-6')
+  t.deepEqual(skips.origins, [])
+})
