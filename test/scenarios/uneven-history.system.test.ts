@@ -187,3 +187,28 @@ test('a drain waits until a new server has copied the jobs that only the drained
   t.is(await drain.ended, 0, drain.printed())
   t.deepEqual(await work(await connectTo(t, network, 'b'), count), numbers(count))
 })
+
+test('a drain warns if only the drained server still has some waiting jobs', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a', undefined, shortLog)
+  await network.startServer('b', 'a', [...shortLog, '--history-bytes', '200KiB'])
+  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
+  const producer = await connectTo(t, network, 'a')
+  await createGroup(producer)
+  const text = 'x'.repeat(5_000)
+  await Promise.all(numbers(500).map((n) => producer.send({ n, text }, { topic: 'jobs/a' })))
+  await until('b has evicted jobs', async () => (await network.status('b'))!.losses!.length > 0)
+  const drain = async (name: string, ...flags: string[]) => {
+    const command = network.start(`drain ${name} ${flags.join()}`, 0, [
+      'drain',
+      String(network.server(name).port),
+      ...flags,
+    ])
+    t.is(await command.ended, 0, command.printed())
+    return command.printed().match(/safe to stop|only copy/g)
+  }
+  t.deepEqual(await drain('b'), ['safe to stop'])
+  await drain('b', '--undo')
+  t.deepEqual(await drain('a'), ['only copy'])
+})

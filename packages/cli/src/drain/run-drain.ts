@@ -10,6 +10,7 @@ import { openLiveRegion } from '../terminal/live-region.js'
 import { counted } from '../terminal/readable-numbers.js'
 import { findServer, type NamedServer } from '../access/find-server.js'
 import { print, printJson } from '../terminal/print.js'
+import { mayHaveOnlyCopy } from './only-copy.js'
 
 export interface DrainSettings extends NamedServer {
   readonly exit: boolean
@@ -34,6 +35,13 @@ export async function runDrain(settings: DrainSettings): Promise<void> {
       ? printJson(begun)
       : print(`${visibleText(begun.server)} accepts clients and children again`)
   const { server } = await untilDrained(place, begun, settings)
+  const isNeeded = await mayHaveOnlyCopy(place, server, settings)
+  if (!settings.json)
+    print(visibleText(`${server} is drained${settings.exit || isNeeded ? '' : ': safe to stop'}`))
+  if (isNeeded)
+    process.stderr.write(
+      `warning: ${visibleText(server)} may have the only copy of pending messages, which the other servers have dropped (see jwp doctor). They are lost if it is away for longer than --history-wait, or has no --data\n`,
+    )
   if (!settings.exit) return
   await ask(place, { wish: 'leave' })
   await untilGone(place, server)
@@ -66,7 +74,6 @@ async function untilDrained(
       `${now.server} is not drained yet: ${inWords(now)}`,
       `draining continues; check with jwp drain ${settings.server}, or cancel with --undo`,
     )
-  if (!settings.json) print(visibleText(`${now.server} is drained${settings.exit ? '' : ': safe to stop'}`))
   return now
 }
 
