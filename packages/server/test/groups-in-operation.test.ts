@@ -337,3 +337,35 @@ test('missed jobs are recorded without a member, and the next member is told', (
   t.like(told(connect()(consume({ consumer: 1 }))), [{ total: missed, known: missed }])
   t.deepEqual(told(connect()(consume())), [])
 })
+
+test('a purge spares the dead letters of other topics that were too long to keep', (t) => {
+  const { lone, connect, send, dead, retry } = setUp({ limits: { retentionMs: 2_000 } })
+  const say = connect()
+  say(consume({ maxAttempts: 1, concurrency: 9 }))
+  const fail = (name: string, job: number) => {
+    send({ topic: `jobs/${name}/`.padEnd(510, 'a') }, name)
+    say(settle({ failed: [job] }))
+  }
+  fail('retried', 1)
+  retry()
+  say(settle({ done: [2] }))
+  for (const [k, name] of ['before', 'purged', 'after'].entries()) fail(name, k + 3)
+  lone.pass(10_000)
+  lone.turn(purge('jobs/purged/#'))
+  t.deepEqual(names(dead()), ['after', 'before'])
+  retry()
+  t.deepEqual(names(say()), ['after', 'before'])
+})
+
+test('a retry of dead letters runs no request that has timed out', (t) => {
+  const { lone, connect, send, retry, report } = setUp()
+  const say = connect()
+  say(consume({ transient: true, maxAttempts: 1, concurrency: 2 }))
+  send({ timeoutMs: 1_000 }, 'late')
+  send({ timeoutMs: 60_000 }, 'patient')
+  say(settle({ failed: [1, 2] }))
+  lone.pass(2_000)
+  retry()
+  t.deepEqual(names(say()), ['patient'])
+  t.like(report(), { lag: 0, inFlight: 1, missed: 0 })
+})

@@ -26,7 +26,15 @@ interface User {
   readonly username: string
 }
 
-const republished: readonly string[] = ['qos', 'props', 'in', 'raw'] satisfies (keyof MessageMeta)[]
+const republished: readonly string[] = [
+  'qos',
+  'props',
+  'in',
+  'raw',
+  'ttl',
+  'received',
+  'timeoutMs',
+] satisfies (keyof MessageMeta)[]
 
 export class MessageCodec {
   readonly #suffixes = new WeakMap<User, Uint8Array>()
@@ -59,14 +67,21 @@ export class MessageCodec {
   }
 
   /**
-   * The same message without its expiry, and without the marks by which a session's messages are judged.
-   * @param dead makes it a dead letter. One of the largest size has room for less.
+   * The same message without the marks by which a session's messages are judged.
+   * @param dead makes it a dead letter, which expires with its original. One of the largest size has room for less.
    */
   forRepublishing(body: Uint8Array, dead?: DeadLetter): Uint8Array {
     const all = Object.entries(stored.metaOf(body, this.platform))
     const meta: MessageMeta = Object.fromEntries(all.filter(([name]) => republished.includes(name)))
+    const expiry = dead !== undefined &&
+      meta.ttl !== undefined && {
+        received: Math.min(
+          meta.received ?? Infinity,
+          Math.floor(stored.unixMsOfTimestamp(dead.timestamp) / 1_000),
+        ),
+      }
     const build = (details: DeadLetter | undefined): Uint8Array | undefined =>
-      withMeta(body, { ...meta, ...(details && metaOfDeadLetter(details)) }, this.platform)
+      withMeta(body, { ...meta, ...expiry, ...(details && metaOfDeadLetter(details)) }, this.platform)
     return build(dead) ?? build(dead && { ...dead, error: '…' }) ?? build(undefined) ?? body
   }
 

@@ -1,15 +1,19 @@
 /**
  * A purge covers the dead letters up to its own timestamp. A purged job can still become one while the purge is on its
  * way, or on the other side of a partition. The root finds those in its log, and purges them too. So it does with
- * dead letters whose topic was too long to name the original's; earlier ones on that topic go with them.
+ * dead letters whose topic was too long to name the original's.
  */
-import type { LogIndex, PurgeBody, Timestamp } from '@jwp/protocol'
+import { filterMatches, type LogIndex, type LogRun, type PurgeBody, type Timestamp } from '@jwp/protocol'
+import type { Slice } from '../history/chunks.js'
 import type { GroupParts } from './parts.js'
+import { deadFilterOf } from './rows.js'
 
 export class LateDeadLetters {
   #purges = ''
   #deadRevision = 0
   #checkedUpTo = 0
+  /** Its own purges. Until they are applied, it would find the same dead letters again. */
+  #unapplied = 0
 
   constructor(private readonly needs: GroupParts) {}
 
@@ -17,6 +21,7 @@ export class LateDeadLetters {
   purge(): void {
     const { policies, groups, log, commit, ownEntries } = this.needs
     const purges = `${policies.version} ${log.lastEpoch}`
+    if (this.#unapplied > 0) return
     if (purges === this.#purges && groups.deadRevision === this.#deadRevision) return
     const late = new Map<string, Timestamp>()
     const isNew = purges !== this.#purges
@@ -25,21 +30,51 @@ export class LateDeadLetters {
     this.#purges = purges
     this.#deadRevision = groups.deadRevision
     this.#checkedUpTo = commit.applied
-    for (const [filter, before] of late)
-      ownEntries.publishJson('purge', { filter, before } satisfies PurgeBody)
+    for (const [filter, before] of late) {
+      this.#republishOthers(filter, before)
+      this.#unapplied++
+      ownEntries.publishJson('purge', { filter, before } satisfies PurgeBody, () => this.#unapplied--)
+    }
   }
 
   /** @param late gets the newest timestamp of a purged job's dead letter, by topic */
   #find(late: Map<string, Timestamp>, filter: string, start: LogIndex, end: LogIndex): void {
-    const { policies, codec, openReader } = this.needs
-    const reader = openReader({ filters: [filter], broadcasts: false, start, end, asks: 'none' })
-    for (let slice; (slice = reader.next({ bytes: Infinity }, Infinity));) {
-      const { run } = slice
-      for (let k = 0; k < run.count; k++) {
-        const original = codec.deadLetterOf(run.bodyAt(k))
-        if (original !== undefined && original.timestamp <= policies.purgedUpTo(original.topic))
-          late.set(run.topic!, run.firstTimestamp + k)
-      }
+    for (const { run } of this.#letters(filter, start, end))
+      if (this.#isPurged(run)) late.set(run.topic!, run.firstTimestamp)
+  }
+
+  /** A purge takes the topic's earlier dead letters along. Those that have been run again are no longer needed. */
+  #republishOthers(topic: string, before: Timestamp): void {
+    const { groups, commit, ownEntries } = this.needs
+    const named = [...groups.all.values()].filter(
+      ({ row }) => row.maxAttempts > 0 && filterMatches(deadFilterOf(row), topic),
+    )
+    const retriedUpTo = Math.max(0, ...named.map(({ row }) => row.deadCursor ?? 0))
+    const leased = new Set(
+      named.flatMap(({ leases }) => [...leases.values()].flatMap(({ indexes }) => indexes)),
+    )
+    for (const { run, index } of this.#letters(topic, 0, commit.applied)) {
+      if (run.firstTimestamp > before) return
+      if (!this.#isPurged(run) && (index > retriedUpTo || leased.has(index)))
+        ownEntries.publishActivity({ body: run.bodyAt(0), topic, retain: undefined })
     }
+  }
+
+  #isPurged(letter: LogRun): boolean {
+    const original = this.needs.codec.deadLetterOf(letter.bodyAt(0))
+    return original !== undefined && original.timestamp <= this.needs.policies.purgedUpTo(original.topic)
+  }
+
+  /** One message each. */
+  *#letters(filter: string, start: LogIndex, end: LogIndex): Generator<Slice> {
+    const reader = this.needs.openReader({
+      filters: [filter],
+      broadcasts: false,
+      start,
+      end,
+      asks: 'none',
+      includesExpired: true,
+    })
+    for (let slice; (slice = reader.next({ bytes: Infinity }, 1));) yield slice
   }
 }

@@ -1,5 +1,11 @@
 /** What a reader of the history cannot get from this server, so that no result is silently short. */
-import { filtersOverlap, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+import {
+  filtersOverlap,
+  isDeadLetterTopic,
+  isExactFilter,
+  type LogIndex,
+  type Timestamp,
+} from '@jwp/protocol'
 import type { Archive } from './archive.js'
 import { rangesOf, union, within, without, type Range } from './ranges.js'
 import type { PolicyTable } from './rules.js'
@@ -107,7 +113,7 @@ export class Losses {
     const { archive, policies, expected } = this.needs
     for (const { topic, removedTimestamp } of archive.topics.withRemovals) {
       if (removedTimestamp <= after || removedTimestamp <= selection.floorOf(topic)) continue
-      if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs)) return true
+      if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs, topic)) return true
     }
     const { holes } = this
     const lacking = [...archive.damage.narrowed(holes, selection), ...expected(holes)]
@@ -149,15 +155,20 @@ export class Losses {
   /** The same among the policies of this filter's topics; undefined: of broadcasts. */
   #oldestKeptOf(filter: string | undefined): Timestamp {
     const { policies } = this.needs
-    if (filter === undefined || isExactFilter(filter)) return this.#expiredUpTo(policies.of(filter)?.ageMs)
+    if (filter === undefined || isExactFilter(filter))
+      return this.#expiredUpTo(policies.of(filter)?.ageMs, filter)
     const others = policies.all().filter((policy) => filtersOverlap(filter, policy.filter))
     return Math.min(
-      ...[policies.covering(filter), ...others].map((policy) => this.#expiredUpTo(policy?.ageMs)),
+      ...[policies.covering(filter), ...others].map((policy) => this.#expiredUpTo(policy?.ageMs, filter)),
     )
   }
 
-  #expiredUpTo(ageMs = this.needs.options.limits.retentionMs): Timestamp {
-    return this.needs.archive.ages.olderThan(ageMs)
+  /** @param name a topic or filter. Without a policy, dead letters are kept like a backlog. */
+  #expiredUpTo(ageMs?: number, name = ''): Timestamp {
+    const { retentionMs, backlogMs } = this.needs.options.limits
+    return this.needs.archive.ages.olderThan(
+      ageMs ?? Math.max(retentionMs, isDeadLetterTopic(name) ? backlogMs : 0),
+    )
   }
 }
 
