@@ -51,6 +51,9 @@ export class HistoryCore {
         if (effect.type === 'mqtt-send') this.#packets.get(effect.client)?.push(...effect.packets)
         if (effect.type === 'report' && effect.event.event === 'warning')
           this.warnings.push(effect.event.info)
+        if (effect.type === 'hash-secret')
+          return [{ type: 'secret-hashed', job: effect.job, salt: 'a'.repeat(32), verifier: 'b'.repeat(64) }]
+        if (effect.type === 'check-secret') return [{ type: 'secret-checked', job: effect.job, ok: true }]
         if (effect.type !== 'store-history') return []
         this.store.write(effect.write)
         return [{ type: 'history-stored' }]

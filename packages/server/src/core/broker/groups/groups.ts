@@ -109,12 +109,14 @@ export class Groups extends GroupRows {
     return false
   }
 
-  /** As `PersistentSessions.pending`. Dead letters wait for an operator. */
+  /** The filters that wait for messages up to this index. Dead letters wait for an operator. */
   *pending(upTo: LogIndex): Generator<PendingFilter> {
     for (const { row, leases } of this.all.values()) {
-      let { cursor } = row
-      for (const { indexes } of leases.values()) cursor = Math.min(cursor, indexes[0]! - 1)
-      if (cursor < upTo) yield [row.filter, cursor, row.lifetime === 'shared' ? 'reliable' : 'all']
+      const leased = [...leases.values()].flatMap(({ indexes, isRevived }) =>
+        isRevived === true ? [] : indexes.filter((index) => index <= upTo),
+      )
+      if (leased.length > 0) yield [row.filter, leased.reduce((a, b) => Math.min(a, b)) - 1, leased]
+      if (row.cursor < upTo) yield [row.filter, row.cursor, row.lifetime === 'shared' ? 'reliable' : 'all']
       if (row.deadLetters > 0) yield [deadFilterOf(row), 0, 'all']
     }
   }

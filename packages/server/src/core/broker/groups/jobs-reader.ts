@@ -10,7 +10,7 @@ import {
 } from '@jwp/protocol'
 import { onlyReliable } from '../delivery/archived-backlog.js'
 import { isPastExpiry } from '../history/message-expiry.js'
-import type { Picked, Reader } from '../history/reader.js'
+import type { Picked, Reader, ReadRequest } from '../history/reader.js'
 import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'
 import type { HistoryParts } from '../history/parts.js'
 import { levelFive } from '../common/level-five.js'
@@ -76,11 +76,15 @@ export function readJobs(
   client?: ClientId,
 ): Picked | undefined {
   const end = Math.min(needs.log.base, indexes.at(-1) ?? 0)
-  const reader = openJobs(needs, isRevived ? deadLettersOf(row) : row, (indexes[0] ?? 1) - 1, end)
-  if (!isRevived) return reader.pick(indexes, client)
-  // A worker needs permission for the original, not for its dead letter.
-  const found = reader.pick(indexes)
-  if (found === undefined) return undefined
+  const pick = (asks: Asks): Picked | undefined => {
+    const reader = openJobs(needs, isRevived ? deadLettersOf(row) : row, (indexes[0] ?? 1) - 1, end, asks)
+    // A worker needs permission for the original, not for its dead letter.
+    return reader.pick(indexes, isRevived ? undefined : client)
+  }
+  // The finished jobs around a lease may be gone, which is no reason to wait for other servers.
+  const local = pick('none')
+  const found = local !== undefined && [...local.missing.values()].includes('lacked') ? pick('known') : local
+  if (found === undefined || !isRevived) return found
   const picked: Picked = { slices: [], missing: found.missing }
   for (const { run: dead, index } of found.slices) {
     const run = originalOf(needs, dead)
@@ -107,6 +111,7 @@ export function hasExpired(
   return needs.log.lastTimestamp > run.firstTimestamp + k + timeoutMs * ticksPerMs
 }
 
+type Asks = NonNullable<ReadRequest['asks']>
 type Source = Pick<GroupRow, 'filter' | 'lifetime'>
 
 export const deadLettersOf = (row: Pick<GroupRow, 'name'>): Source => ({
@@ -120,11 +125,12 @@ export const openJobs = (
   { filter, lifetime }: Source,
   start: LogIndex,
   end: LogIndex,
+  asks: Asks = 'known',
 ): Reader =>
   openReader({
     ...{ filters: [filter], broadcasts: false, start, end, ignoresSkips: true, includesExpired: true },
     ...(lifetime === 'shared' && onlyReliable([filter])),
-    asks: 'known',
+    asks,
   })
 
 const originalTopicOf = ({ codec }: HistoryParts, run: LogRun, k: number): string =>

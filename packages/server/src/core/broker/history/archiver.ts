@@ -9,6 +9,7 @@ import { Eviction } from './eviction.js'
 import { Expiry, type ExpiryNeeds } from './expiry.js'
 import type { Losses } from './losses.js'
 import { MemoryHistoryStore } from './memory-store.js'
+import { PendingFilters } from './pending-filters.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
 import { amountOf, Removals } from './removals.js'
 import { Rules, type Span } from './rules.js'
@@ -31,6 +32,7 @@ export class Archiver implements LogProjection {
   readonly #removals: Removals
   readonly #eviction: Eviction
   readonly #expiry: Expiry
+  readonly #durable = new PendingFilters()
   /** The holes that the operator has been told of. */
   #reported: readonly Range[] = []
   #nextHolesMs = 0
@@ -171,8 +173,7 @@ export class Archiver implements LogProjection {
     const holes = without(losses.unfilled, this.#reported)
     if (holes.length === 0) return
     this.#reported = [...this.#reported, ...holes]
-    let cursor = Infinity
-    for (const { all, reliable } of this.#rules().durable.values()) cursor = Math.min(cursor, all, reliable)
+    const cursor = this.#rules().durable.oldestCursor
     for (const hole of holes) {
       const isDamaged = within([hole], archive.damagedRanges).length > 0
       const kind = cursor < hole.to ? 'pending' : 'history'
@@ -194,8 +195,8 @@ export class Archiver implements LogProjection {
     // Messages that are being archived would count twice.
     const endOf = (policy: RetentionPolicy): Timestamp =>
       old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
-    const rules = new Rules(this.needs, archive.ages, endOf, end, old)
-    archive.forgotten.trackOnly(rules.durable)
+    const rules = new Rules(this.needs, archive.ages, this.#durable, endOf, end, old)
+    archive.forgotten.trackOnly(this.#durable)
     return rules
   }
 
@@ -248,20 +249,22 @@ export class Archiver implements LogProjection {
     const span: Span = { first: slices[0]!.index, index: lastOf(last), timestamp: last.run.lastTimestamp }
     const reliable = rules.reliableOf(slices)
     const [all, some] = [amountOf(slices), amountOf(reliable)]
-    const kept = { all: slices, reliable, none: [] }[rules.keeps(topic, span, newer)]
+    const keeps = rules.keeps(topic, span, newer)
+    const kept = keeps === 'some' ? rules.wantedOf(topic, span, slices) : keeps === 'all' ? slices : []
     const cause = kept.length === 0 ? undefined : whyNot(topic, some.count > 0)
-    if (kept.length === 0 || cause !== undefined) {
+    if (keeps === 'none' || cause !== undefined) {
       this.#removals.removed(topic, span, all.count, some, rules, cause)
       return undefined
     }
-    const isMixed = some.count < all.count
-    if (isMixed && kept === reliable)
-      this.#removals.removed(topic, span, all.count - some.count, amountOf([]), rules)
+    const { count } = amountOf(kept)
+    if (count < all.count) this.#removals.thinned(topic, span, all.count - count, rules)
+    if (count === 0) return undefined
     const [chunk, content] = chunkOf(kept)
+    const reliableKept = count < all.count ? amountOf(rules.reliableOf(kept)).count : some.count
     return [
       chunk,
       content,
-      !isMixed || kept === reliable ? 'reliable' : some.count === 0 ? 'unreliable' : undefined,
+      reliableKept === count ? 'reliable' : reliableKept === 0 ? 'unreliable' : undefined,
     ]
   }
 }

@@ -7,6 +7,7 @@ import { DiskFloor } from './disk-floor.js'
 import { bytesIn, overShare } from './fair-shares.js'
 import type { Removals } from './removals.js'
 import type { Rules } from './rules.js'
+import type { Chunk } from './store.js'
 import type { TopicRow } from './topic-rows.js'
 import type { ArchiveParts } from './archive-parts.js'
 
@@ -26,12 +27,12 @@ const freeTopics = 1_024
 /** As with quotas, a filter's topics take at most this many times the heap that stays free. */
 const reserveRatio = 15
 
-/** The older part of a topic that nothing waits for, or the rest. */
+/** The part of a topic that nothing waits for, or the rest. */
 interface Portion {
   readonly row: TopicRow
   readonly topic: string
   readonly bytes: number
-  /** The size of the topic's messages after this portion. */
+  /** The size of the topic's pending messages, if this portion is the other part. */
   readonly newer: number
 }
 
@@ -172,7 +173,11 @@ export class Eviction {
     )) {
       if (topics.bytes <= goal || this.removals.isSpent) break
       const before = row.bytes
-      this.removals.evict(row, rules, () => row.bytes - newer > share && topics.bytes > goal, cause)
+      const goes = (chunk: Chunk): boolean | 'skip' => {
+        if (row.bytes - newer <= share || topics.bytes <= goal) return false
+        return newer > 0 && rules.leasedIn(row.topic, this.removals.spanOf(chunk)).length > 0 ? 'skip' : true
+      }
+      this.removals.evict(row, rules, goes, cause)
       if (row.bytes < before) shrunk.add(row)
     }
     return shrunk
@@ -191,29 +196,28 @@ export class Eviction {
 
   #pendingBytes(row: TopicRow, rules: Rules): number {
     if (row.topic === '') return rules.hasAbsentUsers ? Math.min(row.bytes, rules.shareBytes) : 0
-    const { all, reliable } = rules.cursorsOf(row.topic)
+    const { all, reliable, leased } = rules.cursorsOf(row.topic)
     const cursor = row.reliableUpTo < row.oldestTimestamp ? all : Math.min(all, reliable)
-    if (cursor === Infinity) return 0
+    const oldest = Math.min(cursor, leased)
+    if (oldest === Infinity) return 0
     if (cursor < row.oldestIndex) return row.bytes
     let [bytes, walked] = [0, 0]
     for (const chunk of this.needs.archive.store.ofTopic(row.topic, row.newestTimestamp, true)) {
-      const { index } = this.removals.spanOf(chunk)
-      if (index > 0 && index <= cursor) break
+      const span = this.removals.spanOf(chunk)
+      const { index } = span
+      if (index > 0 && index <= oldest) break
       if (++walked > maxWalked) return row.bytes
-      bytes += sizeOf(chunk)
+      if (index === 0 || index > cursor || rules.leasedIn(row.topic, span).length > 0) bytes += sizeOf(chunk)
     }
     return Math.min(bytes, row.bytes)
   }
 
   /** The portions of the durable filters for which at most this much is pending. */
   #smallBacklogs(pending: readonly Portion[], rules: Rules, maxBytes: number): Set<Portion> {
-    const byRow = new Map(pending.map((portion) => [portion.row, portion]))
-    const small = new Set<Portion>()
-    for (const filter of rules.durable.keys()) {
-      const rows = this.needs.archive.topics.matching({ filters: [filter], broadcasts: false })
-      const portions = [...rows].flatMap((row) => byRow.get(row) ?? [])
-      if (costOf(portions) <= maxBytes) for (const portion of portions) small.add(portion)
-    }
-    return small
+    const byFilter = new Map<string, Portion[]>()
+    for (const portion of pending)
+      for (const filter of rules.durable.matchedBy(portion.topic))
+        (byFilter.get(filter) ?? byFilter.set(filter, []).get(filter)!).push(portion)
+    return new Set([...byFilter.values()].filter((portions) => costOf(portions) <= maxBytes).flat())
   }
 }

@@ -1,7 +1,7 @@
 /** Goes round all topics, and removes the archived messages that no rule keeps. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import type { ArchiveParts } from './archive-parts.js'
-import { chunkOf, sizeOf, slicesAfter } from './chunks.js'
+import { chunkOf, sizeOf, slicesAfter, type Slice } from './chunks.js'
 import type { History } from './history.js'
 import { amountOf, type Removals } from './removals.js'
 import type { Kept, Rules, Span } from './rules.js'
@@ -17,6 +17,9 @@ const maxCuts = 128
 /** @param count and `bytes`: of the topic's archived messages up to the span's end */
 type Judge = (span: Span, count: number, bytes: number) => Kept
 
+/** With the number of its leased jobs. */
+type LeasedSpan = Span & { readonly leased: number }
+
 export interface ExpiryNeeds extends ArchiveParts {
   readonly history: Pick<History, 'beyondAgeOrCount' | 'policyEnds'>
 }
@@ -25,6 +28,8 @@ export class Expiry {
   /** The position of the round. */
   #round: Iterator<TopicRow> | undefined
   #cutsLeft = 0
+  /** The thinned chunks that hold leased jobs. */
+  readonly #leased = new WeakMap<TopicRow, LeasedSpan[]>()
 
   constructor(
     private readonly needs: ExpiryNeeds,
@@ -63,8 +68,13 @@ export class Expiry {
         bytes: inLog.bytes + row.bytes - bytes,
       })
     const goes = (chunk: Chunk): boolean => {
-      const kept = judge(removals.spanOf(chunk), chunk.count, sizeOf(chunk))
-      return kept === 'reliable' ? row.thinned.bytes - sizeOf(chunk) >= rules.backlogBytes : kept === 'none'
+      const span = removals.spanOf(chunk)
+      const kept = judge(span, chunk.count, sizeOf(chunk))
+      if (kept !== 'some') return kept === 'none'
+      // Leases have a quota of their own, and must not go for the backlog of a session.
+      return (
+        row.thinned.bytes - sizeOf(chunk) >= rules.backlogBytes && rules.leasedIn(topic, span).length === 0
+      )
     }
     const oldest = { first: row.oldestIndex, index: row.oldestIndex, timestamp: row.oldestTimestamp }
     const kept = judge(oldest, 1, 0)
@@ -75,24 +85,36 @@ export class Expiry {
     if (kept !== 'all') this.#thin(row, rules, judge)
   }
 
-  /** Up to where a policy's age or count ends within the oldest chunk, unless a backlog has those messages; else 0. */
+  /** As `#cutOfOldest`, for a policy's age or count. */
   #cutByPolicy(row: TopicRow, rules: Rules): Timestamp {
     const { time, policies, history } = this.needs
-    const { topic, oldestIndex, oldestTimestamp } = row
-    if (time.nowMs < row.nextCutMs || this.#cutsLeft <= 0 || !policies.of(topic || undefined)) return 0
+    if (time.nowMs < row.nextCutMs || this.#cutsLeft <= 0 || !policies.of(row.topic || undefined)) return 0
     row.nextCutMs = time.nowMs + cutEveryMs
-    const timestamp = history.beyondAgeOrCount(topic)
-    if (timestamp <= row.trimmedUpTo || timestamp >= oldestTimestamp) return 0
-    this.#cutsLeft--
-    const span = { first: 0, index: oldestIndex || Infinity, timestamp }
-    return rules.keeps(topic, span, { count: Infinity, bytes: 0 }) === 'none' ? timestamp : 0
+    const timestamp = this.#cutOfOldest(row, rules, history.beyondAgeOrCount(row.topic))
+    if (timestamp > 0) this.#cutsLeft--
+    return timestamp
+  }
+
+  /** This end of a policy, if it precedes the end of the oldest chunk, and no backlog waits for that; else 0. */
+  #cutOfOldest(row: TopicRow, rules: Rules, timestamp: Timestamp): Timestamp {
+    if (timestamp <= row.trimmedUpTo || timestamp >= row.oldestTimestamp) return 0
+    const [chunk] = this.needs.archive.store.ofTopic(row.topic, row.oldestTimestamp)
+    if (chunk === undefined) return 0
+    const { first, index } = this.removals.spanOf(chunk)
+    // With a chunk from the other side of a partition, any of this log may be cut too.
+    const span = { first, index: index || Infinity, timestamp }
+    return rules.keeps(row.topic, span, { count: Infinity, bytes: 0 }) === 'none' ? timestamp : 0
   }
 
   /** Cuts messages out of the chunks that also hold later ones. @returns whether there were any */
   #trim(row: TopicRow, rules: Rules): boolean {
-    const { archive } = this.needs
+    const { archive, policies } = this.needs
     const { removals } = this
-    const upTo = Math.max(rules.cutOf(row.topic), this.#cutByPolicy(row, rules))
+    const upTo = Math.max(
+      policies.purgedUpTo(row.topic || undefined),
+      this.#cutOfOldest(row, rules, rules.beyondBytes(row.topic)),
+      this.#cutByPolicy(row, rules),
+    )
     if (upTo <= row.trimmedUpTo) return false
     row.trimmedUpTo = upTo
     // Only the sides of a partition overlap in time.
@@ -117,26 +139,63 @@ export class Expiry {
     return mixed.length > 0
   }
 
-  /** Leaves only their messages in the chunks that are kept for MQTT sessions alone, and counts them for the quota. */
+  /** Leaves only their messages in the chunks that are kept for MQTT sessions or leases alone, and counts them. */
   #thin(row: TopicRow, rules: Rules, judge: Judge): void {
     const { archive } = this.needs
     const { removals } = this
     const { topic, thinned } = row
+    this.#thinSettled(row, rules, judge)
     for (const chunk of archive.store.ofTopic(topic, Math.max(thinned.upTo + 1, row.oldestTimestamp))) {
       const span = removals.spanOf(chunk)
       const [count, bytes] = [thinned.count + chunk.count, thinned.bytes + sizeOf(chunk)]
       if (removals.isSpent || judge(span, count, bytes) === 'all') return
       removals.spend()
       Object.assign(thinned, { upTo: chunk.lastTimestamp, count, bytes })
-      if (row.unreliableUpTo < chunk.firstTimestamp) continue
-      const slices = row.reliableUpTo < chunk.firstTimestamp ? [] : removals.read(chunk)
-      if (slices === undefined) continue
-      const reliable = rules.reliableOf(slices)
-      const dropped = chunk.count - amountOf(reliable).count
-      if (dropped === 0) continue
-      if (reliable.length === 0) archive.delete(chunk)
-      else archive.rewrite(chunk, chunkOf(reliable))
-      removals.removed(topic, span, dropped, amountOf([]), rules)
+      this.#thinChunk(chunk, row, rules)
     }
+  }
+
+  /** Finished jobs must not gather behind an unfinished one. */
+  #thinSettled(row: TopicRow, rules: Rules, judge: Judge): void {
+    const earlier = this.#leased.get(row)
+    if (earlier === undefined) return
+    const unchanged: LeasedSpan[] = []
+    this.#leased.set(row, unchanged)
+    for (const span of earlier) {
+      if (span.timestamp < row.oldestTimestamp || span.timestamp > row.thinned.upTo) continue
+      if (this.removals.isSpent || rules.leasedIn(row.topic, span).length >= span.leased) unchanged.push(span)
+      else {
+        const [chunk] = this.needs.archive.store.ofTopic(row.topic, span.timestamp)
+        this.removals.spend()
+        if (chunk?.last === span.index && judge(span, row.thinned.count, row.thinned.bytes) !== 'all')
+          this.#thinChunk(chunk, row, rules)
+      }
+    }
+  }
+
+  #thinChunk(chunk: Chunk, row: TopicRow, rules: Rules): void {
+    const { archive } = this.needs
+    const { removals } = this
+    const wanted = this.#wantedOf(chunk, row, rules)
+    if (wanted === undefined) return
+    const dropped = chunk.count - amountOf(wanted).count
+    if (dropped > 0) removals.thinned(row.topic, removals.spanOf(chunk), dropped, rules)
+    if (wanted.length === 0) return archive.delete(chunk)
+    const rest = dropped > 0 ? chunkOf(wanted) : undefined
+    if (rest !== undefined) archive.rewrite(chunk, rest)
+    const span = removals.spanOf({ ...chunk, ...rest?.[0] })
+    const leased = rules.leasedIn(row.topic, span).length
+    if (leased > 0) (this.#leased.get(row) ?? this.#leased.set(row, []).get(row)!).push({ ...span, leased })
+  }
+
+  /** As `Rules.wantedOf`, but it reads the chunk only if need be. Undefined: it stays as it is. */
+  #wantedOf(chunk: Chunk, row: TopicRow, rules: Rules): readonly Slice[] | undefined {
+    const span = this.removals.spanOf(chunk)
+    const hasSession = rules.cursorsOf(row.topic).reliable < span.index
+    if (hasSession && row.unreliableUpTo < chunk.firstTimestamp) return undefined
+    const hasReliable = hasSession && row.reliableUpTo >= chunk.firstTimestamp
+    if (!hasReliable && rules.leasedIn(row.topic, span).length === 0) return []
+    const slices = this.removals.read(chunk)
+    return slices && rules.wantedOf(row.topic, span, slices)
   }
 }

@@ -7,6 +7,7 @@ import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../retention/policies.js'
 import { TopicTree } from '../common/topic-tree.js'
 import { clipped, LostTopics, type LostRange } from './lost-topics.js'
+import type { PendingFilters } from './pending-filters.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -43,9 +44,13 @@ export class Forgotten {
   readonly #positions = new Map<string, Position>()
   /** The policies' positions include these losses too, so a tracked filter can be dropped at any time. */
   readonly #tracked = new Map<string, Position>()
+  /** Every write of the history asks for them. Undefined after a change. */
+  #trackedRows: ForgottenRows | undefined
   readonly #trackedTree = new TopicTree<string>()
   readonly #named = new LostTopics()
   #unnamed = origin
+  /** The revision of the filters beyond which none is tracked. */
+  #prunedFor: number | undefined
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
 
@@ -54,7 +59,7 @@ export class Forgotten {
   }
 
   get tracked(): ForgottenRows {
-    return [...this.#tracked]
+    return (this.#trackedRows ??= [...this.#tracked])
   }
 
   get byName(): NamedLosses {
@@ -78,10 +83,13 @@ export class Forgotten {
       if (!this.#tracked.has(filter)) this.#setTracked(filter, this.of(filter || undefined))
   }
 
-  trackOnly(filters: Pick<ReadonlySet<string>, 'has'>): void {
+  trackOnly(filters: Pick<PendingFilters, 'has' | 'revision'>): void {
+    if (this.#prunedFor === filters.revision) return
+    this.#prunedFor = filters.revision
     for (const filter of this.#tracked.keys()) {
       if (filter === broadcasts || filters.has(filter)) continue
       this.#tracked.delete(filter)
+      this.#trackedRows = undefined
       this.#trackedTree.delete(filter)
     }
   }
@@ -99,12 +107,13 @@ export class Forgotten {
     if (this.#tracked.size === 0) return
     for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
       const before = this.#tracked.get(filter)
-      if (before !== undefined) this.#tracked.set(filter, later(before, position))
+      if (before !== undefined) this.#setTracked(filter, later(before, position))
     }
   }
 
   #setTracked(filter: string, position: Position): void {
-    if (filter !== broadcasts) this.#trackedTree.set(filter, filter)
+    if (filter !== broadcasts && !this.#tracked.has(filter)) this.#trackedTree.set(filter, filter)
+    this.#trackedRows = undefined
     this.#tracked.set(filter, position)
   }
 
@@ -138,6 +147,7 @@ export class Forgotten {
   ): void {
     const other = new Forgotten(this.policies)
     other.#unnamed = everything
+    this.#prunedFor = undefined
     for (const [policy, position] of rows) other.#positions.set(policy, position)
     for (const [filter, position] of tracked) other.#tracked.set(filter, position)
     for (const key of new Set([...this.#tracked.keys(), ...other.#tracked.keys()])) {
@@ -160,6 +170,7 @@ export class Forgotten {
 
   truncateTo(end: LogIndex): void {
     this.#named.truncateTo(end)
+    this.#trackedRows = undefined
     this.#unnamed = earlier(this.#unnamed, { index: end, timestamp: Infinity })
     for (const positions of [this.#positions, this.#tracked])
       for (const [filter, { index, timestamp }] of positions)

@@ -21,6 +21,12 @@ interface Amount {
   readonly index: LogIndex
 }
 
+interface Gone {
+  readonly count: number
+  readonly reliable: Amount
+  readonly leased: number
+}
+
 export const amountOf = (slices: readonly Slice[]): Amount => ({
   count: countOf(slices.map(({ run }) => run)),
   index: slices.length === 0 ? 0 : lastOf(slices.at(-1)!),
@@ -28,8 +34,8 @@ export const amountOf = (slices: readonly Slice[]): Amount => ({
 
 export class Removals {
   #chunksLeft = 0
-  /** The rules whose durable filters are tracked. */
-  #trackedFor: Rules | undefined
+  /** The revision of the durable filters that are tracked. */
+  #trackedFor: number | undefined
 
   constructor(private readonly needs: ArchiveParts) {}
 
@@ -68,13 +74,18 @@ export class Removals {
    * Removes the topic's oldest chunks while the condition holds. At most once per topic and write.
    * @param cause given if they go for lack of space
    */
-  evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean, cause?: LossCause): void {
+  evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean | 'skip', cause?: LossCause): void {
     const { archive } = this.needs
+    let isOldest = true
     for (const chunk of archive.store.ofTopic(row.topic, 0)) {
       const span = this.spanOf(chunk)
-      row.oldestIndex = span.index
-      row.oldestTimestamp = span.timestamp
-      if (this.isSpent || !goes(chunk)) return
+      if (isOldest) [row.oldestIndex, row.oldestTimestamp] = [span.index, span.timestamp]
+      const verdict = !this.isSpent && goes(chunk)
+      if (verdict === false) return
+      if (verdict === 'skip') {
+        isOldest = false
+        continue
+      }
       this.spend()
       const reliable = this.#reliableIn(chunk, row, span, rules)
       archive.delete(chunk)
@@ -84,6 +95,24 @@ export class Removals {
 
   /** These messages are gone. @param reliable those of them that an MQTT session would get */
   removed(topic: string, span: Span, count: number, reliable: Amount, rules: Rules, cause?: LossCause): void {
+    const leased = Math.min(count, rules.leasedIn(topic, span).length)
+    this.#record(topic, span, { count, reliable, leased }, rules, cause)
+  }
+
+  /** So many are gone from this span, and `Rules.wantedOf` stay. */
+  thinned(topic: string, span: Span, count: number, rules: Rules): void {
+    const reliable =
+      rules.cursorsOf(topic).reliable < span.index ? amountOf([]) : { count, index: span.index }
+    this.#record(topic, span, { count, reliable, leased: 0 }, rules)
+  }
+
+  #record(
+    topic: string,
+    span: Span,
+    { count, reliable, leased }: Gone,
+    rules: Rules,
+    cause?: LossCause,
+  ): void {
     if (rules.isPurged(topic, span)) return
     const { lossLedger } = this.needs
     const cursors = rules.cursorsOf(topic)
@@ -91,6 +120,7 @@ export class Removals {
       topic === '' && rules.isOwedToAbsent(span)
         ? count
         : Math.max(
+            leased,
             Math.min(count, span.index - cursors.all),
             Math.min(reliable.count, reliable.index - cursors.reliable),
           )
@@ -128,8 +158,8 @@ export class Removals {
     if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
       return topics.markRemoved(topic, message, reliableIndex)
     // Before any mark is given up, here or in a copy.
-    if (this.#trackedFor !== rules) forgotten.track(rules.durable.keys())
-    this.#trackedFor = rules
+    if (this.#trackedFor !== rules.durable.revision) forgotten.track(rules.durable.keys())
+    this.#trackedFor = rules.durable.revision
     if (row !== undefined && row.count > 0) return topics.markRemoved(topic, message, reliableIndex)
     const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
     forgotten.add(topic, last, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))

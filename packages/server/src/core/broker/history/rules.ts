@@ -1,16 +1,16 @@
 /** Which messages are kept outside the log: the newest of each topic, as far as its policy or a backlog asks. */
 import { hasMeta, metaOf, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import type { OldEntries } from '../../replication/host.js'
-import type { PersistentSessions } from '../persistent/persistent-sessions.js'
+import type { PendingFilter } from '../persistent/rows.js'
 import { backlogRanges } from '../durable/backlog.js'
 import type { Policies, RetentionPolicy } from '../retention/policies.js'
-import { durableCursors } from '../durable/rows.js'
-import { TopicTree } from '../common/topic-tree.js'
+import { durableCursors, durableStart } from '../durable/rows.js'
 import { firstWhere } from '../common/first-where.js'
 import { lifetimeMsOf } from '../common/lifetime.js'
 import { cut, type Slice } from './chunks.js'
 import type { Position } from './forgotten.js'
 import type { MessageAges } from './message-ages.js'
+import type { PendingFilters, Subscriber } from './pending-filters.js'
 import type { TableParts } from '../persistent/parts.js'
 
 export type PolicyTable = Pick<Policies, 'all' | 'covering' | 'isSettled' | 'of' | 'purgedUpTo' | 'version'>
@@ -19,7 +19,7 @@ export interface RulesNeeds extends Pick<
   TableParts,
   'options' | 'persistent' | 'platform' | 'policies' | 'presence'
 > {
-  readonly groups: Pick<PersistentSessions, 'pending'>
+  readonly groups: { pending(upTo: LogIndex): Iterable<PendingFilter> }
 }
 
 /** A topic without a policy keeps this share of `--retention-bytes`, whatever other topics publish. */
@@ -33,24 +33,25 @@ export interface Span extends Position {
   readonly first: LogIndex
 }
 
-/** `reliable`: only MQTT sessions wait for them, so only those above QoS 0 are kept, and count for the quota. */
-export type Kept = 'all' | 'reliable' | 'none'
+/** `some`: only MQTT sessions or leases wait for them, so only `wantedOf` are kept, and count for the quota. */
+export type Kept = 'all' | 'some' | 'none'
 
-/** The lowest cursors of those that wait for all messages, and for the reliable ones. Infinity: there is none. */
-interface Cursors {
-  all: LogIndex
-  reliable: LogIndex
+/** The lowest cursors of those that wait for all messages, the reliable ones, and leased jobs. Infinity: there is none. */
+type Cursors = Record<'all' | 'reliable' | 'leased', LogIndex>
+
+interface Waiting extends Cursors {
+  /** The leased jobs, ascending. */
+  readonly jobs: readonly LogIndex[]
 }
 
 type Interval = readonly [from: LogIndex, to: LogIndex]
 
-/** Valid for one turn. */
+/** Valid for one turn, until the next one is built. */
 export class Rules {
   /** The cursor of the oldest backlog; Infinity if there is none. */
-  readonly #oldestCursor: LogIndex = Infinity
-  /** The durable filters that have messages pending up to `upTo`. */
-  readonly durable = new Map<string, Cursors>()
-  readonly #durableTree = new TopicTree<string>()
+  readonly #oldestCursor: LogIndex
+  /** By durable filter. */
+  readonly #waiting = new Map<string, Waiting>()
   /** What users' backlogs may ask for, whatever the topic: their filters are known only at login. */
   readonly #owed: readonly Interval[]
   readonly #owedToAbsent: readonly Interval[]
@@ -58,37 +59,42 @@ export class Rules {
   readonly #expired = new Map<number, Timestamp>()
 
   /**
+   * @param durable is brought up to date
    * @param endOf of a policy's byte limit
    * @param upTo only messages up to this index are asked about
    */
   constructor(
     private readonly needs: RulesNeeds,
     private readonly ages: Pick<MessageAges, 'olderThan'>,
+    readonly durable: PendingFilters,
     private readonly endOf: (policy: RetentionPolicy) => Timestamp,
-    upTo: LogIndex,
+    private readonly upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
     const { presence, persistent, groups, options } = needs
-    const cursors = [...groups.pending(upTo), ...persistent.pending(upTo)]
+    // There are few groups, and their leases change with every job.
+    const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
+    for (const [key, revision] of persistent.pending(upTo))
+      subscribers.push({
+        id: `session ${key}`,
+        version: [revision],
+        filters: () => persistent.pendingOf(key),
+      })
     const [absent, present]: [Interval[], Interval[]] = [[], []]
     for (const [recipient, stored] of presence.rows()) {
       const isAbsent = stored.connections.length === 0
       const row = isAbsent ? stored : { ...stored, cursor: presence.deliveredTo(recipient) }
       for (const range of backlogRanges(row, options.limits.offline))
         if (range[0] < upTo) (isAbsent ? absent : present).push(range)
-      for (const cursor of durableCursors(row)) cursors.push([...cursor, 'all'])
+      if (durableStart(row) >= upTo) continue
+      const filters = (): PendingFilter[] =>
+        durableCursors(row).map(([filter, after]) => [filter, after, 'all'])
+      subscribers.push({ id: `device ${recipient}`, version: [stored, row.cursor], filters })
     }
     this.#owedToAbsent = united(absent)
     this.#owed = united([...this.#owedToAbsent, ...present])
-    this.#oldestCursor = this.#owed[0]?.[0] ?? Infinity
-    for (const [filter, cursor, kind] of cursors) {
-      this.#oldestCursor = Math.min(this.#oldestCursor, cursor)
-      if (cursor >= upTo) continue
-      const lowest = this.durable.get(filter) ?? { all: Infinity, reliable: Infinity }
-      lowest[kind] = Math.min(lowest[kind], cursor)
-      this.durable.set(filter, lowest)
-    }
-    for (const filter of this.durable.keys()) this.#durableTree.set(filter, filter)
+    durable.update(subscribers)
+    this.#oldestCursor = Math.min(this.#owed[0]?.[0] ?? Infinity, durable.oldestCursor)
   }
 
   /** What a topic keeps without a policy, and for users' backlogs. */
@@ -104,18 +110,33 @@ export class Rules {
   /** The filters of the policy and of the durable subscriptions that ask for such a message. */
   filtersFor(topic: string, isReliable: boolean): string[] {
     const policy = this.needs.policies.of(topic)
-    const durable = this.#durableOf(topic).filter((it) => isReliable || this.durable.get(it)!.all < Infinity)
+    const durable = this.durable.matchedBy(topic).filter((filter) => {
+      const { all, reliable, leased } = this.#waitingFor(filter)
+      return Math.min(all, leased, isReliable ? reliable : Infinity) < Infinity
+    })
     return policy === undefined ? durable : [policy.filter, ...durable]
   }
 
   cursorsOf(topic: string): Cursors {
-    const lowest = { all: Infinity, reliable: Infinity }
-    for (const filter of this.#durableOf(topic)) {
-      const { all, reliable } = this.durable.get(filter)!
+    const lowest = { all: Infinity, reliable: Infinity, leased: Infinity }
+    for (const filter of this.durable.matchedBy(topic)) {
+      const { all, reliable, leased } = this.#waitingFor(filter)
       lowest.all = Math.min(lowest.all, all)
       lowest.reliable = Math.min(lowest.reliable, reliable)
+      lowest.leased = Math.min(lowest.leased, leased)
     }
     return lowest
+  }
+
+  /** The jobs in this span that are in flight or wait for a retry. It includes those of their groups' other topics. */
+  leasedIn(topic: string, { first, index }: Span): LogIndex[] {
+    return this.durable.matchedBy(topic).flatMap((filter) => {
+      const { jobs } = this.#waitingFor(filter)
+      return jobs.slice(
+        firstWhere(jobs, (job) => job >= first),
+        firstWhere(jobs, (job) => job > index),
+      )
+    })
   }
 
   /** Whether the backlog of an offline user has the first or the last of these messages. */
@@ -129,16 +150,17 @@ export class Rules {
 
   /** The messages that an offline MQTT session would get: those above QoS 0 that have not expired. */
   reliableOf(slices: readonly Slice[]): Slice[] {
-    const parts: Slice[] = []
-    for (const slice of slices) {
-      const { run } = slice
-      for (let [from, k] = [0, 0]; k <= run.count; k++) {
-        if (k < run.count && this.#isReliable(run, k)) continue
-        if (from < k) parts.push(k - from === run.count ? slice : cut(slice, from, k))
-        from = k + 1
-      }
-    }
-    return parts
+    return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
+  }
+
+  /** What stays of a span of which `some` are kept. */
+  wantedOf(topic: string, span: Span, slices: readonly Slice[]): Slice[] {
+    const leased = new Set(this.leasedIn(topic, span))
+    const hasSession = this.cursorsOf(topic).reliable < span.index
+    return partsOf(
+      slices,
+      ({ run, index }, k) => leased.has(index + k) || (hasSession && this.#isReliable(run, k)),
+    )
   }
 
   isPurged(topic: string, { timestamp }: Position): boolean {
@@ -155,9 +177,10 @@ export class Rules {
     if (isWithinLimit && !this.isExpired(topic, span)) return 'all'
     if (!this.#mayBePending(span)) return 'none'
     if (isWithinShare && overlaps(this.#owed, span.first, span.index)) return 'all'
-    const { all, reliable } = this.cursorsOf(topic)
+    const { all, reliable, leased } = this.cursorsOf(topic)
     if (all < span.index && newer.bytes < this.backlogBytes) return 'all'
-    return reliable < span.index ? 'reliable' : 'none'
+    const hasLease = leased < span.index && this.leasedIn(topic, span).length > 0
+    return reliable < span.index || hasLease ? 'some' : 'none'
   }
 
   /** Whether readers must be told exactly that this topic has lost this message. */
@@ -165,15 +188,10 @@ export class Rules {
     return !this.isPurged(topic, message) && (!this.isExpired(topic, message) || this.#mayBePending(message))
   }
 
-  /** Up to here the topic's messages are cut out of chunks: a purge, or an exact byte limit that no backlog outlasts. */
-  cutOf(topic: string): Timestamp {
-    const { policies } = this.needs
-    const policy = policies.of(topic || undefined)
-    const timestamp = policy !== undefined && policy.bytes <= maxExactBytes ? this.endOf(policy) - 1 : 0
-    const isCut =
-      timestamp > 0 &&
-      this.keeps(topic, { first: 0, index: Infinity, timestamp }, { count: 0, bytes: 0 }) === 'none'
-    return Math.max(policies.purgedUpTo(topic || undefined), isCut ? timestamp : 0)
+  /** The newest timestamp beyond the exact byte limit of the topic's policy; 0: none. */
+  beyondBytes(topic: string): Timestamp {
+    const policy = this.needs.policies.of(topic || undefined)
+    return policy !== undefined && policy.bytes <= maxExactBytes ? Math.max(0, this.endOf(policy) - 1) : 0
   }
 
   /** As far as its age and the byte limit tell. */
@@ -208,8 +226,18 @@ export class Rules {
     return message.index > this.#oldestCursor && !this.isPastBacklogAge(message)
   }
 
-  #durableOf(topic: string): string[] {
-    return this.durable.size > 0 && topic !== '' ? this.#durableTree.matchedBy(topic) : []
+  #waitingFor(filter: string): Waiting {
+    const known = this.#waiting.get(filter)
+    if (known !== undefined) return known
+    const waiting = { all: Infinity, reliable: Infinity, leased: Infinity, jobs: [] as LogIndex[] }
+    for (const [, cursor, wants] of this.durable.of(filter)) {
+      const kind = typeof wants === 'string' ? wants : 'leased'
+      if (cursor < this.upTo) waiting[kind] = Math.min(waiting[kind], cursor)
+      if (typeof wants !== 'string') for (const job of wants) waiting.jobs.push(job)
+    }
+    waiting.jobs.sort((a, b) => a - b)
+    this.#waiting.set(filter, waiting)
+    return waiting
   }
 
   #isReliable(run: LogRun, k: number): boolean {
@@ -217,6 +245,20 @@ export class Rules {
     const { qos, ttl } = metaOf(run.bodyAt(k), this.needs.platform)
     return qos !== 0 && (ttl === undefined || run.firstTimestamp + k > this.expiredUpTo(lifetimeMsOf(ttl)))
   }
+}
+
+/** @param holds for a slice's message at this position */
+function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: number) => boolean): Slice[] {
+  const parts: Slice[] = []
+  for (const slice of slices) {
+    const { count } = slice.run
+    for (let [from, k] = [0, 0]; k <= count; k++) {
+      if (k < count && holds(slice, k)) continue
+      if (from < k) parts.push(k - from === count ? slice : cut(slice, from, k))
+      from = k + 1
+    }
+  }
+  return parts
 }
 
 /** Disjoint and in order. */

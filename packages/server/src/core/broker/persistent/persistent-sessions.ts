@@ -75,10 +75,10 @@ export class PersistentSessions extends SessionRows {
     return this.#endedMs.get(key)
   }
 
-  /** The filters that wait for messages up to this index. */
-  *pending(upTo: LogIndex): Generator<PendingFilter> {
+  /** The sessions that may wait for messages up to this index, each with the revision of its `pendingOf`. */
+  *pending(upTo: LogIndex): Generator<readonly [key: string, revision: number]> {
     for (const key of this.sessions.keys())
-      if ((this.get(key, 'p')?.mark ?? Infinity) < upTo) yield* this.pendingOf(key)
+      if ((this.get(key, 'p')?.mark ?? Infinity) < upTo) yield [key, this.pendingRevisionOf(key)]
   }
 
   *pendingOf(key: string): Generator<PendingFilter> {

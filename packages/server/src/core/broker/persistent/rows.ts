@@ -49,8 +49,12 @@ export interface SubscriptionOptions {
 /** A consumer group keeps the messages of such a subscription, not the session. */
 export const isShared = (filter: string): boolean => filter.startsWith('$share/')
 
-/** A filter that waits for the messages after its cursor: for all, or for those above QoS 0. */
-export type PendingFilter = readonly [filter: string, cursor: LogIndex, wants: 'all' | 'reliable']
+/** A filter that waits for the messages after its cursor: for all, for those above QoS 0, or for these leased jobs. */
+export type PendingFilter = readonly [
+  filter: string,
+  cursor: LogIndex,
+  wants: 'all' | 'reliable' | readonly LogIndex[],
+]
 
 export interface SubscriptionRow extends SubscriptionOptions {
   /** It matches messages after this index. */

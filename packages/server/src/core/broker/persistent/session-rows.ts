@@ -47,6 +47,7 @@ type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts' | 'former', 
 /** One session's rows by name. A will can outlast its session, and then keeps its owner. */
 class SessionParts extends Map<string, unknown> {
   owner = unknownOwner
+  pendingRevision = 0
   readonly taken: Size = { count: 0, stored: 0, live: 0, ids: 0, receipts: 0, former: 0 }
 }
 
@@ -140,6 +141,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return (this.#parts.get(key)?.taken.former ?? 0) === 0 ? [] : this.all(key, 'f').map(([, row]) => row)
   }
 
+  /** Changes with its subscriptions and its progress. */
+  protected pendingRevisionOf(key: string): number {
+    return this.#parts.get(key)?.pendingRevision ?? 0
+  }
+
   /** The number of its rows. */
   sizeOf(key: string): number {
     return this.#parts.get(key)?.size ?? 0
@@ -175,6 +181,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     if (row === undefined) parts.delete(name)
     else parts.set(name, row)
     if (parts.size === 0) this.#parts.delete(key)
+    if ('psf'.includes(name[0]!)) parts.pendingRevision = this.revision
     if ('hwg'.includes(name[0]!)) this.lifecycleRevision++
     if (name !== 'h') return
     this.#count(this.#sessions.get(key), -1)
