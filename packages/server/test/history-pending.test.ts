@@ -58,9 +58,8 @@ test('the backlog of a session evicts no job that waits for its retry', (t) => {
   for (let k = 0; k < 30; k++) worker.run('jobs/a', 10, 'done')
   s.lone.pass(25_000)
   t.deepEqual(worker.received(), waiting)
-  worker.settle('done', [302])
-  s.lone.pass(5_000)
-  t.true(s.storedBytes < 80_000, 'then its quota applies')
+  t.true(s.storedBytes < 80_000, 'its own quota still applies')
+  t.is(s.lone.core.status().history!.bytes, s.storedBytes)
 })
 
 test('the operator sees a leased job that outlives --backlog-age', (t) => {

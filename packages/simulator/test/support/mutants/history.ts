@@ -61,8 +61,8 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'purged messages stay in the store',
     file: 'server/dist/core/broker/history/expiry.js',
-    from: "kept === 'none'",
-    to: "kept === 'none' && !rules.isPurged(topic, removals.spanOf(chunk))",
+    from: 'judge(oldest, 1, 0)',
+    to: "rules.isPurged(topic, oldest) ? 'all' : judge(oldest, 1, 0)",
     in: 'history',
   },
   {

@@ -22,6 +22,20 @@ export function cut({ run, index }: Slice, from: number, to = run.count): Slice 
   return { run: run.slice(from, to), index: index + from }
 }
 
+/** @param holds for a slice's message at this position */
+export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: number) => boolean): Slice[] {
+  const parts: Slice[] = []
+  for (const slice of slices) {
+    const { count } = slice.run
+    for (let [from, k] = [0, 0]; k <= count; k++) {
+      if (k < count && holds(slice, k)) continue
+      if (from < k) parts.push(k - from === count ? slice : cut(slice, from, k))
+      from = k + 1
+    }
+  }
+  return parts
+}
+
 /** The messages with later timestamps. */
 export const slicesAfter = (slices: readonly Slice[], timestamp: Timestamp): Slice[] =>
   slices

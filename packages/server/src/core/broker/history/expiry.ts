@@ -1,7 +1,7 @@
 /** Goes round all topics, and removes the archived messages that no rule keeps. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import type { ArchiveParts } from './archive-parts.js'
-import { chunkOf, sizeOf, slicesAfter, type Slice } from './chunks.js'
+import { chunkOf, partsOf, sizeOf, slicesAfter, type Slice } from './chunks.js'
 import type { History } from './history.js'
 import { amountOf, type Removals } from './removals.js'
 import type { Kept, Rules, Span } from './rules.js'
@@ -67,22 +67,44 @@ export class Expiry {
         count: inLog.count + row.count - count,
         bytes: inLog.bytes + row.bytes - bytes,
       })
-    const goes = (chunk: Chunk): boolean => {
+    const countBefore = row.count
+    let leasedBytes = 0
+    const goes = (chunk: Chunk): boolean | 'skip' => {
       const span = removals.spanOf(chunk)
       const kept = judge(span, chunk.count, sizeOf(chunk))
       if (kept !== 'some') return kept === 'none'
-      // Leases have a quota of their own, and must not go for the backlog of a session.
-      return (
-        row.thinned.bytes - sizeOf(chunk) >= rules.backlogBytes && rules.leasedIn(topic, span).length === 0
-      )
+      if (row.thinned.bytes - leasedBytes - sizeOf(chunk) < rules.backlogBytes) return false
+      const left = this.#keepLeased(chunk, span, rules)
+      leasedBytes += left
+      return left === 0 || 'skip'
     }
     const oldest = { first: row.oldestIndex, index: row.oldestIndex, timestamp: row.oldestTimestamp }
     const kept = judge(oldest, 1, 0)
     if (kept !== 'all') removals.evict(row, rules, goes)
     if (row.count === 0 || removals.isSpent) return
+    // Until the write, the store still lists the chunks that were evicted behind a lease.
+    if (leasedBytes > 0 && row.count < countBefore) return
     // A chunk is rewritten at most once per write.
     if (this.#trim(row, rules)) return
     if (kept !== 'all') this.#thin(row, rules, judge)
+  }
+
+  /**
+   * Cuts a chunk beyond the quota of sessions down to its leased jobs, which have a quota of their own.
+   * @returns the size of the rest; 0: it has none, and is unchanged
+   */
+  #keepLeased(chunk: Chunk, span: Span, rules: Rules): number {
+    const { topic } = chunk
+    const leased = new Set(rules.leasedIn(topic, span))
+    if (leased.size === 0) return 0
+    if (leased.size >= chunk.count || rules.cursorsOf(topic).reliable >= span.index) return sizeOf(chunk)
+    const jobs = partsOf(this.removals.read(chunk) ?? [], ({ index }, k) => leased.has(index + k))
+    if (jobs.length === 0) return 0
+    const rest = chunkOf(jobs)
+    const gone = { count: chunk.count - rest[0].count, index: span.index }
+    this.needs.archive.rewrite(chunk, rest)
+    this.removals.removed(topic, span, gone.count, gone, rules)
+    return sizeOf(rest[0])
   }
 
   /** As `#cutOfOldest`, for a policy's age or count. */

@@ -7,7 +7,7 @@ import type { Policies, RetentionPolicy } from '../retention/policies.js'
 import { durableCursors, durableStart } from '../durable/rows.js'
 import { firstWhere } from '../common/first-where.js'
 import { lifetimeMsOf } from '../common/lifetime.js'
-import { cut, type Slice } from './chunks.js'
+import { partsOf, type Slice } from './chunks.js'
 import type { Position } from './forgotten.js'
 import type { MessageAges } from './message-ages.js'
 import type { PendingFilters, Subscriber } from './pending-filters.js'
@@ -245,20 +245,6 @@ export class Rules {
     const { qos, ttl } = metaOf(run.bodyAt(k), this.needs.platform)
     return qos !== 0 && (ttl === undefined || run.firstTimestamp + k > this.expiredUpTo(lifetimeMsOf(ttl)))
   }
-}
-
-/** @param holds for a slice's message at this position */
-function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: number) => boolean): Slice[] {
-  const parts: Slice[] = []
-  for (const slice of slices) {
-    const { count } = slice.run
-    for (let [from, k] = [0, 0]; k <= count; k++) {
-      if (k < count && holds(slice, k)) continue
-      if (from < k) parts.push(k - from === count ? slice : cut(slice, from, k))
-      from = k + 1
-    }
-  }
-  return parts
 }
 
 /** Disjoint and in order. */
