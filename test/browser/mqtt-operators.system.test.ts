@@ -41,6 +41,10 @@ test('mosquitto_sub with a password is listed, counted, traced and drained', asy
   await page.goto(`http://localhost:${a.port}/tree`)
   await page.getByRole('button', { name: /^Server beta, .*, 1 clients?$/ }).waitFor()
 
+  // It knows only this server, and connects again a second after it is closed.
+  const connectedSince = async () => /kitchen .* since (\S+)/.exec(await jwp('users'))?.[1]
+  const before = await connectedSince()
+  t.truthy(before)
   t.regex(await jwp('drain', b), /beta is drained/)
-  t.notRegex(await jwp('users'), /kitchen/)
+  t.not(await connectedSince(), before)
 })
