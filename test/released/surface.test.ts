@@ -26,6 +26,8 @@ const unchecked = new Set(categories)
 const additions: Surface = {
   // The types of `Broadcast.deadLetter` and of the elements of `ServerStatus.losses`.
   '@jwp/protocol': ['DeadLetter', 'LossStatus'],
+  '@jwp/client': ['Payload', 'Room', 'RoomEvents', 'RoomMember', 'RoomOptions'],
+  '@jwp/client/core': ['RoomEffect', 'RoomInput', 'RoomMember'],
 }
 
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {

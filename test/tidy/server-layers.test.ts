@@ -11,6 +11,7 @@ const brokerFolders = [
     'history',
     'delivery',
     'groups',
+    'rooms',
     'publishing',
     'placement',
     'monitoring',

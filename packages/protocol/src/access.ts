@@ -7,6 +7,7 @@ import { whyNoGroupName } from './groups.js'
 import type { PublisherMark } from './ids.js'
 import { maxMarksPerRule, maxOperatorWordsLength } from './limits.js'
 import { flag, MalformedMessage, maybe, oneOf, record, text, type Check } from './shape.js'
+import { isMemberTopic } from './rooms.js'
 import { whyNoFilter } from './topics.js'
 
 /** The filter of a `group` rule is a group's name, or `+` or `#` for all names. */
@@ -64,6 +65,7 @@ export function whyNobody(who: string): string | undefined {
 }
 
 export function whyNoRuleFilter(filter: string): string | undefined {
+  if (isMemberTopic(filter)) return "the rules for a room's topic apply to its members: leave out $members/"
   return filter === broadcastFilter || allInboxes.includes(filter) ? undefined : whyNoFilter(filter)
 }
 

@@ -23,6 +23,7 @@ export const features = [
   'raw',
   'groups',
   'logout',
+  'rooms',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -225,6 +226,19 @@ export type ClientCommand =
     }
   /** Leaves the group and returns all unsettled jobs. Answered by UNCONSUMED once that is committed. */
   | { readonly command: 'UNCONSUME'; readonly id: number }
+  /**
+   * With `rooms` and a session: joins the room of a topic, or changes the member's state. Answered by ROOM_UPDATED or
+   * ROOM_FAILED. It must be repeated after each login.
+   */
+  | {
+      readonly command: 'JOIN'
+      readonly id: number
+      readonly topic: string
+      readonly state?: unknown
+      /** How long the member stays after its connection has dropped. */
+      readonly graceMs?: number
+    }
+  | { readonly command: 'LEAVE'; readonly id: number; readonly topic: string }
   /** With `window`: so many lines of ACTIVITY_BROADCAST are returned. */
   | { readonly command: 'RECEIVED'; readonly count: number }
   /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
@@ -402,6 +416,17 @@ export type ServerCommand =
     }
   /** With `consumer`: the group has missed up to `total` jobs. Earlier members were told of `known` of them. */
   | { readonly command: 'JOBS_MISSED'; readonly id: number; readonly total: number; readonly known: number }
+  /** This JOIN or LEAVE is committed. Earlier ones for the same topic get no answer of their own. */
+  | { readonly command: 'ROOM_UPDATED'; readonly id: number }
+  /** The request was refused. After ROOM_UPDATED with the same id: the membership has ended. */
+  | {
+      readonly command: 'ROOM_FAILED'
+      readonly id: number
+      readonly info: string
+      readonly code: RefusalCode
+    }
+  /** With `rooms`: a merge has changed members without a message. Subscribe again to get the current ones. */
+  | { readonly command: 'ROOMS_RESET' }
   /** With `topics` and `resume`: up to this place there is nothing for this client but what it has got. */
   | { readonly command: 'AT'; readonly epoch: Epoch; readonly index: LogIndex }
   /** With `servers`, on change: where to go when this server dies, nearest first. */

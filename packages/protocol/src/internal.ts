@@ -23,3 +23,6 @@ export type {
   StrictStatus,
 } from './cluster-record.js'
 export { cursorAt, parseCursor, type Cursor } from './history-cursor.js'
+export { isMemberTopic, memberTopicOf, roomLimits, roomOf } from './rooms.js'
+export { whyNoRoom } from './room-names.js'
+export { depthOf } from './json-depth.js'

@@ -5,6 +5,7 @@ import type { LogIndex, PublisherMark, Timestamp } from './ids.js'
 import { inboxKindOf } from './inboxes.js'
 import { maxOperatorWordsLength, maxTopicBytes } from './limits.js'
 import { count, MalformedMessage, maybe, record, text, type Check } from './shape.js'
+import { isMemberTopic } from './rooms.js'
 import { whyNoFilter } from './topics.js'
 
 export const maxPolicies = 1_000
@@ -49,6 +50,7 @@ export interface Tombstone {
 /** Unlike a subscription, a policy or purge may select broadcasts, or the inboxes of all users. */
 export function whyNoRetentionFilter(value: unknown): string | undefined {
   if (value === broadcastFilter) return undefined
+  if (typeof value === 'string' && isMemberTopic(value)) return 'presence is not kept in history'
   const isInbox = typeof value === 'string' && inboxKindOf(value) !== undefined
   return whyNoFilter(isInbox ? `_${value.slice(1)}` : value)
 }

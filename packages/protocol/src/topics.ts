@@ -6,6 +6,7 @@
 import { isDeadLetterTopic } from './groups.js'
 import { inboxKindOf } from './inboxes.js'
 import { maxTopicBytes, maxTopicLevels } from './limits.js'
+import { isMemberTopic } from './rooms.js'
 import { utf8Length } from './utf8-length.js'
 
 /** Topics that begin with it belong to the servers, and no wildcard at a filter's beginning stands for them. */
@@ -33,7 +34,7 @@ export function whyNoTopic(value: unknown): string | undefined {
 export function whyNoFilter(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'a filter must be a string'
   if (value === eventsTopic) return undefined
-  const whyNot = whyNoName('a filter', value, isDeadLetterTopic(value))
+  const whyNot = whyNoName('a filter', value, isDeadLetterTopic(value) || isMemberTopic(value))
   if (whyNot !== undefined) return whyNot
   const levels = value.split('/')
   if (levels.some((level) => level.length > 1 && /[+#]/.test(level)))

@@ -24,7 +24,14 @@ const platform = { decodeUtf8: text, encodeUtf8: bytes }
 const newClears = (): RetainedClears => new RetainedClears({ clusterLevel: { inLog: 3 } })
 
 const newTable = (purges = new Purges({ platform }), clears = newClears()): Retained =>
-  new Retained({ persistent: { voids: new Set() }, platform, purges, clears, clusterLevel: { inLog: 3 } })
+  new Retained({
+    persistent: { voids: new Set() },
+    platform,
+    purges,
+    clears,
+    clusterLevel: { inLog: 3 },
+    memberRows: { count: () => undefined },
+  })
 
 interface Said {
   readonly topic: string

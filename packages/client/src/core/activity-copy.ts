@@ -10,6 +10,7 @@ import {
   whyTooLong,
   type Activity,
 } from '@jwp/protocol'
+import { depthOf } from '@jwp/protocol/internal'
 
 export type ActivityCopy =
   | { readonly ok: true; readonly activity: Activity; readonly bytes: number }
@@ -61,15 +62,4 @@ function isLongerThan(text: string, bytesOfUtf8: number): boolean {
 function finishedBytes(text: string): number {
   const separators = text.match(/[\u0085\u2028\u2029]/g)?.length ?? 0
   return Math.min(3 * text.length, maxLineBytes - envelopeBytes) + 4 * separators
-}
-
-/** Level by level: recursion would need a stack as deep as the object. */
-function depthOf(value: object): number {
-  let depth = 0
-  for (let level: object[] = [value]; level.length > 0; depth++) {
-    level = level.flatMap((each) =>
-      Object.values(each).filter((inner): inner is object => typeof inner === 'object' && inner !== null),
-    )
-  }
-  return depth
 }

@@ -26,12 +26,15 @@ import { refusalCodeOf } from './refusal-code.js'
 import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
 import { ReturnedLines } from './returned-lines.js'
+import { Rooms } from './rooms.js'
 import type { SavedSession } from './saved-session.js'
 import {
   commandOf,
+  deniedOf,
   endpointOf,
   endpointsOf,
   epochOf,
+  filtersOf,
   infoOf,
   onlineListOf,
   type Fields,
@@ -57,6 +60,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #renewal: Renewal
   readonly #history: HistoryPages
   readonly #consuming: Consuming
+  readonly #rooms: Rooms
   readonly #login: Login
   #promisedMs: number | undefined
   readonly #closing: Closing
@@ -94,7 +98,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       onSettled: () => this.#closing.advance(),
     }))
     const subscribing = (this.#subscribing = new Subscribing({ ...shared, search, progress }))
-    this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing })
+    const rooms = (this.#rooms = new Rooms({ ...shared, subscribing }))
+    this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing, rooms })
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
     const renewal = (this.#renewal = new Renewal({
       ...shared,
@@ -106,6 +111,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#login = new Login({
       ...shared,
       consuming,
+      rooms,
       history,
       renewal,
       search,
@@ -161,6 +167,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       const outcome = { info: 'the connection is closed', code: undefined }
       this.#outbox.push({ type: 'history', id: input.request.id, outcome })
     }
+    if (!this.#closing.hasLoggedOut && this.#search.phase.is !== 'stopped') this.#rooms.flush()
     this.#adjustReading()
     this.#returnLines()
     this.#promisedMs = this.nextDeadlineMs()
@@ -205,6 +212,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#command(input.value, input.bytes ?? 0)
       case 'consumer':
         return this.#consuming.handle(input)
+      case 'room':
+        return this.#rooms.handle(input)
       case 'unreadable':
         if (this.#closing.hasLoggedOut) return
         if (this.#consuming.expectsJob) return this.#consuming.job(undefined)
@@ -264,6 +273,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'JOBS':
       case 'JOBS_MISSED':
         return this.#consuming.command(name, fields)
+      case 'ROOM_UPDATED':
+      case 'ROOM_FAILED':
+        return this.#rooms.answered(name, fields)
+      case 'ROOMS_RESET':
+        return this.#rooms.reset()
       case 'HISTORY_END':
         return this.#history.ended(fields)
       case 'HISTORY_FAILED':
@@ -280,11 +294,14 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#progress.toldPlace(epochOf(fields))
       case 'SUBSCRIBED':
         this.#progress.toldPlace(epochOf(fields))
+        this.#rooms.denied(deniedOf(fields), fields)
         return this.#subscribing.subscribed(fields)
       case 'UNSUBSCRIBED':
         this.#progress.toldPlace(epochOf(fields))
+        if (fields['why'] !== undefined) this.#rooms.denied(filtersOf(fields), fields)
         return this.#subscribing.unsubscribed(fields)
       case 'REPLAYED':
+        this.#rooms.replayed(fields['id'])
         return this.#subscribing.replayed(fields)
       case 'PRESENCE':
         return this.#presence.changed(fields)
@@ -354,6 +371,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#closing.hasLoggedOut = false
     this.#history.disconnected()
     this.#consuming.disconnected()
+    this.#rooms.disconnected()
     this.#readFlow.begin()
     this.#liveness.resume(this.#time.nowMs)
   }
@@ -372,6 +390,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       this.#history.isAwaiting ||
       this.#renewal.isAwaiting ||
       this.#consuming.isAwaiting ||
+      this.#rooms.isAwaiting ||
       (this.#readFlow.isFull && this.#subscribing.awaitsAnswers)
     const change = this.#readFlow.adjust(isAwaiting)
     if (change === undefined) return

@@ -12,6 +12,7 @@ import type {
   PastMark,
   PublisherId,
   Timestamp,
+  Refusal,
   RefusalCode,
 } from '@jwp/protocol'
 import type { Ticket } from './inputs.js'
@@ -71,8 +72,29 @@ export interface ConsumerEnd {
   readonly failure: { readonly info: string; readonly code: RefusalCode } | undefined
 }
 
+export interface RoomMember<State = unknown> {
+  /** The authenticated name; `anonymous` for clients without a login. */
+  readonly user: string
+  readonly state: State
+}
+
+export type RoomEffect =
+  /** The first one has all members. An undefined member has left. */
+  | {
+      readonly type: 'room-changed'
+      readonly watch: number
+      readonly changes: readonly (readonly [id: string, member: RoomMember | undefined])[]
+    }
+  | { readonly type: 'room-unwatched'; readonly watch: number; readonly failure: Refusal }
+  | {
+      readonly type: 'room-answered'
+      readonly calls: readonly number[]
+      readonly failure: Refusal | undefined
+    }
+
 export type ClientEffect =
   | JobEffect
+  | RoomEffect
   /** The consumer has joined its group for the first time. */
   | { readonly type: 'consuming'; readonly consumer: number }
   /** It has left for good, and none of its handlers runs. */

@@ -32,8 +32,23 @@ export type ConsumerInput = { readonly type: 'consumer'; readonly consumer: numb
   | { readonly does: 'stop' }
 )
 
+/** Room presence. `watch` and `call` are the program's own numbers. */
+export type RoomInput = { readonly type: 'room'; readonly topic: string } & (
+  | { readonly does: 'watch'; readonly watch: number }
+  | { readonly does: 'unwatch' }
+  /** These two are answered by `room-answered`, unless the client stops first. `state` is JSON. */
+  | {
+      readonly does: 'set'
+      readonly call: number
+      readonly state: string
+      readonly graceMs?: number | undefined
+    }
+  | { readonly does: 'leave'; readonly call: number }
+)
+
 export type ClientInput =
   | ConsumerInput
+  | RoomInput
   | { readonly type: 'start' }
   /** The time that `nextDeadlineMs` asked for has come. */
   | { readonly type: 'tick' }

@@ -25,6 +25,7 @@ import type { ReadFlow } from './read-flow.js'
 import type { Renewal } from './renewal.js'
 import type { RetryBudget } from './retry-budget.js'
 import type { ReturnedLines } from './returned-lines.js'
+import type { Rooms } from './rooms.js'
 import { welcomeOf, type Fields, type Welcome } from './server-lines.js'
 import type { ServerSearch } from './server-search.js'
 import type { Session } from './saved-session.js'
@@ -44,6 +45,7 @@ export interface LoginNeeds {
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
   readonly consuming: Pick<Consuming, 'loggedIn'>
+  readonly rooms: Pick<Rooms, 'loggedIn'>
   readonly renewal: Pick<Renewal, 'loggedIn' | 'loggingIn' | 'maxAgeMs'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
@@ -184,6 +186,7 @@ export class Login {
     this.#needs.ownSecret.loggedIn()
     this.#needs.history.loggedIn(welcome.hasHistory)
     this.#needs.consuming.loggedIn(welcome.hasGroups)
+    this.#needs.rooms.loggedIn(welcome.hasRooms === true)
     // Else the next login would be told of the same loss.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()
     own.resumeAt(welcome.expect)

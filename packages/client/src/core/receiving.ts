@@ -1,5 +1,6 @@
 /** The log as it comes: each activity is handed out once, and each line moves our position. */
 import { inboxKindOf, type LinePosition, type PublisherId } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import type { ClientInput } from './inputs.js'
 import type { Broadcast } from './effects.js'
 import type { Liveness } from './liveness.js'
@@ -10,6 +11,7 @@ import type { ReadFlow } from './read-flow.js'
 import type { Subscribing } from './subscribing.js'
 import type { ReturnedLines } from './returned-lines.js'
 import { broadcastOf, epochOf, isCount, lineageOf, linePositionOf, type Fields } from './server-lines.js'
+import type { Rooms } from './rooms.js'
 import type { ServerSearch } from './server-search.js'
 
 export interface ReceivingNeeds {
@@ -22,6 +24,7 @@ export interface ReceivingNeeds {
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'cameBack'>
   readonly subscribing: Pick<Subscribing, 'lateTakersOf' | 'missed' | 'takerOf'>
+  readonly rooms: Pick<Rooms, 'live' | 'reset' | 'retained'>
   /** Under which name the log knows what we publish. */
   readonly publisher: () => PublisherId | undefined
 }
@@ -45,6 +48,11 @@ export class Receiving {
       return place === undefined
         ? search.leave('a broadcast without a log index')
         : this.#passOver(place, 'it has no activity object')
+    }
+    if (broadcast.topic !== undefined && isMemberTopic(broadcast.topic)) {
+      if (broadcast.past !== undefined) return this.#pastMember(broadcast, bytes)
+      // Also a duplicate: after a merge it may follow another change of its member.
+      this.#needs.rooms.live(broadcast)
     }
     if (broadcast.past !== undefined) return this.#past(broadcast, bytes)
     if (readFlow.mustSkip) {
@@ -90,12 +98,22 @@ export class Receiving {
     const standing = lineageOf(lineage)
     if (!isCount(from) || !isCount(to) || !isCount(missed) || standing === undefined)
       return search.leave('a gap without a log index')
+    this.#needs.rooms.reset()
     if (readFlow.hasSkipped) return
     progress.jumpTo(standing, from)
     if (missed > 0) this.#needs.subscribing.missed(from, to, false)
     progress.confirmIfDue()
     // Places that hold nothing for us are passed over in silence.
     if (missed > 0) outbox.report({ event: 'gap', from, to, missed })
+  }
+
+  /** It may be ahead of the stream, so it must not make earlier messages of its server count as seen. */
+  #pastMember(broadcast: Broadcast, bytes: number): void {
+    const { readFlow, outbox, subscribing, rooms } = this.#needs
+    const subscription = subscribing.takerOf(broadcast)
+    if (subscription === undefined || rooms.retained(subscription, broadcast)) return
+    if (readFlow.mustSkip || readFlow.hasSkipped) readFlow.skip()
+    else outbox.push({ type: 'deliver', broadcast, bytes, subscription })
   }
 
   /** It moves nothing: what we have seen of the log is where it was. */

@@ -53,6 +53,7 @@ export interface Welcome {
   readonly hasGroups: boolean
   /** It confirms a logout once that is committed. */
   readonly hasLogout?: true
+  readonly hasRooms?: true
   readonly isStrict?: true
   /** Backlog to us, and kept no longer. */
   readonly missed: number
@@ -97,6 +98,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     hasRaw: has('raw'),
     hasGroups: has('groups'),
     ...(has('logout') && { hasLogout: true }),
+    ...(has('rooms') && { hasRooms: true }),
     ...(fields['strict'] === true && { isStrict: true }),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,

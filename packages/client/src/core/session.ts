@@ -41,6 +41,7 @@ export function loginCommand(
       'raw',
       'groups',
       'logout',
+      'rooms',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

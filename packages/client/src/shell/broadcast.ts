@@ -3,9 +3,16 @@ import { anonymous, unixMsOfTimestamp, type Activity, type DeadLetter } from '@j
 import type { Broadcast as PositionedBroadcast } from '@jwp/client/core'
 import { cursorAt } from '@jwp/protocol/internal'
 
-/** A received message. All clients see messages in the same order. */
-export interface Broadcast {
-  readonly activity: Activity
+/** What can be published: a JSON object, also one whose type is an `interface`. Not an array or a function. */
+export type Payload =
+  Activity | (object & { readonly [Symbol.iterator]?: never; readonly [Symbol.hasInstance]?: never })
+
+/**
+ * A received message. All clients see messages in the same order.
+ * @typeParam T the type that the program expects of the payload. It is not checked at run time
+ */
+export interface Broadcast<T = Activity> {
+  readonly activity: T
   /** Only subscribers of this topic receive the message. Undefined: it goes to all clients. */
   readonly topic: string | undefined
   /** The sender; `anonymous` for clients without a login. */

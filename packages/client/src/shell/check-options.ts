@@ -12,7 +12,7 @@ import {
   whyNoTopic,
 } from '@jwp/protocol'
 import { defaultClientLimits } from '@jwp/client/core'
-import { parseCursor } from '@jwp/protocol/internal'
+import { parseCursor, roomLimits, whyNoRoom } from '@jwp/protocol/internal'
 import type { ConnectOptions } from './connect-options.js'
 import type { ConsumeOptions } from './consume-options.js'
 import { BadOption } from './errors.js'
@@ -117,11 +117,26 @@ export function checkConsume(call: string, filter: unknown, options: unknown, ha
     throw new BadOption(`${call}: the handler must be a function, not ${shown(handler)}`)
 }
 
+/** @param others how many filters and other rooms the connection has. @throws BadOption */
+export function checkRoom(topic: unknown, options: unknown, others: number): void {
+  const whyNot = whyNoRoom(topic)
+  if (whyNot !== undefined) throw new BadOption(`presence: invalid topic ${shown(topic)}: ${whyNot}`)
+  const { max } = roomLimits.graceMs
+  const graceMs: Check = (value) => {
+    if (!Number.isInteger(value) || (value as number) < 0 || (value as number) > max)
+      throw new BadOption(`graceMs must be a whole number from 0 to ${max}, not ${shown(value)}`)
+  }
+  checkAll('presence', { graceMs: 10_000 }, { graceMs }, options)
+  if (others >= maxFilters)
+    throw new BadOption(`presence: a connection has at most ${maxFilters} filters and rooms`)
+}
+
 /** @param others that the connection has already; @returns the filters, each once. @throws BadOption */
 export function checkFilters(
   filters: unknown,
   others: ReadonlyMap<string, unknown>,
   call = 'subscribe',
+  rooms = 0,
 ): readonly string[] {
   const list: readonly unknown[] = Array.isArray(filters) ? filters : [filters]
   if (list.length === 0) throw new BadOption(`${call} needs a filter, such as ${call}('team/#')`)
@@ -130,7 +145,7 @@ export function checkFilters(
     if (whyNot !== undefined) throw new BadOption(`${call}: invalid filter ${shown(filter)}: ${whyNot}`)
   }
   const chosen = [...new Set(list as readonly string[])]
-  if (others.size + chosen.filter((filter) => !others.has(filter)).length > maxFilters)
+  if (rooms + others.size + chosen.filter((filter) => !others.has(filter)).length > maxFilters)
     throw new BadOption(`${call}: a connection has at most ${maxFilters} filters`)
   return chosen
 }

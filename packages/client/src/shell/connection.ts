@@ -8,15 +8,17 @@ import {
   type Activity,
   type Endpoint,
 } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import { defaultClientLimits, textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
 import { endpointsFrom } from './addresses.js'
-import { shownBroadcast, type Broadcast } from './broadcast.js'
+import { shownBroadcast, type Broadcast, type Payload } from './broadcast.js'
 import {
   checkCloseOptions,
   checkConsume,
   checkFilters,
   checkHistory,
   checkRawOptions,
+  checkRoom,
   checkSecrets,
   checkRequestOptions,
   checkSendOptions,
@@ -45,6 +47,8 @@ import { rawActivityOf } from './raw-payload.js'
 import { Readers } from './readers.js'
 import { ReadingBrake } from './reading-brake.js'
 import { Requests } from './requests.js'
+import type { Room, RoomOptions } from './room.js'
+import { OpenRooms } from './rooms.js'
 import { replayStartFrom, type SubscribeOptions } from './subscribe-options.js'
 import type { Subscription } from './subscription.js'
 
@@ -71,7 +75,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       paused,
       hasReserve:
         hasBytesLeft &&
-        (this.#renewalCount > 0 || this.#requests.isUsed || this.#pages.isUsed || this.#consumers.isUsed),
+        (this.#renewalCount > 0 ||
+          this.#requests.isUsed ||
+          this.#pages.isUsed ||
+          this.#consumers.isUsed ||
+          this.#rooms.isUsed),
     }),
   )
   readonly #readers: Readers
@@ -99,6 +107,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   readonly #consumers: Consumers = new Consumers({
     handle: (input) => this.#driver.handle(input),
     warn: (info) => this.#emit('warning', visibleText(info)),
+  })
+  readonly #rooms: OpenRooms = new OpenRooms({
+    handle: (input) => this.#driver.handle(input),
+    publisher: () => this.#driver.session?.publisher,
   })
   #secretAnswered: ((failure: SecretNotChanged | undefined) => void) | undefined
   readonly #renewals = new Map<number, (failure: LoginFailed | undefined) => void>()
@@ -246,10 +258,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * @example await connection.send({ text: 'hello' }, { topic: 'team/red' })
    * @example await connection.send({ is: 'on' }, { topic: 'lamp/kitchen', retain: true })
    */
-  send(activity: Activity, options: SendOptions = {}): Promise<Receipt> {
+  send<T extends Payload = Activity>(activity: T, options: SendOptions = {}): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       checkSendOptions(options)
-      this.#publish({ resolve, reject }, activity, options, false)
+      this.#publish({ resolve, reject }, activity as Activity, options, false)
     })
   }
 
@@ -302,14 +314,36 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * @example for await (const { topic, activity } of connection.subscribe('team/#')) console.log(topic, activity)
    * @example connection.subscribe('chat/lobby', { durable: true })
    */
-  subscribe(filters: string | readonly string[], options: SubscribeOptions = {}): Subscription {
+  subscribe<T = Activity>(
+    filters: string | readonly string[],
+    options: SubscribeOptions = {},
+  ): Subscription<T> {
     const durable = checkSubscribeOptions(options, this.username, this.#device)
     const from = replayStartFrom(options.from)
-    const chosen = checkFilters(filters, this.#readers.filters)
+    const chosen = checkFilters(filters, this.#readers.filters, 'subscribe', this.#rooms.size)
+    if (durable && chosen.some(isMemberTopic)) throw new BadOption('subscribe: presence cannot be durable')
     const subscription = this.#readers.subscribe(chosen, durable, from)
     // A program that reads topics need not read the rest, and must not wait for it.
     this.#readers.endWait()
-    return subscription
+    return subscription as Subscription<T>
+  }
+
+  /**
+   * Watches who is in the room of a topic, and lets this connection join it. Until the room is closed, the same topic gives
+   * the same object. Watching needs permission to subscribe to the topic, and joining to publish to it.
+   *
+   * @throws BadOption for an invalid topic, or more than 1,024 filters and rooms
+   * @example const room = connection.presence<{ typing: boolean }>('chat/lobby')
+   * @example room.on('change', () => draw(room.members))
+   * @example await room.set({ typing: false })
+   */
+  presence<State = Activity>(topic: string, options: RoomOptions = {}): Room<State> {
+    checkRoom(topic, options, this.#rooms.has(topic) ? 0 : this.#rooms.size + this.#readers.filters.size)
+    const room = this.#rooms.open(topic, options)
+    this.#brake.report()
+    // As in `subscribe`: unread broadcasts must not hold up the members.
+    this.#readers.endWait()
+    return room as Room<State>
   }
 
   /**
@@ -321,8 +355,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * @example const page = await connection.history('chat/lobby', { limit: 20 })
    * @example if (page.more) await connection.history('chat/lobby', { before: page.cursor })
    */
-  async history(filters: string | readonly string[], options: HistoryOptions = {}): Promise<HistoryPage> {
-    return this.#pages.read(checkHistory(filters, options), options)
+  async history<T = Activity>(
+    filters: string | readonly string[],
+    options: HistoryOptions = {},
+  ): Promise<HistoryPage<T>> {
+    return this.#pages.read(checkHistory(filters, options), options) as Promise<HistoryPage<T>>
   }
 
   /**
@@ -334,9 +371,13 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * `unknown-command` for an old server), NotConnected if the connection is closed first
    * @example await connection.consume('jobs/#', { group: 'mailer', concurrency: 4 }, (job) => mail(job.activity))
    */
-  async consume(filter: string, options: ConsumeOptions, handler: (job: Job) => unknown): Promise<Consumer> {
+  async consume<T = Activity>(
+    filter: string,
+    options: ConsumeOptions,
+    handler: (job: Job<T>) => unknown,
+  ): Promise<Consumer> {
     checkConsume('consume', filter, options, handler)
-    return this.#join(filter, options, handler, false)
+    return this.#join(filter, options, handler as (job: Job) => unknown, false)
   }
 
   #join(...member: Parameters<Consumers['start']>): Promise<Consumer> {
@@ -355,9 +396,14 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * @throws NotAnswered if the request was published and no response arrived; otherwise as `send`
    * @example const { activity } = await connection.request('kitchen/kettle', { ask: 'temperature' })
    */
-  async request(topic: string, activity: Activity, options: { withinMs?: number } = {}): Promise<Broadcast> {
+  async request<T = Activity>(
+    topic: string,
+    activity: Payload,
+    options: { withinMs?: number } = {},
+  ): Promise<Broadcast<T>> {
     checkRequestOptions({ ...options, topic })
-    return this.#requests.ask(topic, activity, options.withinMs ?? requestDefaults.withinMs)
+    const { withinMs = requestDefaults.withinMs } = options
+    return this.#requests.ask(topic, activity as Activity, withinMs) as Promise<Broadcast<T>>
   }
 
   /**
@@ -368,7 +414,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    */
   respond(
     request: Pick<Broadcast, 'publisher' | 'n'>,
-    activity: Activity,
+    activity: Payload,
     options?: { withinMs?: number },
   ): Promise<Receipt>
   /**
@@ -377,14 +423,14 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * 10 s after its last member has left.
    * @example await connection.respond('kitchen/kettle', { group: 'kettles' }, () => ({ celsius: 96 }))
    */
-  respond(
+  respond<T = Activity>(
     filter: string,
     options: ConsumeOptions,
-    handler: (request: Job) => Activity | undefined | Promise<Activity | undefined>,
+    handler: (request: Job<T>) => Payload | undefined | Promise<Payload | undefined>,
   ): Promise<Consumer>
   async respond(
     request: Pick<Broadcast, 'publisher' | 'n'> | string,
-    second: Activity | ConsumeOptions,
+    second: Payload | ConsumeOptions,
     third: object = {},
   ): Promise<Receipt | Consumer> {
     if (typeof request === 'string') {
@@ -506,6 +552,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       case 'job':
       case 'consumed':
         return this.#consumers.observe(effect)
+      case 'room-changed':
+      case 'room-unwatched':
+      case 'room-answered':
+        return this.#rooms.observe(effect)
       case 'settled':
         return this.#sends.settled(effect)
       case 'failed':
@@ -551,6 +601,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#stopReading()
     this.#requests.end(error)
     this.#consumers.end(error)
+    this.#rooms.end(error)
     this.#readers.end(error)
     this.#forgetSignal()
     for (const resolve of this.#closers.splice(0)) resolve()

@@ -1,4 +1,5 @@
 /** The public types of consumer groups. */
+import type { Activity } from '@jwp/protocol'
 import type { Broadcast } from './broadcast.js'
 
 export interface ConsumeOptions {
@@ -15,7 +16,7 @@ export interface ConsumeOptions {
 }
 
 /** A message that one member of a group is to handle. */
-export interface Job extends Broadcast {
+export interface Job<T = Activity> extends Broadcast<T> {
   readonly topic: string
   /** 1 at first, and one more after each throw, lease timeout or lost member. A planned move costs none. */
   readonly attempt: number

@@ -100,7 +100,7 @@ export class NotAllowed extends ClientError {
   override readonly name = 'NotAllowed'
 }
 
-/** The servers repeatedly rejected this client's commands, or a server rejected `history` or `consume`. */
+/** The servers repeatedly rejected this client's commands, or a server rejected `history`, `consume` or a room. */
 export class Refused extends RefusalError {
   override readonly name = 'Refused'
 }

@@ -1,13 +1,13 @@
 /** The promises of `connection.history()`. */
-import type { HistoryGap } from '@jwp/protocol'
+import type { Activity, HistoryGap } from '@jwp/protocol'
 import type { ClientEffect, ClientInput } from '@jwp/client/core'
 import { shownBroadcast, type Broadcast } from './broadcast.js'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
 import type { HistoryOptions } from './history-options.js'
 
-export interface HistoryPage {
+export interface HistoryPage<T = Activity> {
   /** Oldest first, with `past: 'replayed'`. */
-  readonly messages: readonly Broadcast[]
+  readonly messages: readonly Broadcast<T>[]
   /** Continues in the direction of the request, at any server. It equals `before` or `after`. */
   readonly cursor: string
   /** The cursor for older messages. */

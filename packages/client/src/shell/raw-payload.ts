@@ -9,7 +9,7 @@ const activityOpening = '"activity":{'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 /** Kept beside the messages, so that they have the same fields whatever their payload. */
-const payloads = new WeakMap<Activity, { readonly text?: string; readonly base64?: string }>()
+const payloads = new WeakMap<object, { readonly text?: string; readonly base64?: string }>()
 
 let keepsAll = false
 
@@ -47,7 +47,7 @@ function objectIn(line: string): string {
  * `authenticated_user`.
  * @example for await (const message of lamp) console.log(new TextDecoder().decode(payloadOf(message)))
  */
-export function payloadOf({ activity }: { readonly activity: Activity }): Uint8Array {
+export function payloadOf({ activity }: { readonly activity: object }): Uint8Array {
   const { text, base64 } = payloads.get(activity) ?? {}
   if (base64 !== undefined) return fromBase64(base64)
   return encoder.encode(text ?? JSON.stringify({ ...activity, authenticated_user: undefined }))

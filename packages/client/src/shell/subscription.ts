@@ -1,20 +1,21 @@
 /** The result of `connection.subscribe`: the messages of some topics, in log order. */
+import type { Activity } from '@jwp/protocol'
 import type { Broadcast } from './broadcast.js'
 
-export class Subscription implements AsyncIterable<Broadcast> {
+export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
   readonly filters: readonly string[]
   /**
    * Resolves when a server has confirmed the filters: every matching message published from then on is delivered.
    * Rejects if the connection closes first. Awaiting it is optional.
    */
   readonly ready: Promise<void>
-  readonly #reader: AsyncIterator<Broadcast>
+  readonly #reader: AsyncIterator<Broadcast<T>>
   readonly #end: () => void
   #resolve: () => void = () => undefined
   #reject: (error: Error) => void = () => undefined
 
   /** Use `connection.subscribe`. */
-  constructor(filters: readonly string[], reader: AsyncIterator<Broadcast>, end: () => void) {
+  constructor(filters: readonly string[], reader: AsyncIterator<Broadcast<T>>, end: () => void) {
     this.filters = filters
     this.#reader = reader
     this.#end = end
@@ -36,7 +37,7 @@ export class Subscription implements AsyncIterable<Broadcast> {
    * Each message goes to one iterator. Leaving the loop with `break` ends the subscription, unless it is durable: then
    * the next loop continues from there.
    */
-  [Symbol.asyncIterator](): AsyncIterator<Broadcast> {
+  [Symbol.asyncIterator](): AsyncIterator<Broadcast<T>> {
     return this.#reader
   }
 

@@ -9,12 +9,14 @@ import type { Consumers } from './groups/consumers.js'
 import type { Pages } from './delivery/pages.js'
 import type { SilentClients } from './delivery/silent-clients.js'
 import type { Logins } from './logins/create-logins.js'
+import type { RoomMembers } from './rooms/room-members.js'
 import type { Logouts } from './presence/logouts.js'
 
 interface ClientsNeeds extends Logins {
   readonly silence: Pick<SilentClients, 'heard' | 'opened'>
   readonly loginGate: Pick<LoginGate, 'holds' | 'isOpen' | 'wait'>
   readonly logouts: Pick<Logouts, 'begin' | 'socketClosed'>
+  readonly roomMembers: Pick<RoomMembers, 'leaveAll' | 'request'>
   readonly pages: Pick<Pages, 'request'>
   readonly consumers: Pick<Consumers, 'consume' | 'settle' | 'unconsume'>
 }
@@ -143,6 +145,7 @@ export class Clients {
       case 'withdraw':
         return needs.publishing.withdraw(client, command.id)
       case 'login':
+        needs.roomMembers.leaveAll(client)
         return needs.login.begin(client, command.request)
       case 'renew':
         return needs.loginRenewal.begin(client, command.credentials)
@@ -162,6 +165,9 @@ export class Clients {
         return needs.consumers.settle(client, command)
       case 'unconsume':
         return needs.consumers.unconsume(client, command.id)
+      case 'room':
+        needs.roomMembers.request(client, command)
+        return needs.backpressure.apply(client)
       case 'confirm':
         return this.#confirm(client, command)
       case 'credit':
@@ -171,6 +177,7 @@ export class Clients {
       case 'pong':
         return
       case 'logout':
+        needs.roomMembers.leaveAll(client)
         return needs.logouts.begin(client)
       case 'impersonate':
         return needs.sessions.refuse(client, 'identity', notAServer, { kind: 'protocol' })

@@ -67,6 +67,9 @@ import { RetainedClears } from './retention/retained-clears.js'
 import { RetainedExpiry } from './retention/retained-expiry.js'
 import { RetainedMerge } from './retention/retained-merge.js'
 import { RetentionChanges } from './retention/retention-changes.js'
+import { MemberRows } from './rooms/member-rows.js'
+import { RoomMembers } from './rooms/room-members.js'
+import { roomResets } from './rooms/room-resets.js'
 import { LoginGate } from './screening/login-gate.js'
 import { Screening } from './screening/screening.js'
 import { Decisions } from './sessions/decisions.js'
@@ -118,6 +121,7 @@ export function createBroker(
     onLogin: (server) => sweep.heardOf(server),
     onGone: (server) => {
       if (server === self.publisher) tracker.wasForgotten()
+      roomMembers.serverGone(server)
     },
     onMoving: (recipient, from) => moves.now(recipient, from),
     onAway: (device, since) => absentDevices.now(device, since),
@@ -130,7 +134,8 @@ export function createBroker(
   const clears = new RetainedClears({ clusterLevel })
   const persistent = new PersistentSessions({ ...below, onConnected: (server) => sweep.heardOf(server) })
   const groups: Groups = new Groups({ ...below, persistent, onJoined: (server) => sweep.heardOf(server) })
-  const retained = new Retained({ persistent, platform, purges, clears, clusterLevel })
+  const memberRows = new MemberRows((server) => sweep.heardOf(server))
+  const retained = new Retained({ persistent, platform, purges, clears, clusterLevel, memberRows })
   const sessions: Sessions = new Sessions({
     ...below,
     get listeners() {
@@ -199,13 +204,12 @@ export function createBroker(
     provisional: new ProvisionalAccounts(),
     isolation: new Isolation(stores),
   }
+  const owned = [presence, persistent, groups, memberRows]
   const sweep: MembershipSweep = new MembershipSweep({
     ...base,
     presence: {
-      ownerServers: () =>
-        new Set([...presence.ownerServers(), ...persistent.ownerServers(), ...groups.ownerServers()]),
-      isOwnerServer: (server) =>
-        presence.isOwnerServer(server) || persistent.isOwnerServer(server) || groups.isOwnerServer(server),
+      ownerServers: () => new Set(owned.flatMap((table) => [...table.ownerServers()])),
+      isOwnerServer: (server) => owned.some((table) => table.isOwnerServer(server)),
     },
   })
   const moves = new Moves(base)
@@ -235,6 +239,8 @@ export function createBroker(
   const backpressure = new Backpressure(base)
   const publishing = new Publishing({ ...base, numbers, backpressure })
   const eventsTopic: EventsTopic = new EventsTopic(base)
+  const roomMembers: RoomMembers = new RoomMembers({ ...base, memberRows })
+  const [beforeRetained, afterRetained] = roomResets({ ...base, memberRows })
 
   // Moving a group member would repeat its jobs.
   const placement: Placement = createPlacement(base, ({ id }) => members.has(id))
@@ -249,6 +255,7 @@ export function createBroker(
     subscribing,
     presenceRights,
     pages,
+    roomMembers,
     silence,
   }
   const logins: Logins = createLogins(served)
@@ -274,6 +281,7 @@ export function createBroker(
     pages,
     members,
     consumers,
+    roomMembers,
     subscribing,
     durableSubscriptions,
     clientWindows,
@@ -338,7 +346,9 @@ export function createBroker(
       clusterLevel,
       policies,
       purges,
+      beforeRetained,
       retained,
+      afterRetained,
       clears,
       past.logTopics,
       past.archiver,
@@ -353,6 +363,7 @@ export function createBroker(
       ownEntries,
       tracker,
       takeovers,
+      roomMembers,
       tickets,
       logMemory,
     ],
@@ -390,6 +401,7 @@ export function createBroker(
       new IdleConnections(base),
       sessionDeadlines,
       new RetainedExpiry(base),
+      roomMembers.gracePeriods,
       work.groupReports,
       members,
       dispatcher,

@@ -6,6 +6,7 @@ import type { EventsTopic } from './publishing/events-topic.js'
 import type { Copier } from './history/copying/copier.js'
 import type { Pages } from './delivery/pages.js'
 import type { MembershipSweep } from './presence/membership-sweep.js'
+import type { RoomMembers } from './rooms/room-members.js'
 import type { Placement } from './placement/create-placement.js'
 import type { DeliveryParts } from './delivery/parts.js'
 
@@ -13,6 +14,7 @@ export interface HousekeepingNeeds extends DeliveryParts, Placement {
   readonly eventsTopic: Pick<EventsTopic, 'flush' | 'hasMore'>
   readonly copier: Pick<Copier, 'advance'>
   readonly pages: Pick<Pages, 'flush'>
+  readonly roomMembers: Pick<RoomMembers, 'flush' | 'hasPending'>
   readonly sweep: Pick<MembershipSweep, 'flush'>
 }
 
@@ -26,6 +28,8 @@ export class Housekeeping {
     provisioning.advance()
     capacity.advance()
     takeovers.flush()
+    // After the takeovers: a session's former server must let go before it sees its members published elsewhere.
+    this.needs.roomMembers.flush()
     eventsTopic.flush()
     this.needs.copier.advance()
   }
@@ -52,7 +56,8 @@ export class Housekeeping {
 
   /** Something came too late to be published in this turn. */
   get hasMore(): boolean {
-    return this.needs.takeovers.hasPending || this.needs.eventsTopic.hasMore
+    const { takeovers, eventsTopic, roomMembers } = this.needs
+    return takeovers.hasPending || eventsTopic.hasMore || roomMembers.hasPending
   }
 
   /** No step has work before the next state change or deadline. */

@@ -1,4 +1,7 @@
-/** Evaluates the ACLs in effect at one log index, together with those of a login. Deny rules win. */
+/**
+ * Evaluates the ACLs in effect at one log index, together with those of a login. Deny rules win. The rules for a room's
+ * topic apply to its members.
+ */
 import {
   broadcastFilter,
   eventsTopic,
@@ -14,6 +17,7 @@ import {
   type AccessRow,
   type SessionRule,
 } from '@jwp/protocol'
+import { roomOf } from '@jwp/protocol/internal'
 import { RuleIndex } from './rule-index.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
@@ -68,7 +72,7 @@ export class AccessRules {
     // Reading a dead letter also needs permission for its original topic.
     const origin = topic !== undefined && isDeadLetterTopic(topic) ? originOfDeadLetter(topic) : undefined
     if (origin && !this.allows(subject, may, origin)) return false
-    const name = topic ?? broadcastFilter
+    const name = roomOf(topic ?? broadcastFilter)
     const index = this.#rules[may]
     const about = index.matching(subject.username, name)
     for (const rules of [index.withPlaceholders(subject.username), ownRules(subject.rules, may)])
@@ -88,8 +92,8 @@ export class AccessRules {
   }
 
   /** Whether every topic that matches this filter is denied. */
-  shuts(who: Who, filter: string): boolean {
-    const subject = subjectOf(who)
+  shuts(who: Who, asked: string): boolean {
+    const [subject, filter] = [subjectOf(who), roomOf(asked)]
     if (!this.restricts('subscribe', subject.rules)) return filter === eventsTopic
     const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
     return (

@@ -5,7 +5,7 @@ import type { Epoch, LogIndex } from '@jwp/protocol'
 /** What was refused. `identity`: the client may not act as this user or session. `connection`: it cannot continue. */
 export type RefusedRequest =
   | { request: 'login' | 'registration' | 'renewal' | 'password change' | 'identity' | 'connection' }
-  | { request: 'history' | 'membership'; id: number }
+  | { request: 'history' | 'membership' | 'room'; id: number }
 
 type Position = { epoch: Epoch; index: LogIndex }
 type Filters = readonly string[]
@@ -79,7 +79,8 @@ export type ClientEvent = Readonly<
   | { type: 'replay-ended'; filters: Filters; id?: number; missed?: number }
   | { type: 'page-ended'; id: number; before: string; after: string; more: boolean; gap?: Jwp.HistoryGap }
   | { type: 'gap'; from: LogIndex; to: LogIndex; missed: number; lineage: Jwp.Lineage }
-  | { type: 'group-joined' | 'group-left'; id: number }
+  | { type: 'group-joined' | 'group-left' | 'room-updated'; id: number }
+  | { type: 'rooms-reset' }
   | { type: 'jobs-missed'; id: number; total: number; known: number }
   | { type: 'ping' | 'pong'; nonce?: number }
 >

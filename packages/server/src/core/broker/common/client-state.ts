@@ -107,6 +107,7 @@ export const noFeatures = {
   usesTopics: false,
   readsHistory: false,
   joinsGroups: false,
+  joinsRooms: false,
   wantsPresence: false,
   wantsServers: false,
   wantsTickets: false,

@@ -35,6 +35,13 @@ export interface ConsumeRequest {
   readonly resumes?: number | undefined
 }
 
+/** A request to join a room, to change a member's state, or to leave. */
+export interface RoomRequest {
+  readonly room: string
+  /** As `Message.payload`. Undefined: it leaves. */
+  readonly payload: Uint8Array | undefined
+}
+
 export const outcomes = ['done', 'failed', 'returned'] as const
 export type Outcome = (typeof outcomes)[number]
 
@@ -84,6 +91,7 @@ export type Command =
       Record<Outcome, readonly number[]>
     >)
   | { readonly type: 'unconsume'; readonly id: number }
+  | { readonly type: 'room'; readonly id: number; readonly request: Decoded<RoomRequest> }
   /** The client has handled everything up to this position. */
   | {
       readonly type: 'confirm'

@@ -9,7 +9,7 @@ import {
   type Refusal,
   type Timestamp,
 } from '@jwp/protocol'
-import { cursorAt, parseCursor, type Cursor } from '@jwp/protocol/internal'
+import { cursorAt, isMemberTopic, parseCursor, type Cursor } from '@jwp/protocol/internal'
 import type { CommandOf } from '../common/commands.js'
 import { InvalidCommand } from '../common/invalid-command.js'
 import { heapCosts } from '../quotas/heap-costs.js'
@@ -65,6 +65,7 @@ export class Pages implements SessionListener {
     const { before, after, filters, broadcasts } = command
     if (!filters.every((filter) => readingRights.mayUseFilter(client, filter)))
       return fail(refusal('forbidden', 'no permission to read this filter'))
+    if (filters.some(isMemberTopic)) return fail(refusal('malformed', 'presence is not kept in history'))
     if (broadcasts && !readingRights.mayReadPast(client.id, undefined, Infinity))
       return fail(refusal('forbidden', 'no permission to read broadcasts'))
     const isBackward = after === undefined

@@ -3,8 +3,10 @@
  * retained messages that were not among them. Each step is bounded by a byte budget.
  */
 import { LogRun, type ClientId, type LogIndex, type PastMark, type RetainedRow } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import { isPastExpiry } from '../history/message-expiry.js'
 import { lookBytes, type Budget, type Reader, type ReadRequest } from '../history/reader.js'
+import { heapCosts } from '../quotas/heap-costs.js'
 import { RetainedReader } from './retained-reader.js'
 import type { MessageBatch, StreamFormat } from '../common/stream-event.js'
 import type { DeliveryParts } from './parts.js'
@@ -81,6 +83,7 @@ export class Replay {
     this.#send()
     const missed = (this.#missed += this.reader.takeGap())
     if (!isDone) return false
+    this.#countMembers(-1)
     const about = { ...(id === undefined ? {} : { id }), ...(missed > 0 ? { missed } : {}) }
     this.needs.outbox.sendToClient(this.client, { type: 'replay-ended', filters: this.filters, ...about })
     return true
@@ -120,7 +123,10 @@ export class Replay {
 
   /** @returns whether all have been sent */
   #sendRetained(budget: Budget, end: LogIndex): boolean {
-    this.#retained ??= new RetainedReader(this.needs.retained, this.filters)
+    if (this.#retained === undefined) {
+      this.#retained = new RetainedReader(this.needs.retained, this.filters)
+      this.#countMembers(1)
+    }
     for (;;) {
       if (budget.bytes <= 0 || this.#lines === 0) return false
       const row = this.#retained.next(end)
@@ -136,9 +142,14 @@ export class Replay {
     }
   }
 
+  #countMembers(sign: 1 | -1): void {
+    const bytes = heapCosts.waitingRetained(this.#retained?.memberCount ?? 0)
+    if (bytes > 0) this.needs.connectionUsage.add(this.client, sign * bytes)
+  }
+
   /** Or the stream will deliver it. */
   #wasReplayed({ topic, index, isMerged }: RetainedRow): boolean {
-    if (isMerged === true) return false
+    if (isMerged === true || isMemberTopic(topic)) return false
     return index > this.end || (index > this.#after && index <= (this.#replayed.get(topic) ?? 0))
   }
 

@@ -1,42 +1,66 @@
 /** Iterates over the retained messages that match some filters, in log order. Tolerates concurrent changes. */
 import { filterMatches, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import type { Retained } from '../retention/retained.js'
 
-type Table = Pick<Retained, 'of' | 'orders' | 'rows'>
+type Table = Pick<Retained, 'matching' | 'of' | 'orders' | 'rows'>
 
 export class RetainedReader {
   #filters: readonly string[]
   #rows: Iterator<RetainedRow>
   #orders: number
   #last: LogIndex = 0
+  /** Room members as of one moment, newest first. One that changes meanwhile must not seem to have left. */
+  readonly #members: RetainedRow[]
+  readonly memberCount: number
+  /** The next other row, while members precede it. */
+  #ahead: RetainedRow | undefined
 
   constructor(
     private readonly table: Table,
     filters: readonly string[],
   ) {
     this.#filters = filters
-    this.#rows = this.table.rows(this.#filters)
+    this.#rows = this.#otherRows()
     this.#orders = table.orders
+    const members = new Set(filters.filter(isMemberTopic).flatMap((filter) => table.matching(filter)))
+    this.#members = [...members].sort((a, b) => b.index - a.index)
+    this.memberCount = members.size
   }
 
   /** Replaces the filters without repeating rows. */
   narrowTo(filters: readonly string[]): void {
     this.#filters = filters
-    this.#rows = this.table.rows(this.#filters)
+    this.#rows = this.#otherRows()
+    this.#ahead = undefined
   }
 
-  /** The next row up to `end`. `'other'`: a row was skipped, call again. Undefined: done. */
+  /** The next row up to `end`, or member. `'other'`: a row was skipped, call again. Undefined: done. */
   next(end: LogIndex): RetainedRow | 'other' | undefined {
     if (this.#orders !== this.table.orders) {
-      this.#rows = this.table.rows(this.#filters)
+      this.#rows = this.#otherRows()
       this.#orders = this.table.orders
+      this.#ahead = undefined
     }
-    const { value, done } = this.#rows.next() as IteratorResult<RetainedRow, undefined>
-    if (done === true || value.index > end) return undefined
+    this.#ahead ??= (this.#rows.next() as IteratorResult<RetainedRow, undefined>).value
+    const row = this.#ahead !== undefined && this.#ahead.index <= end ? this.#ahead : undefined
+    if ((this.#members.at(-1)?.index ?? Infinity) < (row?.index ?? Infinity))
+      return this.#ifMatching(this.#members.pop()!)
+    if (row === undefined) return undefined
+    this.#ahead = undefined
     // Already returned before the table was reordered, or replaced since the lookup.
-    if (value.index <= this.#last || this.table.of(value.topic) !== value) return 'other'
-    if (!this.#filters.some((filter) => filterMatches(filter, value.topic))) return 'other'
-    this.#last = value.index
-    return value
+    if (row.index <= this.#last || this.table.of(row.topic) !== row || isMemberTopic(row.topic))
+      return 'other'
+    if (this.#ifMatching(row) === 'other') return 'other'
+    this.#last = row.index
+    return row
+  }
+
+  #otherRows(): Iterator<RetainedRow> {
+    return this.table.rows(this.#filters.filter((filter) => !isMemberTopic(filter)))
+  }
+
+  #ifMatching(row: RetainedRow): RetainedRow | 'other' {
+    return this.#filters.some((filter) => filterMatches(filter, row.topic)) ? row : 'other'
   }
 }

@@ -1,5 +1,6 @@
 /** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import { firstStretchOf } from '../history/message-expiry.js'
 import type { Reader } from '../history/reader.js'
 import { onlyReliable, openBacklog, searchBytes } from './archived-backlog.js'
@@ -48,7 +49,7 @@ export class StreamReader implements LogProjection {
    * @returns false if it waits for history that is being copied
    */
   read(stream: Stream, applied: LogIndex, isBehind: boolean): boolean {
-    const { log, streams, writer, control, gaps, history, readingRights } = this.needs
+    const { log, streams, writer, control, gaps, readingRights } = this.needs
     stream.before = stream.cursor
     this.#section = undefined
     if (stream.cursor < log.base) {
@@ -85,7 +86,7 @@ export class StreamReader implements LogProjection {
         )
         const stretch = skipsExpired && recipients.length > 0 ? firstStretchOf(this.needs, run) : undefined
         const part = stretch === undefined || stretch.count === run.count ? run : run.slice(0, stretch.count)
-        const hidden = stretch?.isExpired === true ? part.count : history.hiddenIn(part, first, isBehind)
+        const hidden = stretch?.isExpired === true ? part.count : this.#hiddenIn(part, first, isBehind)
         bytes += this.#add(buffer, stream, part, recipients, hidden, maxBytes - bytes, room)
       } else if (run.kind === 'skip') {
         stream.cursor++
@@ -112,6 +113,13 @@ export class StreamReader implements LogProjection {
     if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
     return true
+  }
+
+  /** How many messages are left out at the start. Of a room's member, only the current state is delivered. */
+  #hiddenIn(run: LogRun, first: LogIndex, isBehind: boolean): number {
+    const { history, retained } = this.needs
+    if (run.retain === undefined || !isMemberTopic(run.topic!)) return history.hiddenIn(run, first, isBehind)
+    return run.count - (retained.isCurrent(run, first + run.count - 1) ? 1 : 0)
   }
 
   /** Reads what has left the log, for a stream with one client. @returns false if it must wait */

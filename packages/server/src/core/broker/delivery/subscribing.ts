@@ -11,7 +11,7 @@ import {
   type ReplayStart,
   type SessionRule,
 } from '@jwp/protocol'
-import { parseCursor } from '@jwp/protocol/internal'
+import { isMemberTopic, parseCursor } from '@jwp/protocol/internal'
 import type { AccessRules } from '../acl/access-rules.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import type { SubscriptionChange } from '../common/client-events.js'
@@ -124,6 +124,7 @@ export class Subscribing implements SessionListener {
     const allowed = denied.length === 0 ? filters : filters.filter((filter) => !denied.includes(filter))
     if (isDurable && filters.some((filter) => inboxKindOf(filter) === 'session'))
       throw new InvalidCommand('a session inbox cannot be durable')
+    if (isDurable && filters.some(isMemberTopic)) throw new InvalidCommand('presence cannot be durable')
     const broadcasts = from !== undefined && replaysBroadcasts
     const past = this.#pastFor(client, allowed, broadcasts, from)
     const why = this.#whyNoRoom(client, allowed, isDurable, past)
@@ -174,7 +175,7 @@ export class Subscribing implements SessionListener {
       permissions.now.allows(client.member ?? anonymous, 'subscribe', topic)
     const isWanted =
       from === undefined
-        ? filters.some((filter) => retained.mayMatch(filter, mayRead))
+        ? filters.some((filter) => isMemberTopic(filter) || retained.mayMatch(filter, mayRead))
         : filters.length > 0 || broadcasts
     if (!isWanted) return undefined
     replays.mustTake(client.id, filters.length)

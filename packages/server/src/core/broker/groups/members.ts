@@ -65,7 +65,7 @@ export class Members implements SessionListener {
     if (!readingRights.mayUseFilter(client, request.filter)) return forbidden
     // Their dead letters would be public.
     if (isReservedTopic(request.filter) && !isDeadLetterTopic(request.filter))
-      return refusal('malformed', 'a group cannot consume an inbox or $sys/events')
+      return refusal('malformed', 'a group cannot consume an inbox or $sys/events, nor presence')
     if (filtersOverlap(request.filter, deadFilterOf(request)))
       return refusal('malformed', 'a group cannot consume its own dead letters')
     const denied = this.#whyDenied(client, request)

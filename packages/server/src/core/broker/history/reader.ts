@@ -4,6 +4,7 @@
  * or the archive.
  */
 import type { ClientId, HistoryGap, LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import { countBacklog } from '../durable/backlog.js'
 import { cut, lastOf, type Slice } from './chunks.js'
 import { lostInBoth } from './copying/excerpts.js'
@@ -410,6 +411,8 @@ export class Reader {
   }
 
   #mayRead(topic: string | undefined, index: LogIndex, client = this.#request.client): boolean {
+    // Presence has no past.
+    if (topic !== undefined && isMemberTopic(topic)) return false
     if (client === undefined) return true
     const { readingRights } = this.needs
     return this.#request.isBacklog === true

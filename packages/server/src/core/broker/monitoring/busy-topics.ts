@@ -1,5 +1,6 @@
 /** The busiest topics among recent messages. Computed from the log on demand, so publishing pays nothing. */
 import { inboxKindOf, type ClientId, type LogIndex } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import type { DeliveryParts } from '../delivery/parts.js'
 
 /** Runs scanned per query, newest first; the scan blocks other work. */
@@ -54,8 +55,9 @@ export function busyTopics(needs: BusyTopicsNeeds, after: LogIndex): BusyTopics 
   }
 }
 
-/** Every user has an inbox, so operators need the aggregate. */
+/** Every user has an inbox and every member a topic, so operators need the aggregate. */
 function withoutOwner(topic: string | undefined): string | undefined {
+  if (topic !== undefined && isMemberTopic(topic)) return '$members/#'
   const kind = topic === undefined ? undefined : inboxKindOf(topic)
   return kind === undefined ? topic : `$${kind}/+`
 }
@@ -69,7 +71,9 @@ function readersOf(
     for (const { taken, clients } of streams.all) if (taken !== 'topics') count += clients.size
     return count
   }
-  return inboxKindOf(topic) === undefined ? countOnce(topicReaders.of(topic)) : undefined
+  return inboxKindOf(topic) === undefined && !isMemberTopic(topic)
+    ? countOnce(topicReaders.of(topic))
+    : undefined
 }
 
 function countOnce(filters: readonly ReadonlySet<ClientId>[]): number {

@@ -57,6 +57,10 @@ export const heapCosts = {
   groupLease: 450,
   groupJob: 100,
 
+  /** At the member's own server, beside its retained message. */
+  roomMember: (topic: string, body: Uint8Array | undefined): number =>
+    500 + textBytes(topic) + (body?.length ?? 0),
+
   /** Its length counts twice, which is cheaper than looking at its characters. */
   loggedTopic: (topic: string): number => 160 + 2 * topic.length,
   historyTopic: (topic: string): number => 600 + 2 * textBytes(topic),

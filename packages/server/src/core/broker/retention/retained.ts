@@ -14,6 +14,7 @@ import {
   type Platform,
   type RetainedRow,
 } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
 import {
@@ -39,6 +40,8 @@ export interface RetainedNeeds {
   readonly purges: Pick<Purges, 'upTo'>
   readonly clusterLevel: { readonly inLog: number }
   readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
+  /** Is told of the rows of room members that are added (1) or removed. */
+  readonly memberRows: { count(row: RetainedRow, sign: 1 | -1): void }
 }
 
 /** A change of a topic's retained message, for undo. */
@@ -132,6 +135,11 @@ export class Retained implements TableProjection {
     return this.#rows.get(topic)
   }
 
+  /** Whether nothing has replaced this applied message, or undone its clear. */
+  isCurrent({ topic, retain }: Pick<LogRun, 'retain' | 'topic'>, index: LogIndex): boolean {
+    return this.#rows.get(topic!)?.index === (retain === 'clear' ? undefined : index)
+  }
+
   /** Whether this applied message was to be retained, and has left an earlier change in force. */
   wasOvertaken(topic: string, index: LogIndex): boolean {
     return ((this.#rows.get(topic) ?? this.needs.clears.rows.get(topic))?.index ?? index) < index
@@ -215,7 +223,9 @@ export class Retained implements TableProjection {
     const { retained, index } = restart.base
     if (restart.common < this.#settled)
       for (const change of this.#changesSince(restart))
-        if (!this.#undone.has(change.topic)) this.#unmerged.set(change.topic, change)
+        // Their servers publish room members again.
+        if (!this.#undone.has(change.topic) && !isMemberTopic(change.topic))
+          this.#unmerged.set(change.topic, change)
     this.#undone.clear()
     this.#settled = index
     for (const row of retained) detachLine(row)
@@ -287,6 +297,7 @@ export class Retained implements TableProjection {
     timestamp: number,
     source?: Source,
   ): void {
+    if (isMemberTopic(topic)) return this.#put(index, topic, row)
     if (row === undefined) this.needs.clears.cleared(index, topic, timestamp, source)
     else this.needs.clears.replaced(index, topic)
     const ours = this.#unmerged.get(topic)
@@ -353,6 +364,7 @@ export class Retained implements TableProjection {
     this.#bytes += sign * bytesOf(row)
     this.usage.bytes.add(owner, sign * bytesOf(row))
     this.usage.topics.add(owner, sign * heapCosts.retainedTopic(row.topic))
+    if (isMemberTopic(row.topic)) this.needs.memberRows.count(row, sign)
     return owner
   }
 }

@@ -2,7 +2,9 @@
 import {
   fromBase64,
   maxHistoryLimit,
+  readClientLine,
   type Activity,
+  type Platform,
   type Epoch,
   type ReplayStart,
   unixMsOfTimestamp,
@@ -111,10 +113,16 @@ export function subscribeIdOf({ id }: Fields): number | undefined {
 }
 
 /** @throws InvalidCommand */
-export function activityOf(fields: Fields): Activity {
+function activityOf(fields: Fields): Activity {
   const { activity } = fields
   if (!isObject(activity)) throw new InvalidCommand('the received message did not contain an activity object')
   return activity
+}
+
+/** Encodes a payload that arrived without its raw bytes. */
+export function payloadOf(fields: Fields, platform: Platform): Uint8Array {
+  const read = readClientLine(platform.encodeUtf8(JSON.stringify({ activity: activityOf(fields) })), platform)
+  return read.ok && read.line.activity !== undefined ? read.line.activity : new Uint8Array()
 }
 
 /** @throws InvalidCommand */

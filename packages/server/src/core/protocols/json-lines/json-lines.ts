@@ -1,5 +1,5 @@
 /** The adapter for JSON lines over TCP, WebSocket and writeUTF: decodes them into the broker's commands. */
-import { linesOneByOne, readClientLine, type ClientLine, type Platform } from '@jwp/protocol'
+import { linesOneByOne, type ClientLine, type Platform } from '@jwp/protocol'
 import type { ClientServices } from '../../broker/services.js'
 import type { Command, Decoder, Message } from '../../broker/common/commands.js'
 import { InvalidCommand, type Decoded } from '../../broker/common/invalid-command.js'
@@ -17,7 +17,6 @@ import {
   type Fields,
 } from '../arguments.js'
 import {
-  activityOf,
   cursorsOf,
   hasCommand,
   historyOf,
@@ -25,6 +24,7 @@ import {
   isCount,
   isDurable,
   newSecretOf,
+  payloadOf,
   rawMessageOf,
   replayStartOf,
   subscribeIdOf,
@@ -33,6 +33,7 @@ import {
 import { groupCommandOf } from './group-shapes.js'
 import type { JsonOutput } from './json-output.js'
 import { loginRequestOf } from './login-shape.js'
+import { roomCommandOf } from './room-shapes.js'
 import type { ClientInputOf } from '../inputs.js'
 
 type Sender = Pick<ClientState, 'certificate' | 'features'>
@@ -77,6 +78,8 @@ function decodeLine({ value, activity }: ClientLine, client: Sender, platform: P
       secret: attempt(secretOf, value),
     }
   }
+  if ((name === 'JOIN' || name === 'LEAVE') && client.features.joinsRooms)
+    return roomCommandOf(name, value, platform)
   const command = controlOf(name, value, client)
   if (command !== undefined) return command
   throw new InvalidCommand(`unknown command ${JSON.stringify(name.slice(0, 64))}`, 'unknown-command')
@@ -161,12 +164,6 @@ function messageOf(
   } catch (error) {
     return asInvalid(error)
   }
-}
-
-/** Encodes a payload that arrived without its raw bytes. */
-function payloadOf(fields: Fields, platform: Platform): Uint8Array {
-  const read = readClientLine(platform.encodeUtf8(JSON.stringify({ activity: activityOf(fields) })), platform)
-  return read.ok && read.line.activity !== undefined ? read.line.activity : new Uint8Array()
 }
 
 /** A name of another type becomes the empty one, which no user has. */

@@ -40,6 +40,8 @@ const names = {
   'group-left': 'UNCONSUMED',
   'jobs-assigned': 'JOBS',
   'jobs-missed': 'JOBS_MISSED',
+  'room-updated': 'ROOM_UPDATED',
+  'rooms-reset': 'ROOMS_RESET',
   ping: 'PING',
   pong: 'PONG',
 } as const satisfies Record<PlainEvent['type'], Name>
@@ -53,6 +55,7 @@ const failures: Record<RefusedRequest['request'], Name> = {
   connection: 'INVALID_MESSAGE',
   history: 'HISTORY_FAILED',
   membership: 'CONSUME_FAILED',
+  room: 'ROOM_FAILED',
 }
 
 export class JsonOutput implements DefaultAdapter<JsonEffect> {

@@ -51,6 +51,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     awaitsLogout: names.includes('logout'),
     acceptsGaps: false,
     joinsGroups: names.includes('groups'),
+    joinsRooms: names.includes('rooms'),
     readsHistory: names.includes('history'),
     tracksCursors: names.includes('cursors'),
   }

@@ -1,6 +1,6 @@
 /** An MQTT session while this server holds it: subscriptions, delivery and its logged progress. */
 import { metaOf, whyNoFilter, type LogIndex } from '@jwp/protocol'
-import { isSysFilter } from '@jwp/protocol/internal'
+import { isMemberTopic, isSysFilter } from '@jwp/protocol/internal'
 import type { Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
@@ -160,6 +160,8 @@ export class Session {
         if (!isSysFilter(filter)) return options.qos
       }
       if (!readingRights.mayUseFilter(this.client, filter)) return reasons.notAuthorized
+      // Presence has no backlog.
+      if (isMemberTopic(filter)) options.qos = 0
       const before = this.subscriptions.all.get(filter)
       const wantsRetained = retainHandling === 0 || (retainHandling === 1 && before === undefined)
       isFull ||= this.queueing.roomForRetained < 0

@@ -1,0 +1,200 @@
+/**
+ * This client's memberships of rooms, which it repeats to each new server. A room has one request in flight; the calls made
+ * meanwhile share the next one.
+ */
+import { refusal, type Refusal } from '@jwp/protocol'
+import type { Broadcast } from './effects.js'
+import type { RoomInput } from './inputs.js'
+import type { Outbox } from './outbox.js'
+import { refusalCodeOf } from './refusal-code.js'
+import { RoomWatches, type RoomWatchesNeeds } from './room-watches.js'
+import { infoOf, type Fields } from './server-lines.js'
+
+export interface RoomsNeeds extends RoomWatchesNeeds {
+  readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
+}
+
+/** Undefined: no member. */
+type Wanted = { readonly state: string; readonly graceMs?: number | undefined } | undefined
+
+interface Membership {
+  readonly topic: string
+  wanted: Wanted
+  /** The last that a server has confirmed. */
+  confirmed: Wanted
+  /** Of the last request on this connection. */
+  id: number | undefined
+  inFlight: { readonly wanted: Wanted; readonly calls: readonly number[] } | undefined
+  calls: number[]
+}
+
+export class Rooms {
+  readonly #watches: RoomWatches
+  readonly #byTopic = new Map<string, Membership>()
+  readonly #byId = new Map<number, Membership>()
+  readonly #unsent = new Set<Membership>()
+  /** By room: confirmed calls that wait for its members, so that the program finds itself among them. */
+  readonly #confirmed = new Map<string, readonly number[]>()
+  #server: 'none' | 'without-rooms' | 'with-rooms' = 'none'
+  #lastId = 0
+  #inFlight = 0
+  #isUsed = false
+
+  constructor(private readonly needs: RoomsNeeds) {
+    this.#watches = new RoomWatches(needs)
+  }
+
+  get isAwaiting(): boolean {
+    return this.#inFlight > 0 || this.#watches.isFetching
+  }
+
+  handle(input: RoomInput): void {
+    const { topic } = input
+    this.#isUsed = true
+    if (input.does === 'watch') return this.#watches.watch(topic, input.watch)
+    if (input.does === 'unwatch') {
+      this.#watches.unwatch(topic)
+      return this.#release(topic)
+    }
+    let membership = this.#byTopic.get(topic)
+    if (membership === undefined) {
+      if (input.does === 'leave') return this.#answer([input.call], undefined)
+      membership = {
+        topic,
+        wanted: undefined,
+        confirmed: undefined,
+        id: undefined,
+        inFlight: undefined,
+        calls: [],
+      }
+      this.#byTopic.set(topic, membership)
+    }
+    membership.wanted = input.does === 'set' ? { state: input.state, graceMs: input.graceMs } : undefined
+    membership.calls.push(input.call)
+    if (membership.inFlight === undefined) this.#unsent.add(membership)
+  }
+
+  loggedIn(hasRooms: boolean): void {
+    this.#server = hasRooms ? 'with-rooms' : 'without-rooms'
+    // A client that is closing logs out next, which removes only the members that this server knows.
+    this.flush()
+  }
+
+  disconnected(): void {
+    this.#server = 'none'
+    this.#watches.disconnected()
+    this.#byId.clear()
+    this.#inFlight = 0
+    for (const membership of this.#byTopic.values()) {
+      membership.calls = [...(membership.inFlight?.calls ?? []), ...membership.calls]
+      membership.inFlight = membership.id = undefined
+      this.#unsent.add(membership)
+    }
+  }
+
+  /** Call after each input. */
+  flush(): void {
+    if (!this.#isUsed) return
+    if (this.#server === 'without-rooms') this.#failAll()
+    if (this.#server === 'with-rooms') for (const membership of this.#unsent) this.#send(membership)
+    this.#watches.flush(this.#server === 'with-rooms')
+  }
+
+  answered(name: 'ROOM_FAILED' | 'ROOM_UPDATED', fields: Fields): void {
+    const membership = this.#byId.get(fields['id'] as number)
+    if (membership === undefined) return
+    const { topic, inFlight } = membership
+    const { wanted, calls } = inFlight ?? { wanted: membership.confirmed, calls: [] }
+    if (inFlight !== undefined) this.#inFlight--
+    membership.inFlight = undefined
+    if (name === 'ROOM_UPDATED') {
+      membership.confirmed = wanted
+      this.#confirmed.set(topic, [...(this.#confirmed.get(topic) ?? []), ...calls])
+      if (!this.#watches.isOpening(topic)) this.#release(topic)
+    } else {
+      const failure = refusal(refusalCodeOf(fields) ?? 'unavailable', infoOf(fields))
+      this.#answer(calls, failure)
+      if (wanted === membership.confirmed || failure.code === 'forbidden') this.#lost(membership, failure)
+      if (membership.calls.length === 0) membership.wanted = membership.confirmed
+    }
+    // After a refused change the former state is sent again, since this server may not have had it.
+    if (membership.calls.length > 0 || (name === 'ROOM_FAILED' && membership.wanted !== undefined))
+      this.#unsent.add(membership)
+    else if (membership.wanted === undefined) this.#forget(membership)
+  }
+
+  live(broadcast: Broadcast): void {
+    this.#watches.live(broadcast)
+  }
+
+  /** @returns false if the subscription is the program's */
+  retained(subscription: number, broadcast: Broadcast): boolean {
+    return this.#watches.retained(subscription, broadcast)
+  }
+
+  replayed(subscription: unknown): void {
+    const topic = this.#watches.replayed(subscription)
+    if (topic !== undefined) this.#release(topic)
+  }
+
+  denied(filters: readonly string[], fields: Fields): void {
+    for (const topic of this.#watches.denied(filters, fields)) this.#release(topic)
+  }
+
+  /** Changes of members may have been missed. */
+  reset(): void {
+    this.#watches.reset()
+  }
+
+  #send(membership: Membership): void {
+    const { topic, wanted, calls } = membership
+    const id = ++this.#lastId
+    this.#unsent.delete(membership)
+    this.#byId.delete(membership.id ?? 0)
+    this.#byId.set(id, membership)
+    this.#inFlight++
+    Object.assign(membership, { id, inFlight: { wanted, calls }, calls: [] })
+    if (wanted === undefined) return this.needs.outbox.send({ command: 'LEAVE', id, topic })
+    const { state, graceMs } = wanted
+    this.needs.outbox.send({
+      ...{ command: 'JOIN', id, topic, state: JSON.parse(state) as unknown },
+      ...(graceMs !== undefined && { graceMs }),
+    })
+  }
+
+  #failAll(): void {
+    const failure = refusal('unknown-command', 'this server does not support rooms: upgrade it')
+    this.#watches.fail(failure)
+    for (const topic of this.#confirmed.keys()) this.#release(topic)
+    for (const membership of this.#byTopic.values()) {
+      this.#answer(membership.calls, failure)
+      this.#lost(membership, failure)
+      this.#forget(membership)
+    }
+  }
+
+  #lost(membership: Membership, { info }: Refusal): void {
+    if (membership.confirmed === undefined) return
+    membership.confirmed = undefined
+    const room = JSON.stringify(membership.topic)
+    this.needs.outbox.report({
+      event: 'warning',
+      info: `this client was removed from the room ${room}: ${info}`,
+    })
+  }
+
+  #forget(membership: Membership): void {
+    this.#byTopic.delete(membership.topic)
+    this.#byId.delete(membership.id ?? 0)
+    this.#unsent.delete(membership)
+  }
+
+  #release(topic: string): void {
+    this.#answer(this.#confirmed.get(topic) ?? [], undefined)
+    this.#confirmed.delete(topic)
+  }
+
+  #answer(calls: readonly number[], failure: Refusal | undefined): void {
+    if (calls.length > 0) this.needs.outbox.push({ type: 'room-answered', calls, failure })
+  }
+}

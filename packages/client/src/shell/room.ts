@@ -1,0 +1,82 @@
+/** The result of `connection.presence`: who is in the room of a topic. */
+import type { Activity } from '@jwp/protocol'
+import type { RoomMember } from '@jwp/client/core'
+import { EventEmitter } from './platform.js'
+
+export interface RoomOptions {
+  /**
+   * How long this member stays if its connection drops and does not resume: 0 to 30,000 milliseconds (default: 3,000). If
+   * its server is lost, it stays for at least 5 s.
+   */
+  readonly graceMs?: number
+}
+
+/** The events of a room, with their listeners' arguments. `members` has the change already. */
+export interface RoomEvents<State = Activity> {
+  /** Also for each member that is there when the room becomes ready. */
+  join: [id: string, member: RoomMember<State>]
+  update: [id: string, member: RoomMember<State>]
+  /** With the member's last state. */
+  leave: [id: string, member: RoomMember<State>]
+  /** Once after any number of the above, and when the room becomes ready. */
+  change: []
+  /** Watching has ended, with an error unless a close was requested. `members` is empty. */
+  closed: [Error | undefined]
+}
+
+/** What a room needs of its connection. */
+export interface RoomHandle<State> {
+  readonly members: ReadonlyMap<string, RoomMember<State>>
+  readonly ready: Promise<void>
+  id(): string | undefined
+  set(state: unknown): Promise<void>
+  leave(): Promise<void>
+  close(): Promise<void>
+}
+
+export class Room<State = Activity> extends EventEmitter<RoomEvents<State>> {
+  /** By member id. Each connection is a member of its own, so one user may appear more than once. */
+  readonly members: ReadonlyMap<string, RoomMember<State>>
+  /**
+   * Resolves when `members` is complete. Rejects with NotAllowed without permission, with Refused for a full quota or an
+   * old server, and with NotConnected if the room or the connection is closed first. Awaiting it is optional.
+   */
+  readonly ready: Promise<void>
+  readonly #handle: RoomHandle<State>
+
+  /** Use `connection.presence`. */
+  constructor(
+    readonly topic: string,
+    handle: RoomHandle<State>,
+  ) {
+    super()
+    this.#handle = handle
+    this.members = handle.members
+    this.ready = handle.ready
+  }
+
+  /** This connection's key in `members`. It changes only if a new session has to begin. */
+  get id(): string | undefined {
+    return this.#handle.id()
+  }
+
+  /**
+   * Joins the room, or replaces this member's state: any JSON value of up to 16 KiB. It resolves when this call or a later
+   * one is committed, so it waits through an outage. Of rapid calls, watchers may see only the last.
+   * @throws BadOption for an invalid state, NotAllowed without permission, Refused (`code`: `no-room`, or
+   * `unsupported-version` below feature level 5), NotConnected if the room or the connection is closed
+   */
+  set(state: State): Promise<void> {
+    return this.#handle.set(state)
+  }
+
+  /** Leaves the room, and goes on watching it. */
+  leave(): Promise<void> {
+    return this.#handle.leave()
+  }
+
+  /** Leaves the room, and stops watching it. */
+  close(): Promise<void> {
+    return this.#handle.close()
+  }
+}

@@ -1,0 +1,10 @@
+/** Level by level: recursion would need a stack as deep as the object. */
+export function depthOf(value: object): number {
+  let depth = 0
+  for (let level: object[] = [value]; level.length > 0; depth++) {
+    level = level.flatMap((each) =>
+      Object.values(each).filter((inner): inner is object => typeof inner === 'object' && inner !== null),
+    )
+  }
+  return depth
+}

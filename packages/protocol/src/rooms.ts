@@ -1,0 +1,22 @@
+/** Room presence: each member of a room is the retained message of `$members/ROOM/SESSION`, which only servers publish. */
+
+const prefix = '$members/'
+
+export const roomLimits = {
+  /** Of a member's state, as JSON. */
+  stateBytes: 16_384,
+  /** How long a member stays after its connection has dropped. */
+  graceMs: { default: 3_000, max: 30_000 },
+} as const
+
+/** Also true for a filter. */
+export const isMemberTopic = (name: string): boolean => name.startsWith(prefix)
+
+/** @param member a session id, or `+` for all members */
+export const memberTopicOf = (room: string, member: string): string => `${prefix}${room}/${member}`
+
+/** The room of a member's topic, or the filter for the rooms of a filter. Other names stay as they are. */
+export function roomOf(name: string): string {
+  if (!isMemberTopic(name)) return name
+  return name.slice(prefix.length, name.endsWith('/#') ? undefined : name.lastIndexOf('/'))
+}

@@ -1,0 +1,79 @@
+/**
+ * Times the members that have lost their connection. A period runs between two barriers: while the log stands still, a
+ * member could not come back, and a server that has been paused or cut off does not know whether it has.
+ */
+import { roomLimits } from '@jwp/protocol/internal'
+import type { RetainedRow } from '@jwp/protocol'
+import type { CommonParts } from '../common/parts.js'
+
+/** The least grace for a member that has to find another server, which may take a client's silence limit and a dial. */
+export const failoverGraceMs = 5_000
+/** A slower barrier means an outage, during which the client has backed off. */
+const stallMs = 1_000
+/** Deadlines are rounded up to this, which bounds their number. */
+const stepMs = 50
+
+export class GracePeriods {
+  readonly #timed = new WeakSet<RetainedRow>()
+  readonly #over = new WeakSet<RetainedRow>()
+  #starting: (readonly [RetainedRow, graceMs: number])[] = []
+  readonly #byDeadline = new Map<number, RetainedRow[]>()
+  #nextMs = Infinity
+
+  constructor(
+    private readonly needs: Pick<CommonParts, 'codec' | 'ownEntries' | 'time'>,
+    private readonly onOver: (row: RetainedRow) => void,
+  ) {}
+
+  /** A member that comes back has a new row, so a period never has to be cancelled. */
+  begin(row: RetainedRow, leastMs: number): void {
+    if (this.#timed.has(row)) return
+    this.#timed.add(row)
+    const [, own] = /^\{"graceMs":(\d+)/.exec(this.needs.codec.payloadOf(row.line, 32)) ?? []
+    this.#starting.push([row, Math.max(leastMs, Number(own ?? roomLimits.graceMs.default))])
+  }
+
+  /** Forgets the row, so that it can be timed again. @returns whether its period was over */
+  takeOver(row: RetainedRow): boolean {
+    return this.#over.delete(row) && this.#timed.delete(row)
+  }
+
+  get hasPending(): boolean {
+    return this.#starting.length > 0
+  }
+
+  flush(): void {
+    if (!this.hasPending) return
+    const { ownEntries, time } = this.needs
+    const [starting, sinceMs] = [this.#starting, time.nowMs]
+    this.#starting = []
+    ownEntries.publish('barrier', new Uint8Array(0), () => {
+      const leastMs = time.nowMs - sinceMs > stallMs ? failoverGraceMs : 0
+      for (const [row, graceMs] of starting) {
+        const dueMs = Math.ceil((time.nowMs + Math.max(leastMs, graceMs)) / stepMs) * stepMs
+        const rows = this.#byDeadline.get(dueMs) ?? []
+        this.#byDeadline.set(dueMs, rows)
+        rows.push(row)
+        this.#nextMs = Math.min(this.#nextMs, dueMs)
+      }
+    })
+  }
+
+  tick(): void {
+    const { ownEntries, time } = this.needs
+    if (time.nowMs < this.#nextMs) return
+    const due = [...this.#byDeadline].filter(([dueMs]) => dueMs <= time.nowMs)
+    for (const [dueMs] of due) this.#byDeadline.delete(dueMs)
+    this.#nextMs = Math.min(...this.#byDeadline.keys())
+    ownEntries.publish('barrier', new Uint8Array(0), () => {
+      for (const row of due.flatMap(([, rows]) => rows)) {
+        this.#over.add(row)
+        this.onOver(row)
+      }
+    })
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#nextMs === Infinity ? undefined : this.#nextMs
+  }
+}

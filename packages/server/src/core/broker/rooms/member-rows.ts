@@ -1,0 +1,35 @@
+/** The retained messages of room members, by the server that published them and so has their connections. */
+import type { PublisherId, RetainedRow } from '@jwp/protocol'
+
+export class MemberRows {
+  /** Called when a row is added or removed, also by a truncation or a snapshot. */
+  onChanged: (row: RetainedRow) => void = () => undefined
+  /** Counts those changes. */
+  revision = 0
+  readonly #byServer = new Map<PublisherId, Set<RetainedRow>>()
+
+  constructor(private readonly onOwner: (server: PublisherId) => void) {}
+
+  count(row: RetainedRow, sign: 1 | -1): void {
+    const rows = this.#byServer.get(row.publisher) ?? new Set<RetainedRow>()
+    if (sign === 1) rows.add(row)
+    else rows.delete(row)
+    if (rows.size > 0) this.#byServer.set(row.publisher, rows)
+    else this.#byServer.delete(row.publisher)
+    this.revision++
+    if (sign === 1) this.onOwner(row.publisher)
+    this.onChanged(row)
+  }
+
+  of(server: PublisherId): Iterable<RetainedRow> {
+    return this.#byServer.get(server) ?? []
+  }
+
+  ownerServers(): Iterable<PublisherId> {
+    return this.#byServer.keys()
+  }
+
+  isOwnerServer(server: PublisherId): boolean {
+    return this.#byServer.has(server)
+  }
+}

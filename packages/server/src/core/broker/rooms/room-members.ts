@@ -1,0 +1,279 @@
+/**
+ * Keeps the retained messages of room members equal to what this server's clients ask for. It compares state rather than
+ * follows events, so one rule covers a failover, a merge, a snapshot and a wrong removal. Each member has at most one
+ * message in flight, which coalesces its updates.
+ */
+import { maxFilters, refusal } from '@jwp/protocol'
+import type { ClientId, PublisherId, Refusal, RetainedRow } from '@jwp/protocol'
+import { memberTopicOf, roomOf } from '@jwp/protocol/internal'
+import type { ClientState } from '../common/client-state.js'
+import type { CommandOf, RoomRequest } from '../common/commands.js'
+import { InvalidCommand } from '../common/invalid-command.js'
+import { levelFive } from '../common/level-five.js'
+import type { Departure, SessionListener } from '../common/session-listener.js'
+import type { DeliveryParts } from '../delivery/parts.js'
+import { heapCosts } from '../quotas/heap-costs.js'
+import { whyNotRetained } from '../retention/retained-room.js'
+import { failoverGraceMs, GracePeriods } from './grace-periods.js'
+import type { MemberRows } from './member-rows.js'
+
+/** What a client has asked for. */
+interface Member {
+  /** Undefined: it has disconnected. */
+  client: ClientState | undefined
+  /** The stored message. Undefined: it leaves at once. */
+  body: Uint8Array | undefined
+  /** The last body that was published for this connection. */
+  published: Uint8Array | undefined
+  /** The cluster takes its row for a lost server's. */
+  isDoubted: boolean
+  isMoving: boolean
+  /** Of the last request, whose answer covers the earlier ones. */
+  id: number
+  isAnswered: boolean
+}
+
+export interface RoomMembersNeeds extends DeliveryParts {
+  readonly memberRows: MemberRows
+}
+
+/** Keeps turns short. */
+const maxPerTurn = 4_096
+const nothing = new Uint8Array(0)
+
+export class RoomMembers implements SessionListener {
+  readonly gracePeriods: GracePeriods
+  /** These three are by topic. */
+  readonly #members = new Map<string, Member>()
+  readonly #toCompare = new Set<string>()
+  readonly #inFlight = new Set<string>()
+  readonly #topicsOf = new Map<ClientId, Set<string>>()
+  /** The ACLs that the members were last checked against. */
+  #rules: unknown
+
+  constructor(private readonly needs: RoomMembersNeeds) {
+    this.gracePeriods = new GracePeriods(needs, ({ topic }) => this.#touch(topic))
+    needs.memberRows.onChanged = ({ topic, publisher }) => {
+      if (publisher === needs.self.publisher || this.#members.has(topic)) this.#touch(topic)
+    }
+    needs.readingRights.onRenewal(({ id }) => {
+      for (const topic of this.#topicsOf.get(id) ?? []) this.#touch(topic)
+    })
+  }
+
+  /** Joins, updates or leaves. @throws InvalidCommand */
+  request(client: ClientState, { id, request }: CommandOf<'room'>): void {
+    if (client.session === undefined) throw new InvalidCommand('rooms need the feature ack or resume')
+    const refused =
+      request instanceof InvalidCommand
+        ? refusal('malformed', request.message)
+        : this.#accept(client, id, request)
+    if (refused !== undefined) this.#answer(client, id, refused)
+  }
+
+  /** The client logs out, or logs in again. */
+  leaveAll({ id }: ClientState): void {
+    for (const topic of this.#topicsOf.get(id) ?? []) {
+      this.#setBody(topic, undefined)
+      this.#members.get(topic)!.client = undefined
+    }
+    this.#topicsOf.delete(id)
+  }
+
+  clientLeft({ id }: ClientState, { isMoving = false }: Departure): void {
+    for (const topic of this.#topicsOf.get(id) ?? []) {
+      Object.assign(this.#members.get(topic)!, { client: undefined, isMoving })
+      this.#touch(topic)
+    }
+    this.#topicsOf.delete(id)
+  }
+
+  /** The log says so. The root removes its members unless they are published again, there or elsewhere. */
+  serverGone(server: PublisherId): void {
+    const { self, role, memberRows, turnChanges } = this.needs
+    if (server === self.publisher) return this.endRestart()
+    if (!role.isRoot) return
+    for (const row of memberRows.of(server)) this.gracePeriods.begin(row, failoverGraceMs)
+    turnChanges.note()
+  }
+
+  /** A snapshot may cover the entry that declared this server gone. */
+  endRestart(): void {
+    for (const [topic, member] of this.#members) {
+      member.isDoubted = true
+      this.#touch(topic)
+    }
+  }
+
+  get hasPending(): boolean {
+    return (
+      this.gracePeriods.hasPending ||
+      (!this.needs.role.isOrphan && (this.#toCompare.size > 0 || this.#hasNewRules))
+    )
+  }
+
+  /** Call before the turn's entries are ordered or forwarded. */
+  flush(): void {
+    const { ownEntries, permissions, role } = this.needs
+    // The table of an orphan is stale, and the cluster that it joins may be at a lower feature level.
+    if (role.isOrphan) return this.gracePeriods.flush()
+    if (this.#hasNewRules) for (const topic of this.#members.keys()) this.#toCompare.add(topic)
+    this.#rules = permissions.now
+    const sent: string[] = []
+    let left = maxPerTurn
+    for (const topic of this.#toCompare) {
+      if (left-- === 0) break
+      this.#toCompare.delete(topic)
+      if (this.#inFlight.has(topic) || !this.#reconcile(topic)) continue
+      this.#inFlight.add(topic)
+      sent.push(topic)
+    }
+    this.gracePeriods.flush()
+    if (sent.length === 0) return
+    ownEntries.publish('barrier', nothing, () => {
+      for (const topic of sent) {
+        this.#inFlight.delete(topic)
+        this.#touch(topic)
+      }
+    })
+  }
+
+  get #hasNewRules(): boolean {
+    return this.#members.size > 0 && this.#rules !== this.needs.permissions.now
+  }
+
+  #accept(client: ClientState, id: number, { room, payload }: RoomRequest): Refusal | undefined {
+    const { codec, quotas, connectionUsage, levelGate } = this.needs
+    const topic = memberTopicOf(room, client.session!.id)
+    const topics = this.#topicsOf.get(client.id) ?? new Set<string>()
+    const own = topics.has(topic) ? this.#members.get(topic) : undefined
+    const body = payload && codec.build(client.member!, payload)
+    if (body !== undefined) {
+      if (levelGate.needsOperator(levelFive))
+        return refusal('unsupported-version', levelGate.whyNot(levelFive)!)
+      const denied = this.#whyDenied(client, topic)
+      if (denied !== undefined) return denied
+      const growth = heapCosts.roomMember(topic, body) - (own ? heapCosts.roomMember(topic, own.body) : 0)
+      const whyNot = quotas.connectionMemory.whyNot(client.member!.username, Math.max(0, growth))
+      if (whyNot !== undefined) return refusal('no-room', whyNot)
+    }
+    if (own === undefined) {
+      // Leaving takes a place too, until it is committed.
+      if (topics.size >= (body === undefined ? 2 : 1) * maxFilters)
+        return refusal('no-room', `a connection is in at most ${maxFilters} rooms`)
+      this.#topicsOf.set(client.id, topics.add(topic))
+      const fresh = { body: undefined, published: undefined, isDoubted: false, isMoving: false }
+      this.#members.set(topic, { client, ...fresh, id, isAnswered: false })
+      connectionUsage.add(client.id, heapCosts.roomMember(topic, undefined))
+    } else Object.assign(own, { id, isAnswered: false })
+    this.#setBody(topic, body)
+    return undefined
+  }
+
+  /** @returns whether it has published a message */
+  #reconcile(topic: string): boolean {
+    const { retained, self, role } = this.needs
+    const [member, row] = [this.#members.get(topic), retained.of(topic)]
+    if (member?.client !== undefined && member.body !== undefined)
+      return this.#keep(topic, member, member.client, member.body, row)
+    if (member !== undefined && member.body === undefined) {
+      if (row !== undefined) return this.#clear(row)
+      this.#settle(member, undefined)
+    }
+    this.#forget(topic)
+    if (row === undefined) return false
+    const isOwn = row.publisher === self.publisher
+    if (this.gracePeriods.takeOver(row) && (isOwn || role.isRoot)) return this.#clear(row)
+    if (isOwn) this.gracePeriods.begin(row, member?.isMoving === false ? 0 : failoverGraceMs)
+    return false
+  }
+
+  #keep(
+    topic: string,
+    member: Member,
+    client: ClientState,
+    body: Uint8Array,
+    row: RetainedRow | undefined,
+  ): boolean {
+    const { self, ownEntries, levelGate } = this.needs
+    const denied = this.#whyDenied(client, topic)
+    if (denied !== undefined) {
+      this.#settle(member, denied)
+      this.#setBody(topic, undefined)
+      return false
+    }
+    const isStored = row !== undefined && isSame(row.line, body)
+    if (isStored && member.published !== undefined && !member.isDoubted && row.publisher === self.publisher) {
+      this.#settle(member, undefined)
+      return false
+    }
+    const message = { topic, body, retain: 'keep' } as const
+    const tooOld = levelGate.open(levelFive)
+    const whyNot = tooOld ?? whyNotRetained(this.needs, client.member!.username, message)
+    if (whyNot === undefined) {
+      Object.assign(member, { published: body, isDoubted: false })
+      ownEntries.publishActivity(message)
+      return true
+    }
+    this.#settle(member, refusal(tooOld === undefined ? 'no-room' : 'unsupported-version', whyNot))
+    // The former state stays. If another server has published it, the client sends it again.
+    if (member.published === undefined || member.published === body) this.#forget(topic)
+    else this.#setBody(topic, member.published)
+    return false
+  }
+
+  #clear(row: RetainedRow): true {
+    const { ownEntries, codec, retained } = this.needs
+    const body = codec.build({ username: retained.ownerOf(row) }, nothing)
+    ownEntries.publishActivity({ topic: row.topic, body, retain: 'clear' })
+    return true
+  }
+
+  #whyDenied({ member }: ClientState, topic: string): Refusal | undefined {
+    if (this.needs.permissions.now.allows(member!, 'publish', topic)) return undefined
+    return refusal('forbidden', `${member!.username} may not publish to ${JSON.stringify(roomOf(topic))}`)
+  }
+
+  /** A refusal after the answer ends the membership. */
+  #settle(member: Member, refused: Refusal | undefined): void {
+    if (member.client !== undefined && (refused !== undefined || !member.isAnswered))
+      this.#answer(member.client, member.id, refused)
+    member.isAnswered = true
+  }
+
+  #answer(client: ClientState, id: number, refused: Refusal | undefined): void {
+    const { outbox, streams, readFlow } = this.needs
+    outbox.sendToClient(
+      client.id,
+      refused === undefined
+        ? { type: 'room-updated', id }
+        : { type: 'refused', request: 'room', id, ...refused },
+    )
+    // Answers must not pile up for a client that does not read them.
+    if (streams.isBlocked(client.id)) readFlow.pause(client, 'not-reading')
+  }
+
+  #setBody(topic: string, body: Uint8Array | undefined): void {
+    const member = this.#members.get(topic)!
+    const growth = heapCosts.roomMember(topic, body) - heapCosts.roomMember(topic, member.body)
+    this.needs.connectionUsage.add(member.client!.id, growth)
+    member.body = body
+    this.#touch(topic)
+  }
+
+  #forget(topic: string): void {
+    const { client, body } = this.#members.get(topic) ?? {}
+    this.#members.delete(topic)
+    if (client === undefined) return
+    this.#topicsOf.get(client.id)!.delete(topic)
+    this.needs.connectionUsage.add(client.id, -heapCosts.roomMember(topic, body))
+  }
+
+  #touch(topic: string): void {
+    this.#toCompare.add(topic)
+    this.needs.turnChanges.note()
+  }
+}
+
+const isSame = (one: Uint8Array, other: Uint8Array): boolean =>
+  one.length === other.length && one.every((byte, k) => byte === other[k])
