@@ -20,8 +20,11 @@ export class MqttWills extends Checker implements Observer {
   readonly judged = { due: 0, forbidden: 0 }
   /** When each server last lost its parent or truncated its log. */
   readonly #cutOffMs = new Map<ServerProcess, number>()
+  /** When each strict server last stopped serving, which closes its connections. */
+  readonly #stalledMs = new Map<ServerProcess, number>()
 
   serverReports(server: ServerProcess, { event }: ServerEvent): void {
+    if (event === 'not-committing') this.#stalledMs.set(server, this.world.queue.nowMs)
     if (event === 'orphaned' || event === 'entries-cut') this.#cutOffMs.set(server, this.world.queue.nowMs)
   }
 
@@ -43,8 +46,10 @@ export class MqttWills extends Checker implements Observer {
         if (precondition.promise() === 'holds') this.#judgeDue(owner, reader)
         for (const connection of owner.connections) {
           const { endedBy = 'cluster', will, server, atMs, isAccepted } = connection
-          // DISCONNECT can die with its server, or be overtaken by the next CONNECT.
-          const isRevoked = endedBy === 'disconnect' && server.isAlive && !this.#cutOffMs.has(server)
+          // DISCONNECT can die with its server, or be overtaken by the next CONNECT or by the server's own close.
+          const isRead =
+            server.isAlive && !this.#cutOffMs.has(server) && (this.#stalledMs.get(server) ?? 0) < atMs
+          const isRevoked = endedBy === 'disconnect' && isRead
           const isLiving = endedBy === 'cluster' && isAccepted && !isExcused(connection, atMs)
           if (!isLiving && !(isRevoked && partitions.length === 0 && this.#cutOffMs.size === 0)) continue
           this.judged.forbidden++

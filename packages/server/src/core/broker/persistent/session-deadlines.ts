@@ -28,6 +28,8 @@ const outnumberedGraces = 30
 const silentGraces = 3
 /** One that has rejoined the tree must catch up with the log before it says that it lives. */
 const returnsWithinMs = 5_000
+/** A CONNECT that its client has abandoned can be logged after a live one, which then withdraws its will and tries again. */
+const overtakenMs = 1_000
 /** Sessions that expire per check with their waiting messages counted. */
 const maxCounted = 256
 
@@ -120,8 +122,9 @@ export class SessionDeadlines {
       if (isConnected && !isBanned(row.username)) continue
       for (const [stamp, will] of persistent.all(key, 'w')) {
         const username = will.author?.username ?? persistent.takenBy(key)!.owner
+        const waitMs = row?.previous === Number(stamp) && row.previous !== row.stamp ? overtakenMs : 0
         if (isBanned(username) || directory.isFree(username)) this.#end(key, Number(stamp), row?.expiryMs)
-        else if (will.dueAt !== undefined && this.#isDue(this.#deadlines.of(will, will.dueAt))) {
+        else if (will.dueAt !== undefined && this.#isDue(this.#deadlines.of(will, will.dueAt) + waitMs)) {
           const published = this.needs.publishing.publishWill(will)
           if (this.#pending.n !== Infinity) this.#pending = published
         }
