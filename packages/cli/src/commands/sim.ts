@@ -14,6 +14,7 @@ const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   mqtt: 'crashes, pauses and partitions while MQTT clients reconnect and die',
   quotas: 'as mqtt, while one user fills small quotas',
   groups: 'crashes, pauses and partitions while workers hang, stop and crash',
+  rooms: 'crashes, pauses and partitions while the members of rooms come and go',
   all: 'also slow networks, pauses and clock faults',
 }
 

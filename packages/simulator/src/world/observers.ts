@@ -80,6 +80,8 @@ export interface Observer {
   mqttReceives?(client: MqttClient, packet: mqtt.ServerPacket): void
   /** What a member of a consumer group does, in words. */
   workerReports?(worker: Worker, text: string): void
+  /** What a watcher of a room sees, in words. */
+  occupantSees?(name: string, text: string): void
   /** The worker knows that its server has read the outcome of this run. */
   workerSettled?(run: JobRun): void
   accountOwned?(client: AccountHolder): void
@@ -150,6 +152,7 @@ export class Observers {
   mqttSends = this.#hook('mqttSends')
   mqttReceives = this.#hook('mqttReceives')
   workerReports = this.#hook('workerReports')
+  occupantSees = this.#hook('occupantSees')
   workerSettled = this.#hook('workerSettled')
   accountOwned = this.#hook('accountOwned')
   accountLost = this.#hook('accountLost')

@@ -5,6 +5,7 @@ import { Judge, type Verdict } from './checks/judge.js'
 import { whyNotConverged } from './checks/convergence.js'
 import { whyGroupsAreBusy } from './checks/groups-at-rest.js'
 import { whyTooManyClients } from './checks/memory.js'
+import { whyRoomsAreWrong } from './checks/room-presence.js'
 import { whyPresenceIsWrong } from './checks/who-is-online.js'
 import type { FaultFamily } from './faults/draw-faults.js'
 import type { Observer } from './observers.js'
@@ -104,6 +105,7 @@ function healed(world: World, judge: Judge): RunResult {
   // Room that was claimed for a lost entry is free again after this.
   if (isSteady && world.greedyClients.length > 0) world.advance(10_000)
   if (isSteady && world.workers.length > 0) awaitJobs(world)
+  if (isSteady && world.occupants.length > 0) awaitRooms(world)
   if (hasUsers(plan) && isSteady) watchPresence(world, judge)
   if (plan.balance === true && isSteady) {
     judge.expectCalm()
@@ -160,6 +162,16 @@ function awaitJobs(world: World): void {
   }
   // The notice of the last missed jobs may still be on its way to the members.
   world.advance(steadyMs)
+}
+
+/** A member that dies behind a partition stays until its server notices the silence. The last period must remove no one. */
+function awaitRooms(world: World): void {
+  const graceMs = 6_000
+  world.advanceUntil(
+    () => whyRoomsAreWrong(world) === undefined,
+    2 * simulatedTiming.clientSilenceMs + graceMs,
+  )
+  world.advance(graceMs)
 }
 
 /** Presence is settled: no server says anything more about it. */

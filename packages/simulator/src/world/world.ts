@@ -13,6 +13,7 @@ import { Hosts, type StartOptions } from './hosts.js'
 import { Network } from './network/network.js'
 import { Observers, type Observer } from './observers.js'
 import type { MqttClientPlan } from './plan/mqtt-plan.js'
+import type { OccupantPlan } from './plan/with-occupants.js'
 import type { WorkerPlan } from './plan/worker-plan.js'
 import type {
   ClientPlan,
@@ -35,6 +36,7 @@ import { HistoryReader } from './processes/history-reader.js'
 import { LibraryClient } from './processes/library-client.js'
 import { GreedyClient, greedyUser, modestUser, type GreedyVisit } from './processes/mqtt/greedy-client.js'
 import { MqttClient } from './processes/mqtt/mqtt-client.js'
+import { Occupant } from './processes/occupant.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
 import { accountRequest, MemberClient } from './processes/member-client.js'
@@ -73,6 +75,7 @@ export class World implements FaultScene {
   readonly greedyClients: GreedyClient[] = []
   readonly #quotaAccounts = { greedy: new Account(greedyUser), modest: new Account(modestUser) }
   readonly workers: Worker[] = []
+  readonly occupants: Occupant[] = []
   readonly counters: CounterClient[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
@@ -109,6 +112,8 @@ export class World implements FaultScene {
       this.queue.after(client.startAtMs, () => this.startMqttClient(client))
     for (const worker of plan.workers ?? [])
       this.queue.after(worker.startAtMs, () => this.startWorker(worker))
+    for (const occupant of plan.occupants ?? [])
+      this.queue.after(occupant.startAtMs, () => this.startOccupant(occupant))
     const accounts = new Map<string, Account>()
     this.users = (plan.users ?? []).map((user) => {
       const username = user.device?.of ?? user.name
@@ -193,6 +198,7 @@ export class World implements FaultScene {
       ...this.members,
       ...this.mqttClients,
       ...this.counters,
+      ...this.occupants,
     ])
       client.stopPublishing()
     for (const client of [...this.users, ...this.eventSources]) client.settle()
@@ -286,6 +292,10 @@ export class World implements FaultScene {
     this.workers.push(new Worker(this.#withDirectory(), plan))
   }
 
+  startOccupant(plan: OccupantPlan): void {
+    this.occupants.push(new Occupant(this.#parts, plan, this.#endpointsOf(plan.servers)))
+  }
+
   #withDirectory(): WorldParts & Directory {
     const endpointOf = (server: string): string => this.#endpointsOf([server])[0]!
     return { ...this.#parts, endpointOf, serverAt: (at) => this.serverAt(at) }
@@ -364,7 +374,9 @@ export class World implements FaultScene {
     const alive = new Set(this.alive().map((server) => server.host))
     const dead = [...new Set(this.servers.map((server) => server.host))].filter((name) => !alive.has(name))
     const name = dead[order % Math.max(1, dead.length)]
-    if (name !== undefined) this.startServer(name, how)
+    // A founder is the only member at first. Without its disk, only an operator could help.
+    const hasNoSpare = (this.clock.record?.members.length ?? Infinity) < (this.plan.minInSync ?? 0)
+    if (name !== undefined) this.startServer(name, hasNoSpare ? { ...how, losesDisk: false } : how)
     return name
   }
 

@@ -69,6 +69,14 @@ test('consumer groups lose no job, seeds 1 to 25', (t) => {
     )
 })
 
+test('rooms have no ghosts and do not flicker, seeds 1 to 25', (t) => {
+  const runs = Array.from(
+    { length: seedsPerTest },
+    (_, k) => keepsItsPromises(t, k + 1, 'rooms').roomPresence,
+  )
+  t.true(runs.some(({ leaves, reconnects }) => leaves > 0 && reconnects > 0))
+})
+
 test('a world without faults is whole at once and shows all clients one order', (t) => {
   let moves = 0
   let byTopic = 0

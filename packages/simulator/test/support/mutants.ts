@@ -10,6 +10,7 @@ import type { Mutant } from './mutants/mutant.js'
 import { placementMutants } from './mutants/placement.js'
 import { presenceMutants } from './mutants/presence.js'
 import { quotaMutants } from './mutants/quotas.js'
+import { roomsMutants } from './mutants/rooms.js'
 import { strictMutants } from './mutants/strict.js'
 import { treeMutants } from './mutants/tree.js'
 
@@ -46,6 +47,7 @@ export const mutants: readonly Mutant[] = [
   ...placementMutants,
   ...presenceMutants,
   ...quotaMutants,
+  ...roomsMutants,
   ...strictMutants,
   ...treeMutants,
 ]

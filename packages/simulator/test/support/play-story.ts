@@ -81,7 +81,7 @@ export function playStory(commands: readonly Command[]): PlayedStory {
   }
 }
 
-const settingScene = new Set(['tree', 'client', 'mqtt', 'worker', 'show', 'seed'])
+const settingScene = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'show', 'seed'])
 
 class Stage {
   readonly #world: World
@@ -116,6 +116,19 @@ class Stage {
         return this.#startMqttClient(first, third, / for (.*)/.exec(rest)?.[1])
       case 'worker':
         return this.#startWorker(first, third, / for (.*)/.exec(rest)![1]!)
+      case 'member': {
+        const servers = [third, ...world.alive().map(({ host }) => host)]
+        const plan = {
+          name: first,
+          servers,
+          startAtMs: 0,
+          rooms: ['lobby'],
+          graceMs: 3_000,
+          actsWithinMs: 1e9,
+        }
+        const afterMs = Number(/ dies after (\d+)ms/.exec(rest)?.[1] ?? 1e9)
+        return world.startOccupant({ ...plan, end: { afterMs, how: 'crash' } })
+      }
       case 'publish':
         return world.mqttClients
           .find(({ plan }) => plan.name === first)!

@@ -103,6 +103,10 @@ export class Storyteller implements Observer {
     this.say(plan.name, text)
   }
 
+  occupantSees(name: string, text: string): void {
+    this.say(name, text)
+  }
+
   foreignAsked(foreign: ForeignServer, host: string, message: ServerMessage): void {
     if (message.type === 'AUTHENTICATE' && message.dry && !this.#shown.has('polls')) return
     this.say(foreign.host, `of another version, is asked by ${host}: ${message.type}`)

@@ -31,6 +31,7 @@ import { Letters } from './letters.js'
 import { Levels } from './levels.js'
 import { PastDelivery } from './past-delivery.js'
 import { Refusals } from './refusals.js'
+import { RoomPresence } from './room-presence.js'
 import { RoomRules } from './room-rules.js'
 import { LogShadow, positionsByKey, skippedKeys } from './log-shadow.js'
 import { MemoryBounds } from './memory.js'
@@ -115,6 +116,7 @@ export interface Verdict {
   readonly jobs: Readonly<GroupJobs['judged']>
   /** Conditional messages, by their outcome. */
   readonly compareAndSet: Readonly<CompareAndSet['judged']>
+  readonly roomPresence: Readonly<RoomPresence['judged']>
   /** Servers that came to a newer level, and old ones that were refused for theirs. */
   readonly levels: { readonly raised: number; readonly refused: number }
   /** Users who were sent to another server, and must not be reported as gone. */
@@ -180,6 +182,7 @@ export class Judge {
   readonly #quotas = new Quotas(this.#run)
   readonly #jobs = new GroupJobs(this.#run)
   readonly #compareAndSet = new CompareAndSet(this.#run)
+  readonly #roomPresence = new RoomPresence(this.#run)
   readonly #founders = new Founders(this.#run)
   #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
@@ -278,6 +281,7 @@ export class Judge {
     this.#levels.judge()
     this.#founders.judge(log)
     this.#compareAndSet.judge(log)
+    this.#roomPresence.judge()
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)
@@ -338,6 +342,7 @@ export class Judge {
       quotaRefusals: this.#quotas.judged,
       jobs: this.#jobs.judged,
       compareAndSet: this.#compareAndSet.judged,
+      roomPresence: this.#roomPresence.judged,
       levels: { raised: this.#levels.raised, refused: this.#levels.refused },
       refused: this.#refusals.judged,
       past: { replayed: this.#past.replayed, retained: this.#past.retained },

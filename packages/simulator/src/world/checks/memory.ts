@@ -24,7 +24,13 @@ interface Sighting {
 }
 
 export function whyTooManyClients(world: World): string | undefined {
-  const programs = [...world.clients, ...world.topicClients, ...world.mqttClients, ...world.workers]
+  const programs = [
+    ...world.clients,
+    ...world.topicClients,
+    ...world.mqttClients,
+    ...world.workers,
+    ...world.occupants,
+  ]
   const living =
     programs.filter((client) => client.isAlive).length +
     world.roomClients.length +

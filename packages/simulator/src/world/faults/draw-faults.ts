@@ -45,6 +45,7 @@ const draws = {
   mqtt: () => [],
   quotas: () => [],
   groups: () => [],
+  rooms: () => [],
   strict: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],

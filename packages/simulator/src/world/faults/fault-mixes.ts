@@ -22,6 +22,7 @@ type BasicMix =
   | 'mqtt'
   | 'quotas'
   | 'groups'
+  | 'rooms'
   | 'all'
 
 /** `strict-`: the same in a strict cluster, whose clock may also delay requests and lose answers. */
@@ -50,6 +51,8 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   quotas: [...processFaults, 'partition', 'pause', 'mqtt', 'quotas'],
   /** As `processes`, with partitions, pauses, drains and power loss, while the workers of consumer groups come and go. */
   groups: [...processFaults, 'partition', 'pause', 'blackout', 'groups'],
+  /** As `groups`, while the members of rooms update, reconnect and die. */
+  rooms: [...processFaults, 'partition', 'pause', 'blackout', 'rooms'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */
   all: allFaults,
 }

@@ -32,6 +32,7 @@ import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withMqtt, withSmallBacklogs } from './with-mqtt.js'
 import { withQuotas } from './with-quotas.js'
+import { withOccupants } from './with-occupants.js'
 import { withStrict } from './with-strict.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
@@ -62,7 +63,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   const isAboutMqtt = families.includes('mqtt')
   const isAboutGroups = families.includes('groups')
   const serverCount =
-    isAboutHistory || isAboutGroups
+    isAboutHistory || isAboutGroups || families.includes('rooms')
       ? 2 + random.below(4)
       : isAboutMqtt
         ? 3 + random.below(4)
@@ -171,6 +172,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   }
   if (isAboutHistory) return withHistory(plan, ground)
   if (isAboutGroups) return withGroups(plan)
+  if (families.includes('rooms')) return withOccupants(plan)
   if (isAboutMqtt)
     return families.includes('quotas') ? withQuotas(withMqtt(plan)) : withSmallBacklogs(withMqtt(plan))
   return families.includes('tokens') ? withTokens(plan) : plan

@@ -28,6 +28,7 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
     dropPieces(smallest.clients, (clients) => clients.length > 0 && tryPlan({ ...smallest, clients }))
     dropPieces(smallest.mqttClients ?? [], (mqttClients) => tryPlan({ ...smallest, mqttClients }))
     dropPieces(smallest.workers ?? [], (workers) => tryPlan({ ...smallest, workers }))
+    dropPieces(smallest.occupants ?? [], (occupants) => tryPlan({ ...smallest, occupants }))
     dropPieces(visitsOf(smallest.users), (visits) => tryPlan({ ...smallest, users: usersOf(visits) }))
     dropPieces(smallest.servers, (servers) => {
       const candidate = withServers(smallest, servers)
@@ -95,7 +96,9 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
   const faults = plan.faults.map((fault): Fault => (fault.kind === 'twin' ? withoutOthers(fault) : fault))
   const mqttClients = plan.mqttClients?.map(withoutOthers)
   const workers = plan.workers?.map(withoutOthers)
+  const occupants = plan.occupants?.map(withoutOthers)
   const goers = [
+    ...(occupants ?? []),
     ...clients,
     ...(mqttClients ?? []),
     ...(workers ?? []),
@@ -110,6 +113,7 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
     faults,
     ...(mqttClients === undefined ? {} : { mqttClients }),
     ...(workers === undefined ? {} : { workers }),
+    ...(occupants === undefined ? {} : { occupants }),
     ...(plan.users === undefined ? {} : { users: usersOf(visits) }),
   }
 }

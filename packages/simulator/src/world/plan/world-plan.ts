@@ -5,6 +5,7 @@ import type { Fault } from '../faults/fault.js'
 import type { NetworkShape } from '../network/network.js'
 import type { DiskPace } from '../processes/disk.js'
 import type { MqttClientPlan } from './mqtt-plan.js'
+import type { OccupantPlan } from './with-occupants.js'
 import type { WorkerPlan } from './worker-plan.js'
 
 export interface ServerPlan {
@@ -173,6 +174,8 @@ export interface WorldPlan {
   readonly mqttClients?: readonly MqttClientPlan[]
   /** Members of consumer groups. Default: none. */
   readonly workers?: readonly WorkerPlan[]
+  /** Members of rooms. Default: none. */
+  readonly occupants?: readonly OccupantPlan[]
   /** Servers use external authentication, and named library clients have tokens. Default false. */
   readonly hasTokens?: boolean
   /** A client pages through the history. Default false. */

@@ -74,6 +74,13 @@ export class LibraryShell {
     this.core = this.#driver = undefined
   }
 
+  /** The connection breaks, and both ends notice. */
+  reset(): void {
+    this.#dialler.crash()
+    this.#program.disconnected?.()
+    this.handle({ type: 'disconnected' })
+  }
+
   crash(): void {
     this.stop()
     this.#dialler.crash()

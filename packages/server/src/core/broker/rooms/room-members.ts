@@ -27,7 +27,10 @@ interface Member {
   published: Uint8Array | undefined
   /** The cluster takes its row for a lost server's. */
   isDoubted: boolean
+  /** Its client has to find another server. */
   isMoving: boolean
+  /** A leave removes another server's row once. A later one may be of a join there, after this connection broke. */
+  mayClearOthers: boolean
   /** Of the last request, whose answer covers the earlier ones. */
   id: number
   isAnswered: boolean
@@ -81,8 +84,10 @@ export class RoomMembers implements SessionListener {
   }
 
   clientLeft({ id }: ClientState, { isMoving = false }: Departure): void {
+    const { role, strict } = this.needs
+    isMoving ||= role.isOrphan || strict?.availability.service === 'off'
     for (const topic of this.#topicsOf.get(id) ?? []) {
-      Object.assign(this.#members.get(topic)!, { client: undefined, isMoving })
+      Object.assign(this.#members.get(topic)!, { client: undefined, isMoving, mayClearOthers: false })
       this.#touch(topic)
     }
     this.#topicsOf.delete(id)
@@ -162,7 +167,13 @@ export class RoomMembers implements SessionListener {
       if (topics.size >= (body === undefined ? 2 : 1) * maxFilters)
         return refusal('no-room', `a connection is in at most ${maxFilters} rooms`)
       this.#topicsOf.set(client.id, topics.add(topic))
-      const fresh = { body: undefined, published: undefined, isDoubted: false, isMoving: false }
+      const fresh = {
+        body: undefined,
+        published: undefined,
+        isDoubted: false,
+        isMoving: false,
+        mayClearOthers: true,
+      }
       this.#members.set(topic, { client, ...fresh, id, isAnswered: false })
       connectionUsage.add(client.id, heapCosts.roomMember(topic, undefined))
     } else Object.assign(own, { id, isAnswered: false })
@@ -177,7 +188,10 @@ export class RoomMembers implements SessionListener {
     if (member?.client !== undefined && member.body !== undefined)
       return this.#keep(topic, member, member.client, member.body, row)
     if (member !== undefined && member.body === undefined) {
-      if (row !== undefined) return this.#clear(row)
+      if (row !== undefined && (member.mayClearOthers || row.publisher === self.publisher)) {
+        member.mayClearOthers = false
+        return this.#clear(row)
+      }
       this.#settle(member, undefined)
     }
     this.#forget(topic)
@@ -257,7 +271,7 @@ export class RoomMembers implements SessionListener {
     const member = this.#members.get(topic)!
     const growth = heapCosts.roomMember(topic, body) - heapCosts.roomMember(topic, member.body)
     this.needs.connectionUsage.add(member.client!.id, growth)
-    member.body = body
+    Object.assign(member, { body, mayClearOthers: true })
     this.#touch(topic)
   }
 

@@ -1,0 +1,74 @@
+/**
+ * Room presence has no ghosts: at rest, every watcher and every server has exactly the living members, with their last
+ * states. And it does not flicker: with one history, a member that is back within its grace period is never seen to leave.
+ */
+import { memberTopicOf } from '@jwp/protocol/internal'
+import type { Occupant } from '../processes/occupant.js'
+import type { World } from '../world.js'
+import { Checker, isOneHistory } from './checker.js'
+
+/** The least grace for a member whose server is lost. */
+const failoverGraceMs = 5_000
+
+export class RoomPresence extends Checker {
+  /** Leaves that watchers saw, and reconnects that they must not have noticed. */
+  readonly judged = { leaves: 0, reconnects: 0 }
+
+  judge(): void {
+    const { occupants } = this.world
+    const why = whyRoomsAreWrong(this.world)
+    if (why !== undefined) this.accuse('rooms have exactly their living members', why)
+    if (!isOneHistory(this.run)) return
+    for (const watcher of occupants) {
+      this.judged.reconnects += watcher.absences.length
+      const late = new Map<Occupant, number>()
+      for (const { atMs, room, state } of watcher.leavesSeen) {
+        const member = occupants.find(({ plan }) => plan.name === state.name)!
+        this.judged.leaves++
+        if ((member.endedMs.get(state.stay) ?? Infinity) <= atMs || mayHaveLeft(member, atMs)) continue
+        late.set(member, (late.get(member) ?? 0) + 1)
+        if (late.get(member)! <= member.strandedLeaves) continue
+        this.accuse(
+          'a member that stays is not seen to leave',
+          `${watcher.plan.name} saw ${state.name} leave ${room} at ${Math.round(atMs - this.world.queue.nowMs + this.world.elapsedMs)} ms`,
+        )
+      }
+    }
+  }
+}
+
+/** It had to begin a new session, or was away for too long. */
+const mayHaveLeft = ({ ids, absences, plan }: Occupant, atMs: number): boolean =>
+  ids.size > 1 ||
+  absences
+    .filter(({ backMs }) => atMs - backMs < 2 * failoverGraceMs)
+    .some(
+      ({ heardMs, offlineMs, backMs }) =>
+        Math.min(backMs, atMs) - offlineMs >= plan.graceMs ||
+        Math.min(backMs, atMs) - heardMs >= failoverGraceMs,
+    )
+
+/** Undefined: all rooms are right. */
+export function whyRoomsAreWrong({ occupants, servers }: World): string | undefined {
+  const textOf = (members: Iterable<readonly [unknown, unknown]>): string =>
+    Array.from(members, (member) => JSON.stringify(member))
+      .sort()
+      .join(' ')
+  for (const { plan, isAlive, seen, openCalls, complaints, ids, id, wanted } of occupants) {
+    if (complaints.length > 0) return `${plan.name} was refused: ${complaints[0]}`
+    if (isAlive && openCalls.size > 0) return `${plan.name} has ${openCalls.size} calls without an answer`
+    for (const room of plan.rooms) {
+      const members = occupants.filter((each) => each.wanted.has(room))
+      const expected = textOf(members.map((each) => [each.id, each.wanted.get(room)]))
+      const shown = seen.has(room) ? textOf(seen.get(room)!) : 'nothing yet'
+      if (isAlive && shown !== expected) return `${plan.name} sees ${shown} in ${room}, not ${expected}`
+      for (const server of servers.filter((each) => each.isAlive))
+        for (const own of ids) {
+          const isStored = server.core.inspect().retained(memberTopicOf(room, own)) !== undefined
+          if (isStored !== (own === id && wanted.has(room)))
+            return `${server.id} ${isStored ? 'has' : 'lacks'} ${plan.name} in ${room}`
+        }
+    }
+  }
+  return undefined
+}

@@ -1,0 +1,60 @@
+/** Turns a run into one about room presence: members that update, drop their connections, close and die. */
+import { Random } from '@jwp/protocol'
+import { drawDrains } from '../faults/drain-fault.js'
+import { withBriefPartitions } from '../faults/partitions.js'
+import { longestPartitionMs } from '../simulated-timing.js'
+import { faultsAmong, joinedEarly, maxHarmMs } from './feature-run.js'
+import type { WorldPlan } from './world-plan.js'
+
+export interface OccupantPlan {
+  readonly name: string
+  readonly servers: readonly string[]
+  readonly startAtMs: number
+  readonly rooms: readonly string[]
+  readonly graceMs: number
+  /** The longest pause between two of its actions. */
+  readonly actsWithinMs: number
+  readonly window?: number | undefined
+  /** Only while faults strike. */
+  readonly end?: { readonly afterMs: number; readonly how: 'close' | 'crash' }
+}
+
+export function withOccupants(plan: WorldPlan): WorldPlan {
+  const { seed, network, maxChildren, codec, diskPaceMs, healWithinMs, timing = {} } = plan
+  const random = new Random(Math.imul(seed, 0x85ebca6b) ^ 0x0cc0)
+  const names = plan.servers.map(({ name }) => name)
+  const harmMs = Math.min(plan.harmMs, maxHarmMs)
+  const occupants = Array.from({ length: 2 + random.below(5) }, (_, k): OccupantPlan => ({
+    name: `o${k}`,
+    servers: [...new Set([random.pick(names), ...names])],
+    startAtMs: Math.floor(random.between(300, k < 2 ? 1_400 : harmMs / 2)),
+    rooms: random.pick([['a'], ['a'], ['a', 'a/b']]),
+    graceMs: random.pick([500, 3_000, 3_000]),
+    actsWithinMs: random.pick([100, 1_000, 30_000]),
+    ...(random.chance(0.3) && { window: random.pick([2, 16]) }),
+    ...(k > 0 &&
+      random.chance(0.4) && {
+        end: {
+          afterMs: Math.floor(random.between(0, harmMs)),
+          how: random.pick(['close', 'crash'] as const),
+        },
+      }),
+  }))
+  const drawn = random.chance(0.5)
+    ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
+    : plan.faults
+  const drains = random.chance(0.5)
+    ? drawDrains(random, { servers: plan.servers, fromMs: 1_500, toMs: harmMs })
+    : []
+  return {
+    ...{ seed, network, maxChildren, codec, timing, harmMs, healWithinMs, occupants },
+    ...(diskPaceMs !== undefined && { diskPaceMs }),
+    servers: joinedEarly(plan.servers),
+    clients: plan.clients.slice(0, 1).map((client) => ({ ...client, publishEveryMs: 500 })),
+    faults: [...faultsAmong(drawn, occupants, () => random.chance(0.4)), ...drains].sort(
+      (a, b) => a.atMs - b.atMs,
+    ),
+    limits: random.chance(0.4) ? { retentionBytes: random.pick([8_000, 32_000]) } : {},
+    wholeChunks: random.chance(0.5),
+  }
+}

@@ -1,0 +1,40 @@
+/** Room presence. */
+import type { Mutant } from './mutant.js'
+
+export const roomsMutants: readonly Mutant[] = [
+  {
+    title: 'the members of a lost server stay in their rooms',
+    file: 'server/dist/core/broker/rooms/room-members.js',
+    from: 'this.gracePeriods.begin(row, failoverGraceMs);',
+    to: ';',
+    in: 'rooms',
+  },
+  {
+    title: 'a member whose connection drops has no grace period',
+    file: 'server/dist/core/broker/rooms/grace-periods.js',
+    from: 'Math.max(leastMs, graceMs)',
+    to: '0',
+    in: 'rooms',
+  },
+  {
+    title: 'a server that was declared gone does not publish its members again',
+    file: 'server/dist/core/broker/rooms/room-members.js',
+    from: 'member.isDoubted = true;',
+    to: '',
+    in: 'rooms',
+  },
+  {
+    title: 'a client does not join its rooms again after a login',
+    file: 'client/dist/core/rooms.js',
+    from: 'membership.inFlight = membership.id = undefined;\n            this.#unsent.add(membership);',
+    to: 'membership.inFlight = membership.id = undefined;\n if (membership.calls.length > 0) this.#unsent.add(membership);',
+    in: 'rooms',
+  },
+  {
+    title: 'a watcher keeps the members that left while it was away',
+    file: 'client/dist/core/room-watches.js',
+    from: '[...left, ...members]',
+    to: '[...members]',
+    in: 'rooms',
+  },
+]
