@@ -38,7 +38,7 @@ async function rawMember(t: ExecutionContext, port: number, state: string): Prom
   const client = new LineClient(t, port)
   client.say({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'rooms'] })
   await client.take('LOGIN_SUCCESS')
-  client.say({ command: 'JOIN', id: 1, topic: 'room', state })
+  client.say({ command: 'JOIN_ROOM', id: 1, topic: 'room', state })
   await client.take('ROOM_UPDATED')
   return client
 }
@@ -145,7 +145,7 @@ test.serial('MQTT and SSE clients read the members, and cannot forge one', async
   t.deepEqual(heard, [`${topic} {"state":"here"}`, `${topic} {"state":"still here"}`, `${topic} `])
 })
 
-test.serial('a malformed JOIN is refused, and the connection and its membership go on', async (t) => {
+test.serial('a malformed JOIN_ROOM is refused, and the connection and its membership go on', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a')
   const room = (await open(t, port)).presence<string>('room')
@@ -153,15 +153,20 @@ test.serial('a malformed JOIN is refused, and the connection and its membership 
   const malformed = [
     ...['', 'a/#', '$user/ann', 7, undefined].map((topic) => ({ topic })),
     ...[-1, 30_001, '5', 0.5].map((graceMs) => ({ graceMs })),
-    ...['x'.repeat(16_383), JSON.parse('['.repeat(127) + ']'.repeat(127))].map((state) => ({ state })),
+    ...['x'.repeat(16_383), JSON.parse('['.repeat(127) + ']'.repeat(127)) as unknown].map((state) => ({
+      state,
+    })),
   ]
   for (const fields of malformed)
-    t.like(await client.ask({ command: 'JOIN', id: 2, topic: 'room', ...fields }), {
+    t.like(await client.ask({ command: 'JOIN_ROOM', id: 2, topic: 'room', ...fields }), {
       command: 'ROOM_FAILED',
       id: 2,
       code: 'malformed',
     })
   t.is(statesOf(room), 'member')
-  t.like(await client.ask({ command: 'LEAVE', id: 3, topic: 'room' }), { command: 'ROOM_UPDATED', id: 3 })
+  t.like(await client.ask({ command: 'LEAVE_ROOM', id: 3, topic: 'room' }), {
+    command: 'ROOM_UPDATED',
+    id: 3,
+  })
   await eventually('it has left', () => room.members.size === 0)
 })

@@ -33,6 +33,7 @@ test('the first login asks for the features and shows no session', (t) => {
         'raw',
         'groups',
         'logout',
+        'rooms',
       ],
       versions: [1, 1],
       ackLevel: 'held',

@@ -79,13 +79,13 @@ test('rapid changes of a state coalesce, and the last one stays', async (t) => {
 
 test('a failover shows no leave, no join and no update', async (t) => {
   const tree = await startTree(3)
-  t.teardown(() => Promise.all(tree.map((server) => server.kill())).then(() => undefined))
+  for (const server of tree) t.teardown(() => server.kill())
   const connections = await Promise.all(tree.map((server) => join(t, { servers: addressOf(server) })))
   const rooms = connections.map((connection) => connection.presence<number>('room', { graceMs: 0 }))
   await Promise.all(rooms.map((room, k) => room.set(k)))
   await until(() => rooms.every(({ members }) => members.size === 3), 'all see all')
   const events = rooms.map(record)
-  await tree[0]!.kill()
+  tree[0]!.kill()
   await rooms[0]!.set(0)
   await rooms[0]!.set(7)
   await until(() => events.every(({ length }) => length > 0), 'all see the change')
@@ -114,7 +114,7 @@ test('watching needs permission to subscribe to the room, and joining to publish
   t.is(named.presence('blind').members.size, 2)
   const open = guest.presence('open')
   await open.set({})
-  const { value: first } = await all[Symbol.asyncIterator]().next()
+  const first: unknown = (await all[Symbol.asyncIterator]().next()).value
   t.like(first, { topic: `$members/open/${open.id}`, activity: { state: {} } }, 'it skips the denied room')
 
   const seen = named.presence('open')
@@ -144,6 +144,15 @@ test('a state that exceeds the quota is refused, and the former one stays', asyn
   await t.throwsAsync(room.set('x'.repeat(10_000)), { instanceOf: Refused, code: 'no-room' })
   await room.set('also small')
   t.deepEqual(events, ['update "also small"'])
+})
+
+test("clearing a user's retained messages leaves its members alone", async (t) => {
+  const { server, servers } = await one(t)
+  const connection = await join(t, { servers })
+  await connection.presence('room').set({})
+  await connection.send({ is: 'on' }, { topic: 'lamp', retain: true })
+  const answer = await post(server, '/usage', { does: 'clear', kind: 'retained', username: 'anonymous' })
+  t.like(await answer.json(), { count: 1 })
 })
 
 test('presence has no history, and no client publishes to its topics', async (t) => {

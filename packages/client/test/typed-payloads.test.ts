@@ -27,7 +27,7 @@ export async function rejectedByTheCompiler(connection: Connection): Promise<unk
   // @ts-expect-error without a type, fields are unknown
   const square: string = messages[0]!.activity['square']
   // @ts-expect-error a Verdict has no such field
-  return [square, activity.square]
+  return [square, activity.square as unknown]
 }
 
 test('payloads have the types that a program names', async (t) => {

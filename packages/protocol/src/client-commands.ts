@@ -231,14 +231,14 @@ export type ClientCommand =
    * ROOM_FAILED. It must be repeated after each login.
    */
   | {
-      readonly command: 'JOIN'
+      readonly command: 'JOIN_ROOM'
       readonly id: number
       readonly topic: string
       readonly state?: unknown
       /** How long the member stays after its connection has dropped. */
       readonly graceMs?: number
     }
-  | { readonly command: 'LEAVE'; readonly id: number; readonly topic: string }
+  | { readonly command: 'LEAVE_ROOM'; readonly id: number; readonly topic: string }
   /** With `window`: so many lines of ACTIVITY_BROADCAST are returned. */
   | { readonly command: 'RECEIVED'; readonly count: number }
   /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
@@ -416,7 +416,7 @@ export type ServerCommand =
     }
   /** With `consumer`: the group has missed up to `total` jobs. Earlier members were told of `known` of them. */
   | { readonly command: 'JOBS_MISSED'; readonly id: number; readonly total: number; readonly known: number }
-  /** This JOIN or LEAVE is committed. Earlier ones for the same topic get no answer of their own. */
+  /** This JOIN_ROOM or LEAVE_ROOM is committed. Earlier ones for the same topic get no answer of their own. */
   | { readonly command: 'ROOM_UPDATED'; readonly id: number }
   /** The request was refused. After ROOM_UPDATED with the same id: the membership has ended. */
   | {

@@ -118,10 +118,10 @@ export class RoomWatches {
 
   /** @returns the room whose members are complete now */
   replayed(subscription: unknown): string | undefined {
-    const fetch = this.#fetches.get(subscription as number)
-    if (fetch === undefined) return undefined
+    const fetched = this.#fetches.get(subscription as number)
+    if (fetched === undefined) return undefined
     this.#fetches.delete(subscription as number)
-    const { watch, members } = fetch
+    const { watch, members } = fetched
     const isFirst = watch.states === undefined
     const states = (watch.states ??= new Map<string, string>())
     const left = [...states.keys()].filter((id) => !members.has(id)).map((id) => [id, undefined] as const)

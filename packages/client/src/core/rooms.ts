@@ -154,10 +154,10 @@ export class Rooms {
     this.#byId.set(id, membership)
     this.#inFlight++
     Object.assign(membership, { id, inFlight: { wanted, calls }, calls: [] })
-    if (wanted === undefined) return this.needs.outbox.send({ command: 'LEAVE', id, topic })
+    if (wanted === undefined) return this.needs.outbox.send({ command: 'LEAVE_ROOM', id, topic })
     const { state, graceMs } = wanted
     this.needs.outbox.send({
-      ...{ command: 'JOIN', id, topic, state: JSON.parse(state) as unknown },
+      ...{ command: 'JOIN_ROOM', id, topic, state: JSON.parse(state) as unknown },
       ...(graceMs !== undefined && { graceMs }),
     })
   }

@@ -6,7 +6,7 @@ import { EventEmitter } from './platform.js'
 export interface RoomOptions {
   /**
    * How long this member stays if its connection drops and does not resume: 0 to 30,000 milliseconds (default: 3,000). If
-   * its server is lost, it stays for at least 5 s.
+   * its server is lost, it stays for at least 5 s. On a room that is open already, it applies from the next `set`.
    */
   readonly graceMs?: number
 }

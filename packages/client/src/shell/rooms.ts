@@ -18,6 +18,7 @@ interface Watch {
   readonly room: Room<unknown>
   readonly members: Map<string, RoomMember>
   readonly settleReady: Settle
+  readonly options: { graceMs: number | undefined }
   isChangeDue: boolean
 }
 
@@ -44,7 +45,11 @@ export class OpenRooms {
 
   open(topic: string, { graceMs }: RoomOptions): Room<unknown> {
     const open = this.#watches.get(this.#numbers.get(topic) ?? 0)
-    if (open !== undefined) return open.room
+    if (open !== undefined) {
+      open.options.graceMs = graceMs ?? open.options.graceMs
+      return open.room
+    }
+    const options = { graceMs }
     const number = ++this.#count
     const members = new Map<string, RoomMember>()
     const [ready, settleReady] = deferred()
@@ -61,7 +66,7 @@ export class OpenRooms {
         if (isClosed || this.#end !== undefined)
           throw this.#end ?? new NotConnected('presence: the room is closed')
         const state = jsonOf(value)
-        await this.#call((call) => ({ type: 'room', does: 'set', topic, call, state, graceMs }))
+        await this.#call((call) => ({ type: 'room', does: 'set', topic, call, state, ...options }))
       },
       close: () => {
         const left = leave()
@@ -71,7 +76,7 @@ export class OpenRooms {
         return left
       },
     })
-    this.#watches.set(number, { room, members, settleReady, isChangeDue: false })
+    this.#watches.set(number, { room, members, settleReady, options, isChangeDue: false })
     this.#numbers.set(topic, number)
     if (this.#end === undefined) this.needs.handle({ type: 'room', does: 'watch', topic, watch: number })
     else this.#unwatch(number, this.#end)

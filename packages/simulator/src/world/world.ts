@@ -13,7 +13,7 @@ import { Hosts, type StartOptions } from './hosts.js'
 import { Network } from './network/network.js'
 import { Observers, type Observer } from './observers.js'
 import type { MqttClientPlan } from './plan/mqtt-plan.js'
-import type { OccupantPlan } from './plan/with-occupants.js'
+import type { OccupantPlan } from './plan/occupant-plan.js'
 import type { WorkerPlan } from './plan/worker-plan.js'
 import type {
   ClientPlan,

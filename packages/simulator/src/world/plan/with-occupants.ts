@@ -4,20 +4,8 @@ import { drawDrains } from '../faults/drain-fault.js'
 import { withBriefPartitions } from '../faults/partitions.js'
 import { longestPartitionMs } from '../simulated-timing.js'
 import { faultsAmong, joinedEarly, maxHarmMs } from './feature-run.js'
+import type { OccupantPlan } from './occupant-plan.js'
 import type { WorldPlan } from './world-plan.js'
-
-export interface OccupantPlan {
-  readonly name: string
-  readonly servers: readonly string[]
-  readonly startAtMs: number
-  readonly rooms: readonly string[]
-  readonly graceMs: number
-  /** The longest pause between two of its actions. */
-  readonly actsWithinMs: number
-  readonly window?: number | undefined
-  /** Only while faults strike. */
-  readonly end?: { readonly afterMs: number; readonly how: 'close' | 'crash' }
-}
 
 export function withOccupants(plan: WorldPlan): WorldPlan {
   const { seed, network, maxChildren, codec, diskPaceMs, healWithinMs, timing = {} } = plan

@@ -5,7 +5,7 @@ import type { Fault } from '../faults/fault.js'
 import type { NetworkShape } from '../network/network.js'
 import type { DiskPace } from '../processes/disk.js'
 import type { MqttClientPlan } from './mqtt-plan.js'
-import type { OccupantPlan } from './with-occupants.js'
+import type { OccupantPlan } from './occupant-plan.js'
 import type { WorkerPlan } from './worker-plan.js'
 
 export interface ServerPlan {

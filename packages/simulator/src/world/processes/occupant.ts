@@ -1,7 +1,7 @@
 /** A program that watches rooms with the client library, and joins, updates and leaves them at random. */
 import type { ClientEffect, ClientEvent } from '@jwp/client/core'
 import { anonymous } from '@jwp/protocol'
-import type { OccupantPlan } from '../plan/with-occupants.js'
+import type { OccupantPlan } from '../plan/occupant-plan.js'
 import type { WorldParts } from '../world-parts.js'
 import { LibraryShell } from './library-shell.js'
 
@@ -132,9 +132,9 @@ export class Occupant {
     if (effect.type === 'deliver')
       this.#shell.handle({ type: 'handled', epoch: effect.broadcast.epoch, index: effect.broadcast.index })
     else if (effect.type === 'room-changed') this.#changed(effect)
-    else if (effect.type === 'send' && effect.command.command === 'JOIN')
+    else if (effect.type === 'send' && effect.command.command === 'JOIN_ROOM')
       this.#openRequests.add(effect.command.id)
-    else if (effect.type === 'send' && effect.command.command === 'LEAVE')
+    else if (effect.type === 'send' && effect.command.command === 'LEAVE_ROOM')
       this.#openLeaves.add(effect.command.id)
     else if (effect.type === 'report') this.#reported(effect.event.event)
     else if (effect.type === 'room-answered') for (const call of effect.calls) this.openCalls.delete(call)

@@ -1,5 +1,6 @@
 /** Removes what users have stored, for an operator, and answers once that is applied here. */
 import { maxConnectionsPerEntry, type EntryKind, type GoneBody, type LogIndex } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
 import type { OperatorAction } from '../common/entry-summary.js'
 import type { Groups } from '../groups/groups.js'
 import type { Operation as GroupOperation } from '../groups/rows.js'
@@ -81,7 +82,10 @@ export class Removals {
           ),
         )
       case 'retained': {
-        const rows = [...retained.rows()].filter((row) => retained.ownerOf(row) === removal.username)
+        // Room members end with their connections. A clear without a message would leave ghosts at their watchers.
+        const rows = [...retained.rows()].filter(
+          (row) => !isMemberTopic(row.topic) && retained.ownerOf(row) === removal.username,
+        )
         return plan('retained', rows, (some) => some.map((row) => encodeClearOf(row, platform)))
       }
       case 'devices': {

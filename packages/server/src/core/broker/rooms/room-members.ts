@@ -79,6 +79,7 @@ export class RoomMembers implements SessionListener {
     for (const topic of this.#topicsOf.get(id) ?? []) {
       this.#setBody(topic, undefined)
       this.#members.get(topic)!.client = undefined
+      this.needs.connectionUsage.add(id, -heapCosts.roomMember(topic, undefined))
     }
     this.#topicsOf.delete(id)
   }

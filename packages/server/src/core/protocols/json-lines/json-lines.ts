@@ -78,7 +78,7 @@ function decodeLine({ value, activity }: ClientLine, client: Sender, platform: P
       secret: attempt(secretOf, value),
     }
   }
-  if ((name === 'JOIN' || name === 'LEAVE') && client.features.joinsRooms)
+  if ((name === 'JOIN_ROOM' || name === 'LEAVE_ROOM') && client.features.joinsRooms)
     return roomCommandOf(name, value, platform)
   const command = controlOf(name, value, client)
   if (command !== undefined) return command

@@ -7,13 +7,13 @@ import { attempt, type Fields } from '../arguments.js'
 import { isCount, payloadOf } from './command-shapes.js'
 
 /** @throws InvalidCommand */
-export function roomCommandOf(name: 'JOIN' | 'LEAVE', fields: Fields, platform: Platform): Command {
+export function roomCommandOf(name: 'JOIN_ROOM' | 'LEAVE_ROOM', fields: Fields, platform: Platform): Command {
   const { id } = fields
   if (!isCount(id)) throw new InvalidCommand(`the id of ${name} must be a whole number, 0 or more`)
   const requestOf = ({ topic }: Fields): RoomRequest => {
     const whyNot = whyNoRoom(topic)
     if (whyNot !== undefined) throw new InvalidCommand(whyNot)
-    return { room: topic as string, payload: name === 'JOIN' ? memberOf(fields, platform) : undefined }
+    return { room: topic as string, payload: name === 'JOIN_ROOM' ? memberOf(fields, platform) : undefined }
   }
   return { type: 'room', id, request: attempt(requestOf, fields) }
 }

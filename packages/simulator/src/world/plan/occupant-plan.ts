@@ -1,0 +1,13 @@
+/** A member and watcher of rooms. */
+export interface OccupantPlan {
+  readonly name: string
+  readonly servers: readonly string[]
+  readonly startAtMs: number
+  readonly rooms: readonly string[]
+  readonly graceMs: number
+  /** The longest pause between two of its actions. */
+  readonly actsWithinMs: number
+  readonly window?: number | undefined
+  /** Only while faults strike. */
+  readonly end?: { readonly afterMs: number; readonly how: 'close' | 'crash' }
+}
