@@ -28,6 +28,7 @@ const additions: Surface = {
   '@jwp/protocol': ['DeadLetter', 'LossStatus'],
   '@jwp/client': ['Payload', 'Room', 'RoomEvents', 'RoomMember', 'RoomOptions'],
   '@jwp/client/core': ['RoomEffect', 'RoomInput', 'RoomMember'],
+  '@jwp/socket.io-adapter': ['AdapterOptions', 'createAdapter'],
 }
 
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {

@@ -20,6 +20,8 @@ const wrong: readonly [path: string, text: string][] = [
   ['packages/server/src/shell/a.ts', `import { x } from '../../../client/src/core/index.js'`],
   ['packages/client/src/shell/a.ts', `const x = await import('@jwp/simulator')`],
   ['packages/client/src/shell/a.ts', `import { x } from '@jwp/transport'`],
+  ['packages/socket.io-adapter/src/a.ts', `import { x } from '@jwp/client/internal'`],
+  ['packages/socket.io-adapter/src/a.ts', `import { x } from '@jwp/protocol'`],
   ['packages/simulator/src/world/a.ts', `import { x } from '@jwp/server'`],
   ['packages/simulator/src/run/a.ts', `import { x } from '@jwp/cli'`],
   ['packages/cli/src/a.ts', `import { x } from '@jwp/server/dist/core/tree.js'`],

@@ -15,6 +15,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'clock-server/shell': ['clock-server/core', 'transport', 'lines', 'protocol'],
   'client/shell': ['client/core', 'lines', 'protocol'],
   'client/browser': ['client/shell', 'protocol'],
+  'socket.io-adapter': ['client/shell'],
   'simulator/world': ['server/core', 'clock-server/core', 'client/core', 'protocol'],
   'simulator/run': ['simulator/world', 'server/core', 'clock-server/core', 'client/core', 'protocol'],
   pages: ['simulator/world', 'protocol'],
@@ -53,6 +54,7 @@ const exported: Readonly<Record<string, string>> = {
   '@jwp/simulator': 'simulator/run',
   '@jwp/simulator/world': 'simulator/world',
   '@jwp/simulator/play': 'simulator/world',
+  '@jwp/socket.io-adapter': 'socket.io-adapter',
   '@jwp/cli': 'cli',
 }
 
@@ -73,6 +75,8 @@ function complaintAbout(from: string, specifier: string): string | undefined {
   const external = !specifier.startsWith('.') && !specifier.startsWith('#') && !specifier.startsWith('@jwp/')
   if (external) return isPure(from) ? 'pure code imports nothing from outside the project' : undefined
   if (specifier.startsWith('#')) return '# imports are for the tests of a package'
+
+  if (importer === 'socket.io-adapter' && specifier.endsWith('/internal')) return 'it uses only public APIs'
 
   const imported = specifier.startsWith('.')
     ? projectOf(resolveRelative(from, specifier))

@@ -1,0 +1,55 @@
+/** Requests that every node answers once. A node that leaves is no longer awaited. */
+import { randomUUID } from 'node:crypto'
+
+interface Request {
+  readonly answers: Map<string, unknown[]>
+  /** The nodes at the request's place in the log; unknown until it has come back. */
+  expected?: string[]
+  end(error: Error | null): void
+}
+
+export type Done = (error: Error | null, answers: ReadonlyMap<string, unknown[]>) => void
+
+export class Requests {
+  readonly open = new Map<string, Request>()
+
+  constructor(private readonly nodes: () => Set<string>) {}
+
+  /** @param publish resolves once this node has applied the request. @returns the request's id */
+  ask(publish: (id: string) => Promise<unknown>, timeoutMs: number, done: Done): string {
+    const id = randomUUID()
+    const timer = setTimeout(() => {
+      request.end(new Error(`timeout reached: missing ${this.#missing(request)} responses`))
+    }, timeoutMs)
+    const request: Request = {
+      answers: new Map(),
+      end: (error) => {
+        clearTimeout(timer)
+        if (this.open.delete(id)) process.nextTick(done, error, request.answers)
+      },
+    }
+    this.open.set(id, request)
+    publish(id).then(
+      () => {
+        request.expected = [...this.nodes()]
+        this.check(request)
+      },
+      (error: Error) => request.end(error),
+    )
+    return id
+  }
+
+  answered(id: string, node: string, values: unknown[]): void {
+    const request = this.open.get(id)
+    if (request?.answers.set(node, values)) this.check(request)
+  }
+
+  check(request: Request): void {
+    if (request.expected !== undefined && this.#missing(request) === 0) request.end(null)
+  }
+
+  #missing({ expected, answers }: Request): number {
+    const nodes = this.nodes()
+    return (expected ?? [...nodes]).filter((node) => nodes.has(node) && !answers.has(node)).length
+  }
+}

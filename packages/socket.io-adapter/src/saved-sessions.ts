@@ -1,0 +1,50 @@
+/** Sessions as ordinary messages, so that retention removes them. Topics cost the broker memory, so sessions share 256. */
+import { Decoder } from './codec.js'
+import type { Link } from './link.js'
+import type { Message, SavedSession } from './messages.js'
+
+export type Found = Message & SavedSession & { atMs: number }
+
+export const topicOfSession = (link: Link, key: string): string =>
+  `${link.settings.prefix}/sessions/${key.slice(0, 2)}`
+
+/** Follows one session through the history. */
+export class SessionReader {
+  #current: Found | undefined
+  #after: string | number
+
+  constructor(
+    private readonly link: Link,
+    private readonly key: string,
+    sinceMs: number,
+  ) {
+    this.#after = Math.max(0, sinceMs)
+  }
+
+  /** Of the newest generation, the last save or else the first claim. Undefined if that cannot be known. */
+  async read(): Promise<Found | undefined> {
+    const { connection, settings } = this.link
+    const topic = topicOfSession(this.link, this.key)
+    const decoder = new Decoder()
+    for (let more = true; more;) {
+      const signal = AbortSignal.timeout(settings.requestTimeoutMs)
+      const page = await connection.history([topic, `${topic}/claims`], {
+        after: this.#after,
+        limit: 1_000,
+        signal,
+      })
+      if (page.gap !== undefined) return undefined
+      for (const raw of page.messages) {
+        if (raw.activity['parts'] === 1 && !String(raw.activity['text']).includes(this.key)) continue
+        const saved = decoder.take(raw)
+        if (saved?.kind !== 'session' || saved.key !== this.key) continue
+        const lead = saved.generation - (this.#current?.generation ?? -1)
+        if (lead > 0 || (lead === 0 && saved.state !== 'claimed'))
+          this.#current = { ...saved, atMs: raw.time.getTime() }
+      }
+      this.#after = page.cursor
+      more = page.more
+    }
+    return this.#current
+  }
+}

@@ -1,0 +1,260 @@
+/** Socket.IO's API across three servers. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Connection } from '@jwp/client'
+import { createAdapter } from '@jwp/socket.io-adapter'
+import { eventually, until } from '@jwp/transport'
+import test from 'ava'
+import { Cluster, settle } from './support/cluster.js'
+
+const patientMs = 60_000
+
+test('rooms, exceptions and flags select the receivers', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  const [{ io }] = nodes
+  await clients[1].remote.join(['a/+/#', 'b'])
+  await clients[2].remote.join('b')
+  io.local.emit('say', 'local')
+  io.emit('say', 'all')
+  io.to('a/+/#').emit('say', 'a')
+  io.to(['a/+/#', 'b']).emit('say', 'a or b')
+  io.to('b').except('a/+/#').emit('say', 'only b')
+  clients[0].remote.broadcast.emit('say', 'others')
+  await settle(nodes[0], clients)
+  t.deepEqual(
+    clients.map(({ heard }) => heard),
+    [
+      ['local', 'all'],
+      ['all', 'a', 'a or b', 'others'],
+      ['all', 'a or b', 'only b', 'others'],
+    ],
+  )
+  t.deepEqual(cluster.errors, [])
+})
+
+test('a volatile event reaches only the clients that can take it', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  await settle(nodes[0], clients)
+  clients[2].remote.conn.transport.writable = false
+  nodes[0].io.volatile.emit('say', 1)
+  await nodes[0].io.fetchSockets()
+  clients[2].remote.conn.transport.writable = true
+  await settle(nodes[0], clients)
+  t.deepEqual(
+    clients.map(({ heard }) => heard),
+    [[1], [1], []],
+  )
+})
+
+test('concurrent broadcasts have one order at all clients', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  for (let k = 0; k < 300; k++) {
+    nodes[k % 3]!.io.emit('say', k)
+    if (k % 7 === 0) await new Promise(setImmediate)
+  }
+  await until(() => clients.every(({ heard }) => heard.length === 300))
+  t.is(new Set(clients[0].heard).size, 300)
+  for (const { heard } of clients) t.deepEqual(heard, clients[0].heard)
+})
+
+test('binary, large and awkward payloads arrive intact', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  const bytes = Buffer.alloc(1_000_000, 'abc\xff', 'latin1')
+  const deep = JSON.parse('['.repeat(200) + ']'.repeat(200)) as unknown
+  const texts = [
+    '😀'.repeat(250_000),
+    `x${'😀'.repeat(250_000)}`,
+    '€'.repeat(400_000),
+    '"\\\n'.repeat(330_000),
+  ]
+  const nested = { list: [Uint8Array.of(1, 2, 3).subarray(1), Uint8Array.of(4).buffer], at: new Date(0) }
+  for (const value of [bytes, deep, ...texts, nested]) nodes[0].io.emit('say', value)
+  await settle(nodes[0], clients)
+  const plain = { list: [Buffer.of(2, 3), Buffer.of(4)], at: new Date(0).toJSON() }
+  for (const { heard } of clients) t.true(isDeepStrictEqual(heard, [bytes, deep, ...texts, plain]))
+  t.true(nested.list[0] instanceof Uint8Array)
+  t.deepEqual(cluster.errors, [])
+})
+
+test('what cannot be sent or read is reported, and the rest goes on', async (t) => {
+  const cluster = new Cluster(t)
+  const node = await cluster.node()
+  const client = await cluster.client(node)
+  const circle: unknown[] = []
+  circle.push(circle)
+  node.io.emit('say', 'x'.repeat(17 * 2 ** 20))
+  node.io.emit('say', circle)
+  await node.connection.send({ stray: true }, { topic: `${cluster.prefix}/events` })
+  node.io.emit('say', 'fine')
+  await settle(node, [client])
+  t.deepEqual(client.heard, ['fine'])
+  t.is(cluster.errors.length, 3)
+  t.regex(cluster.errors[0]!.message, /cannot publish "emit" in \/: its JSON exceeds/)
+  t.regex(cluster.errors[2]!.message, /not published by an adapter/)
+})
+
+test('namespaces are separate whatever their names, and so are prefixes', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = [await cluster.node(), await cluster.node()] as const
+  const stranger = await cluster.node({ prefix: `${cluster.prefix}-other` })
+  const names = ['/', '/a', '/a/b', '/a/+', '/#', '/a//', '/$é', `/${'n'.repeat(600)}`]
+  nodes[1].io.of(/.*/)
+  const clients = await Promise.all(names.map((namespace) => cluster.client(nodes[1], { namespace })))
+  stranger.io.emit('say', 'stranger')
+  await stranger.io.fetchSockets()
+  for (const name of names) nodes[0].io.of(name).emit('say', name)
+  await settle(nodes[0], clients)
+  t.deepEqual(
+    clients.map(({ heard }) => heard),
+    names.map((name) => [name]),
+  )
+  t.deepEqual(cluster.errors, [])
+})
+
+test('dynamic namespaces come and go, and may outnumber the filters of a connection', async (t) => {
+  const cluster = new Cluster(t, { cleanupEmptyChildNamespaces: true })
+  const [a, b] = await cluster.three()
+  for (const { io } of [a, b])
+    io.of(/^\/room-/).on('connection', (socket) =>
+      socket.on('disconnect', () => socket.nsp.emit('say', 'left')),
+    )
+  for (let k = 0; k < 1_100; k++) b.io.of(`/room-${k}`)
+  const stays = await cluster.client(b, { namespace: '/room-x' })
+  for (const round of [1, 2]) {
+    const visitor = await cluster.client(a, { namespace: '/room-x' })
+    t.is((await b.io.of('/room-x').fetchSockets()).length, 2)
+    visitor.socket.disconnect()
+    await until(() => stays.heard.length === round)
+    t.is((await b.io.of('/room-x').fetchSockets()).length, 1)
+  }
+  t.deepEqual(cluster.errors, [])
+})
+
+test('a broadcast collects acknowledgements', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  clients.forEach(({ socket }, k) => socket.on('ask', (ack: (value: Buffer) => void) => ack(Buffer.of(k))))
+  const { io } = nodes[0]
+  const all = (await io.timeout(patientMs).emitWithAck('ask')) as Buffer[]
+  t.deepEqual(all.map((bytes) => bytes[0]).sort(), [0, 1, 2])
+  t.deepEqual(await io.local.timeout(patientMs).emitWithAck('ask'), [Buffer.of(0)])
+  t.deepEqual(await io.to('nobody').timeout(patientMs).emitWithAck('ask'), [])
+  const [remote] = await io.in(clients[2].remote.id).fetchSockets()
+  t.deepEqual(await remote!.timeout(patientMs).emitWithAck('ask'), Buffer.of(2))
+})
+
+test('an unacknowledged broadcast times out and leaves nothing behind', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  await t.throwsAsync(nodes[0].io.timeout(50).emitWithAck('ask'), { message: /timed out/ })
+  await settle(nodes[0], clients)
+  const { requests, ackRequests } = nodes[0].io.sockets.adapter as unknown as Record<
+    string,
+    Map<string, unknown>
+  >
+  const maps = [
+    requests!,
+    ackRequests!,
+    ...clients.map(({ remote }) => remote['acks'] as Map<number, unknown>),
+  ]
+  await until(() => maps.every(({ size }) => size === 0))
+})
+
+test('sockets are fetched, moved and disconnected from another server, in order', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  const { io } = nodes[0]
+  const ids = clients.map(({ remote }) => remote.id)
+  clients[1].remote.data = { name: 'Ann' }
+  io.socketsJoin(['x', 'y'])
+  io.in(ids[2]!).socketsLeave('x')
+  const found = await io.in('x').fetchSockets()
+  t.is(found.length, 2)
+  t.true(found.includes(clients[0].remote as never))
+  const ann = found.find(({ id }) => id === ids[1])!
+  t.deepEqual([ann.data, [...ann.rooms]], [{ name: 'Ann' }, [ids[1], 'x', 'y']])
+  t.is(JSON.stringify(ann.handshake), JSON.stringify(clients[1].remote.handshake))
+  t.is((await io.local.fetchSockets()).length, 1)
+  t.deepEqual([...(await io.sockets.adapter.sockets(new Set(['y'])))].sort(), ids.toSorted())
+
+  io.emit('say', 'bye')
+  io.in('x').disconnectSockets(true)
+  await until(() => clients[0].socket.disconnected && clients[1].socket.disconnected)
+  await settle(nodes[0], [clients[2]])
+  for (const { heard } of clients) t.deepEqual(heard, ['bye'])
+})
+
+test('a server-side event reaches the other servers, which may answer', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const heard: unknown[] = []
+  nodes.forEach(({ io }, k) => {
+    io.on('note', (text) => heard.push(`${k} ${text}`))
+    io.on('ask', (factor: number, ack: (value: number[]) => void) => ack([k * factor]))
+  })
+  nodes[0].io.serverSideEmit('note', 'hello')
+  t.deepEqual((await nodes[0].io.serverSideEmitWithAck('ask', 10)).sort(), [[10], [20]])
+  t.deepEqual(heard.sort(), ['1 hello', '2 hello'])
+})
+
+test('a silent server makes a request time out, and a closing one does not', async (t) => {
+  const cluster = new Cluster(t)
+  const [patient, silent] = [await cluster.node(), await cluster.node()]
+  const hasty = await cluster.node({ requestTimeoutMs: 100 })
+  await t.throwsAsync(hasty.io.serverSideEmitWithAck('ask'), {
+    message: /^timeout reached: missing \d responses$/,
+  })
+
+  hasty.io.on('last', (ack: (value: string) => void) => ack('hasty'))
+  silent.io.of('/other')
+  silent.io.on('last', () => void silent.io.sockets.adapter.close())
+  t.deepEqual(await patient.io.serverSideEmitWithAck('last'), ['hasty'])
+})
+
+test('servers are counted, also those that share a connection', async (t) => {
+  const cluster = new Cluster(t)
+  const first = await cluster.node()
+  const second = await cluster.node()
+  const third = await cluster.node({}, second.connection)
+  const untilCount = (count: number): Promise<boolean> =>
+    eventually(`${count} servers`, async () => (await first.io.sockets.adapter.serverCount()) === count)
+  await cluster.clients([first, second, third])
+  await untilCount(3)
+  t.is((await second.io.fetchSockets()).length, 3)
+  await second.io.close()
+  await untilCount(2)
+  t.is((await first.io.fetchSockets()).length, 2)
+  await third.io.close()
+  await untilCount(1)
+  await t.throwsAsync(third.io.fetchSockets(), { message: 'the adapter is closed' })
+  t.deepEqual(cluster.errors, [])
+})
+
+test('a closed connection is reported at the next broadcast or request', async (t) => {
+  const cluster = new Cluster(t)
+  const { io, connection } = await cluster.node()
+  await connection.close()
+  io.emit('say', 1)
+  await until(() => cluster.errors.some(({ message }) => message.includes('cannot publish')))
+  await t.throwsAsync(io.fetchSockets(), { message: /closed/ })
+})
+
+test('invalid arguments are named', async (t) => {
+  const connection = await new Cluster(t).connection()
+  t.throws(() => createAdapter(Promise.resolve(connection) as unknown as Connection), {
+    message: /await connect/,
+  })
+  for (const prefix of ['', 'a/#', '$a', 'a/'])
+    t.throws(() => createAdapter(connection, { prefix }), { message: /prefix/ })
+  t.throws(() => createAdapter(connection, { requestTimeoutMs: 0 }), { message: /requestTimeoutMs/ })
+})
