@@ -1,12 +1,13 @@
 /** An empty project outside the checkout, and what must work in it once JWP is installed. */
 import { execFile } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { ExecutionContext } from 'ava'
 import { RealNetwork } from './real-network.js'
+import { registryEnvironment } from './registry.js'
 
 const run = promisify(execFile)
 
@@ -50,6 +51,22 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
     for await (const { activity } of connection) { console.log(activity.text); break }
     await connection.close()`
   t.is(await node('--input-type=module', '--eval', program), 'hello')
+
+  // Socket.IO is an optional peer: only those who use the adapter install it.
+  t.false(existsSync(join(home, 'node_modules/socket.io')))
+  const socketIo = `socket.io@${versionsInUse()['socket.io']}`
+  const flagsOfNpm = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--save-exact']
+  await run('npm', ['install', ...flagsOfNpm, socketIo], { cwd: home, env: registryEnvironment })
+  const commonJs = `
+    const { createAdapter } = require('@jwp/socket.io-adapter')
+    const { Server } = require('socket.io')
+    require('@jwp/client').connect({ servers: ['localhost:${port}'] }).then(async (connection) => {
+      const [a, b] = [1, 2].map(() => new Server({ adapter: createAdapter(connection) }))
+      b.on('ask', (ack) => ack('answer'))
+      console.log(...(await a.serverSideEmitWithAck('ask')))
+      await connection.close()
+    })`
+  t.is(await node('--input-type=commonjs', '--eval', commonJs), 'answer')
 }
 
 /** By name; of several versions the one that our packages get. */
