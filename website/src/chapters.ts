@@ -32,6 +32,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/groups.md',
       'docs/build/browser.md',
       'docs/build/http.md',
+      'docs/build/socket-io.md',
       'docs/build/mqtt.md',
       'docs/build/from-mosquitto.md',
       'docs/build/mqtt-conformance.md',
