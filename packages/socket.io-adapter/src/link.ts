@@ -42,6 +42,8 @@ export class Link {
       `${prefix}/sessions/+/claims`,
       `${prefix}/answers/${this.node}`,
     ])
+    // Marks where this node's subscription has begun. If that is denied, so is joining, which reports it.
+    this.publish(`${prefix}/events`, { kind: 'hello' }).catch(() => undefined)
     // Presence overtakes buffered messages, among which may be the last answer of a node that has left.
     this.nodes = new Nodes(connection, `${prefix}/nodes`, this.node, () => {
       setImmediate(() => this.requests.open.forEach((request) => this.requests.check(request)))
@@ -151,7 +153,11 @@ export class Link {
   #apply(entry: Entry): void {
     const { raw, message } = entry
     if (message?.kind === 'answer' || message?.kind === 'ack') return this.#answered(message)
-    if (message?.request !== undefined) this.#echoes.get(message.request)?.(entry)
+    if (message?.kind === 'hello') this.requests.started(message.node)
+    if (message?.request !== undefined) {
+      this.requests.logged(message.request)
+      this.#echoes.get(message.request)?.(entry)
+    }
     const receiver = this.receivers.get(message?.kind === 'session' ? message.topic : raw.topic!)
     if (receiver !== undefined) receiver.receive(entry)
     else if (message?.request !== undefined && message.kind !== 'sync' && message.kind !== 'session')

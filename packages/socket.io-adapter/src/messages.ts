@@ -39,7 +39,7 @@ export type Command =
   | { kind: 'fetch' | 'lost'; to: Target }
   | { kind: 'server-emit'; args: unknown[] }
   | { kind: 'answer' | 'ack'; values: unknown[] }
-  | { kind: 'sync' }
+  | { kind: 'hello' | 'sync' }
   | SavedSession
 
 export type Message = Command & { node: string; request?: string | undefined }

@@ -30,7 +30,7 @@ export class Nodes {
 
   get all(): Set<string> {
     const members = [...this.#room.members.values()]
-    return new Set([this.self, ...members.flatMap(({ state }) => state?.nodes ?? [])])
+    return new Set([this.self, ...this.#local, ...members.flatMap(({ state }) => state?.nodes ?? [])])
   }
 
   async leave(): Promise<void> {

@@ -5,6 +5,8 @@ interface Request {
   readonly answers: Map<string, unknown[]>
   /** The nodes at the request's place in the log; unknown until it has come back. */
   expected?: string[]
+  /** The nodes that have started after it, and may never see it; undefined until it has come back. */
+  latecomers?: Set<string>
   end(error: Error | null): void
 }
 
@@ -39,6 +41,15 @@ export class Requests {
     return id
   }
 
+  logged(id: string): void {
+    const request = this.open.get(id)
+    if (request !== undefined) request.latecomers = new Set()
+  }
+
+  started(node: string): void {
+    for (const request of this.open.values()) if (request.latecomers?.add(node)) this.check(request)
+  }
+
   answered(id: string, node: string, values: unknown[]): void {
     const request = this.open.get(id)
     if (request?.answers.set(node, values)) this.check(request)
@@ -48,8 +59,10 @@ export class Requests {
     if (request.expected !== undefined && this.#missing(request) === 0) request.end(null)
   }
 
-  #missing({ expected, answers }: Request): number {
+  #missing({ expected, answers, latecomers }: Request): number {
     const nodes = this.nodes()
-    return (expected ?? [...nodes]).filter((node) => nodes.has(node) && !answers.has(node)).length
+    return (expected ?? [...nodes]).filter(
+      (node) => nodes.has(node) && !answers.has(node) && !latecomers?.has(node),
+    ).length
   }
 }

@@ -4,6 +4,7 @@ import type { Connection } from '@jwp/client'
 import { createAdapter } from '@jwp/socket.io-adapter'
 import { eventually, until } from '@jwp/transport'
 import test from 'ava'
+import { Server } from 'socket.io'
 import { Cluster, settle } from './support/cluster.js'
 
 const patientMs = 60_000
@@ -238,6 +239,23 @@ test('servers are counted, also those that share a connection', async (t) => {
   await untilCount(1)
   await t.throwsAsync(third.io.fetchSockets(), { message: 'the adapter is closed' })
   t.deepEqual(cluster.errors, [])
+})
+
+test('a request awaits the servers that started before it, and no later one', async (t) => {
+  const cluster = new Cluster(t)
+  const connection = await cluster.connection()
+  const start = (): Server => {
+    const io = new Server({
+      adapter: createAdapter(connection, { prefix: cluster.prefix, requestTimeoutMs: patientMs }),
+    })
+    t.teardown(() => io.sockets.adapter.close())
+    return io
+  }
+  const asker = start()
+  start().on('ask', (ack: (value: string) => void) => ack('early'))
+  const answers = asker.serverSideEmitWithAck('ask')
+  start()
+  t.deepEqual(await answers, ['early'])
 })
 
 test('a closed connection is reported at the next broadcast or request', async (t) => {
