@@ -2,9 +2,11 @@
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { connect } from '@jwp/client'
+import { eventually } from '@jwp/transport'
 import test from 'ava'
 import type { BrowserContext, Page } from 'playwright-core'
 import { startChromium } from '../support/chromium.js'
+import { axeFaults } from '../support/page-faults.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const chat = fileURLToPath(new URL('../../../examples/chat/index.html', import.meta.url))
@@ -24,6 +26,39 @@ async function say(page: Page, text: string): Promise<void> {
 }
 
 const shows = (page: Page, text: string) => page.getByText(text, { exact: true }).first().waitFor()
+
+/** Waits until the list of those in the room has exactly these names. */
+async function hasMembers(page: Page, ...names: string[]): Promise<void> {
+  let shown: string[] = []
+  await eventually(
+    () => `the room has ${names.join()}, not ${shown.join()}`,
+    async () => (shown = await page.locator('#members li').allTextContents()).join() === names.join(),
+  )
+}
+
+const nobodyTypes = (page: Page): Promise<unknown> =>
+  eventually('nobody is typing', async () => (await page.textContent('#typing')) === '')
+
+const type = (page: Page, text: string): Promise<void> =>
+  page.getByLabel('Message', { exact: true }).fill(text)
+
+/** Goes on typing until it is seen: on a busy machine, one keystroke's notice may be over before the test looks. */
+const typeUntilSeen = (typist: Page, watcher: Page, name: string): Promise<unknown> =>
+  eventually(`${name} is seen typing`, async () => {
+    await type(typist, 'Hel')
+    return (await watcher.textContent('#typing')) === `${name} is typing…`
+  })
+
+/** @returns a function that gives each different list of members that the page has shown since the call */
+async function recordMembers(page: Page): Promise<() => Promise<string[]>> {
+  await page.evaluate(`{
+    const list = document.getElementById('members')
+    const names = () => [...list.children].map((item) => item.textContent).join()
+    window.lists = new Set([names()])
+    new MutationObserver(() => lists.add(names())).observe(list, { childList: true })
+  }`)
+  return () => page.evaluate<string[]>('[...lists]')
+}
 
 test('two people see each other, talk, and go on when their server is killed', async (t) => {
   const network = new RealNetwork(t)
@@ -237,5 +272,102 @@ test('a new browser scrolls back through history after all servers were restarte
     { timeout: 90_000 },
   )
   t.deepEqual(await shown.allTextContents(), texts)
+  t.deepEqual(faults, [])
+})
+
+test('a room shows who is in it and who is typing, each user once', async (t) => {
+  const network = new RealNetwork(t)
+  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  const context = await (await startChromium(t)).newContext({ bypassCSP: true })
+  const faults: string[] = []
+  context.on('weberror', (error) => faults.push(String(error.error())))
+  const ann = await enter(context, port, 'ann')
+  await hasMembers(ann, 'ann')
+  const name = '<i>bob'
+  const bob = await enter(context, port, name)
+  for (const page of [ann, bob]) await hasMembers(page, name, 'ann')
+  await shows(ann, 'In this room: 2')
+
+  await typeUntilSeen(bob, ann, name)
+  t.is(await bob.textContent('#typing'), '', 'not to himself')
+  t.is(await ann.locator('i').count(), 0, 'a name is text')
+  await nobodyTypes(ann)
+  t.is(await bob.inputValue('#text'), 'Hel', 'the pause alone has ended it')
+  t.deepEqual(await axeFaults(ann), [])
+
+  await bob.getByRole('button', { name: 'music', exact: true }).click()
+  await hasMembers(ann, 'ann')
+  await hasMembers(bob, name)
+  await bob.getByRole('button', { name: 'lobby', exact: true }).click()
+  await hasMembers(ann, name, 'ann')
+
+  const watcher = await connect({ servers: [`localhost:${port}`] })
+  t.teardown(() => watcher.close({ now: true }))
+  const { members } = watcher.presence('chat/lobby')
+  const lists = await recordMembers(ann)
+  const second = await enter(context, port, name)
+  await eventually('each tab is a member', () => members.size === 3)
+  await bob.close()
+  await eventually('the closed tab has left', () => members.size === 2)
+  // This follows the leave in the log, so her page has had that too.
+  await typeUntilSeen(second, ann, name)
+  t.deepEqual(await lists(), [`${name},ann`])
+  await second.close()
+  await hasMembers(ann, 'ann')
+  await nobodyTypes(ann)
+
+  await watcher.presence<null>('chat/lobby').set(null)
+  await hasMembers(ann, 'ann', 'anonymous')
+  t.deepEqual(faults, [])
+})
+
+test('the members of a room do not flicker when a server is killed', async (t) => {
+  const network = new RealNetwork(t)
+  const a = await network.startServer('a', undefined, ['--page', chat])
+  const b = await network.startServer('b', 'a', ['--page', chat])
+  const context = await (await startChromium(t)).newContext()
+  const faults: string[] = []
+  context.on('weberror', (error) => faults.push(String(error.error())))
+  const [ann, bob] = [await enter(context, a.port, 'ann'), await enter(context, b.port, 'bob')]
+  // This member cannot return. Once it is removed, the time in which Bob could be is over too.
+  const doomed = await enter(context, b.port, 'carl')
+  for (const page of [ann, bob, doomed]) await hasMembers(page, 'ann', 'bob', 'carl')
+  await doomed.evaluate('WebSocket = class extends EventTarget { close() {} }')
+  const records = [await recordMembers(ann), await recordMembers(bob)]
+
+  await network.kill('b')
+  for (const page of [ann, bob]) await hasMembers(page, 'ann', 'bob')
+  await typeUntilSeen(bob, ann, 'bob')
+  for (const lists of records) t.deepEqual(await lists(), ['ann,bob,carl', 'ann,bob'])
+  t.deepEqual(faults, [])
+})
+
+test('a user who may not join or watch a room still has a working chat', async (t) => {
+  const network = new RealNetwork(t)
+  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  for (const rule of ['publish chat/lobby', 'subscribe chat/music']) {
+    const argv = `access deny ${rule} --who user:bob -rp ${port}`.split(' ')
+    t.is(await network.start('access', 0, argv).ended, 0)
+  }
+  const context = await (await startChromium(t)).newContext()
+  const faults: string[] = []
+  context.on('weberror', (error) => faults.push(String(error.error())))
+  const ann = await enter(context, port, 'ann')
+  const bob = await enter(context, port, 'bob')
+  const open = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click()
+  await hasMembers(bob, 'ann')
+  await type(bob, 'May I?')
+  await say(ann, 'You may read this.')
+  await shows(bob, 'You may read this.')
+  await hasMembers(ann, 'ann')
+
+  for (const page of [ann, bob]) await open(page, 'music')
+  await hasMembers(ann, 'ann', 'bob')
+  t.false(await bob.locator('#here').isVisible())
+
+  for (const page of [ann, bob]) await open(page, 'travel')
+  await hasMembers(bob, 'ann', 'bob')
+  await say(bob, 'Here I may.')
+  await shows(ann, 'Here I may.')
   t.deepEqual(faults, [])
 })
