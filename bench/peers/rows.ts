@@ -7,6 +7,7 @@ import { idle } from './workloads/idle.js'
 import { idleClients } from './workloads/idle-clients.js'
 import { ingest } from './workloads/ingest.js'
 import { kill } from './workloads/kill.js'
+import { presence } from './workloads/presence.js'
 import { starters, startUp } from './workloads/start-up.js'
 import { modes, timestamps } from './workloads/timestamps.js'
 import { topics } from './workloads/topics.js'
@@ -26,6 +27,8 @@ export interface Row {
   readonly options: Omit<CellOptions, 'system'>
   readonly systems: readonly Measured[]
   readonly columns: readonly Column[]
+  /** After this many seconds beyond its warm-up and measurement, a cell has failed (default: 180). */
+  readonly limitSeconds?: number
   /** Which system is divided by which. */
   readonly ratios: readonly (readonly [system: string, by: string])[]
 }
@@ -107,6 +110,33 @@ const topicsRow = (id: string, title: string, options: Row['options']): Row => (
   systems: pick(systems, 'jwp nats'),
   columns: perDelivery,
   ratios,
+})
+
+const presenceRow = (id: string, title: string, options: Row['options']): Row => ({
+  id,
+  title: `presence, chain of 3, ${title}`,
+  workload: presence,
+  // A round is never cut short, and takes minutes on a busy machine.
+  limitSeconds: 900,
+  options,
+  systems: pick(systems, 'jwp'),
+  columns: [
+    column('cpuUsPerJoin', 'server CPU µs/join event'),
+    column('cpuUsPerLeave', 'µs/leave event'),
+    column('joinEvents', 'join events'),
+    column('joinMs', 'ms until all see all'),
+  ],
+  ratios: [],
+})
+
+const socketIoRow = (row: Omit<Row, 'systems' | 'ratios'>): Row => ({
+  ...row,
+  title: `3 Socket.IO processes, ${row.title}`,
+  systems: pick(systems, 'sio-jwp sio-redis sio-redis-streams'),
+  ratios: [
+    ['sio-jwp', 'sio-redis-streams'],
+    ['sio-jwp', 'sio-redis'],
+  ],
 })
 
 const workloadRows: readonly Row[] = [
@@ -196,6 +226,41 @@ const workloadRows: readonly Row[] = [
     options: { killsLeader: true },
     systems: pick(systems, 'jwp-data jwp-strict jwp-strict-etcd nats-jetstream'),
     columns: silence,
+    ratios: [],
+  },
+  presenceRow('room-250', '250 members join one room', { members: 250 }),
+  presenceRow('room-1000', '1,000 members join one room', { members: 1_000 }),
+  // With the same connections in both, a cost that grows with one connection's rooms shows too.
+  presenceRow('rooms-2500', '2,500 rooms of 5, 50 connections', { rooms: 2_500, members: 5, clients: 50 }),
+  presenceRow('rooms-10000', '10,000 rooms of 5, 50 connections', { rooms: 10_000, members: 5, clients: 50 }),
+  socketIoRow({
+    id: 'sio-latency',
+    title: '30 clients, 300 broadcasts/s',
+    workload: allToAll,
+    options: { servers: 3, rate: 300 },
+    columns: latency,
+  }),
+  socketIoRow({
+    id: 'sio-fan-out',
+    title: 'broadcasts to 1,000 clients',
+    workload: fanOut,
+    options: { readers: 1_000, window: 64 },
+    columns: perDelivery,
+  }),
+  {
+    ...socketIoRow({
+      id: 'sio-kill',
+      title: '12 clients, 300 broadcasts/s, kill -9 of a broker',
+      workload: kill,
+      options: { rate: 150 },
+      columns: [
+        column('lostMessages', 'messages lost'),
+        column('lost', 'deliveries lost'),
+        column('longestSilenceMs', 'longest silence ms'),
+        column('doubled', 'doubled'),
+        column('misplaced', 'out of order'),
+      ],
+    }),
     ratios: [],
   },
   {

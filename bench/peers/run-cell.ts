@@ -6,8 +6,7 @@ import type { Row } from './rows.js'
 import type { CellOptions } from './workloads/workload.js'
 
 const cellFile = fileURLToPath(new URL('cell.js', import.meta.url))
-/** No cell takes longer, beside the time that it measures. */
-const limitSeconds = 180
+const defaultLimitSeconds = 180
 let running: ChildProcess | undefined
 
 /** At most one runs at a time, or they would measure each other. */
@@ -23,6 +22,7 @@ export function runCell(row: Row, options: CellOptions): Promise<CellResult> {
   child.stdout.on('data', (chunk: Buffer) => {
     said += chunk.toString()
   })
+  const { limitSeconds = defaultLimitSeconds } = row
   const limitMs = (limitSeconds + (options.seconds ?? 0) + (options.warmUpSeconds ?? 0)) * 1_000
   const impatience = setTimeout(() => {
     isLate = true

@@ -44,6 +44,8 @@ export interface System extends Measured {
   readonly queue?: WorkQueue
   /** The server that orders messages (default: the first). */
   leader?(processes: PeerProcesses): Promise<number>
+  /** Of servers that are joined by a broker: kill -9 of the one that this server uses. The server itself stays. */
+  killBroker?(processes: PeerProcesses, server: number): void
   /** The product's own client, which goes to another server by itself when one dies; undefined: there is nowhere to go. */
   readonly own?: {
     whyMissing(): string | undefined

@@ -6,6 +6,7 @@ import { jetstream, jetstreamClock, nats } from './nats.js'
 import { redis, redisClock } from './redis.js'
 import { referenceClocks } from './reference-clocks.js'
 import { references } from './references.js'
+import { socketIoSystems } from './socket-io.js'
 
 export const systems: readonly System[] = [
   ...jwpSystems,
@@ -14,6 +15,7 @@ export const systems: readonly System[] = [
   jetstream,
   redis,
   ...mqttSystems,
+  ...socketIoSystems,
 ]
 export const clocks: readonly ClockSystem[] = [...jwpClocks, ...referenceClocks, redisClock, jetstreamClock]
 

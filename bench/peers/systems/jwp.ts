@@ -56,7 +56,7 @@ function makeSystem(
   }
 }
 
-const inMemory = makeSystem('jwp', 'in memory; --no-balance: clients stay where they are put', () => [
+export const inMemory = makeSystem('jwp', 'in memory; --no-balance: clients stay where they are put', () => [
   '--no-balance',
 ])
 

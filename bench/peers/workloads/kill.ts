@@ -1,11 +1,13 @@
 /**
  * kill -9 of the middle server of a chain, or of its leader, under load. Clients are the products' own, which reconnect.
+ * Where servers are joined by a broker, the middle server's broker is killed instead.
  * A silence is the longest time in which a client hears nothing from a publisher, around the kill and after it.
  */
 import { pause } from '../../processes.js'
 import { figuresOf, watchUse } from '../machine-use.js'
 import { nowUs, payload, template } from '../payload.js'
 import { named, systems } from '../systems/index.js'
+import { drain } from './drain.js'
 import { listen, sum, warmUp } from './warm-up.js'
 import type { CellOptions, Outcome } from './workload.js'
 
@@ -40,7 +42,9 @@ export async function kill(options: CellOptions): Promise<Outcome> {
     const firstAt = (server: number) => clients.find((client) => client.server === server)!
     const victim = options.killsLeader === true ? ((await system.leader?.(processes)) ?? 0) : 1
     const survivors = [...processes.ports.keys()].filter((server) => server !== victim)
-    const publishers = [firstAt(survivors[0]!), firstAt(survivors.at(-1)!)]
+    const killsBroker = system.killBroker !== undefined
+    // A server that loses its broker must keep what it publishes, as well as what it receives.
+    const publishers = [firstAt(survivors[0]!), firstAt(killsBroker ? victim : survivors.at(-1)!)]
     let killedMs = 0
     for (const client of clients) {
       listen(client, 3, (publisher, seq) => {
@@ -73,7 +77,8 @@ export async function kill(options: CellOptions): Promise<Outcome> {
       const nowMs = performance.now() - startMs
       if (killedMs === 0 && nowMs >= beforeMs) {
         killedMs = performance.now()
-        if (!isUndisturbed) processes.kill(victim)
+        if (killsBroker) system.killBroker?.(processes, victim)
+        else if (!isUndisturbed) processes.kill(victim)
       }
       if (nowMs >= beforeMs + seconds * 1_000) break
       for (const due = Math.floor((nowMs * rate) / 1_000); sent < due; sent++)
@@ -83,8 +88,12 @@ export async function kill(options: CellOptions): Promise<Outcome> {
     }
     const use = used()
     await pause(drainMs)
+    const lost = (): number => sum(clients.map(({ seen }) => 2 * sent - seen[0].size - seen[1].size))
+    // What is only late must not count as lost.
+    if (killsBroker) await drain(lost)
     const isMoved = ({ server }: { readonly server: number }): boolean => server === victim && !isUndisturbed
-    const lostBy = clients.map((client) => 2 * sent - client.seen[0].size - client.seen[1].size)
+    const seenByAll = (k: 0 | 1): number =>
+      [...clients[0]!.seen[k]].filter((seq) => clients.every(({ seen }) => seen[k].has(seq))).length
     /** Undefined: some client had not come back a second before the end. */
     const longest = (those: typeof clients): number | undefined =>
       those.some(({ lastSeq }) => Math.min(...lastSeq) < sent - rate)
@@ -94,7 +103,9 @@ export async function kill(options: CellOptions): Promise<Outcome> {
       figures: {
         silenceMs: longest(clients.filter((client) => !isMoved(client))),
         movedSilenceMs: isUndisturbed ? 0 : longest(clients.filter(isMoved)),
-        lost: sum(lostBy),
+        longestSilenceMs: longest(clients),
+        lost: lost(),
+        lostMessages: sum(([0, 1] as const).map((k) => sent - seenByAll(k))),
         doubled: sum(clients.map(({ doubled }) => doubled)),
         misplaced: sum(clients.map(({ misplaced }) => misplaced)),
         unacknowledged: sum(publishers.map(({ connection }) => connection.unacknowledged ?? 0)),

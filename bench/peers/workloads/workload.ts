@@ -13,6 +13,9 @@ export interface CellOptions {
   readonly rate?: number
   readonly padBytes?: number
   readonly topics?: number
+  readonly rooms?: number
+  /** Of each room. */
+  readonly members?: number
   /** Readers want all topics, by a filter with a wildcard. */
   readonly hasWildcard?: boolean
   /** Of the row with a killed server: nobody is killed, which shows what the silences of this machine are. */
