@@ -1,6 +1,7 @@
 /** Socket.IO's adapter contract for one namespace. Every node, the sender too, applies commands in log order. */
 import type { Namespace, Socket } from 'socket.io'
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
+import { corkBatches } from './corking.js'
 import type { Link, Receiver } from './link.js'
 import {
   isRecoverable,
@@ -153,6 +154,7 @@ export class JwpAdapter extends Adapter implements Receiver {
   override addAll(id: string, rooms: Set<string>): void {
     void super.addAll(id, rooms)
     const socket = this.nsp.sockets.get(id)
+    if (socket !== undefined) corkBatches(socket.conn)
     // An empty dynamic namespace may be removed while a client is joining it. The next attempt gets a new one.
     if (this.#isClosed && rooms.has(id)) socket?.conn.close()
     else if (socket !== undefined) this.#recovery?.joined(socket, rooms)
