@@ -40,6 +40,23 @@ test('a subscription gets what was said before, and begins after it', (t) => {
   t.deepEqual(got(bench), ['replayed 2 for 1', 'retained 1 for 1', 'began 1', 'new 3 for all'])
 })
 
+test('expired successors of a cursor are a gap, and those of a time only a warning', (t) => {
+  const reported = (from: { time: number; cursor?: string }, answer: object, end: object): string[] => {
+    const bench = new CoreBench()
+    bench.logIn()
+    bench.give({ type: 'subscribe', filters: ['a'], subscription: 1, from })
+    bench.take()
+    bench.say({ command: 'SUBSCRIBED', filters: ['a'], id: 1, replay: true, ...place(9), ...answer })
+    bench.say({ command: 'REPLAYED', filters: ['a'], id: 1, ...end })
+    return eventsIn(bench.take()).map(({ event }) => event)
+  }
+  const expired = { info: 'messages up to noon are past retention' }
+  t.deepEqual(reported({ time: 1, cursor: 'c' }, expired, {}), ['warning', 'gap'])
+  t.deepEqual(reported({ time: 1, cursor: 'c' }, {}, { missed: 2 }), ['warning', 'gap'])
+  t.deepEqual(reported({ time: 1, cursor: 'c' }, {}, {}), [])
+  t.deepEqual(reported({ time: 1 }, expired, {}), ['warning'])
+})
+
 test('each subscription asks for itself, and where there is nothing it begins at once', (t) => {
   const bench = new CoreBench()
   bench.logIn()

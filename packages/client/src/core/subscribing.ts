@@ -164,8 +164,7 @@ export class Subscribing {
       this.#needs.outbox.push({ type: 'ready', subscription: id })
     if (wish !== undefined && this.#fetchesBacklog(wish, cursorsOf(fields))) return
     this.#began(begun)
-    if (typeof info === 'string')
-      this.#needs.outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
+    if (typeof info === 'string') this.#tellIncomplete(info, wish, epochOf(fields)?.index)
     this.#tellMissed(fields, wish)
   }
 
@@ -220,7 +219,15 @@ export class Subscribing {
       return this.#needs.outbox.report({ event: 'gap', from, to: this.#needs.progress.end, missed })
     }
     const info = `up to ${missed} messages from before the subscription are past retention`
-    this.#needs.outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
+    this.#tellIncomplete(info, wish, missed)
+  }
+
+  /** @param missed an upper bound. Whoever passes a cursor expects every successor, so for them it is also a gap. */
+  #tellIncomplete(info: string, wish: SubscriptionWish | undefined, missed = 1): void {
+    const { outbox, progress } = this.#needs
+    outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
+    if (wish?.from !== undefined && 'cursor' in wish.from)
+      outbox.report({ event: 'gap', from: 1, to: progress.end, missed })
   }
 
   unsubscribed(fields: Fields): void {
