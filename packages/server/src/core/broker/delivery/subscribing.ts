@@ -117,8 +117,12 @@ export class Subscribing implements SessionListener {
     const { topicReaders, replays, durableSubscriptions } = this.needs
     const { filters, from, isDurable = false, replaysBroadcasts = false } = command
     const id = command.id === undefined ? {} : { id: command.id }
-    const all = new Set([...topicReaders.filtersOf(client.id), ...filters])
-    const count = durableSubscriptions.countAfter(client, all, isDurable ? filters : [])
+    const count = durableSubscriptions.countAfter(
+      client,
+      topicReaders.filtersOf(client.id),
+      filters,
+      isDurable,
+    )
     if (count > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
     const denied = this.#deniedOf(client, filters)
     const allowed = denied.length === 0 ? filters : filters.filter((filter) => !denied.includes(filter))

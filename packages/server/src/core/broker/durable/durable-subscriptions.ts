@@ -60,10 +60,15 @@ export class DurableSubscriptions implements SessionListener {
   }
 
   /** @returns the client's filter count after the change, with durable filters capped at their limit */
-  countAfter(client: ClientState, filters: ReadonlySet<string>, areDurable: readonly string[]): number {
-    const durable = new Set([...this.expectedOf(client), ...areDurable])
-    let others = 0
-    for (const filter of filters) if (!durable.has(filter)) others++
+  countAfter(
+    client: ClientState,
+    known: ReadonlySet<string>,
+    added: readonly string[],
+    areDurable: boolean,
+  ): number {
+    const durable = new Set([...this.expectedOf(client), ...(areDurable ? added : [])])
+    let others = known.size + added.filter((filter) => !known.has(filter) && !durable.has(filter)).length
+    for (const filter of durable) if (known.has(filter)) others--
     return others + Math.min(durable.size, maxDurableFilters)
   }
 
