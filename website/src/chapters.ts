@@ -33,6 +33,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/browser.md',
       'docs/build/http.md',
       'docs/build/socket-io.md',
+      'docs/build/trpc.md',
       'docs/build/mqtt.md',
       'docs/build/from-mosquitto.md',
       'docs/build/mqtt-conformance.md',

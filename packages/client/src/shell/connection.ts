@@ -261,7 +261,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   send<T extends Payload = Activity>(activity: T, options: SendOptions = {}): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       checkSendOptions(options)
-      this.#publish({ resolve, reject }, activity as Activity, options, false)
+      this.#publish({ resolve, reject }, activity, options, false)
     })
   }
 
@@ -403,7 +403,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   ): Promise<Broadcast<T>> {
     checkRequestOptions({ ...options, topic })
     const { withinMs = requestDefaults.withinMs } = options
-    return this.#requests.ask(topic, activity as Activity, withinMs) as Promise<Broadcast<T>>
+    return this.#requests.ask(topic, activity, withinMs) as Promise<Broadcast<T>>
   }
 
   /**
