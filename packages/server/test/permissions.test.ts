@@ -1,15 +1,18 @@
 /** The table of rules: truncated with the log, restored from a snapshot, and read at a slow reader's position. */
 import test from 'ava'
+import fc from 'fast-check'
 import {
   accessKeyOf,
   asEpoch,
   asPublisherId,
+  verdictOf,
   type AccessBody,
   type LogEntry,
   type Platform,
   type Verdict,
 } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
+import { AccessRules } from '#dist/core/broker/acl/access-rules.js'
 import { Permissions } from '#dist/core/broker/acl/permissions.js'
 
 const platform: Pick<Platform, 'decodeUtf8'> = { decodeUtf8: (bytes) => new TextDecoder().decode(bytes) }
@@ -102,4 +105,47 @@ test('a malformed change is ignored', (t) => {
   for (const [k, body] of wrong.entries()) permissions.apply(entryOf(k + 1, body), k + 1)
   t.deepEqual(permissions.rowsAt(100).map(accessKeyOf), [])
   t.false(permissions.mayForbidReading)
+})
+
+test('rules that are changed one by one decide as rules that are built anew, at every index', (t) => {
+  const filters = ['a', 'a/#', '+', '#', '{user}', '$sys/events']
+  const changes = fc.record({
+    who: fc.constantFrom('everyone', 'users', 'user:a', 'user:b'),
+    may: fc.constantFrom('publish', 'subscribe', 'group'),
+    filter: fc.constantFrom(...filters),
+    verdict: fc.constantFrom('allow', 'deny', 'default'),
+  })
+  const decisions = (rules: AccessRules): unknown[] =>
+    ['a', 'b', 'anonymous'].flatMap((username) =>
+      ['a', 'a/b', 'b', '$sys/events'].map((name) => [
+        ...(['publish', 'subscribe'] as const).flatMap((may) => [
+          rules.allows(username, may, name),
+          rules.restricts(may),
+        ]),
+        ...[rules.shuts(username, name), rules.allowsGroup({ username }, name), rules.opensEvents],
+        rules.allows(username, 'subscribe', name) && rules.readerNamesOf(name)?.includes(username) !== false,
+      ]),
+    )
+  const property = fc.property(
+    fc.array(changes, { minLength: 1, maxLength: 300, size: 'max' }),
+    fc.boolean(),
+    (all, isOpen) => {
+      const permissions = new Permissions({ platform, isOpen })
+      const held = all.map((each, k) => {
+        const body = { ...each, hasPlaceholders: each.filter === '{user}' || undefined, knows: [[author, k]] }
+        permissions.apply({ ...entryOf(k + 1, body), kind: 'rule' }, k + 1)
+        return permissions.now
+      })
+      for (let index = all.length; index > 0; index -= 1 + (index % 7)) {
+        const rows = permissions.rowsAt(index)
+        const expected = decisions(new AccessRules(rows, isOpen))
+        t.deepEqual(decisions(held[index - 1]!), expected)
+        t.deepEqual(decisions(permissions.forMessageAt(index)), expected)
+      }
+      const rows = permissions.rowsAt(Infinity)
+      t.is(permissions.size, rows.filter((row) => verdictOf(row) !== 'default').length)
+      t.is(permissions.resetCount, permissions.resets.length)
+    },
+  )
+  fc.assert(property, { numRuns: 12 })
 })

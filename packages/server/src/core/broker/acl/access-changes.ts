@@ -19,7 +19,7 @@ export interface AccessChange extends ShownRule {
 }
 
 export interface AccessChangesNeeds extends CommonParts {
-  readonly permissions: Pick<Permissions, 'forgottenUpTo' | 'resets' | 'rowOf' | 'size'>
+  readonly permissions: Pick<Permissions, 'forgottenUpTo' | 'resetCount' | 'resets' | 'rowOf' | 'size'>
 }
 
 export class AccessChanges {
@@ -81,18 +81,17 @@ export class AccessChanges {
     const { permissions, levelGate } = this.needs
     if (verdict !== 'default' && this.#verdictOf(key) === 'default' && permissions.size >= maxAccessRules)
       return `the limit of ${maxAccessRules} ACL rules is reached: reset some, or combine them with wildcards or {user}`
-    if (permissions.rowOf(key) !== undefined || permissions.resets.length < 2 * keptResets) return undefined
+    if (permissions.rowOf(key) !== undefined || permissions.resetCount < 2 * keptResets) return undefined
     const whyNot = levelGate.whyNot('rule')
     return whyNot && `too many reset rules are stored, and cannot be forgotten: ${whyNot}`
   }
 
   #forgetOldResets(): void {
     const { permissions, levelGate, ownEntries } = this.needs
-    const { resets } = permissions
-    if (this.#isForgetting || resets.length < keptResets + forgottenPerEntry) return
+    if (this.#isForgetting || permissions.resetCount < keptResets + forgottenPerEntry) return
     if (levelGate.open('rule') !== undefined) return
     this.#isForgetting = true
-    const body: ForgetBody = { forget: resets.slice(0, forgottenPerEntry) }
+    const body: ForgetBody = { forget: permissions.resets.slice(0, forgottenPerEntry) }
     ownEntries.publishJson('rule', body, () => {
       this.#isForgetting = false
       this.#forgetOldResets()

@@ -3,6 +3,7 @@
  * topic apply to its members.
  */
 import {
+  accessKeyOf,
   broadcastFilter,
   eventsTopic,
   filterCovers,
@@ -18,7 +19,7 @@ import {
   type SessionRule,
 } from '@jwp/protocol'
 import { roomOf } from '@jwp/protocol/internal'
-import { RuleIndex } from './rule-index.js'
+import { RuleIndex, type VersionedRule } from './rule-index.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
 
@@ -31,38 +32,65 @@ interface Filters {
 }
 
 export class AccessRules {
-  readonly #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
-  readonly #restricted = new Set<AccessKind>()
-  /** The group names that allow rules mention, which only their subjects may use. */
-  readonly #reservedNames = new Set<string>()
-  #reservesAllNames = false
-  /** Some rule allows subscribing to `$sys/events`. */
-  readonly opensEvents: boolean
+  /** The number of changes since its index was built. */
+  version = 0
+  /** Later versions share these two. The map has the rules of the latest, by key. */
+  #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
+  #latest = new Map<string, VersionedRule>()
+  /** Rules that deny each action, that allow subscribing to `$sys/events`, and that reserve all group names. */
+  #counts = { publish: 0, subscribe: 0, group: 0, events: 0, allNames: 0 }
 
   /** @param isOpen allow when no rule matches */
   constructor(
     rows: Iterable<AccessRow>,
     private readonly isOpen: boolean,
   ) {
-    let opensEvents = false
-    for (const row of rows) {
-      const { who, may, filter, hasPlaceholders = false } = row
-      const verdict = verdictOf(row)
-      if (verdict === 'default') continue
-      this.#rules[may].add(who, ruleOf(filter, verdict, hasPlaceholders))
-      if (verdict === 'deny') this.#restricted.add(may)
-      else if (may === 'subscribe') opensEvents ||= filter === eventsTopic
-      else if (may === 'group' && (hasPlaceholders || isAnyName(filter))) this.#reservesAllNames = true
-      else if (may === 'group') this.#reservedNames.add(filter)
+    for (const row of rows) this.#add(row)
+  }
+
+  /** Some rule allows subscribing to `$sys/events`. */
+  get opensEvents(): boolean {
+    return this.#counts.events > 0
+  }
+
+  /** The rules after this row has replaced that of its key. Call it once, on the latest version. */
+  with(row: AccessRow): AccessRules {
+    const next = new AccessRules([], this.isOpen)
+    next.version = this.version + 1
+    next.#rules = this.#rules
+    next.#latest = this.#latest
+    next.#counts = { ...this.#counts }
+    const before = this.#latest.get(accessKeyOf(row))
+    if (before !== undefined) {
+      before.until = next.version
+      this.#latest.delete(accessKeyOf(row))
+      next.#count(row.may, before, -1)
     }
-    this.opensEvents = opensEvents
-    // It stays forbidden to all other users.
-    if (opensEvents) this.#restricted.add('subscribe')
+    next.#add(row)
+    return next
+  }
+
+  #add(row: AccessRow): void {
+    const { who, may, filter, hasPlaceholders = false } = row
+    const verdict = verdictOf(row)
+    if (verdict === 'default') return
+    const rule = { ...ruleOf(filter, verdict, hasPlaceholders), from: this.version, until: Infinity }
+    this.#rules[may].add(who, rule)
+    this.#latest.set(accessKeyOf(row), rule)
+    this.#count(may, rule, 1)
+  }
+
+  #count(may: AccessKind, { filter, isDenying, levels }: Rule, sign: 1 | -1): void {
+    if (isDenying) this.#counts[may] += sign
+    else if (may === 'subscribe' && filter === eventsTopic) this.#counts.events += sign
+    else if (may === 'group' && (levels !== undefined || isAnyName(filter))) this.#counts.allNames += sign
   }
 
   /** Whether any access of this kind may be denied. @param own the rules of a login */
   restricts(may: AccessKind, own?: readonly SessionRule[]): boolean {
-    return !this.isOpen || this.#restricted.has(may) || ownRules(own, may).some(isDenying)
+    // `$sys/events` stays forbidden to all other users.
+    if (may === 'subscribe' && this.opensEvents) return true
+    return !this.isOpen || this.#counts[may] > 0 || ownRules(own, may).some(isDenying)
   }
 
   /** @param topic undefined for a broadcast */
@@ -74,8 +102,11 @@ export class AccessRules {
     if (origin && !this.allows(subject, may, origin)) return false
     const name = roomOf(topic ?? broadcastFilter)
     const index = this.#rules[may]
-    const about = index.matching(subject.username, name)
-    for (const rules of [index.withPlaceholders(subject.username), ownRules(subject.rules, may)])
+    const about = index.matching(subject.username, name, this.version)
+    for (const rules of [
+      index.withPlaceholders(subject.username, this.version),
+      ownRules(subject.rules, may),
+    ])
       for (const rule of rules)
         if (filtersOf(rule, subject).some((filter) => matches(filter, name))) about.push(rule)
     // If that topic was too long to keep, only a rule can allow it.
@@ -88,7 +119,7 @@ export class AccessRules {
    */
   readerNamesOf(topic: string): readonly string[] | undefined {
     if (this.isOpen || isReservedTopic(topic)) return undefined
-    return this.#rules.subscribe.usersOf(topic)?.concat(topic.split('/'))
+    return this.#rules.subscribe.usersOf(topic, this.version)?.concat(topic.split('/'))
   }
 
   /** Whether every topic that matches this filter is denied. */
@@ -120,7 +151,7 @@ export class AccessRules {
   allowsGroup(subject: Subject, name: string): boolean {
     const { allowed, denied } = this.#filtersFor(subject, 'group')
     const isAbout = (filter: string): boolean => filter === name || isAnyName(filter)
-    const isReserved = this.#reservesAllNames || this.#reservedNames.has(name)
+    const isReserved = this.#counts.allNames > 0 || this.#rules.group.allowsSome(name, this.version)
     return !denied.some(isAbout) && (!isReserved || allowed.some(isAbout))
   }
 
@@ -131,7 +162,10 @@ export class AccessRules {
 
   #filtersFor(subject: Subject, may: AccessKind): Filters {
     const [allowed, denied]: [string[], string[]] = [[], []]
-    for (const rule of [...this.#rules[may].of(subject.username), ...ownRules(subject.rules, may)])
+    for (const rule of [
+      ...this.#rules[may].of(subject.username, this.version),
+      ...ownRules(subject.rules, may),
+    ])
       (rule.isDenying ? denied : allowed).push(...filtersOf(rule, subject))
     return { allowed, denied }
   }

@@ -20,6 +20,7 @@ import {
 import { AccessRules } from './access-rules.js'
 import { afterForgetting, forgetBodyShape, forgottenKey, isKnown, isReset } from './forgotten-rules.js'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
+import { firstWhere } from '../common/first-where.js'
 import { bodyOf } from '../common/keyed-table.js'
 import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../common/projection.js'
 
@@ -39,6 +40,8 @@ interface Step {
 
 /** Changes that are remembered after they have left the log, for backlogs that are read from the history. */
 const maxSettledSteps = 1_024
+/** After this many changes the index is built anew, without the rules that have ended. */
+const maxVersions = 256
 
 export const accessTable: StoredTable<readonly AccessRow[]> = {
   name: 'access',
@@ -59,6 +62,9 @@ export class Permissions implements TableProjection {
   /** After all steps. */
   #table = new Map<string, AccessRow>()
   #now: AccessRules | undefined
+  /** The rules before each of the last steps. */
+  #recent: AccessRules[] = []
+  #counts = { rules: 0, resets: 0 }
   /** Cache of earlier rule sets, by number of steps applied. */
   readonly #past = new Map<number, AccessRules>()
 
@@ -70,9 +76,11 @@ export class Permissions implements TableProjection {
 
   /** The number of rules in force. */
   get size(): number {
-    let size = 0
-    for (const row of this.#table.values()) if (verdictOf(row) !== 'default') size++
-    return size
+    return this.#counts.rules
+  }
+
+  get resetCount(): number {
+    return this.#counts.resets
   }
 
   /** Reset rules, oldest first. They are kept because concurrent changes to them may still arrive. */
@@ -99,8 +107,8 @@ export class Permissions implements TableProjection {
   forMessageAt(index: LogIndex): AccessRules {
     const { length } = this.#steps
     if (length === 0 || this.#steps[length - 1]!.index <= index) return this.now
-    const before = this.#steps.findIndex((step) => step.index > index)
-    let rules = this.#past.get(before)
+    const before = firstWhere(this.#steps, (step) => step.index > index)
+    let rules = this.#recent.at(before - length) ?? this.#past.get(before)
     if (rules !== undefined) return rules
     rules = new AccessRules(this.#tableAfter(before).values(), this.needs.isOpen)
     // Enough for a few lagging subscribers; the rest is rebuilt on demand.
@@ -140,10 +148,21 @@ export class Permissions implements TableProjection {
   }
 
   #add(step: Step): void {
+    const { row, forgotten = [] } = step
+    for (const key of new Set([accessKeyOf(row), ...forgotten])) this.#count(this.#table.get(key), -1)
+    this.#count(row, 1)
     this.#steps.push(step)
     applyStep(this.#table, step)
-    this.#past.clear()
-    this.#now = undefined
+    const before = this.#now
+    this.#recent = before === undefined ? [] : [...this.#recent.slice(1 - maxVersions), before]
+    // Only resets are forgotten, and they are no rules.
+    this.#now = before !== undefined && before.version < maxVersions ? before.with(row) : undefined
+  }
+
+  #count(row: AccessRow | undefined, sign: 1 | -1): void {
+    if (row === undefined) return
+    if (isReset(row)) this.#counts.resets += sign
+    else if (verdictOf(row) !== 'default') this.#counts.rules += sign
   }
 
   truncateTo(end: LogIndex): void {
@@ -184,7 +203,10 @@ export class Permissions implements TableProjection {
 
   #changed(): void {
     this.#past.clear()
+    this.#recent = []
     this.#table = this.#tableAfter(this.#steps.length)
+    this.#counts = { rules: 0, resets: 0 }
+    for (const row of this.#table.values()) this.#count(row, 1)
     this.#now = undefined
   }
 

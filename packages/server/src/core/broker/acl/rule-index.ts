@@ -1,16 +1,32 @@
-/** The cluster's rules for one action, by subject and by filter. A lookup does not grow with the number of subjects. */
+/**
+ * The cluster's rules for one action, by subject and by filter. A lookup does not grow with the number of subjects. Each
+ * rule holds for a range of versions, so a change copies nothing, and readers of earlier versions do not see it.
+ */
 import { anonymous } from '@jwp/protocol'
 import { TopicTree } from '../common/topic-tree.js'
 import type { Rule } from './rule.js'
 
-const none: readonly Rule[] = []
+export interface VersionedRule extends Rule {
+  readonly from: number
+  /** Exclusive. */
+  until: number
+}
+
+const none: readonly VersionedRule[] = []
+const holds = ({ from, until }: VersionedRule, version: number): boolean => from <= version && version < until
+const anyAllows = (rules: readonly VersionedRule[], version: number): boolean =>
+  rules.some((rule) => !rule.isDenying && holds(rule, version))
+
+function append(rules: Rule[], some: readonly VersionedRule[] | undefined, version: number): void {
+  for (const rule of some ?? none) if (holds(rule, version)) rules.push(rule)
+}
 
 class BySubject {
   /** By `everyone`, `anonymous` and `users`. */
-  readonly ofClasses = new Map<string, Rule[]>()
-  readonly ofUsers = new Map<string, Rule[]>()
+  readonly ofClasses = new Map<string, VersionedRule[]>()
+  readonly ofUsers = new Map<string, VersionedRule[]>()
 
-  add(who: string, rule: Rule): void {
+  add(who: string, rule: VersionedRule): void {
     const [map, key] = who.startsWith('user:')
       ? [this.ofUsers, who.slice('user:'.length)]
       : [this.ofClasses, who]
@@ -18,11 +34,11 @@ class BySubject {
   }
 
   /** Appends the rules that apply to this user. */
-  collect(username: string, rules: Rule[]): Rule[] {
+  collect(username: string, version: number, rules: Rule[]): Rule[] {
     const isNamed = username !== anonymous
-    for (const rule of this.ofClasses.get('everyone') ?? none) rules.push(rule)
-    for (const rule of this.ofClasses.get(isNamed ? 'users' : anonymous) ?? none) rules.push(rule)
-    if (isNamed) for (const rule of this.ofUsers.get(username) ?? none) rules.push(rule)
+    append(rules, this.ofClasses.get('everyone'), version)
+    append(rules, this.ofClasses.get(isNamed ? 'users' : anonymous), version)
+    if (isNamed) append(rules, this.ofUsers.get(username), version)
     return rules
   }
 }
@@ -35,34 +51,48 @@ export class RuleIndex {
   /** The only cache: a topic is usually looked up for many subscribers, or many messages, in a row. */
   #last: { readonly topic: string; readonly matches: readonly BySubject[] } | undefined
 
-  /** Call before the first lookup. */
-  add(who: string, rule: Rule): void {
+  add(who: string, rule: VersionedRule): void {
+    const { filter } = rule
     this.#all.add(who, rule)
     if (rule.levels !== undefined) return this.#withPlaceholders.add(who, rule)
-    if (!this.#byFilter.has(rule.filter)) this.#byFilter.set(rule.filter, new BySubject())
-    this.#byFilter.get(rule.filter)!.add(who, rule)
+    const rules = this.#byFilter.get(filter) ?? new BySubject()
+    rules.add(who, rule)
+    this.#byFilter.set(filter, rules)
+    this.#tree?.set(filter, rules)
+    this.#last = undefined
   }
 
-  of(username: string): Rule[] {
-    return this.#all.collect(username, [])
+  of(username: string, version: number): Rule[] {
+    return this.#all.collect(username, version, [])
   }
 
-  withPlaceholders(username: string): Rule[] {
-    return this.#withPlaceholders.collect(username, [])
+  withPlaceholders(username: string, version: number): Rule[] {
+    return this.#withPlaceholders.collect(username, version, [])
   }
 
   /** The user's rules without placeholders that match the topic. */
-  matching(username: string, topic: string): Rule[] {
+  matching(username: string, topic: string, version: number): Rule[] {
     const rules: Rule[] = []
-    for (const match of this.#matchesOf(topic)) match.collect(username, rules)
+    for (const match of this.#matchesOf(topic)) match.collect(username, version, rules)
     return rules
   }
 
-  /** The users whose own rules match the topic; undefined: a rule without placeholders allows it to a whole class. */
-  usersOf(topic: string): string[] | undefined {
+  /** Whether a rule with exactly this filter allows it to any subject. */
+  allowsSome(filter: string, version: number): boolean {
+    const { ofClasses, ofUsers } = this.#byFilter.get(filter) ?? {}
+    for (const map of [ofClasses, ofUsers])
+      for (const rules of map?.values() ?? []) if (anyAllows(rules, version)) return true
+    return false
+  }
+
+  /**
+   * The users whose own rules match the topic, in any version; undefined: a rule without placeholders allows it to a whole
+   * class.
+   */
+  usersOf(topic: string, version: number): string[] | undefined {
     const matches = this.#matchesOf(topic)
     for (const { ofClasses } of matches)
-      for (const rules of ofClasses.values()) if (rules.some(({ isDenying }) => !isDenying)) return undefined
+      for (const rules of ofClasses.values()) if (anyAllows(rules, version)) return undefined
     return matches.flatMap(({ ofUsers }) => [...ofUsers.keys()])
   }
 
