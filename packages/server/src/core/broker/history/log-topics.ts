@@ -4,6 +4,7 @@ import { type LogProjection, entryOverheadBytes, type LogView } from '../../repl
 import { heapCosts } from '../quotas/heap-costs.js'
 import { cut, type Slice } from './chunks.js'
 import { firstWhere } from '../common/first-where.js'
+import { LevelSketch } from './level-sketch.js'
 import { clip, type Found, type Query } from './scan.js'
 
 export interface TopicTotals {
@@ -23,9 +24,19 @@ class Page {
   readonly sizes: number[] = []
   /** Made on demand. */
   distinct: readonly TopicTotals[] | undefined
+  sketch: LevelSketch | undefined
+
+  selectsAny(selection: Query['selection']): boolean {
+    const distinct = (this.distinct ??= [...new Set(this.topics)])
+    // A page that still grows would need a new sketch for each scan.
+    if (distinct.length > fewTopics && this.topics.length === pageRuns)
+      if (!selection.mayMatch((this.sketch ??= new LevelSketch(distinct, distinct.length)))) return false
+    return distinct.some(({ topic }) => selection.floorOf(topic) < Infinity)
+  }
 }
 
 const pageRuns = 1_024
+const fewTopics = 16
 
 export class LogTopics implements LogProjection {
   /** Changes when entries are removed, which invalidates scans. */
@@ -80,7 +91,7 @@ export class LogTopics implements LogProjection {
     const size = byteLength + count * entryOverheadBytes
     totals.count += count
     totals.bytes += size
-    page.distinct = undefined
+    page.distinct = page.sketch = undefined
     page.topics.push(totals)
     page.indexes.push(first)
     page.timestamps.push(firstTimestamp)
@@ -189,8 +200,7 @@ export class LogTopics implements LogProjection {
       const end = isBackward ? counts[last]! - 1 : 0
       const edge = isBackward ? last : start
       yield { index: indexes[edge]! + end, timestamp: timestamps[edge]! + end }
-      page.distinct ??= [...new Set(topics)]
-      if (page.distinct.every(({ topic }) => selection.floorOf(topic) === Infinity)) continue
+      if (!page.selectsAny(selection)) continue
       for (let k = edge; k >= start && k <= last; k += step) {
         if (isEarly(page, k) || isLate(page, k)) continue
         if (timestamps[k]! + counts[k]! - 1 <= selection.floorOf(topics[k]!.topic)) continue

@@ -1,6 +1,7 @@
 /** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { cut, type Slice } from './chunks.js'
+import { sketchKeysOf, type LevelSketch } from './level-sketch.js'
 import { TopicTree } from '../common/topic-tree.js'
 
 /** The messages that a reader asks for. Answers are cached. */
@@ -9,6 +10,7 @@ export class Selection {
   /** Every matching topic begins with this, which rejects most others quickly. */
   readonly #prefix: string
   readonly #floors = new Map<string, Timestamp>()
+  #sketchKeys: readonly (readonly number[])[] | undefined
 
   /**
    * @param hiddenUpTo of a matching topic (empty: broadcasts); Infinity hides all of it
@@ -33,6 +35,12 @@ export class Selection {
       this.#floors.set(topic, (floor = matches ? this.hiddenUpTo(topic) : Infinity))
     }
     return floor
+  }
+
+  /** False: it selects none of these topics. */
+  mayMatch(topics: LevelSketch): boolean {
+    this.#sketchKeys ??= [...this.filters, ...(this.broadcasts ? [''] : [])].map(sketchKeysOf)
+    return this.#sketchKeys.some((keys) => topics.mayMatch(keys))
   }
 
   /** The highest floor of the selected topics that were looked at. */

@@ -4,6 +4,7 @@ import { heapCosts } from '../quotas/heap-costs.js'
 import { TopicTree } from '../common/topic-tree.js'
 import { sizeOf, type Reliability } from './chunks.js'
 import type { Position } from './forgotten.js'
+import { LevelSketch, sketchKeysOf } from './level-sketch.js'
 import type { Selection } from './scan.js'
 import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
 
@@ -56,6 +57,8 @@ export class TopicRows {
   /** The heap that those topics take. */
   heapBytes = 0
   readonly #tree = new TopicTree<TopicRow>()
+  /** Made on demand. Removed topics stay in it until it is full. */
+  #sketch: LevelSketch | undefined
   readonly #changed = new Set<TopicRow>()
 
   constructor(records: Iterable<readonly [string, TopicRecord]>) {
@@ -91,7 +94,14 @@ export class TopicRows {
   /** A row comes once per matching filter. */
   *matching({ filters, broadcasts }: Pick<Selection, 'broadcasts' | 'filters'>): Generator<TopicRow> {
     if (broadcasts && this.all.has('')) yield this.all.get('')!
-    for (const filter of filters) yield* this.#tree.matching(filter)
+    for (const filter of filters) if (this.#mayMatch(filter)) yield* this.#tree.matching(filter)
+  }
+
+  /** The tree would visit every topic below a `+` to find that none has the levels after it. */
+  #mayMatch(filter: string): boolean {
+    if (!filter.includes('+')) return true
+    if ((this.#sketch?.room ?? -1) < 0) this.#sketch = new LevelSketch(this.all.values(), 2 * this.all.size)
+    return this.#sketch!.mayMatch(sketchKeysOf(filter))
   }
 
   /** False for an evicted chunk, which a disk still has until its next write ends. */
@@ -205,6 +215,7 @@ export class TopicRows {
     }
     this.all.set(topic, row)
     if (topic !== '') this.#tree.set(topic, row)
+    this.#sketch?.add(topic)
     return row
   }
 }

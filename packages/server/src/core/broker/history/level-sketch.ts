@@ -1,0 +1,47 @@
+/** A Bloom filter of the levels of many topics. It rules out most filters that match none of them, without visiting them. */
+
+const bitsPerTopic = 32
+
+/** FNV-1a of a level, seeded with its position. */
+function hashOf(position: number, level: string): number {
+  let hash = Math.imul(0x811c9dc5 ^ position, 0x01000193)
+  for (let k = 0; k < level.length; k++) hash = Math.imul(hash ^ level.charCodeAt(k), 0x01000193)
+  return hash ^ (hash >>> 15)
+}
+
+/** What a topic has, or what a filter requires of one: each literal level, and the number of levels. */
+export function sketchKeysOf(name: string): number[] {
+  const levels = name.split('/')
+  const keys = levels.at(-1) === '#' ? [] : [hashOf(levels.length, '/')]
+  for (const [k, level] of levels.entries()) if (level !== '+' && level !== '#') keys.push(hashOf(k, level))
+  return keys
+}
+
+export class LevelSketch {
+  /** How many more topics it can take before it rules out too little. */
+  room: number
+  readonly #words: Int32Array
+
+  constructor(topics: Iterable<{ readonly topic: string }>, capacity: number) {
+    this.room = capacity
+    this.#words = new Int32Array(Math.max(1, (capacity * bitsPerTopic) / 32))
+    for (const { topic } of topics) this.add(topic)
+  }
+
+  add(topic: string): void {
+    this.room--
+    for (const key of sketchKeysOf(topic)) this.#words[this.#wordOf(key)]! |= maskOf(key)
+  }
+
+  /** @param keys of a filter. False: it matches none of the topics. */
+  mayMatch(keys: readonly number[]): boolean {
+    return keys.every((key) => (this.#words[this.#wordOf(key)]! & maskOf(key)) === maskOf(key))
+  }
+
+  #wordOf(key: number): number {
+    return (key >>> 10) % this.#words.length
+  }
+}
+
+/** Two bits of one word, so that a key costs one memory access. */
+const maskOf = (key: number): number => (1 << (key & 31)) | (1 << ((key >>> 5) & 31))

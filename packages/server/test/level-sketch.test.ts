@@ -1,0 +1,38 @@
+/** The Bloom filter by which history reads skip topics. */
+import test from 'ava'
+import fc from 'fast-check'
+import { filterMatches } from '@jwp/protocol'
+import { LevelSketch, sketchKeysOf } from '#dist/core/broker/history/level-sketch.js'
+
+const sketchOf = (topics: readonly string[]): LevelSketch =>
+  new LevelSketch(
+    topics.map((topic) => ({ topic })),
+    topics.length,
+  )
+
+test('a sketch never rules out a filter that matches', (t) => {
+  const names = (...levels: string[]) =>
+    fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 }).map((each) => each.join('/'))
+  const filters = fc.tuple(names('a', 'é', '', '+'), fc.constantFrom('', '/#')).map((parts) => parts.join(''))
+  let matches = 0
+  fc.assert(
+    fc.property(
+      fc.array(names('a', 'é', ''), { maxLength: 3 }),
+      fc.oneof(filters, fc.constant('#')),
+      (topics, filter) => {
+        if (!topics.some((topic) => filterMatches(filter, topic))) return true
+        matches++
+        return sketchOf(topics).mayMatch(sketchKeysOf(filter))
+      },
+    ),
+    { numRuns: 1_000 },
+  )
+  t.true(matches > 100)
+})
+
+test('a sketch rules out nearly all filters with a level or a length that no topic has', (t) => {
+  const sketch = sketchOf(Array.from({ length: 1_024 }, (_, k) => `room/${k}/chat`))
+  const misses = Array.from({ length: 1_000 }, (_, k) => `room/+/other${k}`)
+  t.true(misses.filter((filter) => sketch.mayMatch(sketchKeysOf(filter))).length < 20)
+  t.false(sketch.mayMatch(sketchKeysOf('room/+')))
+})
