@@ -10,6 +10,7 @@ import { measureFailover } from './clock-failover.js'
 import { runGrowth } from './growth.js'
 import { measureHealing } from './healing.js'
 import { runHistory } from './history/index.js'
+import { runScaling } from './history/scaling.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measurePlayground } from './playground.js'
@@ -33,6 +34,7 @@ npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with th
 npm run bench -- ${Object.keys(benches).join('|')} …
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
+npm run bench -- scaling                            CPU per request, by the number of topics and ACL rules
 npm run bench -- quotas [NAME…]                     the heap that one user can fill
 ${soakUsage}`
 
@@ -52,6 +54,10 @@ if (argv[0] === 'announcements') {
 }
 if (argv[0] === 'history') {
   await runHistory(argv.slice(1))
+  process.exit(0)
+}
+if (argv[0] === 'scaling') {
+  await runScaling()
   process.exit(0)
 }
 if (argv[0] === 'quotas') {

@@ -7,7 +7,7 @@ import { Random } from '@jwp/protocol'
 import { whyNotOnPath } from '../peers/system.js'
 import { BenchNetwork, isHealthy, jwpFile, pause, statusOf, until, type ServerProcess } from '../processes.js'
 import { quantile } from '../spread.js'
-import { LineClient } from './line-client.js'
+import { LineClient, publish } from './line-client.js'
 import { replayJwp, withJetStream, type Replays, type Stream } from './replays.js'
 
 const rooms = 100
@@ -158,17 +158,6 @@ async function compareReplays(
     }
   }
   await (whyNotOnPath('nats-server') === undefined ? withJetStream(stream, compare) : compare())
-}
-
-async function publish(port: number, count: number, lineOf: (id: number) => string): Promise<void> {
-  const client = await LineClient.toJwp(port, ['ack'])
-  for (let id = 1; id < count;) {
-    let lines = ''
-    for (const end = Math.min(count, id + 200); id < end; id++) lines += lineOf(id)
-    await client.write(lines)
-  }
-  await client.ask(lineOf(count).trim(), `"id":${count},`)
-  client.socket.destroy()
 }
 
 /** From publishing to delivery, one message at a time, until `meanwhile` ends. */

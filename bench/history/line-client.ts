@@ -64,3 +64,14 @@ export class LineClient {
     return new Promise((reached) => (this.#goal = { lines: this.lines + count, reached }))
   }
 }
+
+export async function publish(port: number, count: number, lineOf: (id: number) => string): Promise<void> {
+  const client = await LineClient.toJwp(port, ['ack'])
+  for (let id = 1; id < count;) {
+    let lines = ''
+    for (const end = Math.min(count, id + 200); id < end; id++) lines += lineOf(id)
+    await client.write(lines)
+  }
+  await client.ask(lineOf(count).trim(), `"id":${count},`)
+  client.socket.destroy()
+}

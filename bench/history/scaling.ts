@@ -1,0 +1,88 @@
+/** `npm run bench -- scaling`: server CPU for requests whose cost should not grow with the topics or the ACL rules. */
+import { join } from 'node:path'
+import { BenchNetwork, pause } from '../processes.js'
+import { LineClient, publish } from './line-client.js'
+
+const token = 'the operator of this benchmark'
+/** CPU time is counted in ticks of 10 ms. */
+const measuredMs = 3_000
+
+type Request = () => Promise<unknown>
+type Setup = (network: BenchNetwork, size: number) => Promise<Request>
+
+async function operate(port: number, path: string, body: object): Promise<void> {
+  const headers = { authorization: `Bearer ${token}` }
+  const answer = await fetch(`http://127.0.0.1:${port}${path}`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+  })
+  const text = await answer.text()
+  if (!answer.ok) throw new Error(text)
+}
+
+/** Adds a rule and resets it in turn, beside a subscriber that is checked against each change. */
+const aclChange: Setup = async (network, rules) => {
+  const { port } = await network.startServer(undefined, ['--operator-token', token])
+  const change = (k: number, verdict: string): Promise<void> =>
+    operate(port, '/access', { who: `user:u${k}`, may: 'subscribe', filter: `room/${k}/#`, verdict })
+  for (let k = 1; k < rules; k++) await change(k, 'deny')
+  const subscriber = await LineClient.toJwp(port)
+  await subscriber.ask('{"command":"SUBSCRIBE","filters":["room/1"]}', 'SUBSCRIBED')
+  let count = 0
+  return () => change(0, count++ % 2 === 0 ? 'deny' : 'default')
+}
+
+const emptyPage =
+  (isArchived: boolean): Setup =>
+  async (network, topics) => {
+    const flags = ['--operator-token', token, '--data', join(network.folder, 'a')]
+    const { port } = await network.startServer(undefined, [
+      ...flags,
+      ...(isArchived ? ['--retention-bytes', '64KiB'] : []),
+    ])
+    await operate(port, '/retention', { does: 'set', filter: 'room/#', ageMs: 3_600_000 })
+    await publish(
+      port,
+      topics,
+      (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"room/${id}/chat","activity":{}}\n`,
+    )
+    // Archiving goes on for a while.
+    for (let before = -1; network.cpuSeconds() - before > 0.05; await pause(1_000))
+      before = network.cpuSeconds()
+    const reader = await LineClient.toJwp(port, ['history'])
+    return () => reader.ask('{"command":"HISTORY","id":1,"filters":["room/+/typing"]}', 'HISTORY_END')
+  }
+
+const rows: readonly (readonly [title: string, small: number, large: number, setup: Setup])[] = [
+  ['ACL change, by rules', 200, 1_900, aclChange],
+  ['page without a match, by topics in the log', 5_000, 50_000, emptyPage(false)],
+  ['the same, by topics in the history', 5_000, 50_000, emptyPage(true)],
+]
+
+async function cpuMsPer(setup: Setup, size: number): Promise<number> {
+  const network = new BenchNetwork(60_000)
+  try {
+    await network.startClock()
+    const request = await setup(network, size)
+    const run = async (): Promise<number> => {
+      const [before, untilMs] = [network.cpuSeconds(), performance.now() + measuredMs]
+      let count = 0
+      for (; performance.now() < untilMs; count++) await request()
+      return (1_000 * (network.cpuSeconds() - before)) / count
+    }
+    // The first run warms the server up.
+    await run()
+    return await run()
+  } finally {
+    await network.end()
+  }
+}
+
+export async function runScaling(): Promise<void> {
+  for (const [title, small, large, setup] of rows) {
+    const [few, many] = [await cpuMsPer(setup, small), await cpuMsPer(setup, large)]
+    const figures = `${few.toFixed(2)} ms at ${small}, ${many.toFixed(2)} ms at ${large}`
+    process.stdout.write(`${title.padEnd(44)} ${figures}: ratio ${(many / few).toFixed(1)}\n`)
+  }
+}
