@@ -156,8 +156,10 @@ export class JwpAdapter extends Adapter implements Receiver {
     const socket = this.nsp.sockets.get(id)
     if (socket !== undefined) corkBatches(socket.conn)
     // An empty dynamic namespace may be removed while a client is joining it. The next attempt gets a new one.
-    if (this.#isClosed && rooms.has(id)) socket?.conn.close()
-    else if (socket !== undefined) this.#recovery?.joined(socket, rooms)
+    if (this.#isClosed && rooms.has(id)) {
+      if (!this.#link.isOpen) this.#link.report('this server was closed: create a new one')
+      socket?.conn.close()
+    } else if (socket !== undefined) this.#recovery?.joined(socket, rooms)
   }
 
   override del(id: string, room: string): void {
@@ -185,6 +187,8 @@ export class JwpAdapter extends Adapter implements Receiver {
 
   missedMessages(): void {
     const sockets = [...this.nsp.sockets.values()]
+    // After a restore from a backup, the history looks complete to the clients that are away.
+    if (this.#recovery) this.#publish({ kind: 'gap', to: { rooms: [], except: [] } })
     // The sessions must have ended before their clients arrive at other nodes.
     void Promise.resolve(this.#recovery?.endAll()).then(() => sockets.forEach(({ conn }) => conn.close()))
   }

@@ -45,10 +45,9 @@ export class Link {
     // Marks where this node's subscription has begun. If that is denied, so is joining, which reports it.
     this.publish(`${prefix}/events`, { kind: 'hello' }).catch(() => undefined)
     // Presence overtakes buffered messages, among which may be the last answer of a node that has left.
-    this.nodes = new Nodes(connection, `${prefix}/nodes`, this.node, () => {
-      setImmediate(() => this.requests.open.forEach((request) => this.requests.check(request)))
-    })
-    this.nodes.ready.catch((error) => {
+    const onChange = (): void =>
+      void setImmediate(() => this.requests.open.forEach((request) => this.requests.check(request)))
+    this.nodes = new Nodes(connection, `${prefix}/nodes`, this.node, onChange, (error) => {
       if (this.isOpen) this.report(`cannot join ${prefix}/#`, this.#deafness ?? error)
     })
     connection.on('gap', this.#onGap)

@@ -35,8 +35,8 @@ export type Command =
   | { kind: 'emit' | 'emit-with-ack'; to: Target; packet: Packet }
   | { kind: 'join' | 'leave'; to: Target; rooms: string[] }
   | { kind: 'disconnect'; to: Target; close: boolean }
-  /** `lost` stands for a command that could not be published. */
-  | { kind: 'fetch' | 'lost'; to: Target }
+  /** `lost` stands for a command that could not be published, and `gap` for those that the log may have lost. */
+  | { kind: 'fetch' | 'lost' | 'gap'; to: Target }
   | { kind: 'server-emit'; args: unknown[] }
   | { kind: 'answer' | 'ack'; values: unknown[] }
   | { kind: 'hello' | 'sync' }

@@ -5,27 +5,31 @@ type State = { nodes: string[] }
 
 /** Long enough for a reconnect, and short enough that a crashed node holds up requests for less than a second. */
 const graceMs = 400
+const retryMs = 1_000
 
 /** A member is a connection, which several servers may share. */
 const sharing = new WeakMap<Room<State>, Set<string>>()
 
 export class Nodes {
-  /** Resolves when this node has joined and knows the others; rejected once it no longer does. */
-  ready: Promise<unknown>
+  /** Resolves when this node has joined and knows the others; rejected while it does not. */
+  ready!: Promise<unknown>
   readonly #room: Room<State>
   readonly #local: Set<string>
+  #isWatching = true
+  #retry: NodeJS.Timeout | undefined
 
   constructor(
     connection: Connection,
     topic: string,
     private readonly self: string,
     private readonly onChange: () => void,
+    private readonly onFailed: (error: unknown) => void,
   ) {
     this.#room = connection.presence<State>(topic, { graceMs })
     this.#local = (sharing.get(this.#room) ?? new Set<string>()).add(self)
     sharing.set(this.#room, this.#local)
-    this.#room.on('change', onChange).on('closed', this.#onClosed)
-    this.ready = Promise.all([this.#room.ready, this.#room.set({ nodes: [...this.#local] })])
+    this.#room.on('change', onChange).on('leave', this.#onLeave).on('closed', this.#onClosed)
+    this.#join(false)
   }
 
   get all(): Set<string> {
@@ -35,12 +39,33 @@ export class Nodes {
 
   async leave(): Promise<void> {
     if (!this.#local.delete(this.self)) return
-    this.#room.off('change', this.onChange).off('closed', this.#onClosed)
+    this.#stop()
     await (this.#local.size === 0 ? this.#room.close() : this.#room.set({ nodes: [...this.#local] }))
+  }
+
+  /** While this node is no member, the others' requests leave out its sockets. */
+  #join(isRetry: boolean): void {
+    clearTimeout(this.#retry)
+    this.ready = Promise.all([this.#room.ready, this.#room.set({ nodes: [...this.#local] })])
+    this.ready.catch((error) => {
+      if (!isRetry) this.onFailed(error)
+      if (this.#isWatching) this.#retry = setTimeout(() => this.#join(true), retryMs).unref()
+    })
+  }
+
+  #stop(): void {
+    this.#isWatching = false
+    clearTimeout(this.#retry)
+    this.#room.off('change', this.onChange).off('leave', this.#onLeave).off('closed', this.#onClosed)
+  }
+
+  readonly #onLeave = (id: string): void => {
+    if (id === this.#room.id) this.#join(false)
   }
 
   /** Otherwise requests would succeed with this node's answer alone. */
   readonly #onClosed = (error = new Error('the connection is closed')): void => {
+    this.#stop()
     this.ready = Promise.reject(error)
     this.ready.catch(() => undefined)
   }

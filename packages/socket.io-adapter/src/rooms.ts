@@ -51,7 +51,7 @@ export class Rooms {
       entry.message = message
       if (message === undefined || !('to' in message) || !this.matches(message.to, timestamp)) continue
       if (message.kind === 'emit' && isRecoverable(message)) events.push(withOffset(message.packet, entry))
-      if (message.kind === 'lost' || message.kind === 'disconnect') return undefined
+      if (['lost', 'gap', 'disconnect'].includes(message.kind)) return undefined
       if ((message.kind === 'join' || message.kind === 'leave') && timestamp > position)
         for (const room of message.rooms) this[message.kind](room, timestamp)
     }

@@ -276,3 +276,19 @@ test('invalid arguments are named', async (t) => {
     t.throws(() => createAdapter(connection, { prefix }), { message: /prefix/ })
   t.throws(() => createAdapter(connection, { requestTimeoutMs: 0 }), { message: /requestTimeoutMs/ })
 })
+
+test('a server that is removed from the others, or cannot join them, reports it and joins when it may', async (t) => {
+  const cluster = new Cluster(t)
+  const removed = await cluster.node()
+  await cluster.ruleJoining('deny')
+  const refused = await cluster.node()
+  await until(() => cluster.errors.length === 2, 'both report it')
+  for (const { message } of cluster.errors) t.regex(message, /cannot join .* may not publish/)
+  await cluster.ruleJoining('default')
+  await cluster.clients([removed, refused])
+  for (const { io } of [removed, refused]) {
+    await eventually('both have joined', async () => (await io.sockets.adapter.serverCount()) === 2)
+    t.is((await eventually('it answers', () => io.fetchSockets().catch(() => undefined))).length, 2)
+  }
+  t.is(cluster.errors.length, 2)
+})

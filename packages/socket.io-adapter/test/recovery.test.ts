@@ -216,6 +216,17 @@ test('a gap is reported, and the clients of its server reconnect without recover
   t.true(clients[1].socket.connected)
 })
 
+test('a client that is away during a gap does not recover, since the log may have been restored', async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const [a, b] = await cluster.three()
+  const [away, staying] = await cluster.clients([b, b] as const)
+  const auth = await drop(b, away)
+  a.connection.emit('gap', { from: 1, to: 3, missed: 3 })
+  await a.io.fetchSockets()
+  t.false((await cluster.client(b, { auth })).socket.recovered)
+  t.true((await cluster.client(b, { auth: await drop(b, staying) })).socket.recovered)
+})
+
 test('the clients of a server that shuts down recover at another', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()

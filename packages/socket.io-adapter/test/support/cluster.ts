@@ -17,6 +17,7 @@ import { io as dial, type Socket as ClientSocket } from 'socket.io-client'
 const runtimeFolder = mkdtempSync(join(tmpdir(), 'jwp-adapter-test-'))
 process.env['JWP_RUNTIME_DIR'] = runtimeFolder
 
+const operatorToken = 'only operators know this'
 let broker: RunningServer
 test.before(async () => {
   broker = await startServer({
@@ -24,6 +25,7 @@ test.before(async () => {
     bindHost: '127.0.0.1',
     advertisedHost: '127.0.0.1',
     secret: 'test',
+    operatorToken,
     // No process listens there: the root continues with hybrid time.
     clock: { host: '127.0.0.1', port: 1 },
     log: { silent: true },
@@ -93,6 +95,16 @@ export class Cluster {
     const node = { io, connection, port: (http.address() as AddressInfo).port }
     this.#nodes.push(node)
     return node
+  }
+
+  /** Changes the ACL for the room in which the servers find each other. */
+  async ruleJoining(verdict: 'deny' | 'default'): Promise<void> {
+    const answer = await fetch(`http://127.0.0.1:${broker.port}/access`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${operatorToken}` },
+      body: JSON.stringify({ who: 'everyone', may: 'publish', filter: `${this.prefix}/nodes`, verdict }),
+    })
+    if (!answer.ok) throw new Error(await answer.text())
   }
 
   async three(): Promise<[Node, Node, Node]> {
