@@ -155,6 +155,21 @@ test("clearing a user's retained messages leaves its members alone", async (t) =
   t.like(await answer.json(), { count: 1 })
 })
 
+test('a ban and the leave of a resumed session take effect at once, whatever the grace period', async (t) => {
+  const { server, servers } = await one(t)
+  await register({ servers, ...ann })
+  const [named, guest] = await Promise.all([join(t, { servers, ...ann }), join(t, { servers })])
+  for (const each of [named, guest]) await each.presence('room', { graceMs: 30_000 }).set({})
+  const watcher = await join(t, { servers })
+  const banned = new Promise((resolve) => named.once('closed', resolve))
+  await post(server, '/users', { does: 'ban', username: 'ann' })
+  await banned
+  await (await join(t, { servers, resume: guest.save() })).presence('room').leave()
+  const room = watcher.presence('room')
+  await room.ready
+  t.is(room.members.size, 0)
+})
+
 test('presence has no history, and no client publishes to its topics', async (t) => {
   const { servers } = await one(t)
   await register({ servers, ...ann })

@@ -5,12 +5,14 @@
 import { refusal, type Refusal } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
 import type { RoomInput } from './inputs.js'
+import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
 import { refusalCodeOf } from './refusal-code.js'
 import { RoomWatches, type RoomWatchesNeeds } from './room-watches.js'
 import { infoOf, type Fields } from './server-lines.js'
 
 export interface RoomsNeeds extends RoomWatchesNeeds {
+  readonly options: Pick<ClientOptions, 'resumes'>
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
 }
 
@@ -58,7 +60,9 @@ export class Rooms {
     }
     let membership = this.#byTopic.get(topic)
     if (membership === undefined) {
-      if (input.does === 'leave') return this.#answer([input.call], undefined)
+      // A resumed session may be a member from its earlier program.
+      if (input.does === 'leave' && this.needs.options.resumes === undefined)
+        return this.#answer([input.call], undefined)
       membership = {
         topic,
         wanted: undefined,

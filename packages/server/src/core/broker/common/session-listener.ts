@@ -7,6 +7,8 @@ export interface Departure {
   readonly isReset?: boolean
   /** It was sent to another server, or is there already. */
   readonly isMoving?: boolean
+  /** An operator has banned, kicked or deleted its user. */
+  readonly isDismissed?: boolean
   /** The server is closing the connection. `client-closed` reports later whether it closed cleanly. */
   readonly isEnding?: boolean
 }

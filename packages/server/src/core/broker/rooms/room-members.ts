@@ -84,8 +84,9 @@ export class RoomMembers implements SessionListener {
     this.#topicsOf.delete(id)
   }
 
-  clientLeft({ id }: ClientState, { isMoving = false }: Departure): void {
-    const { role, strict } = this.needs
+  clientLeft(client: ClientState, { isMoving = false, isDismissed = false }: Departure): void {
+    if (isDismissed) return this.leaveAll(client)
+    const [{ id }, { role, strict }] = [client, this.needs]
     isMoving ||= role.isOrphan || strict?.availability.service === 'off'
     for (const topic of this.#topicsOf.get(id) ?? []) {
       Object.assign(this.#members.get(topic)!, { client: undefined, isMoving, mayClearOthers: false })

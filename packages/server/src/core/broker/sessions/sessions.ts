@@ -21,6 +21,8 @@ export interface SessionsNeeds extends Pick<CommonParts, 'outbox' | 'platform'> 
 
 type ClosingRequest = 'login' | 'registration' | 'identity' | 'connection'
 
+const dismissals: readonly Refusal['code'][] = ['banned', 'kicked', 'account-deleted']
+
 export class Sessions implements LogProjection {
   readonly #clients = new Map<ClientId, ClientState>()
   readonly #byPublisher = new Map<PublisherId, ClientState>()
@@ -127,7 +129,7 @@ export class Sessions implements LogProjection {
     const { outbox } = this.needs
     outbox.sendToClient(state.id, { type: 'refused', request, ...why })
     if (logged !== undefined) outbox.refused(state, { ...logged, ...why })
-    this.close(state)
+    this.close(state, dismissals.includes(why.code) ? { isDismissed: true } : {})
   }
 
   /** Closes a connection from our side. */
