@@ -177,6 +177,9 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'JOBS':
       case 'JOBS_MISSED':
       case 'UNCONSUMED':
+      case 'ROOM_UPDATED':
+      case 'ROOM_FAILED':
+      case 'ROOMS_RESET':
       case 'HISTORY_END':
       case 'HISTORY_FAILED':
       case 'RENEW_SUCCESS':
