@@ -3,18 +3,38 @@ import type { Wire } from './raw-connection.js'
 import type { Role } from './system.js'
 import { complain } from './wires.js'
 
-const [connack, publish, puback, suback] = [2, 3, 4, 9]
+export const packetTypes = { connack: 2, publish: 3, puback: 4, suback: 9 }
+const { connack, publish, puback, suback } = packetTypes
 
-const field = (text: string): Buffer => Buffer.concat([Buffer.of(0, text.length), Buffer.from(text)])
+export const field = (text: string): Buffer =>
+  Buffer.concat([Buffer.of(text.length >> 8, text.length & 255), Buffer.from(text)])
 const topic = field('act')
 
 /** For packets below 16 KiB. */
-const head = (first: number, length: number): Buffer =>
+export const head = (first: number, length: number): Buffer =>
   length < 128 ? Buffer.of(first, length) : Buffer.of(first, (length & 127) | 128, length >> 7)
 
-function packet(first: number, ...parts: Buffer[]): Buffer {
+export function packet(first: number, ...parts: Buffer[]): Buffer {
   const body = Buffer.concat(parts)
   return Buffer.concat([head(first, body.length), body])
+}
+
+/** @param take gets a packet's first byte, and where its body begins and ends. @returns the end of the last */
+export function walkPackets(
+  bytes: Buffer,
+  end: number,
+  take: (first: number, body: number, next: number) => void,
+): number {
+  let at = 0
+  while (at + 2 <= end) {
+    const isLong = bytes[at + 1]! >= 128
+    const body = at + (isLong ? 3 : 2)
+    const next = body + (isLong ? (bytes[at + 1]! & 127) + (bytes[at + 2]! << 7) : bytes[at + 1]!)
+    if (body > end || next > end) break
+    take(bytes[at]!, body, next)
+    at = next
+  }
+  return at
 }
 
 export function mqttWire(clientId: string, role: Role, qos: 0 | 1): Wire {
@@ -24,25 +44,19 @@ export function mqttWire(clientId: string, role: Role, qos: 0 | 1): Wire {
       connection.write(packet(0x10, field('MQTT'), Buffer.of(4, 2, 0, 0), field(clientId))),
     feed(connection, bytes, end) {
       const acknowledgements: number[] = []
-      let at = 0
-      while (at + 2 <= end) {
-        const isLong = bytes[at + 1]! >= 128
-        const body = at + (isLong ? 3 : 2)
-        const next = body + (isLong ? (bytes[at + 1]! & 127) + (bytes[at + 2]! << 7) : bytes[at + 1]!)
-        if (body > end || next > end) break
-        const type = bytes[at]! >> 4
+      const used = walkPackets(bytes, end, (first, body, next) => {
+        const type = first >> 4
         if (type === publish) {
           let from = body + topic.length
-          if ((bytes[at]! & 6) !== 0) acknowledgements.push(puback << 4, 2, bytes[from++]!, bytes[from++]!)
+          if ((first & 6) !== 0) acknowledgements.push(puback << 4, 2, bytes[from++]!, bytes[from++]!)
           connection.take(bytes, from, next - from)
         } else if (type === connack && bytes[body + 1] === 0 && role !== 'publisher')
           connection.write(packet(0x82, Buffer.of(0, 1), topic, Buffer.of(qos)))
         else if ((type === connack && bytes[body + 1] === 0) || type === suback) connection.ready()
-        else if (type !== puback) complain(`mqtt: ${bytes.toString('hex', at, next)}`)
-        at = next
-      }
+        else if (type !== puback) complain(`mqtt: ${bytes.toString('hex', body, next)}`)
+      })
       if (acknowledgements.length > 0) connection.write(Buffer.from(acknowledgements))
-      return at
+      return used
     },
     frame(connection, payload) {
       lastId = (lastId % 65_535) + 1

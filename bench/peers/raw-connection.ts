@@ -19,6 +19,8 @@ export interface Wire {
 
 export class RawConnection implements Connection {
   take: Take = () => {}
+  /** The other side has closed it. */
+  onClosed = (): void => {}
   /** The system has let us in. */
   isReady = false
   readonly #wire: Wire
@@ -53,6 +55,7 @@ export class RawConnection implements Connection {
     this.#socket.on('connect', () => wire.hello(this))
     this.#socket.on('error', (error) => this.#failed(error))
     this.#socket.on('close', () => {
+      if (!this.#isClosed) this.onClosed()
       this.#isClosed = true
       this.#failed(new Error('closed before it was ready'))
     })
@@ -66,6 +69,9 @@ export class RawConnection implements Connection {
     }, handshakeMs)
     try {
       await connection.#whenReady
+    } catch (error) {
+      connection.close()
+      throw error
     } finally {
       clearTimeout(impatience)
     }

@@ -1,8 +1,10 @@
 /** What is measured: each row is one workload, with the systems that it is measured for side by side. */
 import type { Measured } from './system.js'
+import { fleets } from './systems/fleets.js'
 import { clocks, systems } from './systems/index.js'
 import { allToAll } from './workloads/all-to-all.js'
 import { fanOut } from './workloads/fan-out.js'
+import { fleet, subscriptions } from './workloads/fleet.js'
 import { idle } from './workloads/idle.js'
 import { idleClients } from './workloads/idle-clients.js'
 import { ingest } from './workloads/ingest.js'
@@ -198,6 +200,30 @@ const workloadRows: readonly Row[] = [
     columns: perMessage,
     ratios: mqttRatios('-qos1'),
   },
+  {
+    id: 'fleet',
+    title: 'chain of 3, 10,000 persistent MQTT sessions with a topic each, QoS 1, ACLs',
+    workload: fleet,
+    limitSeconds: 400,
+    options: {},
+    systems: fleets,
+    columns: [
+      ...perMessage,
+      column('stormMs', 'ms until all have subscribed'),
+      column('backMs', 'ms until all are back after kill -9'),
+      column('doubled', 'doubled'),
+    ],
+    ratios: [['jwp-fleet', 'mosquitto-fleet']],
+  },
+  ...[true, false].map((isClean): Row => ({
+    id: isClean ? 'mqtt-filters' : 'mqtt-filters-persistent',
+    title: `one server, 400 ${isClean ? 'clean' : 'persistent'} MQTT sessions with 500 filters each`,
+    workload: subscriptions,
+    options: { clients: 400, topics: 500, isClean },
+    systems: fleets,
+    columns: [column('kbPerSubscription', 'kB per subscription')],
+    ratios: [['jwp-fleet', 'mosquitto-fleet']],
+  })),
   allToAllRow('w2', '2,000 messages/s', whole, { rate: 2_000 }),
   allToAllRow('w2-cold', '2,000 messages/s, COLD: no warm-up', durable, { rate: 2_000, warmUpSeconds: 0.5 }),
   allToAllRow('w2-100', '100 messages/s', durable, { rate: 100 }),

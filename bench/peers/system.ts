@@ -63,6 +63,13 @@ export interface WorkQueue {
   work(processes: PeerProcesses, server: number, concurrency: number, take: Take): Promise<void>
 }
 
+/** An MQTT broker at which each user may use only `dev/NAME/#`. */
+export interface FleetSystem extends Measured {
+  /** @param servers ignored by a broker that has only one */
+  start(servers: number, cpuProfiles?: string): Promise<PeerProcesses>
+  passwordOf(name: string): string
+}
+
 export interface ClockConnection {
   /** `onGrant` is called once for each request, in their order. */
   request(): void

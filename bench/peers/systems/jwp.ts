@@ -91,7 +91,7 @@ export const jwpSystems: readonly System[] = [
   makeSystem('jwp-balance', 'all defaults: clients may be sent on to servers with fewer', () => []),
 ]
 
-async function startNetwork(
+export async function startNetwork(
   name: string,
   servers: number,
   shape: Shape,

@@ -11,7 +11,7 @@ import { jwpSystems } from './jwp.js'
 
 type Broker = Pick<System, 'name' | 'note' | 'start' | 'whyMissing'>
 
-async function startOne(
+export async function startOne(
   name: string,
   commandFor: (port: number, folder: string) => [string, ...string[]],
 ): Promise<PeerProcesses> {
@@ -22,7 +22,7 @@ async function startOne(
   return processes
 }
 
-function mosquittoCommand(port: number, folder: string): [string, ...string[]] {
+export function mosquittoCommand(port: number, folder: string, more: string[] = []): [string, ...string[]] {
   const file = join(folder, 'mosquitto.conf')
   const lines = [
     `listener ${port} ${host}`,
@@ -32,6 +32,7 @@ function mosquittoCommand(port: number, folder: string): [string, ...string[]] {
     // Its defaults would drop messages, and keep fewer in flight than JWP does.
     'max_queued_messages 0',
     'max_inflight_messages 1024',
+    ...more,
   ]
   writeFileSync(file, `${lines.join('\n')}\n`)
   return ['mosquitto', '-c', file]

@@ -22,6 +22,8 @@ export interface CellOptions {
   readonly isUndisturbed?: boolean
   /** Of the same row: the server that orders messages is killed. */
   readonly killsLeader?: boolean
+  /** MQTT sessions end with their connections. */
+  readonly isClean?: boolean
   readonly cpuProfiles?: string
 }
 
