@@ -34,7 +34,7 @@ npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with th
 npm run bench -- ${Object.keys(benches).join('|')} …
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
-npm run bench -- scaling                            CPU per request, by the number of topics and ACL rules
+npm run bench -- scaling [WORD]                     CPU per request, by the number of topics and ACL rules
 npm run bench -- quotas [NAME…]                     the heap that one user can fill
 ${soakUsage}`
 
@@ -57,7 +57,7 @@ if (argv[0] === 'history') {
   process.exit(0)
 }
 if (argv[0] === 'scaling') {
-  await runScaling()
+  await runScaling(argv.slice(1))
   process.exit(0)
 }
 if (argv[0] === 'quotas') {

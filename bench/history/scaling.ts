@@ -6,6 +6,7 @@ import { LineClient, publish } from './line-client.js'
 const token = 'the operator of this benchmark'
 /** CPU time is counted in ticks of 10 ms. */
 const measuredMs = 3_000
+const backlogJobs = 200_000
 
 type Request = () => Promise<unknown>
 type Setup = (network: BenchNetwork, size: number) => Promise<Request>
@@ -33,6 +34,11 @@ const aclChange: Setup = async (network, rules) => {
   return () => change(0, count++ % 2 === 0 ? 'deny' : 'default')
 }
 
+async function untilArchived(network: BenchNetwork): Promise<void> {
+  for (let before = -1; network.cpuSeconds() - before > 0.05; await pause(1_000))
+    before = network.cpuSeconds()
+}
+
 const emptyPage =
   (isArchived: boolean): Setup =>
   async (network, topics) => {
@@ -47,17 +53,49 @@ const emptyPage =
       topics,
       (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"room/${id}/chat","activity":{}}\n`,
     )
-    // Archiving goes on for a while.
-    for (let before = -1; network.cpuSeconds() - before > 0.05; await pause(1_000))
-      before = network.cpuSeconds()
+    await untilArchived(network)
     const reader = await LineClient.toJwp(port, ['history'])
     return () => reader.ask('{"command":"HISTORY","id":1,"filters":["room/+/typing"]}', 'HISTORY_END')
+  }
+
+/** One worker takes a backlog that has left the log, and whose jobs go round the topics. */
+const archivedJob =
+  (concurrency: number): Setup =>
+  async (network, topics) => {
+    const flags = ['--data', join(network.folder, 'a'), '--retention-bytes', '1MiB']
+    const { port } = await network.startServer(undefined, flags)
+    const worker = await LineClient.toJwp(port, ['groups'])
+    const consume = { command: 'CONSUME', id: 1, group: 'workers', filter: 'jobs/#', concurrency }
+    await worker.ask(JSON.stringify(consume), 'CONSUMING')
+    await worker.ask('{"command":"UNCONSUME","id":1}', 'UNCONSUMED')
+    await publish(
+      port,
+      backlogJobs,
+      (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"jobs/${id % topics}","activity":{}}\n`,
+    )
+    await untilArchived(network)
+    let [received, counted, onJobs] = [0, 0, (): void => {}]
+    worker.onLine = (line) => {
+      if (!line.startsWith('{"command":"JOBS"')) return
+      const { first, count } = JSON.parse(line) as { first: number; count: number }
+      const done = Array.from({ length: count }, (_, k) => first + k)
+      worker.socket.write(`${JSON.stringify({ command: 'SETTLE', id: 2, done })}\n`)
+      received += count
+      onJobs()
+    }
+    worker.socket.write(`${JSON.stringify({ ...consume, id: 2 })}\n`)
+    return async () => {
+      if (++counted > backlogJobs - 10_000) throw new Error('the backlog is too short for this machine')
+      while (received < counted) await new Promise<void>((resolve) => (onJobs = resolve))
+    }
   }
 
 const rows: readonly (readonly [title: string, small: number, large: number, setup: Setup])[] = [
   ['ACL change, by rules', 200, 1_900, aclChange],
   ['page without a match, by topics in the log', 5_000, 50_000, emptyPage(false)],
   ['the same, by topics in the history', 5_000, 50_000, emptyPage(true)],
+  ['archived job, 1 in flight, by topics', 1, 20_000, archivedJob(1)],
+  ['archived job, 16 in flight, by topics', 1, 20_000, archivedJob(16)],
 ]
 
 async function cpuMsPer(setup: Setup, size: number): Promise<number> {
@@ -79,10 +117,10 @@ async function cpuMsPer(setup: Setup, size: number): Promise<number> {
   }
 }
 
-export async function runScaling(): Promise<void> {
-  for (const [title, small, large, setup] of rows) {
+export async function runScaling([word = '']: readonly string[]): Promise<void> {
+  for (const [title, small, large, setup] of rows.filter(([name]) => name.includes(word))) {
     const [few, many] = [await cpuMsPer(setup, small), await cpuMsPer(setup, large)]
-    const figures = `${few.toFixed(2)} ms at ${small}, ${many.toFixed(2)} ms at ${large}`
+    const figures = `${few.toPrecision(2)} ms at ${small}, ${many.toPrecision(2)} ms at ${large}`
     process.stdout.write(`${title.padEnd(44)} ${figures}: ratio ${(many / few).toFixed(1)}\n`)
   }
 }

@@ -51,9 +51,14 @@ export class TopicTree<Value> {
   /** In a tree of topics: the values of those that match, in no particular order. */
   *matching(filter: string): Generator<Value> {
     const keys = filter.split('/')
-    const open: [Node<Value>, number][] = [[this.#root, 0]]
-    nodes: for (let top = open.pop(); top !== undefined; top = open.pop()) {
-      const [node] = top
+    // Siblings are taken one by one, so that a caller who stops early has not paid for all of them.
+    const open: [Iterator<Node<Value>>, number][] = [[[this.#root].values(), 0]]
+    nodes: for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
+      const node = top[0].next().value as Node<Value> | undefined
+      if (node === undefined) {
+        open.pop()
+        continue
+      }
       let [, k] = top
       for (const level of keys[k] === '#' ? noLevels : levelsOf(node)) {
         if (keys[k] === '#') break
@@ -65,19 +70,22 @@ export class TopicTree<Value> {
       // `#` also matches the parent level.
       if ((key === undefined || key === '#') && value !== undefined) yield value
       if (key === undefined || next === undefined) continue
-      if (key === '+' || key === '#') {
-        for (const [name, below] of next)
-          if (node !== this.#root || !isReservedTopic(name)) open.push([below, key === '#' ? k : k + 1])
-      } else if (next.has(key)) open.push([next.get(key)!, k + 1])
+      if (key === '+' || key === '#')
+        open.push([node === this.#root ? unreserved(next) : next.values(), key === '#' ? k : k + 1])
+      else if (next.has(key)) open.push([[next.get(key)!].values(), k + 1])
     }
   }
 
   /** In a tree of filters: the values of those that match this topic. */
   matchedBy(topic: string): Value[] {
     const found: Value[] = []
-    collect(this.#root, topic.split('/'), 0, !isReservedTopic(topic), found)
+    if (!this.isEmpty) collect(this.#root, topic.split('/'), 0, !isReservedTopic(topic), found)
     return found
   }
+}
+
+function* unreserved<Item>(byName: ReadonlyMap<string, Item>): Generator<Item> {
+  for (const [name, item] of byName) if (!isReservedTopic(name)) yield item
 }
 
 /** Adds the values at and below this node whose filters match the topic's levels from `from` on. */

@@ -1,7 +1,9 @@
 /** Scans the archived messages of one epoch, through the index that suits the query. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
+import { firstWhere } from '../common/first-where.js'
 import type { Archive } from './archive.js'
 import { bytesIn } from './fair-shares.js'
+import type { ListedBatch } from './recent-batches.js'
 import { clip, merge, type Found, type Query } from './scan.js'
 import type { Batch, Chunk, HistoryStore } from './store.js'
 import type { TopicRow } from './topic-rows.js'
@@ -109,27 +111,42 @@ function* scanBatches(archive: Archive, epoch: Epoch, query: Query, first?: Batc
   const { store } = archive
   const { isBackward, afterTimestamp, beforeTimestamp } = query
   first ??= batchAt(store, epoch, isBackward ? beforeTimestamp - 1 : afterTimestamp + 1)
-  if (first === undefined) return
-  for (const chunks of batchesOf(store, epoch, first.to, isBackward)) {
-    const { from, to, firstTimestamp, lastTimestamp } = chunks[0]!.batch
+  for (let batch = first; batch !== undefined;) {
+    const { from, to, firstTimestamp, lastTimestamp } = batch
     if (isBackward ? lastTimestamp <= afterTimestamp : firstTimestamp >= beforeTimestamp) return
+    const list = (): Chunk[] => (batchesOf(store, epoch, to, false).next().value as Chunk[] | undefined) ?? []
+    const { lanes, contents } = archive.recent.visit(batch, list)
     yield isBackward
       ? { index: to, timestamp: lastTimestamp }
       : { index: from + 1, timestamp: firstTimestamp }
     yield* merge(
-      chunks.filter((chunk) => isAskedFor(chunk, query)).map((chunk) => scanChunks(archive, [chunk], query)),
+      lanes.map((lane) => scanChunks(archive, askedIn(lane, query), query, contents)),
       isBackward,
     )
+    batch = batchFrom(store, epoch, isBackward ? to - 1 : to + 1, isBackward)
   }
 }
 
+function* askedIn(lane: readonly Chunk[], query: Query): Generator<Chunk> {
+  const { isBackward, afterIndex } = query
+  const start = isBackward ? lane.length - 1 : firstWhere(lane, ({ last }) => last > afterIndex)
+  for (let k = start; k >= 0 && k < lane.length; k += isBackward ? -1 : 1)
+    if (isAskedFor(lane[k]!, query)) yield lane[k]!
+}
+
 /** Announces each chunk before reading it, so that a merge reads only those that it reaches. */
-function* scanChunks(archive: Archive, chunks: Iterable<Chunk>, query: Query): Generator<Found> {
+function* scanChunks(
+  archive: Archive,
+  chunks: Iterable<Chunk>,
+  query: Query,
+  contents?: ListedBatch['contents'],
+): Generator<Found> {
   for (const chunk of chunks) {
     yield query.isBackward
       ? { index: chunk.last, timestamp: chunk.lastTimestamp }
       : { index: chunk.first, timestamp: chunk.firstTimestamp }
-    const slices = archive.read(chunk)
+    const slices = contents?.get(chunk) ?? archive.read(chunk)
+    contents?.set(chunk, slices)
     for (let k = 0; k < slices.length; k++) {
       const part = clip(slices[query.isBackward ? slices.length - 1 - k : k]!, query)
       if (part !== undefined) yield part

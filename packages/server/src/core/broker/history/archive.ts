@@ -6,6 +6,7 @@ import { Damage, type DamageRow } from './damage.js'
 import { Forgotten, type ForgottenRows, type NamedLosses } from './forgotten.js'
 import { MessageAges, type AgeMark } from './message-ages.js'
 import { union, within, without, type Range } from './ranges.js'
+import { RecentBatches } from './recent-batches.js'
 import type { PolicyTable } from './rules.js'
 import { Skips, type Skip, type SkipOrigin } from './skips.js'
 import type { Batch, Chunk, HistoryStore, HistoryWrite } from './store.js'
@@ -37,8 +38,8 @@ export class Archive {
   readonly skips = new Skips()
   /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
   untracked: Timestamp = 0
-  /** Changes whenever the chunks or the coverage do, except by appending to the end. */
-  revision = 0
+  readonly recent = new RecentBatches()
+  #revision = 0
   /** The write in progress removes messages that a merge has rejected. Until it ends, the store still has them. */
   isScreening = false
   /** The ranges that this run has found damaged. */
@@ -69,6 +70,16 @@ export class Archive {
     this.damage.rows = state.damage ?? []
     this.forgotten.merge(state.forgotten, state.tracked, undefined, state.byName)
     this.ages.add(state.ages, store.downtimeMs)
+  }
+
+  /** Changes whenever the chunks or the coverage do, except by appending to the end. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  set revision(next: number) {
+    this.#revision = next
+    this.recent.clear()
   }
 
   get coverage(): readonly Range[] {

@@ -1,0 +1,91 @@
+/** Short reads of an archived batch of many topics list it once, and read each chunk at most twice. */
+import { asEpoch, asPublisherId, LogRun } from '@jwp/protocol'
+import { MemoryHistoryStore } from '@jwp/server/core'
+import test from 'ava'
+import { scanEpoch } from '#dist/core/broker/history/archive-scan.js'
+import { Archive } from '#dist/core/broker/history/archive.js'
+import { chunkOf, inChunks } from '#dist/core/broker/history/chunks.js'
+import { Selection, unbounded } from '#dist/core/broker/history/scan.js'
+
+const epoch = asEpoch('1.r')
+const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, k) => from + k)
+
+class CountingStore extends MemoryHistoryStore {
+  looked = 0;
+
+  override *ofEpoch(...query: Parameters<MemoryHistoryStore['ofEpoch']>) {
+    for (const chunk of super.ofEpoch(...query)) {
+      this.looked++
+      yield chunk
+    }
+  }
+
+  override read(...query: Parameters<MemoryHistoryStore['read']>) {
+    this.looked++
+    return super.read(...query)
+  }
+}
+
+/** Two batches of 1,000 messages. */
+function archiveOf(topicOf: (index: number) => number) {
+  const store = new CountingStore()
+  const archive = new Archive(store, { all: () => [], covering: () => undefined, of: () => undefined })
+  for (const from of [0, 1_000]) {
+    const slices = numbers(from + 1, 1_000).map((index) => {
+      const entry = {
+        publisher: asPublisherId('a'),
+        n: index,
+        kind: 'activity',
+        epoch,
+        timestamp: index,
+      } as const
+      return { index, run: LogRun.of({ ...entry, body: new Uint8Array(1), topic: `jobs/${topicOf(index)}` }) }
+    })
+    const chunks = [...inChunks(slices).values()].flat().map((each) => chunkOf(each))
+    archive.add({ epoch, from, to: from + 1_000, fromTimestamp: from, toTimestamp: from + 1_000 }, chunks)
+  }
+  const write = (): void => {
+    store.write(archive.takeWrite())
+    archive.written()
+  }
+  write()
+  const read = (bounds: object, most: number, isBackward = false): number[] => {
+    const query = {
+      ...unbounded,
+      ...bounds,
+      isBackward,
+      selection: new Selection(['jobs/#'], false, () => 0),
+    }
+    const found: number[] = []
+    const inOrder = (indexes: number[]): number[] => (isBackward ? indexes.reverse() : indexes)
+    for (const { run, index } of scanEpoch(archive, epoch, query, undefined))
+      if (run !== undefined && found.push(...inOrder(numbers(index, run.count))) >= most) break
+    return found.slice(0, most)
+  }
+  return { store, archive, read, write }
+}
+
+for (const [title, topicOf] of [
+  ['a topic each', (index: number) => index],
+  ['300 topics in turn', (index: number) => index % 300],
+  ['scattered topics', (index: number) => (index * index) % 1_009],
+] as const)
+  test(`messages of ${title} come in order, and one at a time at a bounded cost`, (t) => {
+    const { store, read } = archiveOf(topicOf)
+    const all = numbers(1, 2_000)
+    t.deepEqual(
+      all.flatMap((index) => read({ afterIndex: index - 1 }, 1)),
+      all,
+    )
+    t.true(store.looked < 10 * all.length, String(store.looked))
+    t.deepEqual(read({}, Infinity), all)
+    t.deepEqual(read({ beforeIndex: 1_500 }, Infinity, true), numbers(1, 1_499).reverse())
+  })
+
+test('a removed chunk is not read from a recent batch', (t) => {
+  const { store, archive, read, write } = archiveOf((index) => index)
+  for (let visit = 0; visit < 3; visit++) t.deepEqual(read({}, 3), [1, 2, 3])
+  for (const chunk of store.ofTopic('jobs/2', 0)) archive.delete(chunk)
+  write()
+  t.deepEqual(read({}, 3), [1, 3, 4])
+})
