@@ -44,11 +44,26 @@ export function whyNoFilter(value: unknown): string | undefined {
 
 export function filterMatches(filter: string, topic: string): boolean {
   if (isHiddenFrom(filter, topic)) return false
-  const [chosen, levels] = [filter.split('/'), topic.split('/')]
-  const isOpen = chosen.at(-1) === '#'
-  const fixed = isOpen ? chosen.slice(0, -1) : chosen
-  if (isOpen ? levels.length < fixed.length : levels.length !== fixed.length) return false
-  return fixed.every((level, k) => level === '+' || level === levels[k])
+  // Each message is checked against ACLs, so neither is split.
+  for (let [at, from] = [0, 0]; ;) {
+    const [end, to] = [levelEnd(filter, at), levelEnd(topic, from)]
+    const isLast = end === filter.length
+    if (isLast && end === at + 1 && filter[at] === '#') return true
+    if (from > topic.length) return false
+    if (end !== at + 1 || filter[at] !== '+') {
+      if (end - at !== to - from) return false
+      for (let k = 0; at + k < end; k++)
+        if (filter.charCodeAt(at + k) !== topic.charCodeAt(from + k)) return false
+    }
+    if (isLast) return to === topic.length
+    at = end + 1
+    from = to + 1
+  }
+}
+
+function levelEnd(name: string, from: number): number {
+  const slash = name.indexOf('/', from)
+  return slash === -1 ? name.length : slash
 }
 
 /** Whether the first matches all that the second does. */

@@ -10,7 +10,12 @@ import { nodePlatform } from './platform.js'
 /** If the wall clock and the monotonic clock have moved apart by this much, in milliseconds, the core is told. */
 const worthReportingMs = 1_000
 
+/** How long a turn stays open while connections keep arriving. */
+const maxAcceptingMs = 8
+
 export interface CoreDriverHandlers {
+  /** The number of open sockets at the port. */
+  readonly connections: () => number
   readonly execute: (effects: readonly ServerEffect[]) => void
   /** A deadline has come, and the core has not heard of it yet. */
   readonly beforeTick: () => void
@@ -57,8 +62,7 @@ export class CoreDriver {
       failed: handlers.failed,
       turns: {
         endInput: { type: 'turn-ended' },
-        // After all sockets that are readable in this turn of the event loop.
-        soon: setImmediate,
+        soon: afterAccepting(handlers.connections),
         begins: () => {
           this.#checkWallClock()
         },
@@ -83,4 +87,25 @@ export class CoreDriver {
     this.#wallClockAheadMs = aheadMs
     this.handle({ type: 'calendar', unixMs })
   }
+}
+
+/**
+ * Calls after all sockets that are readable in this turn of the event loop. Node accepts only one connection in each, so
+ * the call also waits while they keep coming. Otherwise a busy server would admit one client per turn, each with a write
+ * to the log of its own.
+ */
+export function afterAccepting(
+  connections: () => number,
+  now = (): number => performance.now(),
+): (call: () => void) => void {
+  let seen = 0
+  const attempt = (call: () => void, untilMs: number | undefined): void => {
+    const hasAccepted = connections() > seen
+    seen = connections()
+    if (!hasAccepted) return call()
+    const nowMs = now()
+    if (nowMs >= (untilMs ?? Infinity)) call()
+    else setImmediate(attempt, call, untilMs ?? nowMs + maxAcceptingMs)
+  }
+  return (call) => void setImmediate(attempt, call, undefined)
 }

@@ -343,6 +343,7 @@ class ServerShell implements RunningServer {
     }
     try {
       return new CoreDriver(options, {
+        connections: () => this.#port.connectionCount,
         execute: (effects) => {
           for (const effect of effects) execute(effect, handlers)
         },

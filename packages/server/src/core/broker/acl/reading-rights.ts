@@ -123,6 +123,8 @@ export class ReadingRights {
             allowed.add(client)
     }
     if (allowed.size === clients.size) return 'all'
+    // Messages for the same set are grouped without a merge.
+    if (subscribers.length === 1 && allowed.size === (subscribers[0] as Readers).size) return subscribers
     return allowed.size === 0 ? [] : [allowed]
   }
 

@@ -125,8 +125,8 @@ export function operationList<Operation extends { readonly does: string }>(
 ): Check<Operation[]> {
   const kind = record({ does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
   return list((value, where) => {
-    const head = { ...common(value, where), ...kind(value, where) }
-    return { ...head, ...fieldsOf[head.does](value, where) } as Operation
+    const head = Object.assign(common(value, where), kind(value, where))
+    return Object.assign(head, fieldsOf[head.does](value, where)) as Operation
   }, Infinity)
 }
 

@@ -23,8 +23,9 @@ export class UndoMap<Key, Row> {
 
   /** Records the effect of the entry at `index`. An undefined row deletes. */
   put(index: LogIndex, key: Key, row: Row | undefined): void {
-    this.#steps.push({ index, key, row, before: this.#rows.get(key) })
-    this.#write(key, row)
+    const before = this.#rows.get(key)
+    this.#steps.push({ index, key, row, before })
+    this.#write(key, row, before)
   }
 
   /** The rows at `index`, or at the start of the retained log if that is later. Copies once, since there may be millions. */
@@ -65,8 +66,7 @@ export class UndoMap<Key, Row> {
     for (const [key, row] of rows) this.#write(key, row)
   }
 
-  #write(key: Key, row: Row | undefined): void {
-    const before = this.#rows.get(key)
+  #write(key: Key, row: Row | undefined, before = this.#rows.get(key)): void {
     if (row === undefined) this.#rows.delete(key)
     else this.#rows.set(key, row)
     this.onWrite?.(key, row, before)

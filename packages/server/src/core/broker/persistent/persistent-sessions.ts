@@ -43,6 +43,9 @@ const maxResends = 8_192
 /** A crashed server may return from its disk with the originals for this long. */
 const keepResendsTicks = 86_400_000 * ticksPerMs
 
+/** Most progress has no exceptions, and each row is kept for as long as its entry. */
+const none: readonly never[] = []
+
 interface At {
   readonly index: LogIndex
   readonly entry: Pick<LogEntry, 'epoch' | 'publisher' | 'timestamp'>
@@ -255,8 +258,11 @@ export class PersistentSessions extends SessionRows {
     const common = commonIndex(this.needs.log, at, index)
     this.set(index, key, ['p'], {
       mark: Math.min(mark, common),
-      acknowledged: acknowledged.filter((each) => each <= common),
-      assigned: assigned.map((each) => (each.index <= common ? each : { ...each, index: 0 })),
+      acknowledged: acknowledged.length === 0 ? none : acknowledged.filter((each) => each <= common),
+      assigned:
+        assigned.length === 0
+          ? none
+          : assigned.map((each) => (each.index <= common ? each : { ...each, index: 0 })),
       ...(sentUpTo !== undefined && { sentUpTo: Math.min(sentUpTo, common) }),
     })
     for (const row of this.formerOf(key))
@@ -273,9 +279,9 @@ export class PersistentSessions extends SessionRows {
     this.set(index, key, ['s', filter], undefined)
   }
 
-  #forgetPrevious(index: LogIndex, key: string, { previous, ...row }: SessionRow): void {
-    if (previous === undefined || row.endedAt !== undefined) return
-    this.set(index, key, ['h'], row)
+  #forgetPrevious(index: LogIndex, key: string, row: SessionRow): void {
+    if (row.previous === undefined || row.endedAt !== undefined) return
+    this.set(index, key, ['h'], defined({ ...row, previous: undefined }))
     this.onChanged(key)
   }
 

@@ -163,9 +163,9 @@ export class Connection {
   /**
    * Sends what is due.
    * @param isIsolated a persistent session gets no acknowledgements
-   * @returns whether it must be called again after the next turn
+   * @returns whether it must be called again after the next turn, or the one entry that it waits for
    */
-  advance(isIsolated: boolean): boolean {
+  advance(isIsolated: boolean): boolean | PendingEntry {
     const { sessionOperations, readFlow, streams, outbox } = this.needs
     if (!this.#isOver && this.session === undefined && this.connecting?.advance() === true)
       this.#accept(this.connecting)
@@ -191,7 +191,9 @@ export class Connection {
     else readFlow.resume(client, 'subscribing')
     this.#unread = streams.isBlocked(client.id) ? this.#unread + packets.length : 0
     if (this.#unread > 4 * receiveMaximum) readFlow.pause(client, 'not-reading')
-    return isWaiting || replies.length + session.outgoing.length > 0
+    const awaited = replies.first?.[1]
+    if (isWaiting || awaited === undefined) return isWaiting
+    return isIsolated || awaited.n === Infinity || awaited
   }
 
   /**

@@ -27,6 +27,10 @@ export class Mqtt implements Adapter {
   readonly #byKey = new Map<string, Set<Connection>>()
   /** Those with something to send or to wait for. */
   readonly #active = new Set<Connection>()
+  /** Those that wait only for the commit of the entry with this number. A fleet has thousands, in every turn. */
+  readonly #parked = new Map<Connection, number>()
+  /** No parked connection waits for an earlier one. */
+  #firstAwaited = Infinity
   readonly #changedKeys = new Set<string>()
   readonly #logins = new LoginQueue()
   readonly #beforeConnack = new Usage()
@@ -145,6 +149,7 @@ export class Mqtt implements Adapter {
     this.statistics.clientLeft(id)
     this.#connections.delete(id)
     this.#active.delete(connection)
+    this.#parked.delete(connection)
     const key = connection.connecting?.key ?? ''
     if (this.#byKey.get(key)?.delete(connection) === true && this.#byKey.get(key)!.size === 0)
       this.#byKey.delete(key)
@@ -164,13 +169,15 @@ export class Mqtt implements Adapter {
     if (this.#isAfterSnapshot || this.#changedKeys.size > 0) this.#checkHolders()
     const isIsolated = this.#needs.isolation.holdsAcknowledgements
     if (isIsolated) this.#sweepBy(0)
+    this.#wakeParked()
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
-      const isWaiting = connection.advance(isIsolated)
+      const awaited = connection.advance(isIsolated)
       const session = connection.isOver ? undefined : connection.session
       const canContinue = session !== undefined && (session.queueing.regulate() || wasConnecting)
       if (session !== undefined) this.#sweepBy(connection.keepAliveIfPaused())
-      if (!isWaiting) this.#active.delete(connection)
+      if (typeof awaited === 'object') this.#park(connection, awaited.n)
+      else if (!awaited) this.#active.delete(connection)
       this.hasMore ||= canContinue
       if (wasConnecting) this.#sweepBy(connection.connecting?.deadlineMs ?? connection.timeoutMs)
     }
@@ -212,6 +219,22 @@ export class Mqtt implements Adapter {
     if (this.#connections.size === 0) return Infinity
     const earliestMs = this.#sweptMs + sweepEveryMs
     return this.#needs.role.isDraining ? earliestMs : Math.max(earliestMs, this.#sweepMs)
+  }
+
+  #park(connection: Connection, n: number): void {
+    this.#active.delete(connection)
+    this.#parked.set(connection, n)
+    this.#firstAwaited = Math.min(this.#firstAwaited, n)
+  }
+
+  #wakeParked(): void {
+    const { committed } = this.#needs.sessionOperations
+    if (committed < this.#firstAwaited) return
+    this.#firstAwaited = Infinity
+    this.#parked.forEach((n, connection) => {
+      if (n > committed) this.#firstAwaited = Math.min(this.#firstAwaited, n)
+      else if (this.#parked.delete(connection)) this.#active.add(connection)
+    })
   }
 
   #checkHolders(): void {

@@ -2,7 +2,7 @@
  * One session's subscriptions, and what they make of a message. A message is matched when it is read, but by the
  * subscriptions of the time when it was published. So one that is replaced or ended stays until its backlog is delivered.
  */
-import type { LogIndex } from '@jwp/protocol'
+import { isExactFilter, type LogIndex } from '@jwp/protocol'
 import type { FormerRow, SubscriptionOptions, SubscriptionRow } from '../../broker/services.js'
 import { TopicTree } from '../../broker/common/topic-tree.js'
 import type { Stored } from './messages.js'
@@ -31,6 +31,7 @@ export const haveSameOptions = (a: SubscriptionOptions, b: SubscriptionOptions):
 
 export class Subscriptions {
   readonly all = new Map<string, SubscriptionRow>()
+  /** Those with wildcards. */
   readonly #tree = new TopicTree<SubscriptionRow>()
   /** By filter. */
   readonly former = new Map<string, readonly FormerRow[]>()
@@ -54,7 +55,7 @@ export class Subscriptions {
       return this.#tree.delete(filter)
     }
     this.all.set(filter, row)
-    this.#tree.set(filter, row)
+    if (!isExactFilter(filter)) this.#tree.set(filter, row)
     this.newest = Math.max(this.newest, row.after)
   }
 
@@ -94,6 +95,7 @@ export class Subscriptions {
     const { topic } = message
     if (this.#last?.topic !== topic) {
       const rows = this.#tree.matchedBy(topic)
+      if (this.all.has(topic)) rows.push(this.all.get(topic)!)
       this.#last = {
         topic,
         rows: this.former.size === 0 ? rows : rows.concat(this.#formerTree.matchedBy(topic).flat()),

@@ -1,11 +1,14 @@
 /** Encodes the server's packets. PUBLISH and its acknowledgements are written directly, since they are the hot path. */
 import { mqtt } from '@jwp/server/core'
-import { generate, type Packet } from 'mqtt-packet'
+import { generate, writeToStream, type Packet } from 'mqtt-packet'
 import type { Decoder } from './decoder.js'
 import { property } from './packet-reader.js'
 import { maxAliasBytes, topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
 
 export type Peer = Pick<Decoder, 'maximumPacketSize' | 'version'> & Partial<Pick<Decoder, 'outgoingAliases'>>
+
+// Its cache has a buffer for every packet id, which takes 7 MB.
+writeToStream.cacheNumbers = false
 
 const { reasons } = mqtt
 const firstBytes = { puback: 0x40, pubrec: 0x50, pubrel: 0x62, pubcomp: 0x70 }
