@@ -58,19 +58,25 @@ export function packLog(runs: readonly LogRun[]): readonly Uint8Array[] {
 export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolean): readonly Uint8Array[] {
   /** Each name is written once. */
   const places = new Map<string, number>()
+  /** Three for each run that begins a group: the places of its publisher, epoch and topic. */
+  const named: number[] = []
   let entries = 0
-  let groups = 0
   let before: EntryRun | undefined
   for (const run of runs) {
     entries += run.ends.length
     if (before === undefined || !goesOn(before, run, isLog)) {
-      groups++
-      if (!places.has(run.publisher)) places.set(run.publisher, places.size)
-      if (isLog && !places.has((run as LogRun).epoch)) places.set((run as LogRun).epoch, places.size)
-      if (run.topic !== undefined && !places.has(run.topic)) places.set(run.topic, places.size)
+      const { length } = named
+      const epoch = isLog ? (run as LogRun).epoch : undefined
+      const isSameEpoch = before !== undefined && epoch === (before as LogRun).epoch
+      named.push(
+        run.publisher === before?.publisher ? named[length - 3]! : placeIn(places, run.publisher),
+        epoch === undefined ? 0 : isSameEpoch ? named[length - 2]! : placeIn(places, epoch),
+        run.topic === undefined ? noTopic : placeIn(places, run.topic),
+      )
     }
     before = run
   }
+  const groups = named.length / 3
   if (places.size > maxNames) throw new RangeError(`${places.size} names in one block`)
   let at = from + headBytes
   let view = writerUpTo(at)
@@ -88,20 +94,22 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
   let bytes: Uint8Array = noBytes
   let bodiesFrom = 0
   let bodiesTo = 0
+  let namedAt = 0
   before = undefined
   for (const run of runs) {
     if (before === undefined || !goesOn(before, run, isLog)) {
       count = 0
-      view.setUint16(at, places.get(run.publisher)!, true)
+      view.setUint16(at, named[namedAt]!, true)
       view.setUint8(at + 2, entryKinds.indexOf(run.kind))
       view.setUint8(at + 3, run.retain === undefined ? 0 : retainMarks.indexOf(run.retain))
-      view.setUint16(at + 4, run.topic === undefined ? noTopic : places.get(run.topic)!, true)
+      view.setUint16(at + 4, named[namedAt + 2]!, true)
       view.setFloat64(at + 6, run.firstN, true)
       if (isLog) {
-        view.setUint16(at + epochOffset, places.get((run as LogRun).epoch)!, true)
+        view.setUint16(at + epochOffset, named[namedAt + 1]!, true)
         view.setFloat64(at + timestampOffset, (run as LogRun).firstTimestamp, true)
       }
       at += runBytes
+      namedAt += 3
     }
     before = run
     const { ends } = run
@@ -129,6 +137,12 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
 }
 
 const noBytes = new Uint8Array(0)
+
+function placeIn(places: Map<string, number>, name: string): number {
+  let place = places.get(name)
+  if (place === undefined) places.set(name, (place = places.size))
+  return place
+}
 
 /** Of one publisher, one kind and one topic, with numbers that go on, and in the log with places that do. */
 function goesOn(before: EntryRun, run: EntryRun, isLog: boolean): boolean {

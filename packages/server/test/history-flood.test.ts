@@ -79,6 +79,18 @@ for (const medium of ['memory', 'disk'])
       if (filter !== undefined) t.true(backlogOf('greedy').hasGap)
     })
 
+test('a flood that nobody waits for is recorded by its names, beyond the marks of single topics', (t) => {
+  const store = new MemoryHistoryStore()
+  server(store).flood(inOneBranch)
+  const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }
+  const { topics, forgotten, untracked } = new Archive(store, policies)
+  const isKnown = (topic: string): boolean => topics.all.has(topic) || forgotten.of(topic).index > 0
+  t.true(numbers(13_500).map(inOneBranch).every(isKnown))
+  t.true(forgotten.of('junk/13400').index > 13_400)
+  t.true(untracked >= forgotten.of('junk/13400').timestamp)
+  t.is(forgotten.of('other/#').index, 0)
+})
+
 test('the losses of each backlog survive a restart and a copy, and an older server sees them all', (t) => {
   const store = new MemoryHistoryStore()
   const { leave, flood } = server(store)

@@ -126,3 +126,23 @@ test('ranges of lost topics cover every loss, and few other topics', (t) => {
   t.true([...topics, '#', '+/y', 'junk/+', 'junk/0/#', 'x1/#'].every(isLost))
   t.deepEqual(['', 'chat/#', 'jun/#', 'junk', 'junkyard/+', 'z'].filter(isLost), [])
 })
+
+test('losses that are added at once are covered like single ones', (t) => {
+  const lost = new LostTopics()
+  const losses = range(0, 5_000).map((k) => {
+    const topic = k % 2 ? `junk/${(k * 31) % 2_003}` : `x${k}/y`
+    return { low: topic, high: topic, index: k + 1, timestamp: k + 1, reliableIndex: k % 3 ? 0 : k + 1 }
+  })
+  for (let k = 0; k < losses.length; k += 1_000) lost.addAll(losses.slice(k, k + 1_000))
+  const fields = ['index', 'timestamp', 'reliableIndex'] as const
+  t.true(
+    losses.every((loss) =>
+      fields.every((field) => lost.matching(loss.low).some((each) => each[field] >= loss[field])),
+    ),
+  )
+  t.true(lost.ranges.length <= 128)
+  t.deepEqual(
+    ['', 'chat/#', 'z'].flatMap((filter) => lost.matching(filter)),
+    [],
+  )
+})

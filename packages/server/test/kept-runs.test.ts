@@ -1,4 +1,5 @@
 /** The kept runs of a log against a plain array of entries: appended, cut, dropped and found at any place. */
+import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun, type LogEntry } from '@jwp/protocol'
 import fc from 'fast-check'
@@ -16,6 +17,11 @@ const step = fc.oneof(
   {
     weight: 4,
     arbitrary: fc.record({ do: fc.constant('append' as const), count: fc.integer({ min: 1, max: 9 }) }),
+  },
+  // Enough for several pages.
+  {
+    weight: 1,
+    arbitrary: fc.record({ do: fc.constant('flood' as const), runs: fc.integer({ min: 100, max: 300 }) }),
   },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('cut' as const), share }) },
   { weight: 2, arbitrary: fc.record({ do: fc.constant('drop' as const), share }) },
@@ -35,19 +41,26 @@ test('after any appends, cuts, drops and compactions every entry that a plain ar
           const run = logRun(last + 1, each.count, mark)
           kept.append(run)
           list.push(...entriesIn([run]))
+        } else if (each.do === 'flood') {
+          for (let k = 0; k < each.runs; k++) {
+            const run = logRun(kept.last + 1, [1, 1, 3, 1, 9][k % 5]!, mark)
+            kept.append(run)
+            list.push(...entriesIn([run]))
+          }
         } else if (each.do === 'cut') {
           const end = dropped + Math.floor(each.share * list.length)
-          t.deepEqual(entriesIn(kept.truncateTo(end)), list.splice(end - dropped))
+          t.true(isDeepStrictEqual(entriesIn(kept.truncateTo(end)), list.splice(end - dropped)))
         } else if (each.do === 'compact') kept.compact(dropped + Math.ceil(each.share * list.length))
         else {
           const index = dropped + Math.ceil(each.share * list.length)
-          t.deepEqual(entriesIn(kept.dropTo(index)), list.slice(0, index - dropped))
+          t.true(isDeepStrictEqual(entriesIn(kept.dropTo(index)), list.slice(0, index - dropped)))
           list = list.slice(index - dropped)
           dropped = index
         }
         t.is(kept.last, dropped + list.length)
         t.is(kept.isEmpty, list.length === 0)
-        for (const [place, entry] of list.entries()) t.deepEqual(kept.at(dropped + 1 + place), entry)
+        t.true(list.every((entry, place) => isDeepStrictEqual(kept.at(dropped + 1 + place), entry)))
+        if (list.length > 0) t.deepEqual(entriesIn([kept.runUpTo(dropped + 1)]), [list[0]])
       }
     }),
     { numRuns: 150 },

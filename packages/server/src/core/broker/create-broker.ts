@@ -180,8 +180,9 @@ export function createBroker(
     cursors: new SessionCursors({ ...below, quotas, sessions }),
     takeovers: new Takeovers({ ...below, sessions }),
     loginEnds: new LoginEnds({ ...below, sessions }),
-    topicReaders: new TopicReaders((client, filter, sign) =>
-      connectionUsage.add(client, sign * heapCosts.filter(filter)),
+    topicReaders: new TopicReaders(
+      (client, filter, sign) => connectionUsage.add(client, sign * heapCosts.filter(filter)),
+      (topic) => past.logTopics.named(topic),
     ),
   }
   const { cursors, takeovers, loginEnds } = stores

@@ -19,8 +19,8 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'the readers of a topic stay what they were found to be, whoever comes',
     file: 'server/dist/core/broker/sessions/topic-readers.js',
-    from: 'this.#wildcards.set(filter, readers);\n        this.#forgetFound();',
-    to: 'this.#wildcards.set(filter, readers);',
+    from: 'this.#wildcards.set(filter, found[0]);\n        this.#forgetFound();',
+    to: 'this.#wildcards.set(filter, found[0]);',
     in: 'processes',
   },
   {

@@ -103,8 +103,8 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'of a run that is dropped in part nothing is dropped',
     file: 'server/dist/core/replication/log/kept-runs.js',
-    from: 'this.#runs[this.#dead] = run.slice(count);',
-    to: 'this.#runs[this.#dead] = run;',
+    from: 'this.#runs[this.#dead] = kept.slice(run.count);',
+    to: 'this.#runs[this.#dead] = kept;',
     in: 'processes',
   },
   {

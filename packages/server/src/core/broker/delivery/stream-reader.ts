@@ -1,6 +1,8 @@
 /** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
+import { sketchKeysOf, type LevelSketch } from '../history/level-sketch.js'
+import type { LoggedTopic } from '../history/log-topics.js'
 import { firstStretchOf } from '../history/message-expiry.js'
 import type { Reader } from '../history/reader.js'
 import { onlyReliable, openBacklog, searchBytes } from './archived-backlog.js'
@@ -28,6 +30,11 @@ type Recipients = 'all' | readonly Readers[]
  * Cost in bytes of skipping a run without subscribers, so that a lagging client cannot use a whole turn for scanning.
  */
 const passedRunBytes = 64
+/** The same for an entry that the topic index lets it skip, and the most of those at once. */
+const skippedEntryBytes = 16
+const maxSkipped = 16_384
+/** With more filters, nearly every page of that index may match. */
+const maxSketchedFilters = 16
 /** Read from the history per stream and turn. Higher: faster backlogs, and slower live delivery beside them. */
 const archiveBytes = 65_536
 
@@ -49,7 +56,7 @@ export class StreamReader implements LogProjection {
    * @returns false if it waits for history that is being copied
    */
   read(stream: Stream, applied: LogIndex, isBehind: boolean): boolean {
-    const { log, streams, writer, control, gaps, readingRights } = this.needs
+    const { log, logTopics, streams, writer, control, gaps, readingRights } = this.needs
     stream.before = stream.cursor
     this.#section = undefined
     if (stream.cursor < log.base) {
@@ -64,6 +71,7 @@ export class StreamReader implements LogProjection {
     let bytes = 0
     const maxBytes = takeStep(stream)
     const skipsExpired = isBehind && !this.#isAdapters(stream)
+    let maySkip = isBehind
     while (stream.cursor < applied && bytes < maxBytes && stream.clients.size > 0) {
       const room = streams.roomIn(stream) - buffer.activities
       if (room === 0) break
@@ -75,15 +83,20 @@ export class StreamReader implements LogProjection {
         continue
       }
       const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd(stream))
+      const skipped = maySkip ? this.#skipUntaken(stream, to) : 0
+      bytes += skipped * skippedEntryBytes
+      maySkip = skipped === maxSkipped
+      if (skipped > 0) continue
       const run = log.runFrom(stream.cursor + 1, to)
       if (run.kind === 'activity') {
         const first = stream.cursor + 1
         const recipients = readingRights.among(
-          this.#subscribersOf(run, stream),
+          this.#subscribersOf(run.topic, stream, logTopics.at(first)),
           run.topic,
           first,
           stream.clients,
         )
+        maySkip = isBehind && recipients.length === 0
         const stretch = skipsExpired && recipients.length > 0 ? firstStretchOf(this.needs, run) : undefined
         const part = stretch === undefined || stretch.count === run.count ? run : run.slice(0, stretch.count)
         const hidden = stretch?.isExpired === true ? part.count : this.#hiddenIn(part, first, isBehind)
@@ -104,6 +117,7 @@ export class StreamReader implements LogProjection {
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
         // After a failover, each of thousands of streams passes thousands of logins.
         stream.cursor += run.count
+        maySkip = isBehind
       } else {
         stream.cursor++
         bytes += control.add(buffer, stream, run.entryAt(0))
@@ -113,6 +127,32 @@ export class StreamReader implements LogProjection {
     if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
     return true
+  }
+
+  /**
+   * Moves a lone subscriber to its next message without reading the log. Otherwise each device of a fleet that resumes
+   * would read the messages of all the others.
+   * @returns the number of entries that it has passed
+   */
+  #skipUntaken(stream: Stream, to: LogIndex): number {
+    const { log, logTopics, topicReaders, control } = this.needs
+    const { cursor, clients, presenceAfter, taken } = stream
+    if (clients.size > 1 || presenceAfter !== undefined) return 0
+    const [only] = clients
+    const own = topicReaders.filtersOf(only!)
+    let keys: number[][] | undefined
+    const mayMatch = (sketch: LevelSketch): boolean => {
+      if (own.size > maxSketchedFilters) return true
+      keys ??= [...own, ...(taken === 'topics' ? [] : [''])].map(sketchKeysOf)
+      return keys.some((each) => sketch.mayMatch(each))
+    }
+    stream.cursor = logTopics.lastUntaken(
+      [cursor, Math.min(to, cursor + maxSkipped)],
+      { mayMatch },
+      (logged) => this.#subscribersOf(logged.topic || undefined, stream, logged).length > 0,
+    )
+    if (log.activitiesBetween(cursor, stream.cursor) > 0) control.schedulePosition(stream)
+    return stream.cursor - cursor
   }
 
   /** How many messages are left out at the start. Of a room's member, only the current state is delivered. */
@@ -174,7 +214,7 @@ export class StreamReader implements LogProjection {
       if (run === undefined || clients.size === 0) break
       if (isSkipped) continue
       const count = Math.min(run.count, Math.min(hole?.[0] ?? Infinity, this.#sectionEnd(stream)) - passed)
-      const recipients = this.#subscribersOf(run, stream)
+      const recipients = this.#subscribersOf(run.topic, stream)
       bytes += this.#add(buffer, stream, run.slice(0, count), recipients, 0, maxBytes - bytes, room)
       backlog.take(stream.cursor - passed)
     }
@@ -236,13 +276,17 @@ export class StreamReader implements LogProjection {
     return part.byteLength
   }
 
-  /** The subscribers of this run, before ACLs. The sets may include clients of other streams. */
-  #subscribersOf({ topic }: LogRun, { taken, clients }: Stream): Recipients {
+  /**
+   * The subscribers of this topic, before ACLs. The sets may include clients of other streams.
+   * @param logged spares a lookup, if it is that topic
+   */
+  #subscribersOf(topic: string | undefined, { taken, clients }: Stream, logged?: LoggedTopic): Recipients {
     if (topic === undefined) return taken === 'topics' || this.#section?.isAway === true ? [] : 'all'
     if (taken === 'broadcasts') return []
     if (this.#section !== undefined) return this.#section.takes(topic) ? 'all' : []
-    const readers = this.needs.topicReaders.of(topic)
-    if (clients.size > 1) return readers
+    const { topicReaders } = this.needs
+    const readers = logged?.topic === topic ? topicReaders.matched(logged) : topicReaders.of(topic)
+    if (clients.size > 1 || readers.length === 0) return readers
     const [only] = clients
     return readers.some((each) => each.has(only!)) ? 'all' : []
   }

@@ -227,7 +227,9 @@ export class Archiver implements LogProjection {
     const { logTopics, policies } = this.needs
     const whyNot = this.#eviction.admission(rules)
     const kept: LooseChunk[] = []
-    for (const [topic, chunks] of inChunks(slices)) {
+    for (const [topic, chunks] of inChunks(
+      this.#removals.withoutFlood(slices, rules, this.#eviction.room()),
+    )) {
       const left = newer.get(topic) ?? newer.set(topic, { ...logTopics.totalsOf(topic) }).get(topic)!
       const purgedUpTo = policies.purgedUpTo(topic || undefined)
       for (const whole of chunks) {

@@ -97,7 +97,7 @@ export class Eviction {
       if (limit === 0) return 'history-full'
       if (this.floor.all.bytes === 0) return 'disk-low'
       if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
-      const hasRoom = used < heap / 2 && topicBytes * (topics.filledBeside(topic) - freeTopics) < limit / 2
+      const hasRoom = used < heap / 2 && topics.filledBeside(topic) < this.#maxBranch
       const share = reserveRatio * (heap - used)
       const isWithinShare = (filter: string): boolean =>
         used < share || this.#heapOf(filter) + used - topics.heapBytes < share
@@ -107,6 +107,19 @@ export class Eviction {
       used += heapCosts.historyTopic(topic)
       return undefined
     }
+  }
+
+  /** False for a new topic that `admission` refuses unless a rule names it. */
+  room(): (topic: string) => boolean {
+    const { archive, options } = this.needs
+    const { topics } = archive
+    const most = topics.heapBytes < heapFor('history', options) / 2 ? this.#maxBranch : 0
+    return (topic) => topics.filledBeside(topic) < most
+  }
+
+  /** The topics of one branch that count for half of the limit. */
+  get #maxBranch(): number {
+    return freeTopics + this.#limit / 2 / topicBytes
   }
 
   /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */

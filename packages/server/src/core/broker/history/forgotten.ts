@@ -111,6 +111,13 @@ export class Forgotten {
     }
   }
 
+  /** As `add`, for single topics in log order that no policy or tracked filter matches. */
+  addUnwanted(losses: readonly LostRange[]): void {
+    const { index, timestamp } = losses.at(-1)!
+    this.#named.addAll(losses)
+    this.#advance(undefined, { index, timestamp })
+  }
+
   #setTracked(filter: string, position: Position): void {
     if (filter !== broadcasts && !this.#tracked.has(filter)) this.#trackedTree.set(filter, filter)
     this.#trackedRows = undefined

@@ -1,7 +1,8 @@
 /** An index of the applied log by topic, so that a reader skips other topics without reading the log. */
-import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import type { EntryKind, LogEntry, LogIndex, LogRun, Timestamp } from '@jwp/protocol'
 import { type LogProjection, entryOverheadBytes, type LogView } from '../../replication/services.js'
 import { heapCosts } from '../quotas/heap-costs.js'
+import type { TopicMatch } from '../sessions/topic-readers.js'
 import { cut, type Slice } from './chunks.js'
 import { firstWhere } from '../common/first-where.js'
 import { LevelSketch } from './level-sketch.js'
@@ -14,29 +15,50 @@ export interface TopicTotals {
   bytes: number
 }
 
+/** One object per topic, for as long as the log has a message of it. */
+export type LoggedTopic = TopicTotals & TopicMatch
+
 /** Up to `pageRuns` runs in columns. Those before `start` have left the log. */
 class Page {
   start = 0
-  readonly topics: TopicTotals[] = []
-  readonly indexes: LogIndex[] = []
-  readonly timestamps: Timestamp[] = []
-  readonly counts: number[] = []
-  readonly sizes: number[] = []
+  readonly topics: LoggedTopic[] = []
+  readonly indexes = new Float64Array(pageRuns)
+  readonly timestamps = new Float64Array(pageRuns)
+  readonly counts = new Uint32Array(pageRuns)
+  readonly sizes = new Uint32Array(pageRuns)
   /** Made on demand. */
   distinct: readonly TopicTotals[] | undefined
   sketch: LevelSketch | undefined
 
   selectsAny(selection: Query['selection']): boolean {
-    const distinct = (this.distinct ??= [...new Set(this.topics)])
+    return this.mayMatch(selection) && this.#distinct.some(({ topic }) => selection.floorOf(topic) < Infinity)
+  }
+
+  mayMatch(filters: Pick<Query['selection'], 'mayMatch'>): boolean {
     // A page that still grows would need a new sketch for each scan.
-    if (distinct.length > fewTopics && this.topics.length === pageRuns)
-      if (!selection.mayMatch((this.sketch ??= new LevelSketch(distinct, distinct.length)))) return false
-    return distinct.some(({ topic }) => selection.floorOf(topic) < Infinity)
+    if (this.topics.length < pageRuns || this.#distinct.length <= fewTopics) return true
+    return filters.mayMatch((this.sketch ??= new LevelSketch(this.#distinct, this.#distinct.length)))
+  }
+
+  /** The last run that begins at or before this index, or else the first. */
+  placeOf(index: LogIndex): number {
+    let [low, high] = [this.start, this.topics.length - 1]
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1
+      if (this.indexes[middle]! <= index) low = middle
+      else high = middle - 1
+    }
+    return low
+  }
+
+  get #distinct(): readonly TopicTotals[] {
+    return (this.distinct ??= [...new Set(this.topics)])
   }
 }
 
 const pageRuns = 1_024
 const fewTopics = 16
+const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule']
 
 export class LogTopics implements LogProjection {
   /** Changes when entries are removed, which invalidates scans. */
@@ -44,7 +66,12 @@ export class LogTopics implements LogProjection {
   /** What its topics take. */
   heapBytes = 0
   #pages: Page[] = []
-  readonly #totals = new Map<string, TopicTotals>()
+  readonly #totals = new Map<string, LoggedTopic>()
+  /** The indexes of the entries of `stopKinds`. */
+  #stops: LogIndex[] = []
+  /** The run that `at` has found last. */
+  #nearPage = 0
+  #near = 0
 
   constructor(
     private readonly log: Pick<LogView, 'runFrom' | 'runUpTo'>,
@@ -55,15 +82,57 @@ export class LogTopics implements LogProjection {
     return this.#totals.values()
   }
 
+  named(topic: string): LoggedTopic | undefined {
+    return this.#totals.get(topic)
+  }
+
+  /** The topic of the last run that begins at or before this index. It is fastest for one run after the other. */
+  at(index: LogIndex): LoggedTopic | undefined {
+    let page = this.#pages[this.#nearPage]
+    let k = this.#near + 1
+    if (page === undefined || k < page.start || k >= page.topics.length || page.indexes[k] !== index) {
+      page = this.#pages[(this.#nearPage = this.#pageOf(index))]
+      if (page === undefined) return undefined
+      k = page.placeOf(index)
+    }
+    return page.topics[(this.#near = k)]
+  }
+
+  /**
+   * How far a stream can move from `after` without passing a message that it takes, or an entry that concerns all streams.
+   * @param filters must match every topic that it takes
+   */
+  lastUntaken(
+    [after, upTo]: readonly [LogIndex, LogIndex],
+    filters: Pick<Query['selection'], 'mayMatch'>,
+    takes: (topic: LoggedTopic) => boolean,
+  ): LogIndex {
+    const end = Math.min(upTo, (this.#stops[firstWhere(this.#stops, (stop) => stop > after)] ?? Infinity) - 1)
+    for (let p = Math.max(0, this.#pageOf(after + 1)); p < this.#pages.length; p++) {
+      const page = this.#pages[p]!
+      const { topics, indexes, counts, start } = page
+      if (indexes[start]! > end) break
+      if (!page.mayMatch(filters)) continue
+      for (let k = page.placeOf(after + 1); k < topics.length && indexes[k]! <= end; k++)
+        if (indexes[k]! + counts[k]! - 1 > after && takes(topics[k]!)) return Math.max(after, indexes[k]! - 1)
+    }
+    return end
+  }
+
+  /** -1: all pages begin later. */
+  #pageOf(index: LogIndex): number {
+    return firstWhere(this.#pages, ({ indexes, start }) => indexes[start]! > index) - 1
+  }
+
   /** @param topic empty for broadcasts */
   totalsOf(topic: string): TopicTotals {
-    return this.#totals.get(topic) ?? { topic, count: 0, bytes: 0 }
+    return this.named(topic) ?? { topic, count: 0, bytes: 0 }
   }
 
   /** The same after an index. It visits all runs up to there, so the index should be near the base. */
   totalsAfter(topic: string, index: LogIndex): TopicTotals {
     const all = this.totalsOf(topic)
-    const totals = { ...all }
+    const totals = { topic, count: all.count, bytes: all.bytes }
     for (const { topics, start, indexes, counts, sizes } of this.#pages)
       for (let k = start; k < topics.length; k++) {
         if (indexes[k]! > index) return totals
@@ -80,35 +149,47 @@ export class LogTopics implements LogProjection {
     else if (run.count > 1) this.#add(run.slice(1), first + 1)
   }
 
-  #add({ topic = '', count, byteLength, firstTimestamp }: LogRun, first: LogIndex): void {
+  apply({ kind }: LogEntry, index: LogIndex): void {
+    if (stopKinds.includes(kind)) this.#stops.push(index)
+  }
+
+  #add(run: LogRun, first: LogIndex): void {
+    const { topic = '', count, byteLength, firstTimestamp } = run
     let totals = this.#totals.get(topic)
     if (totals === undefined) {
-      this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0 }))
+      this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0, readers: undefined, revision: 0 }))
       this.heapBytes += heapCosts.loggedTopic(topic)
     }
+    // An equal string, so that the log keeps one per topic instead of one per run.
+    else if (topic !== '') (run as { topic: string }).topic = totals.topic
     let page = this.#pages[this.#pages.length - 1]
     if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
     const size = byteLength + count * entryOverheadBytes
     totals.count += count
     totals.bytes += size
     page.distinct = page.sketch = undefined
-    page.topics.push(totals)
-    page.indexes.push(first)
-    page.timestamps.push(firstTimestamp)
-    page.counts.push(count)
-    page.sizes.push(size)
+    const k = page.topics.push(totals) - 1
+    page.indexes[k] = first
+    page.timestamps[k] = firstTimestamp
+    page.counts[k] = count
+    page.sizes[k] = size
   }
 
   truncateTo(end: LogIndex): void {
+    this.#stops.length = firstWhere(this.#stops, (stop) => stop > end)
     for (let page = this.#pages.at(-1); page !== undefined; page = this.#pages.at(-1)) {
       const k = page.topics.length - 1
       if (!this.#shorten(page, k, page.indexes[k]! + page.counts[k]! - 1 - end)) return
-      for (const column of [page.topics, page.indexes, page.timestamps, page.counts, page.sizes]) column.pop()
+      page.topics.pop()
       if (k === page.start) this.#pages.pop()
     }
   }
 
   settle(base: LogIndex): void {
+    this.#stops.splice(
+      0,
+      firstWhere(this.#stops, (stop) => stop > base),
+    )
     for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
       const k = page.start
       const dropped = Math.max(0, base + 1 - page.indexes[k]!)
@@ -124,13 +205,15 @@ export class LogTopics implements LogProjection {
   restart(): void {
     this.revision++
     this.#pages = []
+    this.#stops = []
     this.#totals.clear()
     this.heapBytes = 0
   }
 
   /** The timestamp of the topic's message that has `newer` messages after it; 0 if the log does not have it. */
   timestampBehind(topic: string, newer: number): Timestamp {
-    const totals = this.totalsOf(topic)
+    const totals = this.named(topic)
+    if (totals === undefined) return 0
     let left = newer
     for (let p = this.#pages.length - 1; p >= 0 && totals.count > newer; p--) {
       const { topics, start, counts, timestamps } = this.#pages[p]!
@@ -173,7 +256,7 @@ export class LogTopics implements LogProjection {
     let sum = 0
     const first = firstWhere(
       this.#pages,
-      ({ indexes, counts }) => indexes.at(-1)! + counts.at(-1)! - 1 > index,
+      ({ indexes, counts, topics: { length } }) => indexes[length - 1]! + counts[length - 1]! - 1 > index,
     )
     for (const { topics, start, indexes, timestamps, counts } of this.#pages.slice(first))
       for (let k = start; k < topics.length; k++) {

@@ -3,6 +3,7 @@
  * of topics thus becomes a few ranges, and other readers are not told of its losses. Answers are upper bounds.
  */
 import { isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { firstWhere } from '../common/first-where.js'
 
 export interface LostRange {
   readonly low: string
@@ -32,6 +33,25 @@ export class LostTopics {
     if (this.#ranges.size > maxRanges) this.#halve()
   }
 
+  /** As `add` for each loss of a single topic. Those within a range that is merged already only advance it. */
+  addAll(losses: readonly LostRange[]): void {
+    const merged = this.ranges
+      .filter(({ low, high }) => low < high)
+      .sort(byName)
+      .map((range) => ({ ...range, index: 0, timestamp: 0, reliableIndex: 0 }))
+    for (const loss of losses) {
+      const name = shortened(loss.low)
+      const range = merged[firstWhere(merged, ({ low }) => low > name) - 1]
+      if (range === undefined || range.high < name) this.add(loss)
+      else {
+        range.index = Math.max(range.index, loss.index)
+        range.timestamp = Math.max(range.timestamp, loss.timestamp)
+        range.reliableIndex = Math.max(range.reliableIndex, loss.reliableIndex)
+      }
+    }
+    for (const range of merged) if (range.timestamp > 0) this.add(range)
+  }
+
   /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
   matching(filter: string): LostRange[] {
     const isExact = filter === '' || isExactFilter(filter)
@@ -52,7 +72,7 @@ export class LostTopics {
 
   /** Merges neighbours, but not across the boundaries at which names differ soonest. */
   #halve(): void {
-    const sorted = this.ranges.toSorted((a, b) => (a.low < b.low ? -1 : 1))
+    const sorted = this.ranges.toSorted(byName)
     let reach = ''
     const likeness = sorted.map(({ low, high }, k) => {
       const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
@@ -68,6 +88,8 @@ export class LostTopics {
     }
   }
 }
+
+const byName = (a: LostRange, b: LostRange): number => (a.low < b.low ? -1 : 1)
 
 /** @param a does not begin after `b` */
 const joined = (a: LostRange, b: LostRange): LostRange => ({

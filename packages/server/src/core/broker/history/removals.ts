@@ -5,6 +5,7 @@ import { DamagedChunk } from './archive.js'
 import type { ArchiveParts } from './archive-parts.js'
 import { lastOf, type Slice } from './chunks.js'
 import { later, type Position } from './forgotten.js'
+import type { LostRange } from './lost-topics.js'
 import type { Rules, Span } from './rules.js'
 import type { Chunk } from './store.js'
 import type { TopicRow } from './topic-rows.js'
@@ -99,6 +100,36 @@ export class Removals {
     this.#record(topic, span, { count, reliable, leased }, rules, cause)
   }
 
+  /**
+   * Gives up at once the messages of a flood: of topics that nothing names, and that get neither room nor a mark. One by
+   * one, they would cost more than their delivery.
+   * @returns the other slices
+   */
+  withoutFlood(
+    slices: readonly Slice[],
+    rules: Rules,
+    hasRoom: (topic: string) => boolean,
+  ): readonly Slice[] {
+    const { archive } = this.needs
+    if (archive.topics.withRemovals.size < maxRemovalMarks) return slices
+    const [rest, losses]: [Slice[], LostRange[]] = [[], []]
+    for (const slice of slices) {
+      const { topic, lastTimestamp: timestamp } = slice.run
+      if (topic === undefined || archive.topics.all.has(topic) || hasRoom(topic) || rules.names(topic))
+        rest.push(slice)
+      else {
+        const reliableIndex = rules.lastReliableOf(slice)
+        losses.push({ low: topic, high: topic, index: lastOf(slice), timestamp, reliableIndex })
+      }
+    }
+    const last = losses.at(-1)
+    if (last === undefined) return slices
+    this.#trackDurable(rules)
+    archive.forgotten.addUnwanted(losses)
+    if (!rules.isExpired(last.low, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
+    return rest
+  }
+
   /** So many are gone from this span, and `Rules.wantedOf` stay. */
   thinned(topic: string, span: Span, count: number, rules: Rules): void {
     const reliable =
@@ -157,13 +188,17 @@ export class Removals {
     const isMarked = row !== undefined && row.removedTimestamp > 0
     if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
       return topics.markRemoved(topic, message, reliableIndex)
-    // Before any mark is given up, here or in a copy.
-    if (this.#trackedFor !== rules.durable.revision) forgotten.track(rules.durable.keys())
-    this.#trackedFor = rules.durable.revision
+    this.#trackDurable(rules)
     if (row !== undefined && row.count > 0) return topics.markRemoved(topic, message, reliableIndex)
     const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
     forgotten.add(topic, last, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
     if (isMarked) topics.clearRemoved(row)
     if (!rules.isExpired(topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
+  }
+
+  /** Call before any mark is given up, here or in a copy. */
+  #trackDurable({ durable }: Rules): void {
+    if (this.#trackedFor !== durable.revision) this.needs.archive.forgotten.track(durable.keys())
+    this.#trackedFor = durable.revision
   }
 }

@@ -120,6 +120,16 @@ export class Rules {
     return policy === undefined ? durable : [policy.filter, ...durable]
   }
 
+  /** Whether a policy, a purge or a durable filter matches it. */
+  names(topic: string): boolean {
+    const { policies } = this.needs
+    return (
+      policies.of(topic) !== undefined ||
+      policies.purgedUpTo(topic) > 0 ||
+      this.durable.matchedBy(topic).length > 0
+    )
+  }
+
   cursorsOf(topic: string): Cursors {
     const lowest = { all: Infinity, reliable: Infinity, leased: Infinity }
     for (const filter of this.durable.matchedBy(topic)) {
@@ -154,6 +164,12 @@ export class Rules {
   /** The messages that an offline MQTT session would get: those above QoS 0 that may wait, and have not expired. */
   reliableOf(slices: readonly Slice[]): Slice[] {
     return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
+  }
+
+  /** The index of the last such message; 0: none. */
+  lastReliableOf({ run, index }: Slice): LogIndex {
+    for (let k = run.count - 1; k >= 0; k--) if (this.#isReliable(run, k)) return index + k
+    return 0
   }
 
   /** What stays of a span of which `some` are kept. */

@@ -62,6 +62,6 @@ export const heapCosts = {
     500 + textBytes(topic) + (body?.length ?? 0),
 
   /** Its length counts twice, which is cheaper than looking at its characters. */
-  loggedTopic: (topic: string): number => 160 + 2 * topic.length,
+  loggedTopic: (topic: string): number => 200 + 2 * topic.length,
   historyTopic: (topic: string): number => 600 + 2 * textBytes(topic),
 } as const

@@ -5,7 +5,7 @@
 import { isExactFilter, type ClientId } from '@jwp/protocol'
 import { TopicTree } from '../common/topic-tree.js'
 
-/** The subscribers of one filter. The object keeps its identity while it is not empty. */
+/** The subscribers of one filter. */
 export type Readers = ReadonlySet<ClientId>
 
 /** Size of the lookup cache, in bytes: about 65,000 topics of usual length. */
@@ -14,16 +14,51 @@ const rememberedBytes = 100
 
 const noReaders: readonly Readers[] = []
 
+/** Where a topic remembers its subscribers. Among many topics, each lookup by name misses the CPU's cache. */
+export interface TopicMatch {
+  readonly topic: string
+  readers: readonly Readers[] | undefined
+  /** Of the wildcards, when `readers` was found. */
+  revision: number
+}
+
+/** A longer result is left to the lookup cache, whose size is limited. */
+const maxMatched = 2
+
+type Found = readonly [Set<ClientId>]
+
+interface Subscriber {
+  readonly filters: Set<string>
+  /** Shared by all exact filters that only this client has, which saves memory, and lookups when its messages are grouped. */
+  readonly alone: Found
+}
+
 export class TopicReaders {
   readonly #wildcards = new TopicTree<Readers>()
   /** By filter. Each value has the shape of a result. */
-  readonly #readers = new Map<string, readonly [Set<ClientId>]>()
-  readonly #filters = new Map<ClientId, Set<string>>()
+  readonly #readers = new Map<string, Found>()
+  readonly #subscribers = new Map<ClientId, Subscriber>()
   readonly #found = new Map<string, readonly Readers[]>()
   #foundBytes = 0
+  #wildcardRevision = 0
 
-  /** @param onChanged a client has gained or lost a filter */
-  constructor(private readonly onChanged?: (client: ClientId, filter: string, sign: 1 | -1) => void) {}
+  /**
+   * @param onChanged a client has gained or lost a filter
+   * @param matchOf the object that `matched` may be given for this topic
+   */
+  constructor(
+    private readonly onChanged?: (client: ClientId, filter: string, sign: 1 | -1) => void,
+    private readonly matchOf?: (topic: string) => TopicMatch | undefined,
+  ) {}
+
+  /** As `of`. */
+  matched(match: TopicMatch): readonly Readers[] {
+    if (match.readers !== undefined && match.revision === this.#wildcardRevision) return match.readers
+    const readers = this.of(match.topic)
+    match.readers = readers.length <= maxMatched ? readers : undefined
+    match.revision = this.#wildcardRevision
+    return readers
+  }
 
   /** The subscribers of each matching filter. A client may be in several sets. */
   of(topic: string): readonly Readers[] {
@@ -40,44 +75,57 @@ export class TopicReaders {
   }
 
   filtersOf(client: ClientId): ReadonlySet<string> {
-    return this.#filters.get(client) ?? new Set()
+    return this.#subscribers.get(client)?.filters ?? new Set()
   }
 
   add(client: ClientId, filters: Iterable<string>): void {
     for (const filter of filters) {
-      const own = this.#filters.get(client) ?? this.#filters.set(client, new Set()).get(client)!
-      if (own.has(filter)) continue
-      own.add(filter)
-      if (!this.#readers.has(filter)) this.#set(filter, new Set())
-      this.#readers.get(filter)![0].add(client)
+      const own = this.#subscribers.get(client) ?? this.#open(client)
+      if (own.filters.has(filter)) continue
+      own.filters.add(filter)
+      const [readers] = this.#readers.get(filter) ?? []
+      if (readers === undefined) this.#set(filter, isExactFilter(filter) ? own.alone : [new Set([client])])
+      else if (readers.size === 1) this.#set(filter, [new Set(readers).add(client)])
+      else readers.add(client)
       this.onChanged?.(client, filter, 1)
     }
   }
 
   remove(client: ClientId, filters: Iterable<string>): void {
-    const own = this.#filters.get(client)
+    const own = this.#subscribers.get(client)?.filters
     if (own === undefined) return
     for (const filter of [...filters]) {
       if (!own.delete(filter)) continue
       const [readers] = this.#readers.get(filter)!
-      readers.delete(client)
-      if (readers.size === 0) this.#set(filter, undefined)
+      if (readers.size === 1) this.#set(filter, undefined)
+      else readers.delete(client)
       this.onChanged?.(client, filter, -1)
     }
-    if (own.size === 0) this.#filters.delete(client)
+    if (own.size === 0) this.#subscribers.delete(client)
   }
 
   forget(client: ClientId): void {
     this.remove(client, this.filtersOf(client))
   }
 
-  /** Adds a filter, or removes it. */
-  #set(filter: string, readers: Set<ClientId> | undefined): void {
-    if (readers === undefined) this.#readers.delete(filter)
-    else this.#readers.set(filter, [readers])
-    if (isExactFilter(filter)) return void this.#found.delete(filter)
-    if (readers === undefined) this.#wildcards.delete(filter)
-    else this.#wildcards.set(filter, readers)
+  #open(client: ClientId): Subscriber {
+    const subscriber: Subscriber = { filters: new Set(), alone: [new Set([client])] }
+    this.#subscribers.set(client, subscriber)
+    return subscriber
+  }
+
+  /** Replaces a filter's subscribers, or removes it. */
+  #set(filter: string, found: Found | undefined): void {
+    if (found === undefined) this.#readers.delete(filter)
+    else this.#readers.set(filter, found)
+    if (isExactFilter(filter)) {
+      const match = this.matchOf?.(filter)
+      if (match !== undefined) match.readers = undefined
+      return void this.#found.delete(filter)
+    }
+    this.#wildcardRevision++
+    if (found === undefined) this.#wildcards.delete(filter)
+    else this.#wildcards.set(filter, found[0])
     this.#forgetFound()
   }
 

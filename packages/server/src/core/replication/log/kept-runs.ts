@@ -3,18 +3,22 @@ import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import { isShort, RunPage } from './run-page.js'
 
 const recentRuns = 16
+const pageRuns = 128
+/** Runs so near the oldest are read several times as they leave the log. */
+const leavingEntries = 2_048
 
 export class KeptRuns {
-  /** The first `#dead` slots are dropped runs, not yet reclaimed. */
+  /** The first `#dead` slots are dropped, and not yet reclaimed. A page may begin before its slot. */
   #runs: (LogRun | RunPage | undefined)[] = []
   #firsts: LogIndex[] = []
-  /** Of each slot that `compact` has passed: its run's place, if that is in a page. */
-  #places: number[] = []
-  #page: RunPage | undefined
+  /** `compact` has passed the slots before this. */
+  #compacted = 0
   #dead = 0
   #last: LogIndex
   /** The slot of the last lookup; the next is usually nearby. */
   #near = 0
+  /** The first index of the run that `#runAround` has returned. */
+  #start: LogIndex = 0
 
   /** @param base the index before the first entry */
   constructor(base: LogIndex) {
@@ -36,46 +40,49 @@ export class KeptRuns {
     this.#last += run.count
   }
 
-  /** Moves the short runs up to this index into pages, where they take less memory and are slower to read. */
+  /** Moves short runs up to this index into pages, where they take less memory and are slower to read. */
   compact(upTo: LogIndex): void {
-    for (let slot = this.#places.length; slot < this.#runs.length && this.#lastOf(slot) <= upTo; slot++) {
-      const run = this.#runs[slot] as LogRun | undefined
-      if (run === undefined || !isShort(run)) {
-        this.#places.push(0)
-        continue
+    let to = (this.#compacted = Math.max(this.#compacted, this.#dead))
+    let from = to
+    for (; from + pageRuns <= this.#runs.length && this.#lastOf(from + pageRuns - 1) <= upTo;) {
+      const runs = this.#runs.slice(from, from + pageRuns) as LogRun[]
+      const isWorthIt = runs.reduce((count, run) => count + Number(isShort(run)), 0) >= pageRuns / 8
+      for (const [k, kept] of (isWorthIt ? [new RunPage(this.#firsts[from]!, runs)] : runs).entries()) {
+        this.#runs[to] = kept
+        this.#firsts[to++] = this.#firsts[from + k]!
       }
-      if (this.#page?.hasRoomFor(run) !== true) this.#page = new RunPage()
-      this.#places.push(this.#page.add(run))
-      this.#runs[slot] = this.#page
+      from += pageRuns
     }
+    this.#compacted = to
+    if (to === from) return
+    this.#runs.splice(to, from - to)
+    this.#firsts.splice(to, from - to)
   }
 
   /** `index` must be retained. */
   at(index: LogIndex): LogEntry {
-    const slot = this.#slotOf(index)
-    return this.#runAt(slot).entryAt(index - this.#firsts[slot]!)
+    return this.#runAround(index).entryAt(index - this.#start)
   }
 
   /** The entries from `index` up to `to` or the end of its run. Both indexes must be retained. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
-    const slot = this.#slotOf(index)
-    const run = this.#runAt(slot)
-    const first = this.#firsts[slot]!
+    const run = this.#runAround(index)
+    const first = this.#start
     return run.slice(index - first, Math.min(run.count, to - first + 1))
   }
 
   /** The run that contains `index`, up to that index, which must be retained. */
   runUpTo(index: LogIndex): LogRun {
-    const slot = this.#slotOf(index)
-    return this.#runAt(slot).slice(0, index - this.#firsts[slot]! + 1)
+    const run = this.#runAround(index)
+    return run.slice(Math.max(0, this.#firsts[this.#dead]! - this.#start), index - this.#start + 1)
   }
 
   /** Removes the entries after `end`, and returns their runs, oldest first. */
   truncateTo(end: LogIndex): LogRun[] {
     const removed: LogRun[] = []
     while (this.#last > end) {
-      const run = this.#runAt(this.#runs.length - 1)
-      this.#runs.pop()
+      if (this.#runs.at(-1) instanceof RunPage) this.#unpackLast()
+      const run = this.#runs.pop() as LogRun
       const first = this.#firsts.pop()!
       if (first > end) {
         removed.push(run)
@@ -87,7 +94,7 @@ export class KeptRuns {
       this.#firsts.push(first)
       this.#last = end
     }
-    this.#places.length = Math.min(this.#places.length, this.#runs.length)
+    this.#compacted = Math.min(this.#compacted, this.#runs.length)
     return removed.reverse()
   }
 
@@ -95,28 +102,51 @@ export class KeptRuns {
   dropTo(index: LogIndex): LogRun[] {
     const dropped: LogRun[] = []
     while (!this.isEmpty && this.#firsts[this.#dead]! <= index) {
-      const run = this.#runAt(this.#dead)
+      const kept = this.#runs[this.#dead]!
       const first = this.#firsts[this.#dead]!
-      const count = Math.min(run.count, index - first + 1)
-      dropped.push(run.slice(0, count))
-      if (count < run.count) {
-        this.#runs[this.#dead] = run.slice(count)
-        this.#firsts[this.#dead] = first + count
-      } else this.#runs[this.#dead++] = undefined
+      const run = this.runFrom(first, index)
+      const last = first + run.count - 1
+      dropped.push(run)
+      if (last === this.#lastOf(this.#dead)) this.#runs[this.#dead++] = undefined
+      else {
+        if (kept instanceof RunPage) kept.release(last)
+        else this.#runs[this.#dead] = kept.slice(run.count)
+        this.#firsts[this.#dead] = last + 1
+      }
     }
     // Reclaim rarely: splice moves all remaining elements.
     if (this.#dead > 1024 && this.#dead > this.#runs.length / 2) {
       this.#runs.splice(0, this.#dead)
       this.#firsts.splice(0, this.#dead)
-      this.#places.splice(0, this.#dead)
+      this.#compacted = Math.max(0, this.#compacted - this.#dead)
       this.#dead = 0
     }
     return dropped
   }
 
-  #runAt(slot: number): LogRun {
+  #runAround(index: LogIndex): LogRun {
+    const slot = this.#slotOf(index)
     const kept = this.#runs[slot]!
-    return kept instanceof RunPage ? kept.at(this.#places[slot]!) : kept
+    if (!(kept instanceof RunPage)) {
+      this.#start = this.#firsts[slot]!
+      return kept
+    }
+    const place = kept.placeOf(index)
+    this.#start = kept.firstAt(place)
+    return kept.at(place, index < this.#firsts[this.#dead]! + leavingEntries)
+  }
+
+  /** Replaces the page in the last slot by its runs. */
+  #unpackLast(): void {
+    const first = this.#firsts.at(-1)!
+    const runs: LogRun[] = []
+    for (let index = first; index <= this.#last; index += runs.at(-1)!.count)
+      runs.push(this.runFrom(index, this.#last))
+    this.#runs.pop()
+    this.#firsts.pop()
+    this.#last = first - 1
+    this.#compacted = Math.min(this.#compacted, this.#runs.length)
+    for (const run of runs) this.append(run)
   }
 
   #slotOf(index: LogIndex): number {

@@ -56,9 +56,12 @@ export class OutboundQueue {
     const last = open?.at(-1)
     const isAlike = last?.kind === kind && last.topic === topic && last.retain === retain
     const continues = isAlike && last.lastN + 1 === firstN
-    if (last !== undefined && !continues) this.#close(publisher)
-    if (this.#runs.hasAnyOf(run)) return false
-    if (this.#open.has(publisher)) open!.push(run)
+    if (last !== undefined && !continues) this.#keepAll(open!)
+    const isTaken = this.#runs.hasAnyOf(run)
+    // The order of the keys is that of the runs. A map is slow to shrink and grow again, and one key has no order.
+    if (!continues && (isTaken || this.#open.size > 1)) this.#open.delete(publisher)
+    if (isTaken) return false
+    if (continues) open!.push(run)
     else this.#open.set(publisher, [run])
     this.#openSize += run.count
     this.#openBytes += run.byteLength
@@ -76,6 +79,10 @@ export class OutboundQueue {
   /** Enqueues and returns the parts that are not already queued. */
   add(run: EntryRun): EntryRun[] {
     this.#close(run.publisher)
+    return this.#add(run)
+  }
+
+  #add(run: EntryRun): EntryRun[] {
     const added = this.#runs.add(run)
     for (const part of added) this.journal?.added(part)
     return added
@@ -147,6 +154,10 @@ export class OutboundQueue {
     const open = this.#open.get(publisher)
     if (open === undefined) return
     this.#open.delete(publisher)
+    this.#keepAll(open)
+  }
+
+  #keepAll(open: readonly EntryRun[]): void {
     // A single run is typical when each message has a different topic.
     if (open.length === 1) this.#keep(open[0]!)
     else for (const run of joinedWhereShort(open)) this.#keep(run)
@@ -156,7 +167,7 @@ export class OutboundQueue {
     this.#openSize -= run.count
     this.#openBytes -= run.byteLength
     if (run.kind === 'activity') this.activitiesPublished += run.count
-    for (const part of this.add(run)) this.#published.push(part)
+    for (const part of this.#add(run)) this.#published.push(part)
   }
 }
 

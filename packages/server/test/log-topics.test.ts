@@ -1,0 +1,93 @@
+/** The log's topic index against a plain list of entries, and the subscribers that its topics remember. */
+import { asClientId, filterMatches, type LogEntry, type LogRun } from '@jwp/protocol'
+import test from 'ava'
+import fc from 'fast-check'
+import { sketchKeysOf, type LevelSketch } from '#dist/core/broker/history/level-sketch.js'
+import { LogTopics } from '#dist/core/broker/history/log-topics.js'
+import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
+import { partial } from './support/partial.js'
+
+const runOf = (topic: string, count: number, index: number): LogRun =>
+  partial({ topic, count, byteLength: count, firstTimestamp: index })
+
+/** @returns by index: the topic, or the kind of another entry behind a colon */
+function fill(logTopics: LogTopics, entries: string[], runs: number, seed: number): void {
+  for (let k = seed; k < seed + runs; k++) {
+    const kind = k % 997 === 0 ? 'access' : k % 7 === 0 ? 'session' : undefined
+    const [topic, count] = [`dev/${(k * 31) % 3_001}/up`, 1 + (k % 3)]
+    if (kind === undefined) logTopics.applyActivities(runOf(topic, count, entries.length), entries.length)
+    else logTopics.apply(partial<LogEntry>({ kind }), entries.length)
+    entries.push(...(kind === undefined ? new Array<string>(count).fill(topic) : [`:${kind}`]))
+  }
+}
+
+const sketched = (filter: string) => ({
+  mayMatch: (sketch: LevelSketch) => sketch.mayMatch(sketchKeysOf(filter)),
+})
+
+test('a stream skips up to its next message or an ACL change, also after drops and truncations', (t) => {
+  const share = fc.double({ min: 0, max: 1, noNaN: true })
+  const query = fc.tuple(share, share, fc.nat(3_000))
+  fc.assert(
+    fc.property(share, share, fc.array(query, { minLength: 30 }), (cut, drop, queries) => {
+      const [logTopics, entries] = [new LogTopics(partial({})), ['']]
+      fill(logTopics, entries, 3_000, 1)
+      entries.length = 1 + Math.floor(cut * (entries.length - 1))
+      logTopics.truncateTo(entries.length - 1)
+      fill(logTopics, entries, 3_000, 5_000)
+      const base = Math.floor(drop * (entries.length - 2))
+      logTopics.settle(base)
+      for (const [a, b, device] of queries) {
+        const after = base + Math.floor(a * (entries.length - 2 - base))
+        const upTo = after + 1 + Math.floor(b * (entries.length - 2 - after))
+        const filter = `dev/${device}/#`
+        const next = entries.findIndex(
+          (each, k) => k > after && (each === ':access' || filterMatches(filter, each)),
+        )
+        t.is(
+          logTopics.lastUntaken([after, upTo], sketched(filter), ({ topic }) => filterMatches(filter, topic)),
+          next === -1 ? upTo : Math.min(upTo, next - 1),
+        )
+        for (const index of [after + 1, upTo])
+          if (!entries[index]!.startsWith(':')) t.is(logTopics.at(index)?.topic, entries[index])
+      }
+    }),
+    { numRuns: 20 },
+  )
+})
+
+test('a stream that skips looks at the topics of few pages', (t) => {
+  const logTopics = new LogTopics(partial({}))
+  for (let index = 1; index <= 102_400; index++)
+    logTopics.applyActivities(runOf(`dev/${index}`, 1, index), index)
+  let looked = 0
+  const takes = ({ topic }: { topic: string }): boolean => ++looked > 0 && topic === 'dev/100000'
+  t.is(logTopics.lastUntaken([0, 102_400], sketched('dev/100000'), takes), 99_999)
+  t.true(looked < 10_000, String(looked))
+})
+
+test('the subscribers that a topic remembers are those that a lookup finds, after any change', (t) => {
+  const topics = ['a', 'a/b', 'a/c', 'b']
+  const step = fc.record({
+    does: fc.constantFrom('add', 'add', 'remove', 'forget', 'drop'),
+    client: fc.constantFrom(...[1, 2, 3].map(asClientId)),
+    filter: fc.constantFrom(...topics, 'a/+', 'a/#', '#', '+/b'),
+  })
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+      const logTopics = new LogTopics(partial({}))
+      const readers = new TopicReaders(undefined, (topic) => logTopics.named(topic))
+      let last = 0
+      for (const { does, client, filter } of steps) {
+        if (does === 'drop') logTopics.settle(last)
+        else if (does === 'forget') readers.forget(client)
+        else readers[does](client, [filter])
+        for (const topic of topics) {
+          logTopics.applyActivities(runOf(topic, 1, ++last), last)
+          t.deepEqual(readers.matched(logTopics.at(last)!), readers.of(topic))
+        }
+      }
+    }),
+    { numRuns: 300 },
+  )
+})
