@@ -17,6 +17,7 @@ class Bench extends Ground {
   /** Of the batches of any child. */
   receipt: number | undefined
   readonly liveTraffic = { isRecent: true }
+  wakes = 0
   readonly downlink: Downlink
 
   constructor(options: GroundOptions = {}) {
@@ -26,6 +27,7 @@ class Bench extends Ground {
         ...{ log: this.log, commit: this.commit, role: this.role, links: this.links, options: this.options },
         ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
         ...{ time: this.time, liveTraffic: this.liveTraffic },
+        turnChanges: { noteTraffic: () => this.wakes++ },
         inSync: { awaitAck: (link) => this.owing.push(link) },
         host: {
           tables: {
@@ -144,6 +146,43 @@ test('a child far behind gets some batches per turn; none commits beyond what th
   t.true(bench.downlink.hasMore, 'another turn is wanted at once')
   t.deepEqual(bench.flush(), [{ link: child, log: [9, 10, 9], ack: true }])
   t.false(bench.downlink.hasMore)
+})
+
+function joiningBelowChild() {
+  const bench = new Bench({ limits: { batchEntries: 2 } })
+  bench.becomeChild()
+  bench.write(new Array<string>(1_000).fill('a'))
+  bench.commit.index = 1_000
+  const child = bench.join('child')
+  const flushAll = (): Sent[] => [...bench.flush(), ...(bench.downlink.hasMore ? flushAll() : [])]
+  return { bench, child, flushAll }
+}
+
+test('a child that joins gets a window beyond what its disk has, from any parent', (t) => {
+  const { bench, child, flushAll } = joiningBelowChild()
+  t.true(flushAll().every((sent) => 'ack' in sent && sent.ack))
+  t.is(bench.downlink.sentTo(child), 128)
+  t.deepEqual(flushAll(), [])
+  for (let turns = 1; bench.downlink.sentTo(child) < 1_000; turns++) {
+    const stored = bench.downlink.sentTo(child)
+    bench.downlink.acknowledged(child, stored)
+    t.is(bench.wakes, turns)
+    flushAll()
+    t.is(bench.downlink.sentTo(child), Math.min(1_000, stored + 128))
+  }
+  bench.write(new Array<string>(1_000).fill('a'))
+  bench.commit.index = 2_000
+  t.true(flushAll().every((sent) => 'ack' in sent && !sent.ack))
+  t.is(bench.downlink.sentTo(child), 2_000)
+})
+
+test('a joining child whose disk hangs holds the log for 30 s at most', (t) => {
+  const { bench, child, flushAll } = joiningBelowChild()
+  flushAll()
+  t.is(bench.downlink.nextDeadlineMs(), bench.time.nowMs + 30_000)
+  bench.time.nowMs += 30_000
+  flushAll()
+  t.is(bench.downlink.sentTo(child), 1_000)
 })
 
 test('a batch ends with the entry that makes it too long', (t) => {
@@ -298,6 +337,7 @@ function catchingUp() {
   const child = bench.join('child')
   const sentAfterTurn = (): LogIndex => {
     bench.flush()
+    bench.downlink.acknowledged(child, bench.downlink.sentTo(child))
     return bench.downlink.sentTo(child)
   }
   sentAfterTurn()

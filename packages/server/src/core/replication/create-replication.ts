@@ -285,7 +285,7 @@ export function createReplication(
     foreign,
     owners: {
       unknown: new UnknownPeers({ ...base, joinRequests, merging }),
-      child: new ChildLinks({ ...base, joinRequests, membership, uplink, liveness, childHandover }),
+      child: new ChildLinks({ ...base, joinRequests, membership, uplink, downlink, liveness, childHandover }),
       parent: new ParentLink({
         ...base,
         attachment,

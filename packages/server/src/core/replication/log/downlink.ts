@@ -18,6 +18,7 @@ import { earliest } from '../../base/earliest.js'
 import type { Child } from '../tree/child.js'
 import type { ChildJoined, TreeListener } from '../tree/tree-listener.js'
 import type { BatchReceipts } from './batch-receipts.js'
+import { CatchUpWindow } from './catch-up-window.js'
 import type { InSyncChildren } from './in-sync-children.js'
 import type { LevelGuard } from './level-guard.js'
 import type { LiveTraffic } from './live-traffic.js'
@@ -45,6 +46,8 @@ interface Cursor {
   sentCommit: LogIndex
   /** While it is paced: it gets nothing before this time. */
   nextStepMs: number | undefined
+  /** Until it has been sent the whole log for the first time. */
+  window: CatchUpWindow | undefined
 }
 
 export interface DownlinkNeeds extends TreeParts {
@@ -108,6 +111,7 @@ export class Downlink implements TreeListener, LogFollower {
       hasStaleTail: false,
       sentCommit: 0,
       nextStepMs: undefined,
+      window: new CatchUpWindow(),
     })
   }
 
@@ -115,11 +119,19 @@ export class Downlink implements TreeListener, LogFollower {
     this.#cursors.delete(link)
   }
 
+  /** The child has the log on its disk up to this index. */
+  acknowledged(link: LinkId, index: LogIndex): void {
+    const window = this.#cursors.get(link)?.window
+    if (window?.fullUntilMs !== undefined) this.needs.turnChanges.noteTraffic()
+    window?.acknowledged(index)
+  }
+
   truncateTo(end: LogIndex): void {
     for (const cursor of this.#cursors.values()) {
       if (cursor.sent > end) cursor.hasStaleTail = true
       cursor.sent = Math.min(cursor.sent, end)
       cursor.sentCommit = Math.min(cursor.sentCommit, end)
+      cursor.window &&= new CatchUpWindow()
     }
   }
 
@@ -183,6 +195,12 @@ export class Downlink implements TreeListener, LogFollower {
 
   #flushTo(cursor: Cursor): void {
     const { time, log } = this.needs
+    const fullUntilMs = cursor.window?.fullUntilMs
+    if (fullUntilMs !== undefined && time.nowMs < fullUntilMs) {
+      this.#nextStepMs = earliest(this.#nextStepMs, fullUntilMs)
+      return
+    }
+    if (fullUntilMs !== undefined) cursor.window = undefined
     const isFar = cursor.sent < log.coldEnd || cursor.nextStepMs !== undefined
     if (!isFar || !this.#isLoadLight()) {
       cursor.nextStepMs = undefined
@@ -203,6 +221,8 @@ export class Downlink implements TreeListener, LogFollower {
       if (!levelGuard.lets(cursor.link, runs)) return false
       const from = cursor.sent + 1
       cursor.sent += countOf(runs)
+      if (cursor.sent >= end) cursor.window = undefined
+      cursor.window?.sent(runs, cursor.sent, this.needs.time.nowMs)
       // Capped at what this child was sent: with a partial log, the full index would commit a stale tail.
       const commit = Math.min(committed.index, cursor.sent)
       const cut = cursor.hasStaleTail && runs.length === 0
@@ -211,7 +231,7 @@ export class Downlink implements TreeListener, LogFollower {
       cursor.sentCommit = commit
       if (runs.length > 0 && role.isRoot) inSync.awaitAck(cursor.link)
       const prompt = runs.length > 0 && from <= demand.upTo
-      const ack = role.isRoot
+      const ack = role.isRoot || cursor.window !== undefined
       const everywhere = stable.index
       const held = receipts.take(cursor.link)
       const message: ServerMessageOf<'LOG'> =

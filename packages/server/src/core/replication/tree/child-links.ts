@@ -6,12 +6,14 @@ import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
 import type { Liveness } from './liveness.js'
 import type { Membership } from './membership.js'
+import type { Downlink } from '../log/downlink.js'
 import type { Uplink } from '../log/uplink.js'
 import type { TreeParts } from '../parts.js'
 
 export interface ChildLinksNeeds extends TreeParts {
   readonly membership: Membership
   readonly uplink: Uplink
+  readonly downlink: Pick<Downlink, 'acknowledged'>
   readonly liveness: Pick<Liveness, 'mayBeReplaced'>
   readonly childHandover: Pick<ChildHandover, 'yieldTo'>
   readonly joinRequests: Pick<JoinRequests, 'checkAsked'>
@@ -40,13 +42,14 @@ export class ChildLinks implements LinkOwner {
   /** @returns whether a child may send this message */
   #dispatch(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
-    const { joinRequests, membership, uplink, commit, host } = this.needs
+    const { joinRequests, membership, uplink, downlink, commit, host } = this.needs
     switch (message.type) {
       case 'UP':
         uplink.received(link, message)
         return true
       case 'ACK':
         commit.acknowledged(link, message.index)
+        downlink.acknowledged(link, message.index)
         return true
       case 'REPORT':
         membership.received(link, message)

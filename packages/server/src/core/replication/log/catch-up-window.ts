@@ -1,0 +1,34 @@
+/**
+ * Flow control for a child that joins. It reads its link as fast as the log arrives, and acknowledges only what its disk
+ * has, so without a window a slow disk would fill its memory.
+ */
+import { bytesOf, countOf, type LogIndex, type LogRun } from '@jwp/protocol'
+import { entryOverheadBytes } from './run-size.js'
+
+/** At this much, a server takes its disk for slow, and pauses its publishers. */
+const windowBytes = 8_388_608
+const windowFrames = 64
+/** A disk that hangs must not hold up the log of all servers. Without the window, its server soon gives up. */
+const patienceMs = 30_000
+
+export class CatchUpWindow {
+  /** The unacknowledged frames, oldest first. */
+  #frames: { readonly last: LogIndex; readonly bytes: number; readonly sentMs: number }[] = []
+
+  /** While it is full: when the oldest frame is overdue. */
+  get fullUntilMs(): number | undefined {
+    const frames = this.#frames
+    const isFull =
+      frames.length >= windowFrames || frames.reduce((sum, { bytes }) => sum + bytes, 0) >= windowBytes
+    return isFull ? frames[0]!.sentMs + patienceMs : undefined
+  }
+
+  sent(runs: readonly LogRun[], last: LogIndex, sentMs: number): void {
+    if (runs.length > 0)
+      this.#frames.push({ last, bytes: bytesOf(runs) + entryOverheadBytes * countOf(runs), sentMs })
+  }
+
+  acknowledged(index: LogIndex): void {
+    this.#frames = this.#frames.filter(({ last }) => last > index)
+  }
+}
