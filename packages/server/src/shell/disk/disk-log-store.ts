@@ -4,7 +4,7 @@ import { countOf, MalformedBytes, unpackLog } from '@jwp/protocol'
 import { entryCountOf } from '@jwp/protocol/internal'
 import type { LogStore, StoredBlock } from '@jwp/server/core'
 import type { LogBlocks } from './log-blocks.js'
-import { DamagedData, decodeBlock } from './record.js'
+import { DamagedData, decodeBlock, uncheckedBlock } from './record.js'
 import type { Tables } from './tables.js'
 
 /** Read-ahead of a sequential reader: about 1 MiB. */
@@ -43,8 +43,8 @@ export class DiskLogStore implements LogStore {
     return { first: first - run.count, runs: [run.copy()] }
   }
 
-  /** @throws DamagedData */
-  *scan(): Generator<LogRun> {
+  /** @param isVerified the checksums need no second look. @throws DamagedData */
+  *scan(isVerified = false): Generator<LogRun> {
     // The caller may read other entries meanwhile, which overwrites LMDB's buffer.
     let memory = Buffer.alloc(0)
     const recordAt = (key: LogIndex): Buffer | undefined => {
@@ -54,7 +54,7 @@ export class DiskLogStore implements LogStore {
       return record && memory.subarray(0, record.copy(memory))
     }
     for (let index = this.first; index <= this.last;) {
-      const { runs } = this.#block(index, recordAt)
+      const { runs } = this.#block(index, recordAt, isVerified)
       index += countOf(runs)
       yield* runs
     }
@@ -78,13 +78,13 @@ export class DiskLogStore implements LogStore {
     return record && Buffer.from(record.buffer, record.byteOffset, record.length)
   }
 
-  #block(index: LogIndex, recordAt: (key: LogIndex) => Buffer | undefined): StoredBlock {
+  #block(index: LogIndex, recordAt: (key: LogIndex) => Buffer | undefined, isVerified = false): StoredBlock {
     const [key = Infinity, nextKey = Infinity] = this.#blocks.keysFrom(index, 2)
     const first = Math.max(key, this.first)
     const last = Math.min(nextKey - 1, this.last)
     const runs: LogRun[] = []
     let at = key
-    for (const run of first <= index ? runsIn(recordAt(key), key) : []) {
+    for (const run of first <= index ? runsIn(recordAt(key), key, isVerified) : []) {
       const from = Math.max(0, first - at)
       const to = Math.min(run.count, last - at + 1)
       if (from < to) runs.push(run.slice(from, to))
@@ -124,9 +124,9 @@ export class DiskLogStore implements LogStore {
 const contentOf = (record: Buffer, key: LogIndex): Buffer =>
   decodeBlock(record, `the block of log entries at ${key}`)
 
-function runsIn(record: Buffer | undefined, key: LogIndex): LogRun[] {
+function runsIn(record: Buffer | undefined, key: LogIndex, isVerified: boolean): LogRun[] {
   try {
-    return record === undefined ? [] : unpackLog(contentOf(record, key))
+    return record === undefined ? [] : unpackLog(isVerified ? uncheckedBlock(record) : contentOf(record, key))
   } catch (error) {
     throw error instanceof MalformedBytes ? new DamagedData(error.message) : error
   }

@@ -128,7 +128,8 @@ export class DiskStore {
         return disk.changeNumber
       },
       read: (index, isSparse) => this.#read(index, isSparse),
-      scan: () => disk.scan(),
+      // `open` has just verified the blocks.
+      scan: () => disk.scan(true),
       prefetch: (index) => disk.prefetch(index),
     }
     return restored === undefined ? { log } : { restored, log }

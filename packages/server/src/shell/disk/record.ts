@@ -40,9 +40,11 @@ export function decodeRecord(record: Buffer, what: string): unknown {
   return unpack(decodeBlock(record, what)) as unknown
 }
 
+export const uncheckedBlock = (record: Buffer): Buffer => record.subarray(checksumBytes)
+
 /** @throws DamagedData */
 export function decodeBlock(record: Buffer, what: string): Buffer {
-  const content = record.subarray(checksumBytes)
+  const content = uncheckedBlock(record)
   if (record.length <= checksumBytes || record.readUInt32LE(0) !== crc32(content))
     throw new DamagedData(`${what} does not match its checksum`)
   return content
