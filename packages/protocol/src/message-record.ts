@@ -32,6 +32,8 @@ export interface MessageMeta {
   readonly stamp?: number
   /** With `stamp`: its packet id and a hash of its content, for exactly-once receipt. Absent: it is the will. */
   readonly receipt?: readonly [id: number, hash: number]
+  /** With `receipt`: the client has sent it before, perhaps to a server that is lost. Feature level 5. */
+  readonly resent?: true
   /**
    * With `session`, in place of `stamp`, which older servers would take for a will: the stamp of its connection, and at
    * QoS 1 its packet id and hash if it may be resent. Feature level 5.

@@ -1,8 +1,10 @@
 /** Decides for an adapter whether a session may begin, grow or resume. A `take` method returns why there is no room. */
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
+import { levelFive } from '../common/level-five.js'
 import { onlyReliable, openBacklog } from '../delivery/archived-backlog.js'
 import type { DeliveryParts } from '../delivery/parts.js'
+import { keepResendsMs } from '../persistent/persistent-sessions.js'
 import { formerName, isShared, singledOut, type FormerRow, type WillRow } from '../persistent/rows.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { takeAll } from '../quotas/quota.js'
@@ -32,6 +34,13 @@ export class SessionAdmission {
     const knownMs = Math.floor(Math.max(persistent.sessions.get(key)?.stamp ?? 0, previous) / 1_024)
     // The low digits tell apart servers that take the same millisecond.
     return Math.max(nowMs, knownMs + 1) * 1_024 + random.below(1_024)
+  }
+
+  /** Log time can jump ahead, which must not end the session's records of resent messages early. */
+  keepsResends(key: string): boolean {
+    const { persistent, archive, levelGate } = this.needs
+    const { resendsUntil = 0 } = persistent.sessions.get(key) ?? {}
+    return resendsUntil > archive.ages.olderThan(keepResendsMs) && levelGate.open(levelFive) === undefined
   }
 
   /** Neither resuming a stored session nor beginning a clean one needs room among the stored ones. */

@@ -41,7 +41,7 @@ export interface PersistentSessionsNeeds extends Pick<CommonParts, 'log' | 'plat
 const resendTicks = 10_000 * ticksPerMs
 const maxResends = 8_192
 /** A crashed server may return from its disk with the originals for this long. */
-const keepResendsTicks = 86_400_000 * ticksPerMs
+export const keepResendsMs = 86_400_000
 
 /** Most progress has no exceptions, and each row is kept for as long as its entry. */
 const none: readonly never[] = []
@@ -105,7 +105,7 @@ export class PersistentSessions extends SessionRows {
   /** A message that names its connection is published after another kind of entry, so it begins a run. */
   applyActivities(run: LogRun, index: LogIndex): void {
     if (!hasMeta(run.bytes, run.start)) return
-    const { session, stamp, receipt, origin } = metaOf(run.bodyAt(0), this.needs.platform)
+    const { session, stamp, receipt, origin, resent } = metaOf(run.bodyAt(0), this.needs.platform)
     if (session === undefined) return
     if (origin?.length === 3 && !this.#receiveResendable(index, session, origin, run.firstTimestamp))
       this.voids.add(index)
@@ -113,7 +113,7 @@ export class PersistentSessions extends SessionRows {
     const counts =
       receipt === undefined
         ? this.#takeWill(index, session, stamp, run.publisher)
-        : this.#receive(index, session, stamp, receipt, run.firstTimestamp)
+        : this.#receive(index, session, stamp, receipt, resent === true ? 0 : run.firstTimestamp)
     if (!counts) this.voids.add(index)
   }
 
@@ -201,7 +201,16 @@ export class PersistentSessions extends SessionRows {
   }
 
   #connect(
-    { key, stamp, isClean, will, username, clientId, expiryMs }: OperationOf<'connect'>,
+    {
+      key,
+      stamp,
+      isClean,
+      will,
+      username,
+      clientId,
+      expiryMs,
+      keepsResends: areYoung = false,
+    }: OperationOf<'connect'>,
     { index, entry }: At,
   ): void {
     const before = this.sessions.get(key)
@@ -216,7 +225,8 @@ export class PersistentSessions extends SessionRows {
     if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'f', 'i', 'r')
     const mayBeLate = resumed !== undefined && (wasConnected || resumed.previous !== undefined)
     const resendsUntil = mayBeLate ? entry.timestamp + resendTicks : resumed?.resendsUntil
-    const keepsResends = resendsUntil !== undefined && entry.timestamp < resendsUntil + keepResendsTicks
+    const keepsResends =
+      resendsUntil !== undefined && (areYoung || entry.timestamp < resendsUntil + keepResendsMs * ticksPerMs)
     if (!keepsResends || this.all(key, 'r').length > maxResends) this.deleteAll(index, key, 'r')
     this.set(index, key, ['h'], {
       ...{
@@ -333,7 +343,10 @@ export class PersistentSessions extends SessionRows {
     return !isResent
   }
 
-  /** @returns false for a repeat */
+  /**
+   * @param timestamp 0 for a declared resend, which may come any time after a failover
+   * @returns false for a repeat
+   */
   #receive(
     index: LogIndex,
     key: string,

@@ -135,6 +135,8 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly will?: WillRow | undefined
       /** The root has ended this connection, but it lives. Feature level 5. */
       readonly isAgain?: boolean | undefined
+      /** The records of resent messages are younger than log time may say. Feature level 5. */
+      readonly keepsResends?: boolean | undefined
     } & Pick<SessionRow, 'clientId' | 'expiryMs' | 'username'>)
   | ({
       readonly does: 'subscribe'
@@ -206,7 +208,13 @@ export const willRowShape: Check<WillRow> = record({
 })
 
 const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
-  connect: record({ ...identity, isClean: flag, isAgain: maybe(flag), will: maybe(willRowShape) }),
+  connect: record({
+    ...identity,
+    isClean: flag,
+    isAgain: maybe(flag),
+    keepsResends: maybe(flag),
+    will: maybe(willRowShape),
+  }),
   subscribe: record({ ...options, filter: topic, at: logPositionShape, keepsFormer: maybe(flag) }),
   unsubscribe: record({ filter: topic, at: maybe(logPositionShape) }),
   release: record({ id: count }),

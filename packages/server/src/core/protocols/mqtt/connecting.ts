@@ -120,6 +120,7 @@ export class Connecting implements Holder {
       stamp,
       isClean,
       will: this.will,
+      ...(!isClean && admission.keepsResends(key) && { keepsResends: true }),
       ...identity,
     })
     return undefined

@@ -46,7 +46,7 @@ export type ClientPacket =
   | Connect
   | Acknowledgement
   /** `id` is 0 at QoS 0. */
-  | ({ readonly type: 'publish'; readonly id: number } & ApplicationMessage)
+  | ({ readonly type: 'publish'; readonly id: number; readonly dup?: boolean } & ApplicationMessage)
   | {
       readonly type: 'subscribe'
       readonly id: number

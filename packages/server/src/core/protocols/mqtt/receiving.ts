@@ -137,12 +137,16 @@ export class Receiving {
 
   /** Names the connection where a merge could bring the message after those of the client's next one. */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
-    const { isolation, levelGate, time } = this.needs
+    const { isolation, levelGate, persistent, time } = this.needs
     const { key: session, stamp, isPersistent } = this.holder
     const { id, qos, retain } = packet
     if (qos === 2 && this.#isLogged(id)) {
       if (retain) levelGate.open(levelFive)
-      return { session, stamp, receipt: [id, hashOf(packet)] }
+      const isResent =
+        packet.dup === true &&
+        persistent.sessions.get(session)?.resendsUntil !== undefined &&
+        levelGate.open(levelFive) === undefined
+      return { session, stamp, receipt: [id, hashOf(packet)], ...(isResent && { resent: true }) }
     }
     const isResendable =
       qos === 1 && isPersistent && (retain || time.nowMs < this.#resendsUntilMs || isolation.isSuspected)

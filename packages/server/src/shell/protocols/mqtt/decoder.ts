@@ -153,7 +153,7 @@ export class Decoder {
     const { numbers, forwarded: properties } = this.#properties(reader, allowed.publish)
     const topic = topicFrom(this.#resolve(name, numbers.get(p.topicAlias)))
     const expirySeconds = numbers.get(p.messageExpiry)
-    return {
+    const packet = {
       type: 'publish',
       id,
       topic,
@@ -162,7 +162,8 @@ export class Decoder {
       retain: (flags & 1) === 1,
       properties,
       expirySeconds,
-    }
+    } as const
+    return flags >= 8 && qos === 2 ? { ...packet, dup: true } : packet
   }
 
   #resolve(name: string, alias: number | undefined): string {

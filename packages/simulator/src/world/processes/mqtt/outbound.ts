@@ -33,7 +33,7 @@ export class Outbound {
   }
 
   resend(): void {
-    for (const [id, message] of this.inFlight) this.#transmit(id, message)
+    for (const [id, message] of this.inFlight) this.#transmit(id, message, true)
   }
 
   /** @returns false if the packet does not fit the state of its id */
@@ -47,8 +47,8 @@ export class Outbound {
     return true
   }
 
-  #transmit(id: number, { text, topic, qos, isAcknowledged }: Published): void {
+  #transmit(id: number, { text, topic, qos, isAcknowledged }: Published, dup = false): void {
     if (isAcknowledged) this.send({ type: 'pubrel', id })
-    else this.send({ type: 'publish', id, topic, qos, retain: this.retains, payload: this.encode(text) })
+    else this.send({ type: 'publish', id, dup, topic, qos, retain: this.retains, payload: this.encode(text) })
   }
 }
