@@ -15,6 +15,7 @@
  */
 import { countAt, MalformedBytes, tooFewBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
+import { codesOfLength } from './char-codes.js'
 import { entryKinds, noPublisher } from './entry.js'
 import { EntryRun, LogRun, placesContinue } from './entry-run.js'
 import type { Epoch, PublisherId } from './ids.js'
@@ -286,7 +287,7 @@ function nameAt(view: DataView, from: number, characters: number, width: number)
   place &= 0xff
   const known = lately[place]
   if (known?.length === characters && isAt(known, view, from, width)) return known
-  const codes = new Array<number>(characters)
+  const codes = codesOfLength(characters)
   for (let k = 0; k < characters; k++)
     codes[k] = width === 1 ? view.getUint8(from + k) : view.getUint16(from + 2 * k, true)
   const name = String.fromCharCode.apply(undefined, codes)

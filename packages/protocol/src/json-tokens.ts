@@ -3,6 +3,8 @@
  * Exactly what JSON.parse takes, but that bytes from 0x80 on are not looked into: whether they are UTF-8 is the caller's
  * question.
  */
+import { codesOfLength } from './char-codes.js'
+
 export const failed = -1
 
 export const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a]
@@ -102,7 +104,7 @@ export function plainText(bytes: Uint8Array, from: number, to: number): string {
   // Appending would make a string for each character.
   let text = ''
   for (let at = from; at < to; at += 1_024) {
-    const codes = new Array<number>(Math.min(1_024, to - at))
+    const codes = codesOfLength(Math.min(1_024, to - at))
     for (let k = 0; k < codes.length; k++) codes[k] = bytes[at + k]!
     text += String.fromCharCode.apply(undefined, codes)
   }

@@ -37,9 +37,8 @@ export class RunTable {
   /** Keeps what is not here yet, and returns that. */
   add(run: EntryRun): EntryRun[] {
     const runs = this.#byPublisher.get(run.publisher)
-    let added = [run]
     if (runs === undefined) this.#byPublisher.set(run.publisher, new PublisherRuns(run))
-    else added = runs.add(run)
+    const added = runs?.add(run) ?? [run]
     for (const part of added) {
       this.#size += part.count
       this.#bytes += part.byteLength

@@ -254,9 +254,13 @@ export class Archiver implements LogProjection {
   ): LooseChunk | undefined {
     const last = slices.at(-1)!
     const span: Span = { first: slices[0]!.index, index: lastOf(last), timestamp: last.run.lastTimestamp }
-    const reliable = rules.reliableOf(slices)
-    const [all, some] = [amountOf(slices), amountOf(reliable)]
+    const all = amountOf(slices)
     const keeps = rules.keeps(topic, span, newer)
+    // Counting reads every message, and of those that go, only a waiting session needs the number.
+    const some =
+      keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
+        ? { count: all.count, index: rules.lastReliableOf(slices) }
+        : amountOf(rules.reliableOf(slices))
     const kept = keeps === 'some' ? rules.wantedOf(topic, span, slices) : keeps === 'all' ? slices : []
     const cause = kept.length === 0 ? undefined : whyNot(topic, some.count > 0)
     if (keeps === 'none' || cause !== undefined) {

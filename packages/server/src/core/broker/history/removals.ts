@@ -118,7 +118,7 @@ export class Removals {
       if (topic === undefined || archive.topics.all.has(topic) || hasRoom(topic) || rules.names(topic))
         rest.push(slice)
       else {
-        const reliableIndex = rules.lastReliableOf(slice)
+        const reliableIndex = rules.lastReliableOf([slice])
         losses.push({ low: topic, high: topic, index: lastOf(slice), timestamp, reliableIndex })
       }
     }

@@ -167,8 +167,11 @@ export class Rules {
   }
 
   /** The index of the last such message; 0: none. */
-  lastReliableOf({ run, index }: Slice): LogIndex {
-    for (let k = run.count - 1; k >= 0; k--) if (this.#isReliable(run, k)) return index + k
+  lastReliableOf(slices: readonly Slice[]): LogIndex {
+    for (let at = slices.length - 1; at >= 0; at--) {
+      const { run, index } = slices[at]!
+      for (let k = run.count - 1; k >= 0; k--) if (this.#isReliable(run, k)) return index + k
+    }
     return 0
   }
 
