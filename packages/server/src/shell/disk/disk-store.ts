@@ -85,7 +85,8 @@ export class DiskStore {
     const folder = new DataFolder(path)
     let tables: Tables | undefined
     try {
-      await check(path)
+      // The library loads while this process would only wait.
+      await Promise.all([check(path), import('lmdb')])
       const { format: version, owner } = await identify(path)
       if (version !== undefined && version !== 1 && !isReadable(version))
         throw new CannotStart(

@@ -21,6 +21,7 @@ import { bodyOf, defined } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 import {
   formerName,
+  isSameRow,
   isShared,
   operationsShape,
   singledOut,
@@ -28,6 +29,7 @@ import {
   type OperationOf,
   type PendingFilter,
   type SessionRow,
+  type SubscriptionRow,
 } from './rows.js'
 import { SessionRows } from './session-rows.js'
 import type { CommonParts } from '../common/parts.js'
@@ -56,6 +58,7 @@ export class PersistentSessions extends SessionRows {
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
+  #lastRow: SubscriptionRow | undefined
   /** Called when a session changes hands or ends; without a key after a snapshot. */
   onChanged: (key?: string) => void = () => undefined
   /** Called when the root ends a connection of a server that is gone. */
@@ -170,8 +173,10 @@ export class PersistentSessions extends SessionRows {
         const { filter, qos, noLocal, retainAsPublished, identifier } = operation
         if (isHolder && operation.keepsFormer === true) this.#keepFormer(index, key, filter, operation.at)
         const after = this.get(key, 's', filter)?.after ?? commonIndex(this.needs.log, operation.at, index)
-        if (isHolder)
-          this.set(index, key, ['s', filter], defined({ qos, noLocal, retainAsPublished, identifier, after }))
+        const options = { qos, noLocal, retainAsPublished, identifier, after }
+        // The filters of one request mostly share a row.
+        if (!isSameRow(this.#lastRow, options)) this.#lastRow = defined(options)
+        if (isHolder) this.set(index, key, ['s', filter], this.#lastRow)
         return
       }
       case 'unsubscribe':

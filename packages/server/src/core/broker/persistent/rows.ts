@@ -61,6 +61,13 @@ export interface SubscriptionRow extends SubscriptionOptions {
   readonly after: LogIndex
 }
 
+export const isSameRow = (a: SubscriptionRow | undefined, b: SubscriptionRow): boolean =>
+  a?.after === b.after &&
+  a.qos === b.qos &&
+  a.identifier === b.identifier &&
+  a.noLocal === b.noLocal &&
+  a.retainAsPublished === b.retainAsPublished
+
 /** A subscription that was replaced or ended before its messages had been delivered. Feature level 5. */
 export interface FormerRow extends SubscriptionRow {
   readonly filter: string

@@ -162,7 +162,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     [part, suffix = '']: readonly [Part, (string | number)?],
     row: Parts[Part] | undefined,
   ): void {
-    if (row !== this.get(key, part, suffix)) this.put(index, `${key}/${part}${suffix}`, row)
+    // Joined, it is one string in memory instead of its parts and their copy.
+    if (row !== this.get(key, part, suffix)) this.put(index, [key, '/', part, suffix].join(''), row)
   }
 
   protected deleteAll(index: LogIndex, key: string, ...parts: (keyof Parts)[]): void {

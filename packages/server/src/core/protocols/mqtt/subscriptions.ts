@@ -3,7 +3,12 @@
  * subscriptions of the time when it was published. So one that is replaced or ended stays until its backlog is delivered.
  */
 import { isExactFilter, type LogIndex } from '@jwp/protocol'
-import type { FormerRow, SubscriptionOptions, SubscriptionRow } from '../../broker/services.js'
+import {
+  isSameRow,
+  type FormerRow,
+  type SubscriptionOptions,
+  type SubscriptionRow,
+} from '../../broker/services.js'
 import { TopicTree } from '../../broker/common/topic-tree.js'
 import type { Stored } from './messages.js'
 import type { QoS } from './packets.js'
@@ -39,6 +44,7 @@ export class Subscriptions {
   /** No former subscription ends before this index. */
   #firstUntil = Infinity
   #last: { readonly topic: string; readonly rows: readonly Row[] } | undefined
+  #lastRow: SubscriptionRow | undefined
   /** How many are special. A filter with former subscriptions counts as one. */
   special = 0
   noLocal = 0
@@ -46,7 +52,9 @@ export class Subscriptions {
   newest = 0
 
   /** Undefined deletes. */
-  set(filter: string, row: SubscriptionRow | undefined): void {
+  set(filter: string, given: SubscriptionRow | undefined): void {
+    // The filters of one request mostly share a row.
+    const row = given && (isSameRow(this.#lastRow, given) ? this.#lastRow : (this.#lastRow = given))
     this.#count(this.all.get(filter), -1)
     this.#count(row, 1)
     this.#last = undefined
