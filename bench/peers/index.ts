@@ -17,7 +17,7 @@ const nodeMajor = 24
 export const peersUsage = `npm run bench -- [peers] [options]                 JWP beside what is installed, with ratios
   --rows w1,w2      some rows (default: all; --list shows them)
   --systems jwp     some systems (default: all that are installed)
-  --page            the rows of docs/reference/benchmarks.md; rewrites its table and plot (about 45 minutes)
+  --page            the rows of docs/reference/benchmarks.md; rewrites its table and plot (about an hour); with --rows, only those
   --runs N          interleaved rounds over all rows and systems (default: 3)
   --warm-up S       seconds of load before a cell measures (default: ${defaultWarmUpSeconds})
   --seconds S       how long each cell measures (default: what its row takes)
@@ -157,9 +157,9 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
   if (!isMeasurable()) throw new Error('peers are measured on Linux: /proc tells who uses the machine')
   const runs = numberFrom('--runs', values.runs)
   if (!Number.isSafeInteger(runs) || runs < 1) throw new Error('--runs is a whole number from 1 on')
-  if (values.page) checkPage(values.rows ?? values.systems)
+  if (values.page) checkPage(values.systems)
   return {
-    rows: values.page ? pageRows : chosenRows(values.rows, values.systems),
+    rows: values.page ? chosenPageRows(values.rows) : chosenRows(values.rows, values.systems),
     isPage: values.page,
     runs,
     warmUpSeconds: numberFrom('--warm-up', values['warm-up']),
@@ -170,9 +170,17 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
   }
 }
 
+function chosenPageRows(ids: string | undefined): readonly Row[] {
+  return (ids?.split(',') ?? pageRows.map(({ id }) => id)).map((id) => {
+    const row = pageRows.find((each) => each.id === id)
+    if (row === undefined) throw new Error(`the page has no such row: ${id}`)
+    return row
+  })
+}
+
 /** Before anything is measured. */
 function checkPage(choice: string | undefined): void {
-  if (choice !== undefined) throw new Error('--page has its own rows and systems')
+  if (choice !== undefined) throw new Error('--page has its own systems')
   if (Number.parseInt(process.versions.node, 10) < nodeMajor)
     throw new Error(`--page needs Node ${nodeMajor} or later`)
   for (const row of pageRows)

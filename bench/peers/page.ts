@@ -26,10 +26,20 @@ const comparisons: readonly Comparison[] = [
   ['ingest', 'messagesPerSecond', 'jwp', 'nats', 'Ingest, messages/s'],
   ['ingest', 'messagesPerSecond', 'jwp-data', 'nats-jetstream', 'Ingest on disk, messages/s'],
   ['topic-many', 'cpuPerMillionDeliveries', 'jwp', 'nats', 'Many topics, CPU µs per delivery'],
+  ['topic-many', 'deliveriesPerSecond', 'jwp', 'nats', 'Many topics, deliveries/s'],
   ['work-queue', 'jobsPerSecond', 'jwp-data', 'nats-jetstream', 'Work queue, jobs/s'],
   ['mqtt-fan-out', 'deliveriesPerSecond', 'jwp-mqtt', 'mosquitto', 'MQTT fan-out, deliveries/s'],
   ['mqtt-fan-out', 'deliveriesPerSecond', 'jwp-mqtt', 'aedes', 'MQTT fan-out, deliveries/s'],
   ['mqtt-qos1', 'messagesPerSecond', 'jwp-mqtt-qos1', 'mosquitto-qos1', 'MQTT QoS 1, messages/s'],
+  ['fleet', 'messagesPerSecond', 'jwp-fleet', 'mosquitto-fleet', 'MQTT fleet on disk, messages/s'],
+  ['mqtt-filters', 'kbPerSubscription', 'jwp-fleet', 'mosquitto-fleet', 'MQTT subscriptions, kB each'],
+  [
+    'mqtt-filters-persistent',
+    'kbPerSubscription',
+    'jwp-fleet',
+    'mosquitto-fleet',
+    'Persistent ones, kB each',
+  ],
   ['mqtt-idle', 'kbPerClient', 'jwp-mqtt', 'mosquitto', 'Idle MQTT clients, kB each'],
 ]
 
@@ -39,6 +49,7 @@ const peerNames: Readonly<Record<string, string>> = {
   'ref-node-ordered': 'baseline',
   mosquitto: 'Mosquitto',
   'mosquitto-qos1': 'Mosquitto',
+  'mosquitto-fleet': 'Mosquitto',
   aedes: 'Aedes',
 }
 
@@ -52,33 +63,56 @@ export const pageRows: readonly Row[] = rows
   }))
   .filter(({ systems }) => systems.length > 0)
 
-/** @throws Error if a figure is missing, or a system has lost messages; nothing is written then */
+/**
+ * Rows without a result keep their lines.
+ * @throws Error if a figure is missing, or a system has lost messages; nothing is written then
+ */
 export function writePage(results: readonly RowResult[], method: string): void {
-  const lines = comparisons.map(([id, figure, system, peer, title]) => {
-    const of = (name: string, column = figure): Spread => spreadIn(results, id, name, column)
-    const [ratio, peerName] = [of(`${system} ÷ ${peer}`), peerNames[peer]!]
-    const isRate = figure.endsWith('PerSecond')
-    const isLoss = isRate ? ratio.median < 1 : ratio.median > 1
-    const cells = [
-      `${title} (\`${id}\`)`,
-      rounded(of(system).median),
-      `${peerName} ${rounded(of(peer).median)}`,
-      `${rounded(ratio.median)} (${rounded(ratio.min)}–${rounded(ratio.max)})`,
-      isLoss ? peerName : 'JWP',
-      [system, peer].map((name) => Math.round(of(name, 'residentMb').median)).join(' / '),
-    ]
-    const factors = [ratio.min, ratio.median, ratio.max].map((value) => (isRate ? value : 1 / value))
-    return { text: `| ${cells.join(' | ')} |`, bar: { title: `${title}, beside ${peerName}`, factors } }
+  const page = readFileSync(pageFile, 'utf8')
+  const lines = comparisons.map((comparison) => {
+    const [id, figure, , peer, title] = comparison
+    const isMeasured = results.some(({ row }) => row.id === id)
+    const text = isMeasured ? lineOf(results, comparison) : lineIn(page, comparison)
+    const [median = NaN, min = NaN, max = NaN] = text
+      .split(' | ')[3]!
+      .match(/[\d.]+/g)!
+      .map(Number)
+    const factors = [min, median, max].map((value) => (isRate(figure) ? value : 1 / value))
+    return { text, bar: { title: `${title}, beside ${peerNames[peer]!}`, factors } }
   })
   const table = [
     '| Workload | JWP | Peer | JWP ÷ peer | Better | RSS MB, JWP / peer |',
     '|---|---|---|---|---|---|',
     ...lines.map(({ text }) => text),
   ]
-  const page = readFileSync(pageFile, 'utf8')
   if (!generated.test(page)) throw new Error('the benchmark page has no table to replace')
   writeFileSync(pageFile, page.replace(generated, `${table.join('\n')}\n\nMeasured with ${method}.`))
   writeFileSync(plotFile, drawPlot(lines.map(({ bar }) => bar)))
+}
+
+const isRate = (figure: string): boolean => figure.endsWith('PerSecond')
+
+function lineOf(results: readonly RowResult[], [id, figure, system, peer, title]: Comparison): string {
+  const of = (name: string, column = figure): Spread => spreadIn(results, id, name, column)
+  const [ratio, peerName] = [of(`${system} ÷ ${peer}`), peerNames[peer]!]
+  const isLoss = isRate(figure) ? ratio.median < 1 : ratio.median > 1
+  const cells = [
+    `${title} (\`${id}\`)`,
+    rounded(of(system).median),
+    `${peerName} ${rounded(of(peer).median)}`,
+    `${rounded(ratio.median)} (${rounded(ratio.min)}–${rounded(ratio.max)})`,
+    isLoss ? peerName : 'JWP',
+    [system, peer].map((name) => Math.round(of(name, 'residentMb').median)).join(' / '),
+  ]
+  return `| ${cells.join(' | ')} |`
+}
+
+function lineIn(page: string, [id, , , peer, title]: Comparison): string {
+  const line = page
+    .split('\n')
+    .find((each) => each.startsWith(`| ${title} (\`${id}\`) |`) && each.includes(`| ${peerNames[peer]!} `))
+  if (line === undefined) throw new Error(`the benchmark page has no figures of ${id} yet`)
+  return line
 }
 
 function spreadIn(results: readonly RowResult[], id: string, name: string, figure: string): Spread {
