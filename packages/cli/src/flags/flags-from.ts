@@ -44,7 +44,7 @@ function fileOption({ needs, group, ownOnly, ...option }: Option, flag: string):
     flag,
     kind: text('<file>'),
     otherwise: 'none',
-    help: `Read ${flagName(option)} from the first line of this file, which only its owner may read`,
+    help: `Read ${flagName(option)} from the first line of this file, of mode 0640 or stricter`,
     ...(needs && { needs }),
     ...(group && { group }),
     ...(ownOnly && { ownOnly }),
