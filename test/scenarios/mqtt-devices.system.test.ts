@@ -60,13 +60,9 @@ test.serial(
     )
     t.is(await device.publish('s/new', 'a', { retain: true, qos: 2 }), 0)
     t.is(await filler.publish('s/old', long, { retain: true }), 0x97)
-    // The id is free again, so the same message under it is a new one.
-    for (let k = 0; k < 2; k++) {
-      filler.send(filler.publishPacket('s/twice', long, { retain: true, qos: 2, messageId: 7 }))
-      t.is((await filler.take('pubrec')).reasonCode, 0x97)
-    }
+    t.is(await filler.publish('s/once', long, { retain: true, qos: 2 }), 0)
     device.socket.destroy()
-    for (const topic of ['s/new', 's/old', 's/twice', 's/twice', 's/lamp'])
+    for (const topic of ['s/new', 's/old', 's/once', 's/lamp'])
       t.like(await live.take('publish'), { topic, retain: false })
     t.deepEqual(await retainedAt(t, a, 's/#'), [])
 
@@ -82,7 +78,7 @@ test.serial(
       'the value in flight is cleared',
       async () => (await retainedAt(t, a, 's/#')).length === 0,
     )
-    t.like(await network.metrics('a'), { jwp_mqtt_unretained_total: 7, jwp_mqtt_dropped_total: 0 })
+    t.like(await network.metrics('a'), { jwp_mqtt_unretained_total: 6, jwp_mqtt_dropped_total: 0 })
     await logs(a, /delivered but did not retain a message of the MQTT client.*--retained-bytes/)
   },
 )

@@ -233,6 +233,16 @@ test('a QoS 2 resend that the retained store has no room for leaves a newer valu
   t.deepEqual(connect(s, { clientId: 'reader' }, subscribe(1)).send(), ['new q1 retained'])
 })
 
+test('a QoS 2 message that is too large to retain is delivered once, although its PUBREC is lost', (t) => {
+  const { s } = scene({ retainedBytes: 1_000 })
+  const reader = connect(s, { clientId: 'reader' }, subscribe(2))
+  const message = publish('large'.padEnd(5_000), 2, retain)
+  connect(s, {}, message).close()
+  const pubrec = connect(s, {}, { ...message, dup: true } as Packet).all.at(-1)!
+  t.deepEqual([pubrec.type, 'reason' in pubrec], ['pubrec', false])
+  t.deepEqual(reader.send(), ['large q2'])
+})
+
 test('a $SYS subscriber with a full socket gets only the latest values afterwards', (t) => {
   const s = new HistoryCore()
   const topic = '$SYS/broker/uptime'

@@ -105,14 +105,9 @@ export class Receiving {
       return pending
     }
     this.published = pending
-    if (unretained !== undefined && qos > 0 && this.version === 5) {
-      // A negative PUBREC ends the exchange, so no PUBREL will free the id.
-      const { key, stamp } = this.holder
-      const last =
-        qos === 2 && this.#isLogged(id)
-          ? this.needs.sessionOperations.add({ does: 'release', key, stamp, id })
-          : pending
-      this.replies.push([{ type, id, reason: unretained.reason }, last])
+    // Not at QoS 2: a negative PUBREC frees the id, so that a resend of the delivered message would repeat it.
+    if (unretained !== undefined && qos === 1 && this.version === 5) {
+      this.replies.push([{ type, id, reason: unretained.reason }, pending])
       return unretained
     }
     if (qos === 2) this.#open.add(id)
