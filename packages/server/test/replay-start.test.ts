@@ -1,7 +1,7 @@
 /** Where a replay begins when the log does not reach back so far. */
 import test from 'ava'
 import { timestampAtUnixMs } from '@jwp/protocol'
-import { beginningOf } from '#dist/core/broker/delivery/replay-start.js'
+import { beginningOf, isAskingFor } from '#dist/core/broker/delivery/replay-start.js'
 import { emptyHistory } from './support/empty-history.js'
 import { platform } from './support/make-core.js'
 
@@ -9,7 +9,13 @@ const droppedUntilMs = Date.parse('2026-12-22T21:00:00Z')
 const log = { base: 10 }
 const { history, losses, openReader } = emptyHistory(log)
 Object.assign(history, { indexBefore: () => 10, newestExpired: () => 0 })
-Object.assign(losses, { goneUpTo: () => timestampAtUnixMs(droppedUntilMs), endsWithPolicies: () => false })
+const gone = timestampAtUnixMs(droppedUntilMs)
+const copy = { isUnderWay: false }
+Object.assign(losses, {
+  goneUpTo: () => gone,
+  endsWithPolicies: () => false,
+  isAwaited: (after: number) => copy.isUnderWay && after < gone,
+})
 /** Ten entries were there; none is kept. */
 const needs = { platform, log, openReader } as unknown as Parameters<typeof beginningOf>[0]
 const answerTo = (time: number) =>
@@ -23,4 +29,17 @@ test('a start time before the oldest stored message reports how far messages wer
 
 test('a start time after the dropped messages reports no gap', (t) => {
   t.deepEqual(answerTo(droppedUntilMs + 1_000), {})
+})
+
+test('a replay waits for the copy of its range, and does not call a long one a loss', (t) => {
+  const waits = (time: number) => isAskingFor(needs, { time }, { filters: ['a'], broadcasts: false })
+  t.false(waits(0))
+  copy.isUnderWay = true
+  const during = [waits(0), waits(droppedUntilMs + 1_000), answerTo(0).info]
+  copy.isUnderWay = false
+  t.deepEqual(during, [
+    true,
+    false,
+    'messages up to 2026-12-22T21:00:00.000Z are still being copied to this server, and some may be past retention',
+  ])
 })

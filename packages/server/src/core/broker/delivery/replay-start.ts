@@ -41,9 +41,8 @@ export function beginningOf(
     epoch === undefined || index === undefined ? undefined : beginningAfter(needs, epoch, index, end, wanted)
   if ('last' in from) return { last: from.last, ...(atPosition ?? { answer: {} }) }
   if (!('time' in from)) return atPosition!
-  const cursor = from.cursor === undefined ? undefined : parseCursor(from.cursor)
-  const since = cursor === undefined ? timestampAtUnixMs(from.time) : cursor.timestamp + 1
-  const atTime = beginningAt(needs, since, end, wanted, cursor?.goneUpTo)
+  const { since, knownGoneUpTo } = timeOf(from)
+  const atTime = beginningAt(needs, since, end, wanted, knownGoneUpTo)
   if (atPosition === undefined) return { ...atTime, policiesUpTo: Infinity }
   const policiesUpTo = atPosition.after
   // Within the archive, a time resolves only to the start of its batch.
@@ -53,14 +52,23 @@ export function beginningOf(
 }
 
 /** Whether other servers are being asked for messages of this replay, which its confirmation would report as missed. */
-export function isAskingFor(
-  needs: ReplayStartNeeds,
-  { epoch, index }: ReplayStart,
-  wanted: Filters,
-): boolean {
+export function isAskingFor(needs: ReplayStartNeeds, from: ReplayStart, wanted: Filters): boolean {
   const { log, openReader } = needs
+  const { epoch, index } = from
   const start = epoch === undefined || index === undefined ? log.base : (log.lastOf(epoch, index) ?? 0)
-  return start < log.base && openReader({ ...wanted, start, end: log.base }).lossesAre === 'asked'
+  const reader = openReader({ ...wanted, start, end: log.base })
+  if ('time' in from && reader.isAwaited(timeOf(from).since - 1, Infinity)) return true
+  return start < log.base && reader.lossesAre === 'asked'
+}
+
+function timeOf(from: Extract<ReplayStart, { time: number }>): {
+  since: Timestamp
+  knownGoneUpTo?: Timestamp
+} {
+  const cursor = from.cursor === undefined ? undefined : parseCursor(from.cursor)
+  return cursor === undefined
+    ? { since: timestampAtUnixMs(from.time) }
+    : { since: cursor.timestamp + 1, knownGoneUpTo: cursor.goneUpTo }
 }
 
 interface BeginningAt extends ReplayBeginning {
@@ -103,7 +111,10 @@ function beginningAt(
   const after = reader.position
   const isInLog = after > log.base || log.base === 0
   const gone = Math.max(isInLog ? 0 : reader.goneUpTo, reader.expiredUpTo)
-  const info = `messages up to ${platform.isoTime(unixMsOfTimestamp(gone))} are past retention`
+  const state = reader.isAwaited(since - 1, Infinity)
+    ? 'are still being copied to this server, and some may be past retention'
+    : 'are past retention'
+  const info = `messages up to ${platform.isoTime(unixMsOfTimestamp(gone))} ${state}`
   const isCut =
     knownGoneUpTo === undefined
       ? gone >= since && gone > 0 && !reader.endsWithPolicies(since - 1)
