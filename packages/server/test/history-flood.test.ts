@@ -1,25 +1,31 @@
 /** A flood of distinct topics costs other backlogs nothing, and hides no real loss. */
 import test from 'ava'
+import fc from 'fast-check'
+import { filterMatches, type SessionRule } from '@jwp/protocol'
 import { MemoryHistoryStore } from '@jwp/server/core'
 import { Archive } from '#dist/core/broker/history/archive.js'
 import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
+import { LostTopics, mayReadIn } from '#dist/core/broker/history/lost-topics.js'
 import { LoneCore } from './support/lone-core.js'
 import { partial } from './support/partial.js'
 
 const numbers = (count: number) => [...Array(count).keys()]
 
+type RulesOf = (username: string) => SessionRule[]
+
 /** The store puts the history on a disk, where the heap limits its topics. In memory, its capacity does. */
-function server(store?: MemoryHistoryStore) {
+function server(store?: MemoryHistoryStore, access: 'open' | 'closed' = 'open', rulesOf: RulesOf = () => []) {
   const core = new LoneCore(
     {
       outsideAccounts: true,
-      limits: { retentionBytes: 20_000, quotaMemoryBytes: 10_000_000 },
+      limits: { retentionBytes: 20_000, quotaMemoryBytes: 10_000_000, access },
       timing: { clientSilenceMs: 86_400_000 },
       ...(store && { disk: { history: store } }),
     },
     (effect) => {
       if (effect.type === 'ask-accounts') {
-        const answer = { ok: true, username: effect.question.token!, rules: [], validMs: 3_600_000 } as const
+        const username = effect.question.token!
+        const answer = { ok: true, username, rules: rulesOf(username), validMs: 3_600_000 } as const
         return [{ type: 'accounts-answered', job: effect.job, answer }]
       }
       if (effect.type !== 'store-history') return []
@@ -27,7 +33,7 @@ function server(store?: MemoryHistoryStore) {
       return [{ type: 'history-stored' }]
     },
   )
-  const say = core.connect()
+  const say = core.connect({ username: 'writer', token: 'writer' })
   const publish = (topics: readonly string[]): void => {
     for (let k = 0; k < topics.length; k += 500) {
       say(...topics.slice(k, k + 500).map((topic) => ({ command: 'ACTIVITY_MESSAGE', topic, activity: {} })))
@@ -78,6 +84,46 @@ for (const medium of ['memory', 'disk'])
       t.deepEqual(backlogOf('reader'), { messages: 1, hasGap: false })
       if (filter !== undefined) t.true(backlogOf('greedy').hasGap)
     })
+
+for (const [access, verdict, filter] of [
+  ['closed', 'allow', 'good/#'],
+  ['open', 'deny', 'junk/#'],
+] as const)
+  test(`${access} cluster: a flood is no gap for a user who may not read it`, (t) => {
+    const { leave, flood, backlogOf } = server(undefined, access, (username) =>
+      username === 'limited'
+        ? [{ may: 'subscribe', filter, verdict }]
+        : (['publish', 'subscribe'] as const).map((may) => ({ may, filter: '#', verdict: 'allow' })),
+    )
+    for (const username of ['limited', 'greedy']) leave(username, '+/#')
+    flood(inOneBranch)
+    t.deepEqual(backlogOf('limited'), { messages: 20, hasGap: false })
+    t.true(backlogOf('greedy').hasGap)
+  })
+
+test('ACLs never hide the loss of a topic that they allow', (t) => {
+  const level = fc.constantFrom('a', 'ab', 'b', '', 'c'.repeat(40), '$x')
+  const topic = fc.array(level, { minLength: 1, maxLength: 4 }).map((levels) => levels.join('/'))
+  const filter = fc
+    .tuple(fc.array(fc.oneof(level, fc.constant('+')), { minLength: 1, maxLength: 3 }), fc.boolean())
+    .map(([levels, isOpen]) => [...levels, ...(isOpen ? ['#'] : [])].join('/'))
+  const filters = fc.array(filter, { maxLength: 3 })
+  const names = fc.array(topic.filter(Boolean), { minLength: 1, maxLength: 3 })
+  let readable = 0
+  fc.assert(
+    fc.property(names, fc.option(filters, { nil: undefined }), filters, (topics, allowed, denied) => {
+      const lost = new LostTopics()
+      const sorted = topics.toSorted()
+      lost.add({ low: sorted[0]!, high: sorted.at(-1)!, index: 1, timestamp: 1, reliableIndex: 1 })
+      const isIn = (some: string[], name: string) => some.some((each) => filterMatches(each, name))
+      if (!topics.some((name) => isIn(allowed ?? [name], name) && !isIn(denied, name))) return true
+      readable++
+      return lost.ranges.some(mayReadIn({ allowed, denied }))
+    }),
+    { numRuns: 5_000 },
+  )
+  t.true(readable > 500)
+})
 
 test('a flood that nobody waits for is recorded by its names, beyond the marks of single topics', (t) => {
   const store = new MemoryHistoryStore()

@@ -31,6 +31,12 @@ interface Filters {
   readonly denied: readonly string[]
 }
 
+/** A subject can read a topic only if an `allowed` filter matches it, and no `denied` one. Undefined allows all. */
+export interface ReadBounds {
+  readonly allowed: readonly string[] | undefined
+  readonly denied: readonly string[]
+}
+
 export class AccessRules {
   /** The number of changes since its index was built. */
   version = 0
@@ -140,6 +146,11 @@ export class AccessRules {
       !denied.some((each) => filtersOverlap(each, filter)) &&
       (this.#isOpenFor(filter) || coverTogether(allowed, filter))
     )
+  }
+
+  readBoundsOf(subject: Subject): ReadBounds {
+    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
+    return { allowed: this.isOpen ? undefined : allowed, denied }
   }
 
   allowsPresence(subject: Subject): boolean {

@@ -3,7 +3,7 @@
  * (a backlog, a resumed session, a slow subscriber) needs the current ACLs as well. Without ACLs this costs nothing.
  */
 import { anonymous, eventsTopic, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
-import type { AccessRules } from './access-rules.js'
+import type { AccessRules, ReadBounds } from './access-rules.js'
 import type { Permissions } from './permissions.js'
 import type { OwnRules } from './own-rules.js'
 import type { Subject } from './rule.js'
@@ -94,6 +94,12 @@ export class ReadingRights {
     return [permissions.now, permissions.forMessageAt(index)].every((rules) =>
       this.#mayRead(client, topic, rules),
     )
+  }
+
+  /** By the current ACLs, which every past message must pass. */
+  boundsOf(client: ClientId): ReadBounds {
+    const { permissions, sessions } = this.needs
+    return permissions.now.readBoundsOf(sessions.get(client)?.member ?? notLoggedIn)
   }
 
   /** False: the client may read nothing that this filter matches. Another client's inbox is always denied. */

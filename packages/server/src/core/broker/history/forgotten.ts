@@ -8,6 +8,7 @@ import type { Policies } from '../retention/policies.js'
 import { TopicTree } from '../common/topic-tree.js'
 import { clipped, LostTopics, type LostRange } from './lost-topics.js'
 import type { PendingFilters } from './pending-filters.js'
+import type { Selection } from './scan.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -69,11 +70,17 @@ export class Forgotten {
   /**
    * For the topics that match this filter; undefined: for broadcasts.
    * @param reliableOnly the index is that of a message that an MQTT session would get
+   * @param reader leaves out the topics that it may not read
    */
-  of(filter: string | undefined, reliableOnly = false): Position {
+  of(filter: string | undefined, reliableOnly = false, reader?: Pick<Selection, 'mayRead'>): Position {
     let named = this.#unnamed
-    for (const { index, timestamp, reliableIndex } of this.#named.matching(filter ?? broadcasts))
-      named = later(named, { index: reliableOnly ? reliableIndex : index, timestamp })
+    for (const range of this.#named.matching(filter ?? broadcasts)) {
+      if (reader?.mayRead(range) === false) continue
+      named = later(named, {
+        index: reliableOnly ? range.reliableIndex : range.index,
+        timestamp: range.timestamp,
+      })
+    }
     return earlier(named, this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter))
   }
 

@@ -7,6 +7,7 @@ import {
   type LogRun,
   type Timestamp,
 } from '@jwp/protocol'
+import type { ReadBounds } from '../acl/access-rules.js'
 import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
 import { DamagedChunk, type Archive } from './archive.js'
 import { decodeSlices } from './chunks.js'
@@ -73,13 +74,17 @@ export class History {
     }
   }
 
-  select({ filters, broadcasts, floors, reliableOnly }: Wanted, mayRead?: MayRead): Selection {
+  select(
+    { filters, broadcasts, floors, reliableOnly }: Wanted,
+    mayRead?: MayRead,
+    bounds?: () => ReadBounds,
+  ): Selection {
     const hiddenUpTo = (topic: string): Timestamp => {
       if (mayRead?.(topic || undefined) === false) return Infinity
       const purged = this.needs.policies.purgedUpTo(topic || undefined)
       return Math.max(purged, floors?.(topic) ?? 0)
     }
-    return new Selection(filters, broadcasts, hiddenUpTo, reliableOnly)
+    return new Selection(filters, broadcasts, hiddenUpTo, reliableOnly, bounds)
   }
 
   /**

@@ -81,7 +81,7 @@ export class Losses {
     const { reliableOnly } = selection
     let lostUpTo = Math.max(
       index,
-      ...filtersOf(selection).map((filter) => archive.forgotten.of(filter, reliableOnly).index),
+      ...filtersOf(selection).map((filter) => archive.forgotten.of(filter, reliableOnly, selection).index),
     )
     for (const row of archive.topics.withRemovals) {
       const removed = reliableOnly ? row.removedReliableIndex : row.removedIndex
@@ -143,7 +143,7 @@ export class Losses {
     return filtersOf(selection).some((filter) => {
       const from = Math.max(after, this.#oldestKeptOf(filter))
       return (
-        Math.min(archive.untracked, archive.forgotten.of(filter).timestamp) > from ||
+        Math.min(archive.untracked, archive.forgotten.of(filter, false, selection).timestamp) > from ||
         lacking.some((range) => overlaps(range, from, before))
       )
     })
@@ -161,7 +161,8 @@ export class Losses {
   goneUpTo(selection: Selection): Timestamp {
     const { archive } = this.needs
     let gone = Math.max(0, ...archive.damage.narrowed(this.holes, selection).map((hole) => hole.toTimestamp))
-    for (const filter of filtersOf(selection)) gone = Math.max(gone, archive.forgotten.of(filter).timestamp)
+    for (const filter of filtersOf(selection))
+      gone = Math.max(gone, archive.forgotten.of(filter, false, selection).timestamp)
     for (const { topic, removedTimestamp } of archive.topics.withRemovals)
       if (removedTimestamp > gone && selection.floorOf(topic) < Infinity) gone = removedTimestamp
     return gone

@@ -2,7 +2,8 @@
  * Which topics have lost messages, in bounded space: ranges of names, of which the most similar ones are merged. A flood
  * of topics thus becomes a few ranges, and other readers are not told of its losses. Answers are upper bounds.
  */
-import { isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { filterCovers, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+import type { ReadBounds } from '../acl/access-rules.js'
 import { firstWhere } from '../common/first-where.js'
 
 export interface LostRange {
@@ -54,16 +55,7 @@ export class LostTopics {
 
   /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
   matching(filter: string): LostRange[] {
-    const isExact = filter === '' || isExactFilter(filter)
-    const literal = isExact ? filter : filter.replace(/[+#].*/s, '')
-    const prefix = shortened(literal)
-    // `a/#` matches `a` too.
-    const name = isExact ? prefix : shortened(literal.slice(0, -1))
-    return this.ranges.filter(
-      ({ low, high }) =>
-        ((isExact || name !== '') && low <= name && name <= high) ||
-        (!isExact && high !== '' && prefix <= high && (low <= prefix || low.startsWith(prefix))),
-    )
+    return this.ranges.filter(mayMatchIn(filter))
   }
 
   truncateTo(end: LogIndex): void {
@@ -87,6 +79,35 @@ export class LostTopics {
       this.#ranges.set(current.low, current)
     }
   }
+}
+
+function mayMatchIn(filter: string): (range: LostRange) => boolean {
+  const isExact = filter === '' || isExactFilter(filter)
+  const literal = isExact ? filter : filter.replace(/[+#].*/s, '')
+  const prefix = shortened(literal)
+  // `a/#` matches `a` too.
+  const name = isExact ? prefix : shortened(literal.slice(0, -1))
+  return ({ low, high }) =>
+    ((isExact || name !== '') && low <= name && name <= high) ||
+    (!isExact && high !== '' && prefix <= high && (low <= prefix || low.startsWith(prefix)))
+}
+
+/** @returns a test that is false only if these rules deny every topic of a range. Broadcasts pass it. */
+export function mayReadIn({ allowed, denied }: ReadBounds): (range: LostRange) => boolean {
+  const tests = allowed?.map(mayMatchIn)
+  return (range) => {
+    if (range.low === '') return true
+    const cover = coverOf(range)
+    if (cover !== undefined && denied.some((filter) => filterCovers(filter, cover))) return false
+    return tests?.some((mayMatch) => mayMatch(range)) ?? true
+  }
+}
+
+/** A filter that matches all topics of the range; undefined if their first levels may differ. */
+function coverOf({ low, high }: LostRange): string | undefined {
+  if (low === high && low.length < maxNameLength) return low
+  const end = low.slice(0, commonLength(low, high)).lastIndexOf('/')
+  return end === -1 ? undefined : `${low.slice(0, end)}/+/#`
 }
 
 const byName = (a: LostRange, b: LostRange): number => (a.low < b.low ? -1 : 1)

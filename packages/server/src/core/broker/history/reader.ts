@@ -466,7 +466,10 @@ export class Reader {
   }
 
   #selectionOf(wanted: Wanted): Selection {
-    return this.needs.history.select(wanted, (topic) => this.#mayRead(topic, Infinity))
+    const { history, readingRights } = this.needs
+    const { client } = this.#request
+    const bounds = client === undefined ? undefined : () => readingRights.boundsOf(client)
+    return history.select(wanted, (topic) => this.#mayRead(topic, Infinity), bounds)
   }
 
   get #current(): Section {

@@ -2,6 +2,8 @@
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { cut, type Slice } from './chunks.js'
 import { sketchKeysOf, type LevelSketch } from './level-sketch.js'
+import { mayReadIn, type LostRange } from './lost-topics.js'
+import type { ReadBounds } from '../acl/access-rules.js'
 import { TopicTree } from '../common/topic-tree.js'
 
 /** The messages that a reader asks for. Answers are cached. */
@@ -11,16 +13,20 @@ export class Selection {
   readonly #prefix: string
   readonly #floors = new Map<string, Timestamp>()
   #sketchKeys: readonly (readonly number[])[] | undefined
+  #mayReadIn: ((range: LostRange) => boolean) | undefined
+  readonly #readable = new Map<LostRange, boolean>()
 
   /**
    * @param hiddenUpTo of a matching topic (empty: broadcasts); Infinity hides all of it
    * @param reliableOnly only the losses of messages that an MQTT session would get count
+   * @param bounds gives the reader's ACLs; default: none
    */
   constructor(
     readonly filters: readonly string[],
     readonly broadcasts: boolean,
     private readonly hiddenUpTo: (topic: string) => Timestamp,
     readonly reliableOnly = false,
+    private readonly bounds?: () => ReadBounds,
   ) {
     for (const filter of filters) this.#tree.set(filter, true)
     this.#prefix = filters.length === 1 ? filters[0]!.replace(/\/?[+#].*/s, '') : ''
@@ -41,6 +47,15 @@ export class Selection {
   mayMatch(topics: LevelSketch): boolean {
     this.#sketchKeys ??= [...this.filters, ...(this.broadcasts ? [''] : [])].map(sketchKeysOf)
     return this.#sketchKeys.some((keys) => topics.mayMatch(keys))
+  }
+
+  /** False: the reader may not read these topics, so that their losses are none of its own. */
+  mayRead(range: LostRange): boolean {
+    if (this.bounds === undefined) return true
+    let verdict = this.#readable.get(range)
+    if (verdict === undefined)
+      this.#readable.set(range, (verdict = (this.#mayReadIn ??= mayReadIn(this.bounds()))(range)))
+    return verdict
   }
 
   /** The highest floor of the selected topics that were looked at. */
