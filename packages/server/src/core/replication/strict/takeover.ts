@@ -165,8 +165,8 @@ export class Takeover {
         return `${serverNameOf(position.id)} has a better position`
     let reached = children.treeSize()
     for (const { treeSize = 1 } of orphans.values()) reached += treeSize
-    // The only member deposes nobody, and may not know the servers that wait for it.
-    if (reached < minInSync && record.members.length > 1)
+    // With fewer members than that, no root commits, and they may not know the servers that wait for one.
+    if (reached < Math.min(minInSync, record.members.length))
       return `${reached} of ${minInSync} servers are reachable (--min-in-sync)`
     return time.nowMs < this.#quietUntilMs ? `${serverNameOf(record.root.id)} has begun a term` : undefined
   }
