@@ -1,10 +1,15 @@
 /** F6: two servers; two clients log in at the first; the second client is redirected. */
 import test from 'ava'
+import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { untilEven } from '../support/loads.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const login = { command: 'LOGIN', username: 'anonymous' }
+
+/** A server takes redirected clients only once it has caught up. */
+const untilHealthy = (port: number) =>
+  eventually('it is healthy', async () => (await fetch(`http://127.0.0.1:${port}/healthz`)).ok)
 
 test('F6: the second of two clients at one server is redirected to the other', async (t) => {
   const network = new RealNetwork(t)
@@ -12,6 +17,7 @@ test('F6: the second of two clients at one server is redirected to the other', a
   await network.startClock()
   const a = await network.startServer('a')
   const b = await network.startServer('b', 'a')
+  await untilHealthy(b.port)
   const first = new LineClient(t, a.port)
   t.is((await first.ask(login))['command'], 'LOGIN_SUCCESS')
   const second = new LineClient(t, a.port)
@@ -29,6 +35,24 @@ test('F6: the second of two clients at one server is redirected to the other', a
   for (const { activity } of heard) t.is((activity as { text?: unknown }).text, 'hello')
   t.is((await network.metrics('a'))['jwp_redirected_clients_total'], 1)
   t.is((await network.metrics('b'))['jwp_redirected_clients_total'], 0)
+})
+
+test('F6: it is the second also when a busy server reads both logins at once', async (t) => {
+  const network = new RealNetwork(t)
+  network.balance = true
+  await network.startClock()
+  const a = await network.startServer('a')
+  await untilHealthy((await network.startServer('b', 'a')).port)
+  const [first, second] = [new LineClient(t, a.port), new LineClient(t, a.port)]
+  await network.status('a')
+  a.child.kill('SIGSTOP')
+  for (const client of [first, second]) client.say(login)
+  a.child.kill('SIGCONT')
+  await eventually('one is redirected', () => first.closed || second.closed)
+  t.deepEqual(
+    [first, second].map(({ lines }) => lines.map(({ command }) => command)),
+    [['LOGIN_SUCCESS'], ['LOGIN_SUCCESS', 'REDIRECT']],
+  )
 })
 
 test('F6: no client is redirected to a server that is dead', async (t) => {

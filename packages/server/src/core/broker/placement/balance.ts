@@ -213,7 +213,8 @@ export class Balance implements LinkOwner {
     const isWorthMoving = this.#ours - had >= worthMoving
     let left = count
     this.#refusals = 0
-    for (const client of this.#newClients) {
+    // Newest first: the earlier ones did not upset the balance.
+    for (const client of [...this.#newClients].reverse()) {
       if (left === 0) break
       this.#newClients.delete(client)
       if (!this.needs.movable.canMove(client)) continue
