@@ -42,6 +42,7 @@ export interface JobRun {
 /** A worker that was redirected has resumed. */
 export interface Move {
   readonly from: Membership
+  /** Since the redirect arrived. */
   readonly tookMs: number
   /** The jobs that it ran when it was redirected, and has not got back. */
   readonly dropped: readonly JobRun[]

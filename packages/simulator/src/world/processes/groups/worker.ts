@@ -36,7 +36,7 @@ export class Worker {
   /** If it resumes: the latest run of each job since its process or its session began. */
   #known = new Map<string, JobRun>()
   /** A redirect that it has not resumed from, with the jobs that were running. */
-  #move: { readonly from: Membership; readonly runs: readonly JobRun[] } | undefined
+  #move: { readonly from: Membership; readonly sinceMs: number; readonly runs: readonly JobRun[] } | undefined
   /** What is left of the last JOBS. */
   #batch: Said<'JOBS'> | undefined
   /** By the nonce of the PING that follows their SETTLE. */
@@ -175,7 +175,7 @@ export class Worker {
         return run && observers.workerSettled(run)
       }
       case 'REDIRECT':
-        this.#beginMove()
+        this.#beginMove(arrivedMs)
         return this.#disconnect()
       case 'INVALID_MESSAGE':
         if (said.code !== 'messages-missed') this.complaints.push(said.info)
@@ -185,20 +185,21 @@ export class Worker {
     }
   }
 
-  #beginMove(): void {
+  /** @param sinceMs when the redirect arrived, which a worker that hangs reads later */
+  #beginMove(sinceMs: number): void {
     const from = this.membership
     if (from === undefined) return
     from.isMoved = true
     if (this.plan.resumes === true && from.confirmedAtMs !== undefined)
-      this.#move = { from, runs: [...from.held.values()] }
+      this.#move = { from, sinceMs, runs: [...from.held.values()] }
   }
 
   #endMove(): void {
     if (this.#move === undefined) return
-    const { from, runs } = this.#move
+    const { from, sinceMs, runs } = this.#move
     this.#move = undefined
     const dropped = runs.filter(({ membership }) => membership === from)
-    this.moves.push({ from, tookMs: this.parts.queue.nowMs - from.lostAtMs!, dropped })
+    this.moves.push({ from, tookMs: this.parts.queue.nowMs - sinceMs, dropped })
   }
 
   #join(server: ServerProcess): void {
