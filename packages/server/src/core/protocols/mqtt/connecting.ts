@@ -74,6 +74,8 @@ export class Connecting implements Holder {
     const hasLostOwn = (this.#lossTest ??= admission.lossTest(this.client, this.key))()
     const hasLost = hasLostOwn === false ? this.needs.groupReports.hasMissedFor(this.key) : hasLostOwn
     if (hasLost === undefined) return false
+    // It holds readers of the history, and this object lives as long as the connection.
+    this.#lossTest = undefined
     // Session Present = 0 reveals the loss.
     if (hasLost) {
       this.needs.overflows.add(this.member.username, this.clientId)

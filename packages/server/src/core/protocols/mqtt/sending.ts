@@ -11,6 +11,7 @@ import {
   type SubscriptionOptions,
 } from '../../broker/services.js'
 import { Fifo } from './fifo.js'
+import { LazyMap } from './lazy-map.js'
 import { expirySecondsOf, type Stored } from './messages.js'
 import {
   publishLength,
@@ -71,10 +72,10 @@ export class Sending {
   #exactlyOnce = 0
   /** From the previous connection, until the stream brings them again. */
   readonly #acknowledged: Set<LogIndex>
-  readonly #resumed = new Map<number, Assignment>()
-  readonly #resumedAt = new Map<LogIndex, Assignment>()
+  readonly #resumed = new LazyMap<number, Assignment>()
+  readonly #resumedAt = new LazyMap<LogIndex, Assignment>()
   /** Released ids, which are free once that is committed. */
-  readonly #retired = new Map<number, PendingEntry>()
+  readonly #retired = new LazyMap<number, PendingEntry>()
   #lastId: number
   /** Unacknowledged messages that were truncated from the log, each with the index that the log was truncated to. */
   #truncated: (readonly [Delivery, end: LogIndex])[] = []

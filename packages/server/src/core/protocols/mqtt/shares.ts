@@ -8,6 +8,7 @@ import {
   type PendingEntry,
 } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
+import { LazyMap } from './lazy-map.js'
 import { isLiveOnly, storedMessagesOf } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type QoS } from './packets.js'
@@ -19,9 +20,9 @@ const maxCapacity = 64
 const tooLarge = "the message exceeds the MQTT client's maximum packet size"
 
 export class Shares {
-  readonly #all = new Map<string, { options: SubscriptionOptions; readonly membership: Membership }>()
+  readonly #all = new LazyMap<string, { options: SubscriptionOptions; readonly membership: Membership }>()
   /** Stored subscriptions that could not join their groups. */
-  readonly #suspended = new Map<string, SubscriptionOptions>()
+  readonly #suspended = new LazyMap<string, SubscriptionOptions>()
 
   constructor(
     private readonly needs: MqttNeeds,

@@ -10,6 +10,7 @@ import {
   type SubscriptionRow,
 } from '../../broker/services.js'
 import { TopicTree } from '../../broker/common/topic-tree.js'
+import { LazyMap } from './lazy-map.js'
 import type { Stored } from './messages.js'
 import type { QoS } from './packets.js'
 
@@ -39,7 +40,7 @@ export class Subscriptions {
   /** Those with wildcards. */
   readonly #tree = new TopicTree<SubscriptionRow>()
   /** By filter. */
-  readonly former = new Map<string, readonly FormerRow[]>()
+  readonly former = new LazyMap<string, readonly FormerRow[]>()
   readonly #formerTree = new TopicTree<readonly FormerRow[]>()
   /** No former subscription ends before this index. */
   #firstUntil = Infinity
