@@ -19,8 +19,13 @@ import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
 /** A server keeps a count of the lag once it was asked, so it is asked during the faults too. */
 const askEveryMs = 1_000
 
-/** Within an attempt, a returned run precedes the one that is done, even if it reached its worker later. */
 const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
+/** The key of a lease begins with its log index. */
+const leasedAt = ({ lease = '' }: JobRun): LogIndex => Number.parseInt(lease)
+
+/** Within an attempt, a returned run comes first, even if it reached its worker later and was finished there too. */
+const byHandout = (a: JobRun, b: JobRun): number =>
+  a.attempt - b.attempt || isDone(a) - isDone(b) || leasedAt(a) - leasedAt(b) || a.atMs - b.atMs
 
 export class GroupJobs extends GroupOperation implements Observer {
   readonly watchesTopics = true
@@ -98,9 +103,7 @@ export class GroupJobs extends GroupOperation implements Observer {
     const memberships = workers.flatMap((worker) => worker.memberships)
     const history = new GroupHistory(log, group)
     const runsOf = new Map<string, JobRun[]>()
-    for (const run of workers
-      .flatMap(({ runs }) => runs)
-      .sort((a, b) => a.attempt - b.attempt || isDone(a) - isDone(b) || a.atMs - b.atMs))
+    for (const run of workers.flatMap(({ runs }) => runs).sort(byHandout))
       runsOf.set(run.key, [...(runsOf.get(run.key) ?? []), run])
     const publishedMs = this.#publishedTo(group)
     const isOrdered = isOneHistory(this.run)
