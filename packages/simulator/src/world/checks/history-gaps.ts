@@ -24,9 +24,14 @@ export class HistoryGaps extends Checker {
         const hasCursor = !walk.isBackward && page !== walk.pages[0]
         if (hasCursor && next !== undefined && publishedMs.get(next.key)! <= expiredMs) continue
         judged++
+        // A walk that changes servers may have got from another what this one lacks.
+        const own = walks
+          .filter(({ at, filter }) => at === page.server && filter === walk.filter)
+          .filter(({ pages }) => pages.at(-1)?.end.more === false)
+        const known = [...views, ...own.map(({ pages }) => new Set(keysOf(pages)))]
         const isLacking = entries.some(
           ({ key, topic, timestamp }) =>
-            timestamp > low && takes(walk.filter, topic) && views.some((had) => !had.has(key)),
+            timestamp > low && takes(walk.filter, topic) && known.some((had) => !had.has(key)),
         )
         if (!isLacking)
           this.accuse('a gap has a cause', `${nameOf(walk)} at ${page.server.id} lacks nothing after ${low}`)
