@@ -127,7 +127,8 @@ test('a disk that takes nothing more makes the server leave, with an exit code t
   t.regex(stop?.type === 'stop' ? stop.info : '', /no space left/)
 })
 
-test('a core child acknowledges the log only when its disk has it', (t) => {
+/** A child of the root, and the input that brings it the first entry. */
+function attachedChild() {
   const server = new CoreAtHand({ remote: address('parent') })
   const link = dialledLink(server.turn({ type: 'start' }))
   const hear = (...messages: ServerMessage[]): ServerEffect[] =>
@@ -150,9 +151,26 @@ test('a core child acknowledges the log only when its disk has it', (t) => {
     clock: { host: 'c', port: 3 },
     you: address('me'),
   })
-  const logged = hear({ type: 'LOG', from: 1, runs: [LogRun.of(entryAt(1)!)], commit: 0, ack: true })
-  t.false(sent(logged).includes('ACK'))
+  const message: ServerMessage = {
+    type: 'LOG',
+    from: 1,
+    runs: [LogRun.of(entryAt(1)!)],
+    commit: 0,
+    ack: true,
+  }
+  return { server, log: { type: 'link-message', link, message } as const }
+}
+
+test('a core child acknowledges the log only when its disk has it', (t) => {
+  const { server, log } = attachedChild()
+  t.false(sent(server.turn(log)).includes('ACK'))
   t.true(sent(server.stored()).includes('ACK'))
+})
+
+test('a child whose disk fails while no change is being written acknowledges nothing more', (t) => {
+  const { server, log } = attachedChild()
+  server.stored()
+  t.false(sent(server.turn({ type: 'store-failed', info: 'cannot write the history' }, log)).includes('ACK'))
 })
 
 function dialledLink(effects: readonly ServerEffect[]): Extract<ServerEffect, { type: 'dial' }>['link'] {

@@ -152,7 +152,9 @@ export class Persistence implements LogFollower {
   }
 
   /** Does it as soon as everything so far is stored: now if it is. In the order of the calls. */
+  /** Never after a failure, even if no write is outstanding, as when the history or a read has failed. */
   onceStored(go: () => void): void {
+    if (this.#failure !== undefined) return
     if (this.isOn) this.#store()
     if (this.#waiting.length === 0 && this.#number === this.#storedNumber) go()
     else this.#waiting.push({ number: this.#number, go })
