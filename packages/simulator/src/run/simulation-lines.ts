@@ -1,7 +1,7 @@
 /** The account of a simulation, for people. */
 import { describeFault, type RunResult } from '@jwp/simulator/world'
 import type { FaultMix } from '@jwp/simulator/world'
-import type { SimulationSummary } from './tally.js'
+import type { GuaranteeCoverage, SimulationSummary } from './tally.js'
 
 const shownViolations = 5
 
@@ -32,10 +32,22 @@ export function linesOfSummary(summary: SimulationSummary): string[] {
       `${order['crash inside an election']}, partitioned too long ${order['partitioned too long']}, two ` +
       `trees founded ${order['two trees founded']}; orders differed in ${summary.orderBrokenUnpromised} of ` +
       'these)',
+    ...summary.coverage.flatMap(linesOfCoverage),
     `healed after ${Math.round(healedInMs.median)} ms (median), ${Math.round(healedInMs.most)} ms (max)`,
     failures.length === 0
       ? 'all guarantees held'
       : `${failures.length} ${failures.length === 1 ? 'seed' : 'seeds'} violated a guarantee: ${failures.map(({ seed }) => seed).join(' ')}`,
+  ]
+}
+
+function linesOfCoverage({ guarantee, unit, checked, excused }: GuaranteeCoverage): string[] {
+  const reasons = Object.entries(excused).sort(([, a], [, b]) => b - a)
+  const total = reasons.reduce((sum, [, count]) => sum + count, checked)
+  // Rounded down, so that 100% means that nothing was excused.
+  const percent = Math.floor((1_000 * checked) / total) / 10
+  return [
+    `  ${guarantee}: checked ${checked} of ${total} ${unit} (${percent}%)`,
+    ...reasons.map(([reason, count]) => `      ${count} excused because ${reason}`),
   ]
 }
 

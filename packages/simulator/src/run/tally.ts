@@ -2,6 +2,8 @@
 import type { RunResult, Violation } from '@jwp/simulator/world'
 import type { FaultMix } from '@jwp/simulator/world'
 
+export type GuaranteeCoverage = RunResult['coverage'][number]
+
 export interface FailedSeed {
   readonly seed: number
   readonly violations: readonly Violation[]
@@ -15,6 +17,8 @@ export interface SimulationSummary {
   readonly deliveries: number
   /** Acknowledged messages whose survival was promised, and checked. */
   readonly acknowledgedChecked: number
+  /** For each guarantee, in alphabetical order: how many cases were checked, how many were excused, and why. */
+  readonly coverage: RunResult['coverage']
   /** In how many worlds one order for all clients was promised, and why it was not in the others. */
   readonly order: Readonly<Record<RunResult['orderPromise'], number>>
   /** Worlds in which the order was broken where it was not promised. */
@@ -29,6 +33,7 @@ export class Tally {
   readonly #startedMs = performance.now()
   readonly #failures: FailedSeed[] = []
   readonly #heals: number[] = []
+  readonly #coverage = new Map<string, GuaranteeCoverage>()
   readonly #order = {
     holds: 0,
     'in-sync children died': 0,
@@ -57,6 +62,8 @@ export class Tally {
     this.#order[result.orderPromise]++
     this.#deliveries += result.deliveries
     this.#acknowledgedChecked += result.acknowledgedChecked
+    for (const each of result.coverage)
+      this.#coverage.set(each.guarantee, sumOf(each, this.#coverage.get(each.guarantee)))
     if (result.orderBrokenElsewhere) this.#orderBrokenUnpromised++
     if (result.violations.length > 0) this.#failures.push({ seed, violations: result.violations })
   }
@@ -70,10 +77,17 @@ export class Tally {
       failures: this.#failures,
       deliveries: this.#deliveries,
       acknowledgedChecked: this.#acknowledgedChecked,
+      coverage: [...this.#coverage.values()].sort((a, b) => a.guarantee.localeCompare(b.guarantee, 'en')),
       order: { ...this.#order },
       orderBrokenUnpromised: this.#orderBrokenUnpromised,
       healedInMs: { median: heals[heals.length >> 1] ?? 0, most: heals.at(-1) ?? 0 },
       seedsPerSecond: (this.count * 1_000) / elapsedMs,
     }
   }
+}
+
+function sumOf(run: GuaranteeCoverage, earlier: GuaranteeCoverage | undefined): GuaranteeCoverage {
+  const excused = { ...earlier?.excused }
+  for (const [reason, count] of Object.entries(run.excused)) excused[reason] = (excused[reason] ?? 0) + count
+  return { ...run, checked: run.checked + (earlier?.checked ?? 0), excused }
 }

@@ -4,6 +4,7 @@ import type { Inspection } from '@jwp/server/core'
 import type { World } from '@jwp/simulator/world'
 import test from 'ava'
 import { ChangedAccounts } from '#dist/world/checks/changed-accounts.js'
+import { Coverage } from '#dist/world/checks/coverage.js'
 import { DurabilityWitnesses } from '#dist/world/checks/durability-witnesses.js'
 import { LogShadow } from '#dist/world/checks/log-shadow.js'
 import { OrderPrecondition } from '#dist/world/checks/order-precondition.js'
@@ -42,6 +43,7 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
     accuse,
     shadow,
     witnesses: new DurabilityWitnesses(world),
+    coverage: new Coverage(),
     precondition: new OrderPrecondition(world),
   })
   return (server, secrets, isInWith) => {

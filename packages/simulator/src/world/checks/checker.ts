@@ -1,5 +1,6 @@
 /** The base of the checkers: access to the run, and to what other observers have recorded of it. */
 import type { World } from '../world.js'
+import type { Coverage } from './coverage.js'
 import type { DurabilityWitnesses } from './durability-witnesses.js'
 import type { LogShadow } from './log-shadow.js'
 import type { OrderPrecondition } from './order-precondition.js'
@@ -9,6 +10,7 @@ export interface CheckedRun {
   /** A function, because the world is created after its observers. */
   readonly world: () => World
   readonly accuse: Accuse
+  readonly coverage: Coverage
   readonly shadow: LogShadow
   readonly witnesses: DurabilityWitnesses
   readonly precondition: OrderPrecondition

@@ -12,6 +12,7 @@ import { isOneHistory, type CheckedRun } from './checker.js'
 import { ClockHonesty } from './clock-honesty.js'
 import { CompareAndSet } from './compare-and-set.js'
 import { Completeness } from './completeness.js'
+import { Coverage, type GuaranteeCoverage } from './coverage.js'
 import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
 import { DurableDelivery } from './durable-delivery.js'
@@ -66,6 +67,8 @@ const maxViolations = 20
 
 export interface Verdict {
   readonly violations: readonly Violation[]
+  /** How much of each guarantee was checked, and how much was excused. */
+  readonly coverage: readonly GuaranteeCoverage[]
   readonly orderPromise: OrderPromise
   /** The order was broken, in a run where it was not promised. */
   readonly orderBrokenElsewhere: boolean
@@ -138,6 +141,7 @@ export class Judge {
   readonly #run: CheckedRun = {
     world: () => this.#world!,
     accuse: (promise, what) => this.accuse(promise, what),
+    coverage: new Coverage(),
     shadow: this.#shadow,
     witnesses: new DurabilityWitnesses(() => this.#world!),
     precondition: this.#precondition,
@@ -317,6 +321,7 @@ export class Judge {
   verdict(): Verdict {
     return {
       violations: this.violations,
+      coverage: this.#run.coverage.report(),
       orderPromise: this.#precondition.promise(),
       orderBrokenElsewhere: this.#orderBrokenElsewhere,
       deliveries: this.#deliveryOrder.deliveries,
