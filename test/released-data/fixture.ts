@@ -27,6 +27,8 @@ export interface Manifest {
   readonly hasLevel3?: boolean
   /** The feature level is 4, with the rules of `level-4.ts`. */
   readonly hasLevel4?: boolean
+  /** The feature level is 5, with the dead letters of `level-5.ts`. */
+  readonly hasLevel5?: boolean
   /** From `connection.save()`, before the first of `delivered`. */
   readonly savedSession?: string | undefined
 }

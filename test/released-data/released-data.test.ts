@@ -16,6 +16,7 @@ for (const name of [
   'format-6-and-backup-3',
   'format-7-and-backup-4',
   'format-8-and-backup-5',
+  'format-9-and-backup-6',
 ])
   test.serial(`the data folders of ${name} open with all their content`, async (t) => {
     const fixture = new Unpacked(t, name)
@@ -28,6 +29,7 @@ for (const [name, protocol] of [
   ['format-6-and-backup-3', 3],
   ['format-7-and-backup-4', 4],
   ['format-8-and-backup-5', 5],
+  ['format-9-and-backup-6', 6],
 ] as const)
   test.serial(`backup ${protocol} is restored with all its content`, async (t) => {
     const fixture = new Unpacked(t, name)

@@ -2,7 +2,7 @@
  * Writes one fixture by running a built checkout of a release:
  *
  *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup]
- *       [--level-2] [--level-3] [--level-4]
+ *       [--level-2] [--level-3] [--level-4] [--level-5]
  *
  * | NAME                  | CHECKOUT | flags                               |
  * | format-1-clean        | fe26327  |                                     |
@@ -10,9 +10,10 @@
  * | format-1-cluster      | fe26327  | --kill --cluster                    |
  * | format-5              | b8ee1cac | --kill --cluster --topics           |
  * | backup-2              | 244615e6 | --topics --backup                   |
- * | format-6-and-backup-3 | cc1a9ffd | all but --level-3 and --level-4     |
- * | format-7-and-backup-4 | 2d5258b8 | all but --level-4                   |
- * | format-8-and-backup-5 | 885565d1 | all                                 |
+ * | format-6-and-backup-3 | cc1a9ffd | all up to --level-2                 |
+ * | format-7-and-backup-4 | 2d5258b8 | all up to --level-3                 |
+ * | format-8-and-backup-5 | 885565d1 | all up to --level-4                 |
+ * | format-9-and-backup-6 | 873154ce | all                                 |
  */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -28,6 +29,7 @@ import { RealNetwork } from '../support/real-network.js'
 import { fixtures, keepEverything, pack } from './fixture.js'
 import { writeLevel3 } from './level-3.js'
 import { writeLevel4 } from './level-4.js'
+import { writeLevel5 } from './level-5.js'
 
 const flag = { type: 'boolean', default: false } as const
 const { values: flags, positionals } = parseArgs({
@@ -40,6 +42,7 @@ const { values: flags, positionals } = parseArgs({
     'level-2': flag,
     'level-3': flag,
     'level-4': flag,
+    'level-5': flag,
   },
 })
 const [checkout, name] = positionals
@@ -109,10 +112,11 @@ async function writeFixture(name: string): Promise<void> {
   await startServers(['--retention-age', '1s', ...(flags['level-3'] ? ['--backlog-age', '36500d'] : [])])
   await register('ann')
   if (flags['level-3']) {
-    await jwp('level', '3')
+    await jwp('level', flags['level-5'] ? '5' : '3')
     await writeLevel3(context, network.server(home).port, jwp, 'old')
   }
   if (flags['level-4']) await writeLevel4(jwp, 'old')
+  if (flags['level-5']) await writeLevel5(network.server(home).port, 'old')
   await until('the log is compacted', ({ log }) => log.first > log.last)
   await stopServers()
 
@@ -150,6 +154,7 @@ async function writeFixture(name: string): Promise<void> {
   }
   if (flags['level-3']) await writeLevel3(context, network.server(home).port, jwp, 'new')
   if (flags['level-4']) await writeLevel4(jwp, 'new')
+  if (flags['level-5']) await writeLevel5(network.server(home).port, 'new')
   let savedSession: string | undefined
   if (flags['level-2']) {
     const reader = await library.connect({ ...options, broadcasts: true })
@@ -200,6 +205,7 @@ async function writeFixture(name: string): Promise<void> {
     hasLevel2: flags['level-2'],
     hasLevel3: flags['level-3'],
     hasLevel4: flags['level-4'],
+    hasLevel5: flags['level-5'],
     savedSession,
   }
   pack(out, name, { servers, accounts, login, delivered, confirmed, queued, ...features })

@@ -100,6 +100,7 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   await audience.judge()
 })
 
+test.serial('rolling upgrade from release 873154ce', upgrade, '873154ce', 5)
 test.serial('rolling upgrade from release 885565d1', upgrade, '885565d1', 4)
 test.serial('rolling upgrade from release 2d5258b8', upgrade, '2d5258b8', 3)
 test.serial('rolling upgrade from release cc1a9ffd', upgrade, 'cc1a9ffd', 2)

@@ -23,13 +23,7 @@ const released = (category: string): string[] => [
 const unchecked = new Set(categories)
 
 /** Exports that users need and that no release has yet. The next release makes them permanent. */
-const additions: Surface = {
-  // The types of `Broadcast.deadLetter` and of the elements of `ServerStatus.losses`.
-  '@jwp/protocol': ['DeadLetter', 'LossStatus'],
-  '@jwp/client': ['Payload', 'Room', 'RoomEvents', 'RoomMember', 'RoomOptions'],
-  '@jwp/client/core': ['RoomEffect', 'RoomInput', 'RoomMember'],
-  '@jwp/socket.io-adapter': ['AdapterOptions', 'createAdapter'],
-}
+const additions: Surface = {}
 
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {
   unchecked.delete(category)

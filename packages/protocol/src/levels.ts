@@ -10,7 +10,7 @@ import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
 /** The newest level that this software speaks. Raise it with each release whose entries older ones would misread. */
-export const newestLevel = 5
+export const newestLevel = 6
 
 /**
  * The level with which entries of this kind begin.
@@ -18,7 +18,7 @@ export const newestLevel = 5
  * - 2: `level`, `account`.
  * - 3: `cursor`, `policy`, `purge`, `retained`, `session`, `group`.
  * - 4: `rule`.
- * - 5: none, but new operations and fields in existing kinds.
+ * - 5 and 6: none, but new operations and fields in existing kinds.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,

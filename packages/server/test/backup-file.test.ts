@@ -47,11 +47,11 @@ test('what is in a file can be told, and a server begins with it under any name'
   await store.close()
 })
 
-test('a backup has format 5 at feature level 4 and 6 at level 5, also without history', async (t) => {
+test('a backup has a format for each feature level from 4 on, also without history', async (t) => {
   const formatAt = (log: number): number =>
-    aboutBackupOf({ ...makeCore().status(), levels: { log, speaks: 5 } }, { retainedTopics: 0 }, 0).protocol
-  t.deepEqual([1, 3, 4, 5].map(formatAt), [3, 3, 5, 6])
-  for (const protocol of [5, 6]) {
+    aboutBackupOf({ ...makeCore().status(), levels: { log, speaks: 6 } }, { retainedTopics: 0 }, 0).protocol
+  t.deepEqual([1, 3, 4, 5, 6].map(formatAt), [3, 3, 5, 6, 7])
+  for (const protocol of [5, 6, 7]) {
     const folder = folderFor(t)
     const path = await backupIn(folder, { protocol })
     const { about, entries, history } = await checkBackup(path)
@@ -88,7 +88,7 @@ test('another file, and one of a newer version, are refused in words', async (t)
     await t.throwsAsync(checkBackup(other), { message: /other is not a JWP backup/ })
   }
   await t.throwsAsync(checkBackup(join(folder, 'none')), { message: /^file not found/ })
-  const path = await backupIn(folder, { protocol: 7, software: '99.0.0' })
+  const path = await backupIn(folder, { protocol: 8, software: '99.0.0' })
   await t.throwsAsync(checkBackup(path), { message: /written by a newer version of JWP \(99.0.0\)/ })
 })
 

@@ -1,12 +1,5 @@
 /** Strict mode (docs/internals/strict-mode.md): connects its components to the tree. */
-import {
-  epochNumber,
-  newestLevel,
-  serverNameOf,
-  type Address,
-  type LogIndex,
-  type ServerMessageOf,
-} from '@jwp/protocol'
+import { epochNumber, serverNameOf, type Address, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
 import type { InSyncChildren } from '../log/in-sync-children.js'
@@ -16,6 +9,9 @@ import { Arbiter, type RecordAnswer } from './arbiter.js'
 import { Availability } from './availability.js'
 import { MemberSet } from './member-set.js'
 import { Takeover } from './takeover.js'
+
+/** The feature level that introduced strict mode. */
+const strictLevel = 5
 
 export interface StrictModeNeeds extends LogParts {
   readonly minInSync: number
@@ -49,7 +45,7 @@ export class StrictMode implements TreeListener {
     this.takeover = new Takeover({ ...needs, arbiter: this.arbiter })
     this.availability = new Availability(needs)
     // Older releases would ignore the mode, so they must neither accept this server nor open its folder.
-    needs.clusterLevel.saw(newestLevel)
+    needs.clusterLevel.saw(strictLevel)
   }
 
   get join(): StrictJoin {
