@@ -38,7 +38,11 @@ const kvs = (value: unknown, revision = '7'): string =>
   JSON.stringify({ header, kvs: [{ mod_revision: revision, value: base64(value) }] })
 
 const cases: readonly [string, RequestListener, RegExp][] = [
-  ['a page that is not there', saying('not found', 404), /is not a usable etcd endpoint: HTTP 404/],
+  [
+    'a page that is not there',
+    saying('not found', 404),
+    /is not a usable etcd endpoint: .*HTTP 404.*enable-grpc-gateway/,
+  ],
   ['an answer that says nothing', saying('{}'), /has no cluster ID/],
   ['null', saying('null'), /has no cluster ID/],
   ['a page for people', saying('<html>'), /is not a usable etcd endpoint: invalid JSON/],

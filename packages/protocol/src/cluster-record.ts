@@ -44,7 +44,7 @@ export interface RecordResult {
   readonly nonce: number
   /** As it is after the request; absent: there is none. */
   readonly record?: ClusterRecord | undefined
-  /** The request has failed. A write may still be applied. */
+  /** The request has failed. A write may still be applied. With `record`: it can be read, but not written. */
   readonly info?: string | undefined
 }
 

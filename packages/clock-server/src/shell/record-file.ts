@@ -1,5 +1,6 @@
 /** The record of a strict cluster, in a file beside the ceiling. A damaged file is an error, never a missing record. */
 import { readFileSync } from 'node:fs'
+import { rm, writeFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { clusterRecordShape, type ClusterRecord } from '@jwp/protocol/internal'
 import { CeilingFileError } from './ceiling-file.js'
@@ -37,6 +38,16 @@ export class RecordFile implements RecordStore {
     return this.#failure
       ? Promise.reject(this.#failure)
       : Promise.resolve({ revision: 0, record: this.#record })
+  }
+
+  async checkWritable(): Promise<void> {
+    const probe = `${this.path}.probe`
+    try {
+      await writeFile(probe, JSON.stringify({ record: this.#record }), { mode: 0o600 })
+      await rm(probe, { force: true })
+    } catch (cause) {
+      throw new Error(`cannot write the cluster record ${this.path}: ${(cause as Error).message}`, { cause })
+    }
   }
 
   /** The clock holds the file's lock, so nothing has changed since `read`. */

@@ -15,11 +15,13 @@ export interface StoredRecord {
   readonly record: ClusterRecord | undefined
 }
 
-/** Both calls reject with an error for people. */
+/** All calls reject with an error for people. */
 export interface RecordStore {
   read(): Promise<StoredRecord>
   /** @returns what the store holds afterwards, durably */
   write(ifRevision: number, record: ClusterRecord): Promise<StoredRecord>
+  /** Rejects if a write would fail, as in a store that is full. It changes nothing. */
+  checkWritable(): Promise<void>
 }
 
 export interface RecordAsker {
@@ -67,16 +69,31 @@ export class RecordKeeper {
     return timingSafeEqual(Buffer.from(sha256Hex(proof)), Buffer.from(sha256Hex(expected)))
   }
 
+  #whyReadOnly(): Promise<string | undefined> {
+    return this.store.checkWritable().then(
+      () => undefined,
+      (error: unknown) => (error as Error).message,
+    )
+  }
+
   async #serve(): Promise<void> {
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0)
       let answered = 0
       try {
         let stored = await this.store.read()
+        let whyReadOnly: Promise<string | undefined> | undefined
         for (const [{ nonce, write }, asker] of batch) {
           if (write !== undefined && appliesTo(stored.record, write, sha256Hex))
             stored = await this.store.write(stored.revision, write.record)
-          asker.answer({ type: 'RECORD_RESULT', nonce, record: stored.record })
+          // Servers read the record to learn whether a failover could change it.
+          const info = write === undefined ? await (whyReadOnly ??= this.#whyReadOnly()) : undefined
+          asker.answer({
+            type: 'RECORD_RESULT',
+            nonce,
+            record: stored.record,
+            ...(info !== undefined && { info }),
+          })
           answered++
         }
       } catch (error) {

@@ -87,6 +87,19 @@ export class EtcdRecord<Value> {
     return { revision }
   }
 
+  /**
+   * Sends a write whose condition never holds. etcd checks its quota, alarms and permissions before the condition, and
+   * stores no new revision.
+   * @throws EtcdTrouble
+   */
+  async checkWritable(): Promise<void> {
+    const key = this.#key
+    await this.#call('txn', {
+      compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: String(Number.MAX_SAFE_INTEGER) }],
+      success: [{ requestPut: { key, value: '' } }],
+    })
+  }
+
   #viewOf(range: RangeAnswer | undefined): EtcdView<Value> {
     const [found] = range?.kvs ?? []
     if (found === undefined) return { revision: 0, record: undefined }
@@ -113,7 +126,7 @@ export class EtcdRecord<Value> {
         signal: AbortSignal.timeout(timeoutMs),
       })
       const text = await response.text()
-      if (!response.ok) throw this.#isNoEtcd(wordsOf(text) ?? `HTTP ${response.status}`)
+      if (!response.ok) throw this.#isNoEtcd(describeRefusal(response.status, text))
       const answer = JSON.parse(text) as { header?: Header } | null
       this.#checkCluster(answer?.header?.cluster_id)
       return answer
@@ -140,6 +153,15 @@ export class EtcdRecord<Value> {
 }
 
 const toBase64 = (text: string): string => Buffer.from(text).toString('base64')
+
+function describeRefusal(status: number, body: string): string {
+  if (status === 404)
+    return 'it has no JSON gateway (HTTP 404): check the client port, and set enable-grpc-gateway to true, which a configuration file of etcd must do explicitly'
+  const message = wordsOf(body) ?? `HTTP ${status}`
+  return message.includes('database space exceeded')
+    ? `${message} (NOSPACE): compact and defragment etcd, then run "etcdctl alarm disarm"`
+    : message
+}
 
 /** What an etcd says of its own trouble (`no leader`, `permission denied`, …). */
 function wordsOf(text: string): string | undefined {

@@ -24,6 +24,7 @@ export function etcdRecords(options: Place): RecordStore {
   })
   return {
     read: () => etcd.read(),
+    checkWritable: () => etcd.checkWritable(),
     write: async (ifRevision, record) => {
       const outcome = await etcd.write(ifRevision, record)
       return 'instead' in outcome ? outcome.instead : { ...outcome, record }

@@ -101,8 +101,8 @@ export class Arbiter {
   answered({ nonce, record, info }: RecordAnswer): void {
     const { time, role } = this.needs
     const request = nonce === this.#request?.nonce ? this.#request : undefined
-    if (info !== undefined) return request && this.#failed(info)
-    if (request !== undefined) {
+    if (request !== undefined && info !== undefined) this.#failed(info)
+    else if (request !== undefined) {
       this.#end(this.#faultOf(record, request))
       this.#clocks.served(time.nowMs - request.askedMs)
       this.shown = { record }

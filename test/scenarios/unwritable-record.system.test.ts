@@ -1,0 +1,79 @@
+/** A strict cluster reports a record that can be read but not written, before a failover or a drain needs to write it. */
+import { mkdir, rmdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { Audience } from '../support/audience.js'
+import { ClockGroup } from '../support/clock-group.js'
+import { RealNetwork } from '../support/real-network.js'
+
+async function assertGuarded(
+  t: ExecutionContext,
+  network: RealNetwork,
+  setWritable: (isWritable: boolean) => unknown,
+  reason: RegExp,
+): Promise<void> {
+  const flags = (letter: string): string[] => ['--strict', '--data', join(network.folder, letter)]
+  const { port } = await network.startServer('a', undefined, flags('a'))
+  for (const letter of ['b', 'c']) await network.startServer(letter, 'a', flags(letter))
+  await eventually('all are members', async () => (await network.status('a'))?.strict?.members.length === 3)
+  const audience = new Audience(t, network)
+  await audience.join('b')
+  await audience.publishSteadily()
+  const untilTrouble = (value: number) =>
+    eventually(
+      `the metric is ${value}`,
+      async () => (await network.metrics('a'))['jwp_strict_has_trouble'] === value,
+    )
+
+  await setWritable(false)
+  await untilTrouble(1)
+  const drain = network.start('drain', 0, ['drain', String(port)])
+  t.is(await drain.ended, 1)
+  t.regex(drain.printed(), reason)
+  await audience.untilAcknowledged(10)
+
+  await setWritable(true)
+  await untilTrouble(0)
+  await audience.judge()
+}
+
+test.serial('with etcd at NOSPACE, the trouble is reported and a drain is refused', async (t) => {
+  const etcd = await EtcdProcess.start()
+  t.teardown(() => etcd.end())
+  const network = new RealNetwork(t)
+  await ClockGroup.start(network, etcd.url, 1)
+  const setWritable = async (isWritable: boolean): Promise<void> => {
+    const body = JSON.stringify({
+      action: isWritable ? 'DEACTIVATE' : 'ACTIVATE',
+      memberID: '1',
+      alarm: 'NOSPACE',
+    })
+    t.true((await fetch(`${etcd.url}/v3/maintenance/alarm`, { method: 'POST', body })).ok)
+  }
+  await assertGuarded(t, network, setWritable, /NOSPACE/)
+})
+
+test.serial(
+  'with a clock that cannot create files, the trouble is reported and a drain is refused',
+  async (t) => {
+    const network = new RealNetwork(t)
+    await network.startClock()
+    // Permissions do not stop the superuser, but a folder in the file's place does.
+    const probe = join(network.folder, 'clock.json.cluster.probe')
+    const block = () =>
+      eventually('the probe is blocked', () =>
+        mkdir(probe).then(
+          () => true,
+          () => false,
+        ),
+      )
+    await assertGuarded(
+      t,
+      network,
+      (isWritable) => (isWritable ? rmdir(probe) : block()),
+      /cannot write the cluster/,
+    )
+  },
+)
