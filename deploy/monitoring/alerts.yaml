@@ -38,6 +38,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is not committing, or cannot fail over'
           description: Run jwp doctor, which names the missing server or clock.
+      - alert: JwpDiskStalled
+        expr: jwp_disk_stalled == 1
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} completes no writes'
+          description: The server has handed its work to others. Check the device and the kernel log.
       - alert: JwpClockLost
         expr: jwp_clock_is_lost == 1
         for: 1m

@@ -46,7 +46,11 @@ export interface StartedServer {
  * A busy machine must not reshape the tree under a test, nor a nearly full disk limit its history. Flags override these
  * variables, and servers pass them on to those that they start.
  */
-export const steadyEnvironment = { JWP_SILENCE_LIMIT: '15s', JWP_HISTORY_MIN_FREE: '16MiB' }
+export const steadyEnvironment = {
+  JWP_SILENCE_LIMIT: '15s',
+  JWP_DISK_TIMEOUT: '1min',
+  JWP_HISTORY_MIN_FREE: '16MiB',
+}
 
 export class RealNetwork {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-scenario-'))

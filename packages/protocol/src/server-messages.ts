@@ -260,6 +260,8 @@ export type ServerMessage =
       readonly strangers?: readonly Address[]
       /** The sender is being drained: it takes no children, and would rather not be the next root. */
       readonly draining?: boolean
+      /** It drains because its disk has stalled, so it acknowledges nothing. */
+      readonly diskStalled?: boolean
       /** Of the whole subtree. */
       readonly levels?: TreeLevels | undefined
       /** Servers that were recently lost, have left, or have returned. */
@@ -482,6 +484,8 @@ export interface ServerStatus {
   readonly leaving: boolean
   /** Its clients and children are being sent to others, so that it can be stopped. Absent: a server of before that. */
   readonly draining?: boolean | undefined
+  /** Its disk has exceeded `--disk-timeout`, and has not recovered. Absent: an older release. */
+  readonly diskStalled?: boolean | undefined
   readonly lastTimestamp: Timestamp
   /** Publishers the log knows; for the curious. */
   readonly publishers: number

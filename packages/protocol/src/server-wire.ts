@@ -216,6 +216,7 @@ const status = record({
   strict: maybe(strictStatusShape),
   leaving: flag,
   draining: maybe(flag),
+  diskStalled: maybe(flag),
   lastTimestamp: count,
   publishers: count,
 })
@@ -290,6 +291,7 @@ const checks: Checks = {
     members: list(address, maxSampledMembers),
     strangers: maybe(list(address, maxReportedStrangers)),
     draining: maybe(flag),
+    diskStalled: maybe(flag),
     levels,
     states,
   }),

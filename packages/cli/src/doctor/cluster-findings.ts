@@ -11,6 +11,16 @@ export function lostFindings(view: NetworkView): Finding[] {
   }))
 }
 
+export function stalledDiskFindings(servers: readonly ServerStatus[]): Finding[] {
+  return servers
+    .filter(({ diskStalled }) => diskStalled)
+    .map(({ name }) => ({
+      kind: 'wrong',
+      what: `the disk of ${name} has stalled: it completed no write within --disk-timeout`,
+      next: 'check the device and the kernel log; the server resumes by itself when the disk does',
+    }))
+}
+
 export function uncomparedFindings(servers: readonly ServerStatus[]): Finding[] {
   const older = servers.filter(({ settings }) => settings === undefined)
   if (older.length === servers.length) return []

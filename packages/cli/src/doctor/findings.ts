@@ -1,7 +1,13 @@
 /** What is wrong with a network, or will be, as its servers tell it, and what to do next. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
-import { lostFindings, settingFindings, strictFindings, uncomparedFindings } from './cluster-findings.js'
+import {
+  lostFindings,
+  settingFindings,
+  stalledDiskFindings,
+  strictFindings,
+  uncomparedFindings,
+} from './cluster-findings.js'
 import { historyFindings, lossFindings } from './loss-findings.js'
 import { machineFindings, type Finding } from './machine-findings.js'
 import { quotaFindings } from './quota-findings.js'
@@ -30,6 +36,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
     ...lostFindings({ servers, silent }),
     ...strictFindings(servers),
     ...settingFindings(servers),
+    ...stalledDiskFindings(servers),
     ...uncomparedFindings(servers),
   )
   for (const server of servers.filter(({ role, strict }) => role === 'orphan' && strict === undefined))

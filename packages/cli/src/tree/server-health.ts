@@ -12,6 +12,7 @@ const pendingWorthShowing = 1_000
 
 export function healthOf(status: ServerStatus): Health {
   if (status.leaving) return { text: 'leaving', style: 'yellow' }
+  if (status.diskStalled) return { text: 'disk stalled', style: 'red' }
   if (status.draining) return { text: drainWords(status), style: 'yellow' }
   const { service = 'on', trouble } = status.strict ?? {}
   if (service !== 'on') return { text: `not committing: ${trouble ?? 'starting'}`, style: 'red' }

@@ -180,7 +180,8 @@ export function statusOf(needs: Parts): ServerStatus {
     settings: needs.options.settings,
     strict: needs.strict?.status,
     leaving: role.isLeaving,
-    draining: role.isDraining,
+    draining: role.isDrainRequested,
+    diskStalled: role.isDiskStalled,
     lastTimestamp: log.lastTimestamp,
     publishers: log.publishers,
   }

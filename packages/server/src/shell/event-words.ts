@@ -68,6 +68,10 @@ export function wordsFor(event: ServerEvent): string {
       return `${event.username} logged in${event.device === undefined ? '' : `, device ${event.device}`}`
     case 'client-silent':
       return `client of ${event.username} timed out after ${inWords(event.forMs)}`
+    case 'disk-stalled':
+      return `the disk has completed no write for ${event.forMs} ms (--disk-timeout): handing this server's work to others until it recovers`
+    case 'disk-recovered':
+      return 'the disk has recovered: accepting clients and children again'
     case 'disk-failed':
       return `disk failed: ${event.info}`
     case 'starting-server':

@@ -28,8 +28,12 @@ export function statusRoutes(
 }
 
 /** Healthy: in a tree, and clients are welcome. */
-function healthOf({ role, leaving, draining, strict }: ServerStatus, hasCaughtUp: boolean): HttpAnswer {
+function healthOf(
+  { role, leaving, draining, diskStalled, strict }: ServerStatus,
+  hasCaughtUp: boolean,
+): HttpAnswer {
   if (leaving) return { code: 503, text: 'leaving\n' }
+  if (diskStalled) return { code: 503, text: 'the disk has stalled\n' }
   if (draining) return { code: 503, text: 'draining: clients are sent to other servers\n' }
   // The reason names servers, so it is only in `/status`.
   if (strict !== undefined && strict.service !== 'on') return { code: 503, text: 'no committing root\n' }

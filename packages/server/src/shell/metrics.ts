@@ -186,6 +186,11 @@ function describeLog({ gauge, counter }: Figures): void {
     'Bytes queued for writing to disk (--data)',
     ({ figures }) => figures.unstoredBytes,
   )
+  gauge(
+    'jwp_disk_stalled',
+    '1 while the disk has exceeded --disk-timeout and has not recovered',
+    ({ status }) => Number(status.diskStalled),
+  )
   gauge('jwp_users', 'Registered users', ({ status }) => status.users)
   gauge('jwp_users_online', 'Users online in the cluster', ({ status }) => status.online)
   gauge('jwp_publishers', 'Publisher sessions tracked for deduplication', ({ status }) => status.publishers)

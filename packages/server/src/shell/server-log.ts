@@ -31,6 +31,7 @@ const alarming = new Set<ServerEvent['event']>([
   'parent-says-nothing',
   'refused',
   'late-timers',
+  'disk-stalled',
   'start-failed',
   'at-most-servers',
   'history-lost',

@@ -16,6 +16,7 @@ export const simulatedTiming: Timing = {
   clockTimeoutMs: 150,
   reportEveryMs: 50,
   coreLagLimitMs: 2_000,
+  diskTimeoutMs: 2_000,
   timeBeforeReconnectMs: 0,
   deliverEveryMs: 0,
   syncEveryMs: 100,

@@ -59,6 +59,9 @@ export type ServerEvent =
   /** Its line is cut, or its process hangs. */
   | { readonly event: 'client-silent'; readonly forMs: number; readonly username: string }
   | { readonly event: 'disk-failed'; readonly info: string }
+  /** The disk has completed no write for this long. */
+  | { readonly event: 'disk-stalled'; readonly forMs: number }
+  | { readonly event: 'disk-recovered' }
   /** All servers are full, `servers` of them with ours. */
   | { readonly event: 'starting-server'; readonly servers: number }
   | { readonly event: 'server-came'; readonly newcomer: string; readonly afterMs: number }

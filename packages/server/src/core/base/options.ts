@@ -66,7 +66,9 @@ export interface GrowthOptions {
 }
 
 /** The user-configurable timings are in `server-options.ts`; these are internal. */
-export interface Timing extends CoreSection<ServerOptionValues, 'timing'> {
+export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 'diskTimeoutMs'> {
+  /** `--disk-timeout`. Absent: the disk is not timed. */
+  readonly diskTimeoutMs?: number
   /**
    * Minimum timeout for a join or poll; grows with measured latency and depth. Raise: one order survives longer
    * partitions. Lower: a silently failed root is replaced sooner, after the heartbeat timeout plus twice this: 1.8 s by

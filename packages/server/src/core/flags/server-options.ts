@@ -347,6 +347,18 @@ export const sharedServerOptions = defineOptions({
     lower: 'new persistent sessions are refused sooner',
   },
   ...mqttOptions,
+  diskTimeoutMs: {
+    flag: 'disk-timeout',
+    kind: duration,
+    default: 5_000,
+    min: 100,
+    env: 'JWP_DISK_TIMEOUT',
+    group: groups.storage,
+    core: 'timing.diskTimeoutMs',
+    help: 'With --data: hand over the root role, children and clients if the disk completes no write for this long',
+    raise: 'a root whose disk hangs stops all commits for longer',
+    lower: 'a slow disk moves clients needlessly',
+  },
   sessionLifetimeMs: {
     flag: 'session-lifetime',
     kind: duration,

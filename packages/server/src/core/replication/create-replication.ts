@@ -26,6 +26,7 @@ import { StableIndex } from './log/stable-index.js'
 import { Truncation } from './log/truncation.js'
 import { Uplink } from './log/uplink.js'
 import { WallClock } from './log/wall-clock.js'
+import { DiskWatch } from './storage/disk-watch.js'
 import { Persistence } from './storage/persistence.js'
 import { StrictMode } from './strict/strict-mode.js'
 import { AloneCheck } from './tree/alone-check.js'
@@ -237,6 +238,7 @@ export function createReplication(
     liveness,
     onDrainingChanged: () => topology.announce(),
   })
+  const diskWatch = new DiskWatch({ ...base, onChanged: () => membership.changed() })
   const leaving = new Leaving({ ...base, sequencer, uplink, downlink })
 
   const question = new JoinQuestion(base)
@@ -359,6 +361,7 @@ export function createReplication(
       commit,
       downlink,
       retention,
+      diskWatch,
       membership,
       expiry,
       levelChanges,
@@ -373,6 +376,7 @@ export function createReplication(
       commit,
       downlink,
       retention,
+      diskWatch,
       membership,
       quarantine,
     ],

@@ -88,7 +88,10 @@ export interface WriteServices {
 
 /** This server's position in the tree, and its links. */
 export interface TreeServices {
-  readonly role: Pick<RoleKeeper, 'drain' | 'isDraining' | 'isLeaving' | 'isOrphan' | 'isRoot' | 'parentLink'>
+  readonly role: Pick<
+    RoleKeeper,
+    'drain' | 'isDraining' | 'isDrainRequested' | 'isLeaving' | 'isOrphan' | 'isRoot' | 'parentLink'
+  >
   readonly children: Pick<Children, 'all' | 'count' | 'get' | 'treeSize'>
   readonly deadpool: Pick<Deadpool, 'absent' | 'contacts' | 'heirs' | 'members' | 'path' | 'refused'>
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>

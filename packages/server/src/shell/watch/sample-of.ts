@@ -56,7 +56,13 @@ function sampledServer(
   return {
     ...{ id, name, place: `${hostname}:${port}`, role, clients },
     parent: role === 'child' ? ancestry[0]?.id : undefined,
-    trouble: status.leaving ? 'shutting down' : status.draining ? 'draining' : status.strict?.trouble,
+    trouble: status.leaving
+      ? 'shutting down'
+      : status.diskStalled
+        ? 'disk stalled'
+        : status.draining
+          ? 'draining'
+          : status.strict?.trouble,
     ...{ last: log.last, committed: log.commit, stable: log.everywhere, waiting: pending },
     latencyMs: status.parentLatencyMs === undefined ? undefined : Math.ceil(status.parentLatencyMs),
     healed: search && {

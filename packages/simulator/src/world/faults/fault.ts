@@ -4,6 +4,7 @@ import type { CalendarFault } from './calendar-fault.js'
 import type { ClockFault } from './clock-fault.js'
 import type { CrashFault } from './crash-fault.js'
 import type { DiskFullFault } from './disk-full-fault.js'
+import type { DiskHangFault } from './disk-hang-fault.js'
 import type { EmptiedFault } from './emptied-fault.js'
 import type { ForeignFault } from './foreign-fault.js'
 import type { LeaveFault } from './leave-fault.js'
@@ -45,6 +46,7 @@ export type Fault =
   | JumpFault
   | CalendarFault
   | DiskFullFault
+  | DiskHangFault
   | BlackoutFault
   | LastWordsFault
   | ForeignFault

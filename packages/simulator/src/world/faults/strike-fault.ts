@@ -5,6 +5,7 @@ import { strikeClientCrash } from './client-crash-fault.js'
 import { describeClockFault, strikeClockFault } from './clock-fault.js'
 import { strikeCrash } from './crash-fault.js'
 import { strikeDiskFull } from './disk-full-fault.js'
+import { strikeDiskHang } from './disk-hang-fault.js'
 import { describeDrain, strikeDrain } from './drain-fault.js'
 import { strikeEmptied } from './emptied-fault.js'
 import type { Fault, FaultKind } from './fault.js'
@@ -63,6 +64,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   jump: [strikeJump, describeJump],
   calendar: [strikeCalendar, describeCalendar],
   'disk-full': [strikeDiskFull, (f) => `the disk of ${wordsOf(f.target)} is full`],
+  'disk-hang': [strikeDiskHang, (f) => `the disk of ${wordsOf(f.target)} hangs for ${f.forMs}ms`],
   blackout: [
     strikeBlackout,
     (f) => `all servers and the clock crash, and come back within ${Math.max(...f.backAfterMs)}ms`,

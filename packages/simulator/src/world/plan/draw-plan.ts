@@ -27,6 +27,7 @@ import {
   withLevel4Rules,
 } from './draw-rooms.js'
 import { drawSpeakers, drawTopics } from './draw-topics.js'
+import { drawDiskHangs } from '../faults/disk-hang-fault.js'
 import { drawMembers } from './draw-members.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
@@ -107,6 +108,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
       ...(families.includes('restart') ? drawForeign(seed, ground) : []),
       ...(families.includes('partition') ? drawHangs(seed, ground) : []),
       ...(families.includes('leave') ? drawDrained(seed, ground) : []),
+      ...(families.includes('disk-full') && !forgets ? drawDiskHangs(seed, ground) : []),
       ...longLines,
       ...(families.length > 0 ? drawIdlePages(seed, ground, named) : []),
       ...rushes.faults,

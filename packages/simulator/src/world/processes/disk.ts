@@ -49,6 +49,8 @@ export class Disk {
   /** Rises when the process ends, so that late writes of its time report nothing. */
   #life = 0
   #isFull = false
+  /** While it hangs: the writes that would have completed, in order. */
+  #blocked: (() => void)[] | undefined
 
   constructor(queue: EventQueue, random: Random, pace: DiskPace) {
     this.#queue = queue
@@ -59,6 +61,25 @@ export class Disk {
   /** Full, so that nothing was written since. */
   get isFull(): boolean {
     return this.#isFull
+  }
+
+  get isHung(): boolean {
+    return this.#blocked !== undefined
+  }
+
+  /** No write completes until `resume`, or until the process ends. */
+  hang(): void {
+    this.#blocked ??= []
+  }
+
+  resume(): void {
+    const blocked = this.#blocked ?? []
+    this.#blocked = undefined
+    for (const complete of blocked) complete()
+  }
+
+  #completeAt(atMs: number, complete: () => void): void {
+    this.#queue.at(atMs, () => (this.#blocked === undefined ? complete() : void this.#blocked.push(complete)))
   }
 
   /** Its folder was made from a backup. */
@@ -98,7 +119,7 @@ export class Disk {
     const life = this.#life
     if (!this.#isFull) this.#underWay.push(change)
     this.#lastDoneMs = Math.max(this.#lastDoneMs, this.#queue.nowMs + this.#random.between(...this.#pace))
-    this.#queue.at(this.#lastDoneMs, () => {
+    this.#completeAt(this.#lastDoneMs, () => {
       if (life !== this.#life) return
       if (this.#isFull) this.#events?.failed('no space left on the disk')
       else this.#done()
@@ -110,7 +131,8 @@ export class Disk {
     if (this.#historyUnderWay !== undefined) throw new Error('two writes of the history at once')
     const life = this.#life
     if (!this.#isFull) this.#historyUnderWay = write
-    this.#queue.after(this.#historyWrites++ % 2 === 0 ? this.#pace[0] : 2 * this.#pace[1], () => {
+    const takesMs = this.#historyWrites++ % 2 === 0 ? this.#pace[0] : 2 * this.#pace[1]
+    this.#completeAt(this.#queue.nowMs + takesMs, () => {
       if (life !== this.#life) return
       if (this.#isFull) return this.#events?.failed('no space left on the disk')
       this.#historyUnderWay = undefined
@@ -129,6 +151,7 @@ export class Disk {
   /** The process is gone. `inOrder`: it has waited until everything was written. */
   close({ inOrder }: { readonly inOrder: boolean }): void {
     this.#life++
+    this.#blocked = undefined
     const written = inOrder ? this.#underWay.length : this.#random.below(this.#underWay.length + 1)
     for (const change of this.#underWay.slice(0, written)) this.#content.apply(change)
     this.#underWay = []

@@ -60,6 +60,10 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
       return `lets ${event.username} in`
     case 'client-silent':
       return `times out a client after ${event.forMs} ms`
+    case 'disk-stalled':
+      return 'its disk has stalled'
+    case 'disk-recovered':
+      return 'its disk has recovered'
     case 'disk-failed':
       return `cannot write to its disk: ${event.info}`
     case 'starting-server':

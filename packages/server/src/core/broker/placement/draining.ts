@@ -1,7 +1,7 @@
 /**
  * Drains a server so that it can be stopped without disruption. It stays in the tree, redirects its clients to reserved
  * slots, and hands off its children. New clients are served until they can be moved, so the last server keeps working
- * even when drained.
+ * even when drained. A server whose disk has stalled drains without a request.
  */
 import type { ClientState } from '../common/client-state.js'
 import type { Movable } from './movable.js'
@@ -64,7 +64,7 @@ export class Draining {
     const { role, children, outbox, membership } = this.needs
     const info = isOn ? (refusal ?? this.#whyNot()) : undefined
     outbox.push({ type: 'answer-operator', request, ...(info === undefined ? {} : { info }) })
-    if (info !== undefined || isOn === role.isDraining) return
+    if (info !== undefined || isOn === role.isDrainRequested) return
     role.drain(isOn)
     this.#isDone = false
     this.#whyBlocked = undefined
@@ -77,7 +77,8 @@ export class Draining {
   /** Runs at the end of a turn, after delivery. */
   advance(): void {
     const { role, childHandover } = this.needs
-    if (!role.isDraining || role.isLeaving) return
+    if (role.isLeaving) return
+    if (!role.isDraining) return this.#stopAsking()
     childHandover.advance()
     if (role.isOrphan) return this.#stopAsking()
     if (this.#isAsking) this.#redirectClients()
@@ -89,7 +90,7 @@ export class Draining {
    * each return would publish a will.
    */
   takeSpareSlots(): number {
-    const slots = this.#spareSlots
+    const slots = this.needs.role.isDraining ? this.#spareSlots : 0
     this.#spareSlots = 0
     return slots
   }
@@ -110,7 +111,7 @@ export class Draining {
   get progress(): DrainProgress {
     const { role, children } = this.needs
     const clients = this.#members().length
-    const isOn = role.isDraining
+    const isOn = role.isDrainRequested
     const isEmpty = clients === 0 && children.count === 0 && !role.isRoot
     const isDone = isOn && isEmpty && !role.isOrphan && !this.#isCopied
     const { isRoot } = role
@@ -197,7 +198,8 @@ export class Draining {
   }
 
   #noteDone(isDone: boolean): void {
-    if (isDone && !this.#isDone) this.needs.outbox.report({ event: 'drained' })
+    if (isDone && !this.#isDone && this.needs.role.isDrainRequested)
+      this.needs.outbox.report({ event: 'drained' })
     this.#isDone = isDone
   }
 }

@@ -17,8 +17,8 @@ const nearBytes = 1_048_576
 
 export interface CommitNeeds extends Pick<Shared, 'turnChanges' | 'options'> {
   readonly log: Pick<Log, 'base' | 'bytes' | 'last' | 'lineage'>
-  readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly children: Pick<Children, 'count'>
+  readonly role: Pick<RoleKeeper, 'isDiskStalled' | 'isRoot'>
+  readonly children: Pick<Children, 'areAllDisksStalled' | 'count'>
   readonly inSync: InSyncChildren
   readonly alone: Pick<AloneCheck, 'mayCommitAlone' | 'certainAtMs'>
   /** Strict mode: how much the members have of what is `stored` here and on the in-sync children. */
@@ -91,7 +91,9 @@ export class Commit implements LogFollower {
     if (!role.isRoot) return
     if (
       this.#index <
-      (children.count === 0 || this.#isAlone || this.needs.byMembers ? log.last : this.#committable())
+      (children.count === 0 || this.#isAlone || this.needs.byMembers || this.#hasOnlyWorkingDisk
+        ? log.last
+        : this.#committable())
     )
       turnChanges.noteTraffic()
   }
@@ -119,9 +121,15 @@ export class Commit implements LogFollower {
     const ours = Math.min(log.last, storedIndex())
     if (this.#isAlone) this.#index = Math.max(this.#index, ours)
     if (this.#isAlone || children.count === 0) return
-    inSync.dropLaggards()
-    const slowest = inSync.acknowledgedByAll()
+    const hasOnlyDisk = this.#hasOnlyWorkingDisk
+    inSync.dropLaggards(hasOnlyDisk)
+    const slowest = inSync.acknowledgedByAll() ?? (hasOnlyDisk ? ours : undefined)
     if (slowest !== undefined) this.#index = Math.max(this.#index, Math.min(slowest, ours))
+  }
+
+  /** The disks of all other servers have stalled. In default mode the root then commits as if they had crashed. */
+  get #hasOnlyWorkingDisk(): boolean {
+    return !this.needs.role.isDiskStalled && this.needs.children.areAllDisksStalled
   }
 
   /** Waiting for a child that has much of the log to fetch would stop all deliveries, and it cannot take over yet anyway. */

@@ -136,11 +136,21 @@ export class InSyncChildren implements TreeListener, LogFollower {
 
   /** Whether a child that is not draining has every committed entry. */
   get hasSuccessor(): boolean {
-    return this.#inSync().some(({ child }) => !this.needs.isDraining(child.link))
+    return this.hasSuccessorAt(0)
   }
 
-  /** A live but slow child must not block the others: it is not an heir until it has caught up. */
-  dropLaggards(): void {
+  /** Whether such a child has also acknowledged this index. */
+  hasSuccessorAt(index: LogIndex): boolean {
+    return this.#inSync().some(
+      ({ child, acknowledged }) => acknowledged >= index && !this.needs.isDraining(child.link),
+    )
+  }
+
+  /**
+   * A live but slow child must not block the others: it is not an heir until it has caught up.
+   * @param mayDropAll also if no prompt child is left
+   */
+  dropLaggards(mayDropAll = false): void {
     const { time, options, onHeirsChanged } = this.needs
     const laggards: SyncState[] = []
     let isAnyPrompt = false
@@ -149,7 +159,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
       if (time.nowMs - (state.laggingSinceMs ?? Infinity) < options.timing.coreLagLimitMs) isAnyPrompt = true
       else laggards.push(state)
     }
-    if (laggards.length === 0 || !isAnyPrompt) return
+    if (laggards.length === 0 || !(isAnyPrompt || mayDropAll)) return
     for (const state of laggards) state.order = undefined
     onHeirsChanged()
   }

@@ -63,6 +63,7 @@ export class Persistence implements LogFollower {
   /** When the disk is given what has changed; undefined: nothing has. */
   #dueMs: number | undefined
   #lastChangeMs = 0
+  #progressMs = 0
   #failure: string | undefined
 
   /** The disk's log ends here, once everything in flight is written. */
@@ -96,6 +97,11 @@ export class Persistence implements LogFollower {
   /** The disk is behind: take in no more than we must. */
   get isBehind(): boolean {
     return this.#inFlightBytes > slowAtBytes
+  }
+
+  /** Since when the disk has had writes to do and has completed none; undefined: it is idle, or has failed. */
+  get waitingSinceMs(): number | undefined {
+    return this.#inFlight.length > 0 && this.#failure === undefined ? this.#progressMs : undefined
   }
 
   /** Bytes that the disk has been given and has not confirmed. */
@@ -220,7 +226,7 @@ export class Persistence implements LogFollower {
   collect(): void {
     if (!this.isOn || this.#failure !== undefined) return
     const { time, role, log } = this.needs
-    // A root sends no entry before its own disk has it. A leaving server cannot defer the write.
+    // A root commits no entry before its own disk has it. A leaving server cannot defer the write.
     const isAwaited = role.isLeaving || (role.isRoot && log.last > this.#end)
     if (isAwaited || time.nowMs >= (this.#dueMs ?? Infinity)) this.#store()
     else if (this.#dueMs === undefined && this.#hasChanged()) this.#dueMs = time.nowMs + laziestMs
@@ -238,6 +244,7 @@ export class Persistence implements LogFollower {
     const number = ++this.#number
     const bytes = sizeOf(change)
     this.#lastChangeMs = this.needs.time.nowMs
+    if (this.#inFlight.length === 0) this.#progressMs = this.#lastChangeMs
     this.#inFlight.push({ number, bytes, last: this.#end })
     this.#inFlightBytes += bytes
     this.needs.outbox.push({ type: 'store', change: { number, ...change } })
@@ -257,6 +264,7 @@ export class Persistence implements LogFollower {
   stored(number: number): void {
     const { turnChanges, commit } = this.needs
     const wasBehind = this.isBehind
+    this.#progressMs = this.needs.time.nowMs
     while (this.#inFlight.length > 0 && this.#inFlight[0]!.number <= number) {
       const change = this.#inFlight.shift()!
       this.#inFlightBytes -= change.bytes

@@ -10,10 +10,10 @@ import type { Child } from './child.js'
 import type { Deadpool } from './deadpool.js'
 import type { Membership } from './membership.js'
 import type { Merging } from './merging.js'
-import type { TreeParts } from '../parts.js'
+import type { LogParts } from '../log/parts.js'
 
-export interface ChildHandoverNeeds extends TreeParts {
-  readonly inSync: Pick<InSyncChildren, 'hasSuccessor'>
+export interface ChildHandoverNeeds extends LogParts {
+  readonly inSync: Pick<InSyncChildren, 'hasSuccessor' | 'hasSuccessorAt'>
   readonly membership: Pick<Membership, 'hasToldOfDraining'>
   readonly merging: Pick<Merging, 'isMerging'>
   readonly truncation: Pick<Truncation, 'truncateTo'>
@@ -38,7 +38,12 @@ export class ChildHandover {
 
   /** Prefers a fully committed log, so that nothing is truncated. A busy root may never have one. */
   #stepDownSoon(): void {
-    const { time, options, log, commit } = this.needs
+    const { time, options, log, commit, role, inSync, persistence } = this.needs
+    // A stalled root commits nothing more. A successor helps only if its disk is ahead of this one.
+    if (role.isDiskStalled) {
+      if (inSync.hasSuccessorAt(Math.min(log.last, persistence.storedIndex + 1))) this.stepDown()
+      return
+    }
     this.#readySinceMs ??= time.nowMs
     const mayWait = time.nowMs < this.#readySinceMs + options.timing.leaveWaitMs
     if (commit.index < log.last && mayWait) return

@@ -14,6 +14,7 @@ export interface Subtree {
   readonly unknownPeers: readonly Address[]
   /** A draining child accepts no children. */
   readonly isDraining: boolean
+  readonly isDiskStalled?: boolean
   /** The feature levels that the whole subtree supports. */
   readonly levels: TreeLevels
 }
@@ -66,6 +67,15 @@ export class Children {
 
   reported(link: LinkId, subtree: Subtree): void {
     if (this.#children.has(link)) this.#subtrees.set(link, subtree)
+  }
+
+  /** False while a child has descendants, since they are about to move here. */
+  get areAllDisksStalled(): boolean {
+    for (const child of this.#children.values()) {
+      const { isDiskStalled, size } = this.subtreeOf(child)
+      if (isDiskStalled !== true || size > 1) return false
+    }
+    return true
   }
 
   isDraining(link: LinkId): boolean {

@@ -99,12 +99,19 @@ export class Membership implements TreeListener {
     const { children, deadpool, stable, supportedLevels, onDrainingChanged } = this.needs
     const child = children.get(link)
     if (child === undefined) return
-    const { applied, members, strangers = [], draining: isDraining = false } = message
+    const { applied, members, strangers = [], draining: isDraining = false, diskStalled = false } = message
     const wasDraining = children.isDraining(link)
     const size = Math.min(message.size, maxTreeSize)
     const levels = levelsOf(child.address.name, message.levels)
     stable.reported(link, applied)
-    children.reported(link, { size, members, unknownPeers: strangers, levels, isDraining })
+    children.reported(link, {
+      size,
+      members,
+      unknownPeers: strangers,
+      levels,
+      isDraining,
+      isDiskStalled: diskStalled,
+    })
     supportedLevels.heardOf(levels)
     if (isDraining !== wasDraining) onDrainingChanged()
     deadpool.met(members)
@@ -171,6 +178,7 @@ export class Membership implements TreeListener {
       members: children.sample(),
       ...(strangers.length > 0 ? { strangers } : {}),
       ...(role.isDraining ? { draining: true } : {}),
+      ...(role.isDiskStalled ? { diskStalled: true } : {}),
       levels: supportedLevels.below(),
       ...this.needs.lostServers.forReport(),
     }

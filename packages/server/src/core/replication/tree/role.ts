@@ -34,7 +34,9 @@ export const forbiddenWhileLeaving: readonly RoleEvent[] = ['found']
 export class RoleKeeper {
   #now: Role = { name: 'orphan' }
   #isLeaving = false
-  #isDraining = false
+  #isDrainRequested = false
+  /** Its disk has exceeded `--disk-timeout`, and has not recovered. */
+  isDiskStalled = false
 
   get now(): Role {
     return this.#now
@@ -54,7 +56,12 @@ export class RoleKeeper {
 
   /** A draining server gives up its clients, its children and the root role. */
   get isDraining(): boolean {
-    return this.#isDraining
+    return this.#isDrainRequested || this.isDiskStalled
+  }
+
+  /** An operator has asked for the drain. */
+  get isDrainRequested(): boolean {
+    return this.#isDrainRequested
   }
 
   get parentLink(): LinkId | undefined {
@@ -90,7 +97,7 @@ export class RoleKeeper {
 
   /** An operator starts or cancels draining. */
   drain(isOn: boolean): void {
-    this.#isDraining = isOn
+    this.#isDrainRequested = isOn
   }
 
   #move(event: RoleEvent, to: Role): void {

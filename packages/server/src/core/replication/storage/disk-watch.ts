@@ -1,0 +1,57 @@
+/**
+ * Detects a disk that hangs. Such a server still sends heartbeats, so no neighbour would notice. It drains itself until
+ * the disk works again. It does not exit, because a fault of shared storage would then stop every server.
+ */
+import type { LogParts } from '../log/parts.js'
+
+/** The timeout runs in steps, so that a pause of this process counts as one step at most. */
+const steps = 4
+
+export interface DiskWatchNeeds extends Pick<
+  LogParts,
+  'options' | 'outbox' | 'persistence' | 'role' | 'time'
+> {
+  readonly onChanged: () => void
+}
+
+export class DiskWatch {
+  /** The wait for the disk that is being timed, and the end of its last step. */
+  #wait = { sinceMs: -Infinity, steps: 0, stepMs: 0 }
+  /** A stall ends after a whole timeout without a slow write, so that a disk near the limit does not flap. */
+  #recoversAtMs = 0
+
+  constructor(private readonly needs: DiskWatchNeeds) {}
+
+  tick(): void {
+    const { time, persistence, role } = this.needs
+    if (time.nowMs >= this.#stepEndsMs) {
+      const sinceMs = persistence.waitingSinceMs!
+      const passed = sinceMs === this.#wait.sinceMs ? this.#wait.steps + 1 : 1
+      this.#wait = { sinceMs, steps: passed, stepMs: time.nowMs }
+      if (passed >= steps / 2) this.#recoversAtMs = time.nowMs + this.#timeoutMs
+      if (passed >= steps && !role.isDiskStalled) this.#set(true)
+    }
+    if (role.isDiskStalled && time.nowMs >= this.#recoversAtMs) this.#set(false)
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const nextMs = Math.min(this.#stepEndsMs, this.needs.role.isDiskStalled ? this.#recoversAtMs : Infinity)
+    return nextMs === Infinity ? undefined : nextMs
+  }
+
+  get #timeoutMs(): number {
+    return this.needs.options.timing.diskTimeoutMs ?? Infinity
+  }
+
+  get #stepEndsMs(): number {
+    const { waitingSinceMs = Infinity } = this.needs.persistence
+    return Math.max(waitingSinceMs, this.#wait.stepMs) + Math.ceil(this.#timeoutMs / steps)
+  }
+
+  #set(isStalled: boolean): void {
+    const { role, outbox, onChanged } = this.needs
+    role.isDiskStalled = isStalled
+    outbox.report(isStalled ? { event: 'disk-stalled', forMs: this.#timeoutMs } : { event: 'disk-recovered' })
+    onChanged()
+  }
+}
