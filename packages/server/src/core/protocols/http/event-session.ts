@@ -172,6 +172,7 @@ export class EventSession {
     if (this.#gapEnd === undefined) {
       this.#liveFrom = { epoch: answer.epoch ?? noEpoch, index: answer.index }
       if (this.request.resume === undefined) this.#cursor = { ...this.#cursor, ...this.#liveFrom }
+      else if (answer.epoch !== this.request.resume.cursor.epoch) this.#rewind(this.request.resume)
     }
     if (answer.replay !== true) this.#pastEnded()
     this.#open()
@@ -181,6 +182,14 @@ export class EventSession {
     const { index, pending } = this.#cursor
     this.#cursor = { ...this.#cursor, pending: pending && { ...pending, retainedUpTo: 0 } }
     this.output.write(sse.gap({ command: 'GAP', from: index + 1, to, missed, lineage: [] }, this.#cursor))
+  }
+
+  /** If this log lacks the subscriber's position, the indexes beyond their common prefix name other messages here. */
+  #rewind({ cursor, lineage }: NonNullable<EventRequest['resume']>): void {
+    const [epoch, index] = lineage.at(-1) ?? [noEpoch, 0]
+    if (index >= cursor.index || cursor.pending === undefined) return
+    const replayedUpTo = Math.min(cursor.pending.replayedUpTo, index)
+    this.#cursor = { epoch, index, pending: { replayedUpTo, retainedUpTo: 0 } }
   }
 
   #tellIncomplete({ missed, info }: { readonly missed?: number; readonly info?: string }): void {
