@@ -27,7 +27,7 @@ export function linesOfSummary(summary: SimulationSummary): string[] {
   return [
     `${seeds} runs (faults: ${faults}), ${summary.seedsPerSecond.toFixed(1)} per second`,
     `${deliveries} deliveries, ${acknowledgedChecked} acknowledged messages checked`,
-    `total order guaranteed and checked in ${order.holds}; not guaranteed in ${seeds - order.holds} ` +
+    `total order guaranteed throughout in ${order.holds}; suspended for a time in ${seeds - order.holds} ` +
       `(in-sync children died ${order['in-sync children died']}, crash inside an election ` +
       `${order['crash inside an election']}, partitioned too long ${order['partitioned too long']}, two ` +
       `trees founded ${order['two trees founded']}; orders differed in ${summary.orderBrokenUnpromised} of ` +

@@ -4,10 +4,7 @@ import type { Inspection } from '@jwp/server/core'
 import type { World } from '@jwp/simulator/world'
 import test from 'ava'
 import { ChangedAccounts } from '#dist/world/checks/changed-accounts.js'
-import { Coverage } from '#dist/world/checks/coverage.js'
-import { DurabilityWitnesses } from '#dist/world/checks/durability-witnesses.js'
-import { LogShadow } from '#dist/world/checks/log-shadow.js'
-import { OrderPrecondition } from '#dist/world/checks/order-precondition.js'
+import { createCheckedRun } from '#dist/world/checks/checked-run.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
 
 const ann = { username: 'ann', account: 'a', salt: 's' }
@@ -37,15 +34,8 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
   const broken: string[] = []
   const accuse = (promise: string): void => void broken.push(promise)
   const world = (): World => ({ members: [ann], queue: { nowMs: 0 } }) as unknown as World
-  const shadow = new LogShadow(accuse)
-  const accounts = new ChangedAccounts({
-    world,
-    accuse,
-    shadow,
-    witnesses: new DurabilityWitnesses(world),
-    coverage: new Coverage(),
-    precondition: new OrderPrecondition(world),
-  })
+  const run = createCheckedRun(world, accuse)
+  const accounts = new ChangedAccounts(run)
   return (server, secrets, isInWith) => {
     const log = logOf(secrets)
     const inspection = {
@@ -56,7 +46,7 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
       user: () => ({ ...ann, verifier: secrets.at(-1) }),
       members: () => [{ ...ann, verifier: isInWith }],
     } as unknown as Inspection
-    shadow.serverTurnEnded(server, inspection)
+    run.shadow.serverTurnEnded(server, inspection)
     accounts.serverTurnEnded(server, inspection)
     return broken.splice(0)
   }

@@ -1,6 +1,9 @@
 /** The checker of late subscriptions accepts one retained copy of a message per gap, and no other duplicate. */
+import type { World } from '@jwp/simulator/world'
 import test from 'ava'
+import { createCheckedRun } from '#dist/world/checks/checked-run.js'
 import type { ShadowLog } from '#dist/world/checks/log-shadow.js'
+import { Missed } from '#dist/world/checks/missed.js'
 import { PastDelivery } from '#dist/world/checks/past-delivery.js'
 import type { RoomRules } from '#dist/world/checks/room-rules.js'
 import type { LateDelivery } from '#dist/world/processes/late-subscriptions.js'
@@ -19,11 +22,12 @@ const retained = delivery('retained')
 function violationsOf(...got: LateDelivery[]): string[] {
   const violations: string[] = []
   const reader = { options: { name: 'r1' }, late: { all: [{ number: 1, filters: ['room/+'], got }] } }
-  const checker = new PastDelivery(
-    () => true,
-    (guarantee) => void violations.push(guarantee),
+  const run = createCheckedRun(
+    () => ({}) as World,
+    (guarantee) => violations.push(guarantee),
   )
-  checker.judge({} as ShadowLog, [reader as unknown as RoomClient], {} as RoomRules, false)
+  const checker = new PastDelivery(run, new Missed(run))
+  checker.judge({} as ShadowLog, [reader as unknown as RoomClient], {} as RoomRules)
   return violations
 }
 

@@ -2,6 +2,7 @@
 import { accountsMutants } from './mutants/accounts.js'
 import { clientMutants } from './mutants/client.js'
 import { deliveryMutants } from './mutants/delivery.js'
+import { excuseMutants } from './mutants/excuses.js'
 import { groupsMutants } from './mutants/groups.js'
 import { historyMutants } from './mutants/history.js'
 import { logMutants } from './mutants/log.js'
@@ -40,6 +41,7 @@ export const mutants: readonly Mutant[] = [
   ...accountsMutants,
   ...clientMutants,
   ...deliveryMutants,
+  ...excuseMutants,
   ...groupsMutants,
   ...historyMutants,
   ...logMutants,

@@ -1,7 +1,7 @@
 /** Plays the commands of a transcript in a small world and returns what was told. */
 import { Random, type ServerCommand } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
-import { Judge, whyNotConverged, World, type WorldPlan } from '@jwp/simulator/world'
+import { Judge, whyNotConverged, World, type Fault, type WorldPlan } from '@jwp/simulator/world'
 import { Dialler } from '#dist/world/processes/dialler.js'
 import { LineSocket } from '#dist/world/processes/line-socket.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
@@ -28,26 +28,14 @@ const quietPlan: WorldPlan = {
 }
 const settleMs = 1_500
 
-/** A partition of the script's own is no fault of the plan: the judge is told of it by one that never comes. */
 function planFor(commands: readonly Command[]): WorldPlan {
   const seed = Number(commands.find(({ verb }) => verb === 'seed')?.rest ?? quietPlan.seed)
-  const isParted = commands.some(({ verb }) => verb === 'part')
   return {
     ...quietPlan,
     // MQTT sessions expire with the backlog.
     ...(commands.some(({ verb }) => verb === 'mqtt') && { limits: { backlogMs: 3_600_000 } }),
     seed,
-    faults: isParted
-      ? [
-          {
-            kind: 'partition',
-            atMs: Number.MAX_SAFE_INTEGER,
-            forMs: Infinity,
-            side: ['a'],
-            direction: 'both',
-          },
-        ]
-      : [],
+    faults: [],
   }
 }
 
@@ -175,11 +163,8 @@ class Stage {
         return
       case 'leave':
         return world.leave(this.#server(first))
-      case 'part': {
-        const side = new Set(listOf(rest))
-        this.#heal = world.network.cut((from, to) => side.has(from) !== side.has(to))
-        return
-      }
+      case 'part':
+        return this.#part(listOf(rest))
       case 'heal':
         return this.#heal?.()
       case 'advance':
@@ -282,6 +267,25 @@ class Stage {
       closed: () => say('loses its connection'),
       failed: (info) => say(`cannot connect: ${info}`),
     })
+  }
+
+  /** The checkers take their excuses from the plan, so the script adds its partitions there. */
+  #part(side: readonly string[]): void {
+    const world = this.#world
+    const fault = {
+      kind: 'partition',
+      atMs: world.elapsedMs,
+      forMs: Infinity,
+      side,
+      direction: 'both',
+    } satisfies Fault
+    const faults = world.plan.faults as Fault[]
+    faults.push(fault)
+    const heal = world.network.cut((from, to) => side.includes(from) !== side.includes(to))
+    this.#heal = (): void => {
+      fault.forMs = world.elapsedMs - fault.atMs
+      heal()
+    }
   }
 
   #server(name: string): ServerProcess {

@@ -5,7 +5,14 @@
 import { readFile } from 'node:fs/promises'
 import { register } from 'node:module'
 import { faultMixes, nodePlatform, type FaultMix } from '@jwp/simulator'
-import { drawPlan, firstViolation, shrinkPlan, type Violation, type WorldPlan } from '@jwp/simulator/world'
+import {
+  drawPlan,
+  firstViolation,
+  type runPlan,
+  shrinkPlan,
+  type Violation,
+  type WorldPlan,
+} from '@jwp/simulator/world'
 import { keepMutantPlan, mutantPlanOf } from './mutant-plans.js'
 import { maxRuns, type Mutant } from './mutants.js'
 import type { Mutation } from './mutate-on-load.js'
@@ -18,6 +25,7 @@ const maxShrinkRuns = 80
 register('./mutate-on-load.js', import.meta.url, { data: { mutant, onlyMarked: true } satisfies Mutation })
 const mutated = (await import(`${import.meta.resolve('@jwp/simulator/world')}?mutant`)) as {
   readonly firstViolation: typeof firstViolation
+  readonly runPlan: typeof runPlan
 }
 
 /** A small world runs in a moment, and what a change has moved in time often comes again under other chances. */
@@ -36,6 +44,7 @@ function lookAround(plan: WorldPlan): boolean {
 }
 
 async function lookFurther(): Promise<void> {
+  if (mutant.in === 'its plan') return
   if (mutant.in.endsWith('.json')) {
     const plan = new URL(`../../kept-plans/${mutant.in}`, import.meta.url)
     tell(mutant.in, JSON.parse(await readFile(plan, 'utf8')) as WorldPlan)
@@ -52,12 +61,15 @@ function tell(where: string, plan: WorldPlan): boolean {
   process.stdout.write(`${where}: ${promise} (${Math.round(atMs)} ms): ${what}\n`)
   if (isKeeping) {
     const fails = (smaller: WorldPlan): boolean => brokenByMutant(smaller)?.promise === promise
-    keepMutantPlan(mutant.title, shrinkPlan(plan, fails, maxShrinkRuns))
+    keepMutantPlan(mutant.title, mutant.in === 'its plan' ? plan : shrinkPlan(plan, fails, maxShrinkRuns))
   }
   return true
 }
 
 function brokenByMutant(plan: WorldPlan): Violation | undefined {
-  const broken = mutated.firstViolation(plan, nodePlatform)
+  const broken =
+    mutant.breaks === undefined
+      ? mutated.firstViolation(plan, nodePlatform)
+      : mutated.runPlan(plan, nodePlatform).violations.find(({ promise }) => promise === mutant.breaks)
   return broken === undefined || firstViolation(plan, nodePlatform) !== undefined ? undefined : broken
 }

@@ -10,7 +10,7 @@ import { Checker } from './checker.js'
 export class Accounts extends Checker implements Observer {
   readonly #owners = new Map<string, Set<AccountHolder>>()
   /** Users that lost a name after they were told that it is registered. */
-  readonly lost: string[] = []
+  readonly lost: { readonly host: string; readonly what: string }[] = []
 
   accountOwned(client: AccountHolder): void {
     const username = client.options.username!
@@ -21,7 +21,7 @@ export class Accounts extends Checker implements Observer {
   accountLost(client: AccountHolder, info: string): void {
     const username = client.options.username!
     this.#owners.get(username)?.delete(client)
-    this.lost.push(`${client.options.name} lost ${username}: ${info}`)
+    this.lost.push({ host: client.options.name, what: `${client.options.name} lost ${username}: ${info}` })
     if (!info.includes(username))
       this.accuse('F3 the loser of a name gets an error', `${client.options.name}: "${info}"`)
   }
@@ -41,6 +41,9 @@ export class Accounts extends Checker implements Observer {
     log: readonly { readonly registers: RegisterBody | undefined }[],
     sha256Hex: (text: string) => string,
   ): void {
+    // Each side of a fork knows only its own registrations.
+    for (const { host, what } of this.lost)
+      if (this.run.forks.seenBy(host).length === 0) this.accuse('I3 one order', what)
     const winners = new Map<string, RegisterBody>()
     for (const { registers } of log)
       if (registers !== undefined && !winners.has(registers.username))

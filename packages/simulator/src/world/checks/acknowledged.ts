@@ -1,8 +1,9 @@
 /**
  * Acknowledged messages survive as promised, whether or not their client lives to send them again:
- * - `held`: while there is no more than one crash until the tree has healed;
+ * - `held`: while the publisher's server or its parent at that time lives, so that no single crash loses it;
  * - `logged`: while one of {root, its core, the publisher's server} at that time lives;
  * - `everywhere`: while one of the servers lives that were attached then.
+ * When one of these servers ends, those that have the message in their logs take its place.
  * In strict mode they all survive. A server with a disk lives on in its next run; then what its acknowledgement stood on must be written there.
  */
 import { commonPrefix, type AckLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
@@ -10,7 +11,8 @@ import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 import { livesOn } from './durability-witnesses.js'
-import { entryKey } from './log-shadow.js'
+import { entryKey, type ShadowLog } from './log-shadow.js'
+import { expiredApart } from './skips.js'
 
 interface Acknowledged {
   readonly key: string
@@ -18,24 +20,27 @@ interface Acknowledged {
   readonly atMs: number
   readonly by: ServerProcess
   /** One of these must live to the end for the promise to bind. */
-  readonly witnesses: readonly ServerProcess[]
+  witnesses: readonly ServerProcess[]
   /** Or one of these, perhaps in a later run that found its disk: they had it written before. */
   readonly writers: readonly ServerProcess[]
 }
-
-/** Time that a tree needs to heal from one crash, generously. */
-const healingMs = 3_000
 
 export class AcknowledgedSurvive extends Checker implements Observer {
   readonly #publishers = new Map<ServerProcess, Map<ClientId, string>>()
   readonly #told = new Map<string, number>()
   readonly #all: Acknowledged[] = []
-  readonly #endsMs: number[] = []
+  #hasAnyEnded = false
   checked = 0
   notPromised = 0
 
-  serverEnded(): void {
-    this.#endsMs.push(this.world.elapsedMs)
+  serverEnded(ended: ServerProcess): void {
+    this.#hasAnyEnded = true
+    const alive = this.world.alive()
+    for (const each of this.#all)
+      if (each.witnesses.includes(ended))
+        each.witnesses = alive.filter(
+          (server) => each.witnesses.includes(server) || this.run.shadow.has(server, each.key),
+        )
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
@@ -49,21 +54,22 @@ export class AcknowledgedSurvive extends Checker implements Observer {
     }
   }
 
-  /** To be called when the world is whole. */
-  judge(finalIndex: ReadonlyMap<string, number>): void {
+  /** @param skipped the entries that expired on the losing side of a long partition */
+  judge({ indexByKey }: ShadowLog, skipped: ReadonlySet<string>): void {
     for (const { key, level, atMs, by, witnesses, writers } of this.#all) {
-      const isPromised =
+      const hasCopy =
         this.world.plan.minInSync !== undefined ||
         writers.some(livesOn) ||
-        (level === 'held'
-          ? this.#heldIsPromised(atMs, witnesses)
-          : witnesses.some((server) => server.isAlive))
-      if (!isPromised || this.run.shadow.goneWithoutTrace.has(key)) {
+        witnesses.some(({ isAlive }) => isAlive)
+      const excuse = skipped.has(key) ? expiredApart : hasCopy ? undefined : 'every server with a copy ended'
+      if (
+        !this.run.coverage.of(`a message acknowledged as ${level} survives`, 'messages').checksUnless(excuse)
+      ) {
         this.notPromised++
         continue
       }
       this.checked++
-      if (!finalIndex.has(key)) {
+      if (!indexByKey.has(key)) {
         this.accuse(
           `${level} messages survive`,
           `${key}, acknowledged by ${by.id} at ${Math.round(atMs)} ms, is lost`,
@@ -86,12 +92,14 @@ export class AcknowledgedSurvive extends Checker implements Observer {
       this.#all.push({ key: entryKey(publisher, n), level, atMs, by, witnesses, writers })
     }
     this.#told.set(publisher, Math.max(told, id))
-    if (level === 'logged' && this.#endsMs.length === 0) this.#checkCopies(by, entryKey(publisher, id))
+    if (level === 'logged' && !this.#hasAnyEnded) this.#checkCopies(by, entryKey(publisher, id))
   }
 
   /** While no server has died, a logged message must really be with its witnesses. */
   #checkCopies(by: ServerProcess, key: string): void {
-    if (this.world.plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)) return
+    const { plan, elapsedMs } = this.world
+    if (plan.faults.some((fault) => fault.atMs <= elapsedMs && ('forMs' in fault || 'downMs' in fault)))
+      return
     if (!this.#isOnItsRootsBranch(by)) return
     for (const witness of this.run.witnesses.inSync(by)) {
       // The turn under way is not shadowed yet: only then is the core itself asked.
@@ -108,15 +116,6 @@ export class AcknowledgedSurvive extends Checker implements Observer {
     const root = this.run.witnesses.rootOf(by)
     const { lineage, applied } = by.core.inspect()
     return root === undefined || commonPrefix(lineage, root.core.inspect().lineage) >= applied
-  }
-
-  #heldIsPromised(atMs: number, holders: readonly ServerProcess[]): boolean {
-    // A root without children has no server to give a copy to.
-    if (holders.length < 2) return false
-    if (this.world.plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)) return false
-    const near = this.#endsMs.filter((endMs) => endMs > atMs - healingMs && endMs < atMs + healingMs)
-    // Later on it is logged, and loses its copies only with the whole core: that is what `logged` is judged by.
-    return near.length <= 1 && this.#endsMs.filter((endMs) => endMs >= atMs).length <= 1
   }
 }
 

@@ -8,6 +8,7 @@
  * out, it has what was written to its socket.
  */
 import type { DurableBody, ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
+import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import { LibraryClient } from '../processes/library-client.js'
@@ -15,8 +16,11 @@ import type { ServerProcess } from '../processes/server-process.js'
 import type { Confirmation } from '../processes/library-client.js'
 import type { User } from '../processes/user.js'
 import { VisitClient } from '../processes/visit-client.js'
-import { Checker, isOneHistory } from './checker.js'
-import { isVisit } from './is-visit.js'
+import { absentTooLong, type Absences } from './absences.js'
+import type { BacklogLosses } from './backlog-losses.js'
+import { Checker, type CheckedRun } from './checker.js'
+import { excuseOnEitherSide, type Fork } from './forks.js'
+import { isVisit, visitorOf } from './is-visit.js'
 import { positionsByKey, type ShadowLog } from './log-shadow.js'
 import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
 import { takes } from './takes.js'
@@ -35,6 +39,8 @@ interface Sitting {
   readonly appliedUpTo: number
   /** Keys, or texts for clients that get no positions, in the order in which they were written. */
   readonly written: string[]
+  /** Those of them that a fault may have kept from being read within a second. */
+  readonly delayed: Set<string>
   /** Those of them that came on a topic: what is owed of these is judged where durable subscriptions are. */
   readonly onTopics: Set<string>
 }
@@ -54,10 +60,6 @@ export class Backlog extends Checker implements Observer {
   readonly #open = new Map<ServerProcess, Map<ClientId, Sitting>>()
   readonly #sittings: Sitting[] = []
   readonly #holds: Hold[] = []
-  /** Visits that were told of a loss in the turn that is not over: the book-keeping of logs is brought up to date after it. */
-  #told: string[] = []
-  /** By visit: keys that it was told are kept no longer. */
-  readonly #excused = new Map<string, Set<string>>()
   /** What was in the backlog, and was judged. */
   judged = 0
   /** What was outside the backlog, and was judged. */
@@ -67,23 +69,18 @@ export class Backlog extends Checker implements Observer {
   /** Confirmed deliveries whose return would have shown. */
   once = 0
 
-  /**
-   * To be called after the shadow in the list of observers.
-   * @param isFoundedApart trees had histories of their own: the other tree has let the user in by what it knew of that
-   * user. Of publishers of which it has sent higher numbers, the client drops lower ones, as
-   * docs/reference/client-protocol.md says
-   * @param isOneHistory nothing that was applied anywhere was ever cut, or lost
-   */
+  constructor(
+    run: CheckedRun,
+    private readonly losses: BacklogLosses,
+    private readonly absences: Absences,
+  ) {
+    super(run)
+  }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const visit = server.peerOfClient(client)
     if (!isVisit(visit)) return
     if (command.command === 'LOGIN_SUCCESS') this.#began(server, client, visit)
-    const isLoss =
-      (command.command === 'LOGIN_SUCCESS' && command.missed !== undefined) ||
-      (command.command === 'GAP' && command.missed > 0) ||
-      (command.command === 'INVALID_MESSAGE' && command.code === 'messages-missed')
-    if (isLoss) this.#told.push(visit)
   }
 
   clientSays({ host }: ClientProcess, command: ClientCommand): void {
@@ -98,14 +95,14 @@ export class Backlog extends Checker implements Observer {
     })
   }
 
-  serverTurnEnded(server: ServerProcess): void {
-    for (const visit of this.#told) this.#excuse(server, visit)
-    this.#told = []
-  }
-
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void {
     const sitting = this.#open.get(server)?.get(client)
     if (sitting === undefined) return
+    const { plan, elapsedMs } = this.world
+    const isDelayed = isDisturbed(plan.faults, elapsedMs, elapsedMs + heardWithinMs, [
+      server.host,
+      sitting.visit,
+    ])
     const text = lines.map((line) => asciiOf(line)).join('')
     for (const line of text.split('\n')) {
       if (line === '') continue
@@ -114,6 +111,7 @@ export class Backlog extends Checker implements Observer {
       const { publisher, n, activity, topic } = said
       const key = publisher === undefined ? textOf(activity) : `${publisher}:${n}`
       sitting.written.push(key)
+      if (isDelayed) sitting.delayed.add(key)
       if (topic !== undefined) sitting.onTopics.add(key)
     }
   }
@@ -132,21 +130,14 @@ export class Backlog extends Checker implements Observer {
     for (const user of users) {
       const row = model.users.get(recipient(user))
       if (row === undefined || !user.visits.some((visit) => visit.isAlive)) continue
-      // What was truncated comes again in another order: a message of before the login may then lie after it, and was
-      // outside the backlog.
-      if (isOneHistory(this.run)) {
-        if (policy !== 'none' && !this.run.precondition.isFoundedApart)
-          this.#judgeBacklog(user, row, log, byText, policy)
-        if (policy !== 'all') this.#judgeOutsideBacklog(user, model, places, byText, policy)
-        if (this.#isConnected()) this.#judgeOnce(user, model, log)
-      }
+      if (policy !== 'none') this.#judgeBacklog(user, row, log, byText, policy)
+      if (policy !== 'all') this.#judgeOutsideBacklog(user, model, places, byText, policy)
+      this.#judgeOnce(user, model, log)
     }
   }
 
-  /** What is said is heard at once, more or less: else a confirmation may come after the next login, elsewhere. */
-  #isConnected(): boolean {
-    const harmless = /^(crash|restart|leave|drain|clock-.*|client-crash|jump|calendar)$/
-    return this.world.plan.faults.every(({ kind }) => harmless.test(kind))
+  #forksOf({ visits }: User): Fork[] {
+    return this.run.forks.seenBy(...visits.map(({ host }) => host))
   }
 
   #began(server: ServerProcess, client: ClientId, visit: string): void {
@@ -160,6 +151,7 @@ export class Backlog extends Checker implements Observer {
       isResumed,
       appliedUpTo: applied,
       written: [],
+      delayed: new Set(),
       onTopics: new Set(),
     }
     const open = this.#open.get(server) ?? new Map<ClientId, Sitting>()
@@ -167,13 +159,16 @@ export class Backlog extends Checker implements Observer {
     this.#sittings.push(sitting)
   }
 
-  /** Of what the server keeps no longer we believe it that this user has missed it. */
-  #excuse(server: ServerProcess, visit: string): void {
-    const name = userOf(visit)
-    const excused = this.#excused.get(name) ?? new Set<string>()
-    this.#excused.set(name, excused)
-    const { first } = server.core.status().log
-    for (const { key } of this.run.shadow.of(server).entries.slice(0, first - 1)) excused.add(key)
+  #receivedBy(user: User, byText: ReadonlyMap<string, string>): Set<string> {
+    const received = user.visits.flatMap((visit) => [
+      ...visit.had.map(({ key }) => key),
+      ...(visit instanceof VisitClient ? visit.read : []),
+    ])
+    // Unless a fault delays it, what is written to a plain client is read within a second, or is in the backlog again.
+    const written = this.#sittings
+      .filter(({ visit }) => visitorOf(visit) === user.plan.name && !this.#isCareful(user, visit))
+      .flatMap((sitting) => (hasNotLoggedOut(user, sitting.visit) ? [...sitting.delayed] : sitting.written))
+    return new Set([...received, ...written].map((text) => byText.get(text) ?? text))
   }
 
   #judgeBacklog(
@@ -184,28 +179,26 @@ export class Backlog extends Checker implements Observer {
     policy: string,
   ): void {
     const name = user.plan.name
-    const has = new Set<string>()
-    for (const visit of user.visits) for (const { key } of visit.had) has.add(key)
-    // Where nothing holds up what is written, it is read within a second, or is in the backlog again.
-    const isReadInTime = this.#isConnected()
-    if (isReadInTime)
-      for (const visit of user.visits)
-        if (visit instanceof VisitClient) for (const text of visit.read) has.add(byText.get(text) ?? text)
-    for (const { visit, written } of this.#sittings)
-      if (
-        userOf(visit) === name &&
-        !this.#isCareful(user, visit) &&
-        !(isReadInTime && hasNotLoggedOut(user, visit))
-      )
-        for (const text of written) has.add(byText.get(text) ?? text)
-    const due =
-      policy === 'all' ? [{ after: since, upTo: Infinity }] : windows.filter(({ after }) => after >= since)
+    const has = this.#receivedBy(user, byText)
+    const forks = this.#forksOf(user)
+    const counter = this.run.coverage.of('a returning user gets its backlog', 'messages')
+    const forgottenUpTo = this.absences.mayBeForgotten(name, 0, this.world.elapsedMs) ? since : 0
+    const excuse = (key: string, index: number): string | undefined => {
+      if (index <= forgottenUpTo) return absentTooLong
+      // The side that did not know of the user kept no backlog for it.
+      if (this.losses.wasReported(name, key))
+        return this.losses.excuse(name, key) ?? excuseOnEitherSide(forks, key, index)
+      // A merge can move a message from before a login to after it.
+      return forks.find(({ keys }) => keys.has(key))?.excuse
+    }
+    const due = policy === 'all' ? [{ after: windows[0]!.after, upTo: Infinity }] : windows
     for (const { after, upTo } of due)
       for (let index = after + 1; index <= Math.min(upTo, log.entries.length); index++) {
         const { key, isActivity, topic } = log.entries[index - 1]!
-        if (!isActivity || topic !== undefined || this.#excused.get(name)?.has(key) === true) continue
+        if (!isActivity || topic !== undefined) continue
         // Sent again by a publisher that was forgotten: a client that has received more of it drops it.
         if (log.indexByKey.get(key) !== index) continue
+        if (!counter.checksUnless(excuse(key, index))) continue
         this.judged++
         if (has.has(key)) continue
         this.accuse(
@@ -225,16 +218,23 @@ export class Backlog extends Checker implements Observer {
   ): void {
     const name = user.plan.name
     const { windows } = model.users.get(recipient(user))!
+    const forks = this.#forksOf(user)
+    const counter = this.run.coverage.of(
+      'a backlog omits what was published while the user was away',
+      'messages',
+    )
     for (const sitting of this.#sittings) {
       const { visit, isResumed, written, onTopics } = sitting
-      if (userOf(visit) !== name || isResumed) continue
+      if (visitorOf(visit) !== name || isResumed) continue
       const cameAt = loginOf(user, sitting, model)?.index
       if (cameAt === undefined) continue
       // With `none` the times that were over at the login count for nothing.
       const counting = windows.filter(({ upTo }) => policy === 'missed' || upTo > cameAt)
       for (const said of written) {
-        const at = places.get(byText.get(said) ?? said) ?? []
+        const key = byText.get(said) ?? said
+        const at = places.get(key) ?? []
         if (at.length === 0 || at.at(-1)! > cameAt || onTopics.has(said)) continue
+        if (!counter.checksUnless(excuseOnEitherSide(forks, key, at[0]))) continue
         this.outsideBacklog++
         if (at.some((index) => counting.some(({ after, upTo }) => index > after && index <= upTo))) continue
         this.accuse(
@@ -252,6 +252,8 @@ export class Backlog extends Checker implements Observer {
    * been there all along, and may get the last of it twice. But not from the same server, which needs no log to know.
    */
   #judgeOnce(user: User, model: PresenceModel, log: ShadowLog): void {
+    const forks = this.#forksOf(user)
+    const counter = this.run.coverage.of('a confirmed message is not delivered again', 'messages')
     for (const visit of user.visits) {
       const sitting = this.#sittings.filter((other) => other.visit === visit.host)
       if (!visit.isCareful || sitting.length !== 1 || visit.endedAtMs === undefined) continue
@@ -263,7 +265,7 @@ export class Backlog extends Checker implements Observer {
       const { endedAtMs } = visit
       const later = this.#sittings.filter(
         (other) =>
-          userOf(other.visit) === user.plan.name &&
+          visitorOf(other.visit) === user.plan.name &&
           !other.isResumed &&
           ((other.server === server && other.beganAtMs > endedAtMs) ||
             (loginOf(user, other, model)?.index ?? 0) > leftAt),
@@ -272,8 +274,17 @@ export class Backlog extends Checker implements Observer {
       // It may have been sent on before.
       const endedMs = Math.min(endedAtMs, visit.lostAtMs ?? Infinity)
       const confirmations: readonly Confirmation[] = visit.confirmed
-      const { index: confirmed = 0, cursors = [] } =
-        confirmations.findLast(({ atMs }) => atMs + heardWithinMs < endedMs) ?? {}
+      const sent = confirmations.filter(({ atMs }) => atMs + heardWithinMs < endedMs)
+      const { index: confirmed = 0, cursors = [], atMs: confirmedMs = endedMs } = sent.at(-1) ?? {}
+      const excuse = isDisturbed(
+        this.world.plan.faults,
+        this.elapsedAt(confirmedMs),
+        this.elapsedAt(endedAtMs) + heardWithinMs,
+        [server.host, visit.host],
+      )
+        ? delayedByFault
+        : forks.find(({ first, toMs }) => first <= leftAt && toMs >= this.elapsedAt(sitting[0]!.beganAtMs))
+            ?.excuse
       // A confirmation does not cover what waits for a durable filter that it, or an overlapping run, reports as behind.
       const behind = [
         ...cursors,
@@ -287,6 +298,7 @@ export class Backlog extends Checker implements Observer {
       const had = new Set(
         visit.had
           .filter(({ key, index }) => index <= confirmed && !isWaiting(key, index))
+          .filter(({ key }) => counter.checksUnless(excuse ?? excuseOnEitherSide(forks, key)))
           .map(({ key }) => key),
       )
       this.once += had.size
@@ -308,7 +320,7 @@ export class Backlog extends Checker implements Observer {
    */
   #heldDuring({ visit, beganAtMs }: Sitting, leftAt: number): Cursors {
     return this.#holds
-      .filter((hold) => hold.visit !== visit && userOf(hold.visit) === userOf(visit))
+      .filter((hold) => hold.visit !== visit && visitorOf(hold.visit) === visitorOf(visit))
       .filter(({ atMs, appliedUpTo }) => atMs + heardWithinMs > beganAtMs && appliedUpTo < leftAt)
       .flatMap(({ cursors }) => cursors)
   }
@@ -364,7 +376,6 @@ function hasNotLoggedOut(user: User, host: string): boolean {
 
 /** As the log names it. Each device is judged by itself. */
 const recipient = ({ account, plan }: User): string => recipientOf(account.username, plan.device?.name)
-const userOf = (visit: string): string => visit.slice(0, visit.indexOf('.'))
 
 function activityOf(body: Uint8Array): unknown {
   const line = jsonOf(body) as { readonly activity: unknown }

@@ -2,6 +2,8 @@
 import type { World } from '../world.js'
 import type { Coverage } from './coverage.js'
 import type { DurabilityWitnesses } from './durability-witnesses.js'
+import type { Forks } from './forks.js'
+import type { LogRetention } from './log-retention.js'
 import type { LogShadow } from './log-shadow.js'
 import type { OrderPrecondition } from './order-precondition.js'
 import type { Accuse } from './violation.js'
@@ -14,6 +16,8 @@ export interface CheckedRun {
   readonly shadow: LogShadow
   readonly witnesses: DurabilityWitnesses
   readonly precondition: OrderPrecondition
+  readonly forks: Forks
+  readonly retention: LogRetention
 }
 
 export abstract class Checker {
@@ -25,6 +29,11 @@ export abstract class Checker {
 
   protected get world(): World {
     return this.run.world()
+  }
+
+  /** Converts a time of the event queue to the time since the start of the run, which plans and forks use. */
+  protected elapsedAt(queueMs: number): number {
+    return queueMs - this.world.queue.nowMs + this.world.elapsedMs
   }
 
   protected accuse(promise: string, what: string): void {

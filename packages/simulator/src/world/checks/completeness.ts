@@ -7,6 +7,7 @@ import type { ClientProcess } from '../processes/client-process.js'
 import { Checker, type CheckedRun } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import type { Missed } from './missed.js'
+import { expiredApart } from './skips.js'
 
 export class Completeness extends Checker implements Observer {
   readonly #missed: Missed
@@ -29,16 +30,17 @@ export class Completeness extends Checker implements Observer {
 
   /**
    * To be called when the world is whole.
-   * @param accounted the index of each entry in the final log, and of those that it passes over, since they were dropped
-   * on the other side of a long partition
+   * @param skipped the entries that expired on the losing side of a long partition
    */
-  judge({ entries, indexByKey }: ShadowLog, accounted: ReadonlyMap<string, number>): void {
+  judge({ entries, indexByKey }: ShadowLog, skipped: ReadonlySet<string>): void {
     const { clients } = this.world
+    const logged = this.run.coverage.of('the messages of a running publisher are logged', 'messages')
+    const delivered = this.run.coverage.of('a running subscriber gets every message', 'deliveries')
     for (const client of clients) {
       if (!client.isAlive || client.publisher === undefined) continue
       for (let n = 1; n <= client.published; n++) {
         const key = entryKey(client.publisher, n)
-        if (!accounted.has(key))
+        if (logged.checksUnless(skipped.has(key) ? expiredApart : undefined) && !indexByKey.has(key))
           this.accuse('I5 nothing is lost', `${key} of ${client.options.name} is not in the log`)
       }
     }
@@ -58,7 +60,10 @@ export class Completeness extends Checker implements Observer {
           sinceMs >= publishedMs
         )
           continue
-        if (client.highestSeen(publisher as never) < n && !this.#missed.has(client, key)) {
+        if (
+          delivered.checksUnless(this.#missed.excuse(client, key)) &&
+          client.highestSeen(publisher as never) < n
+        ) {
           this.accuse('I5 every client gets everything', `${client.options.name} has not got ${key}`)
         }
       }

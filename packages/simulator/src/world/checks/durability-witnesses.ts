@@ -72,12 +72,20 @@ export class DurabilityWitnesses implements Observer {
     return witnesses
   }
 
-  /** For `held`. */
+  /** For `held`: the server that acknowledges, and its parent. A root has its second copy at a child. */
   holders(by: ServerProcess): ServerProcess[] {
-    const root = this.rootOf(by)
+    const { role, parent, childIds } = by.core.inspect()
+    const inSync = role === 'root' ? this.inSync(by) : []
+    if (inSync.length > 1) return inSync
     return this.#world()
       .alive()
-      .filter((other) => root !== undefined && this.rootOf(other) === root)
+      .filter(
+        (other) =>
+          other === by ||
+          (role === 'root'
+            ? childIds.includes(other.id) && by.core.status().succession.length === 0
+            : other.id === parent),
+      )
   }
 
   /** For `everywhere`. */

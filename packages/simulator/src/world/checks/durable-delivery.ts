@@ -13,7 +13,11 @@ import type { ClientProcess } from '../processes/client-process.js'
 import { LibraryClient } from '../processes/library-client.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { VisitClient } from '../processes/visit-client.js'
-import { Checker } from './checker.js'
+import { absentTooLong, type Absences } from './absences.js'
+import type { BacklogLosses } from './backlog-losses.js'
+import { Checker, type CheckedRun } from './checker.js'
+import { excuseOnEitherSide, type Fork } from './forks.js'
+import { visitorOf } from './is-visit.js'
 import { purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { recipientOf } from './presence-model.js'
@@ -29,8 +33,10 @@ interface Span {
   readonly filter: string
   /** Where its program stood when it first asked: nothing from before that is for it. */
   asked: Place
+  readonly askedMs: number
   /** From here on the network has promised; undefined: it has not. */
   told: Place | undefined
+  toldMs?: number
   /** Messages before this index had left some log by then, when no server knew that they were wanted. */
   keptFrom?: LogIndex
   /** Its program was done with it. */
@@ -39,7 +45,18 @@ interface Span {
   isForgotten: boolean
 }
 
+/** A login whose answer had to list a confirmed subscription. */
+interface Listing {
+  readonly host: string
+  readonly span: Span
+  readonly atMs: number
+  readonly isListed: boolean
+}
+
 interface Device {
+  /** Its name in the plan. */
+  readonly visitor: string
+  readonly listings: Listing[]
   readonly spans: Span[]
   /** What has come to it, and where that stood. */
   readonly got: Map<string, Place & { readonly topic: string }>
@@ -69,6 +86,14 @@ export class DurableDelivery extends Checker implements Observer {
   /** A server has logged that its quota, age or size cost pending messages. */
   #isLossLogged = false
 
+  constructor(
+    run: CheckedRun,
+    private readonly losses: BacklogLosses,
+    private readonly absences: Absences,
+  ) {
+    super(run)
+  }
+
   serverReports(_server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'messages-lost' && event.kind === 'pending') this.#isLossLogged = true
   }
@@ -84,7 +109,14 @@ export class DurableDelivery extends Checker implements Observer {
       for (const filter of command.filters) {
         const span = openOf(device, filter)
         if (span === undefined)
-          device.spans.push({ filter, asked: here, told: undefined, over: undefined, isForgotten: false })
+          device.spans.push({
+            filter,
+            asked: here,
+            askedMs: this.world.elapsedMs,
+            told: undefined,
+            over: undefined,
+            isForgotten: false,
+          })
         // The earlier request may have been lost with its program.
         else if (span.told === undefined && command.durable === true && here.index < span.asked.index)
           span.asked = here
@@ -103,12 +135,13 @@ export class DurableDelivery extends Checker implements Observer {
       device.missedUpTo = Math.max(device.missedUpTo, 'index' in command ? command.index : client.position)
     if (command.command === 'LOGIN_SUCCESS') {
       if ((command.missed ?? 0) > 0) device.missedUpTo = Math.max(device.missedUpTo, command.at ?? 0)
-      this.#listed(client, command.durable ?? [])
+      this.#listed(device, client, command.durable ?? [])
     } else if (command.command === 'SUBSCRIBED' && command.durable === true)
       for (const filter of command.filters) {
         const span = openOf(device, filter)
         if (span === undefined) continue
         span.told ??= { epoch: command.epoch, index: command.index }
+        span.toldMs ??= this.world.elapsedMs
         span.keptFrom ??= Math.max(0, ...this.world.alive().map(({ core }) => core.inspect().base + 1))
       }
     else if (command.command === 'GAP' && command.missed > 0)
@@ -127,83 +160,104 @@ export class DurableDelivery extends Checker implements Observer {
 
   /**
    * To be called when the world is whole, with the log that all servers have.
-   * @param isOneHistory nothing that was applied anywhere was ever cut, or lost
-   * @param isIntact no server has lacked any history, so a gap excuses only a loss that a server has logged, and
-   * none on the quiet topic
+   * @param isIntact no server has lacked any history, so a loss must also have been logged, and must spare the quiet
+   * topic
    */
-  judge({ entries, indexByKey }: ShadowLog, isOneHistory: boolean, isIntact: boolean): void {
-    for (const [name, { spans, got, gotByAll, overtaken, programs, missedUpTo }] of this.#devices) {
-      const shown = name.replace('\n', '/')
-      if (isOneHistory) this.#judgeStrangers(shown, spans, got)
-      const loops = [...programs.keys()].flatMap((program) => loopsOf(program) ?? [])
-      const [repeated] = loops.flatMap((each) => each.repeated)
-      if (isOneHistory && repeated !== undefined)
-        this.accuse('a durable subscription gets a message once per run', `${shown} got ${repeated} twice`)
-      if (![...programs.keys()].some((program) => program.isAlive)) continue
-      for (const { filter, told, over, isForgotten, keptFrom = 0 } of spans) {
-        if (
-          isForgotten ||
-          told === undefined ||
-          (told.index > 0 && entries[told.index - 1]?.epoch !== told.epoch)
-        )
-          continue
-        // Unsubscribing discards what a loop has not handled.
-        if (over !== undefined && loops.length > 0) continue
-        const last = over?.index ?? entries.length
-        const excusedUpTo =
-          isIntact && (filter === quietTopic || !this.#isLossLogged)
-            ? Math.min(keptFrom - 1, missedUpTo)
-            : missedUpTo
-        for (let index = Math.max(told.index, excusedUpTo) + 1; index <= last; index++) {
-          const { key, isActivity, topic, timestamp } = entries[index - 1]!
-          if (!isActivity || topic === undefined || !takes(filter, topic)) continue
-          if (indexByKey.get(key) !== index) continue
-          this.judged++
-          if (gotByAll.has(key) || loops.some(({ handled }) => handled.has(`${filter} ${key}`))) continue
-          if (!isOneHistory && overtaken.has(key)) continue
-          if (timestamp <= purgedUpTo(entries, topic)) continue
+  judge(log: ShadowLog, isIntact: boolean): void {
+    for (const device of this.#devices.values()) {
+      const programs = [...device.programs.keys()]
+      const forks = this.run.forks.seenBy(...programs.map(({ host }) => host))
+      this.#judgeListings(device, forks)
+      this.#judgeStrangers(device, forks)
+      for (const repeated of programs.flatMap((program) => loopsOf(program)?.repeated ?? [])) {
+        const key = repeated.slice(repeated.indexOf(' ') + 1)
+        if (excuseOnEitherSide(forks, key, log.indexByKey.get(key)) === undefined)
           this.accuse(
-            'a device gets what it has subscribed to for good',
-            `${shown} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${told.index}`,
+            'a durable subscription gets a message once per run',
+            `${device.visitor} got ${repeated} twice`,
           )
-          return
-        }
       }
+      if (programs.some(({ isAlive }) => isAlive))
+        for (const span of device.spans) this.#judgeSpan(device, span, log, forks, isIntact)
     }
   }
 
-  #judgeStrangers(name: string, spans: readonly Span[], got: Device['got']): void {
+  #judgeSpan(
+    device: Device,
+    span: Span,
+    { entries, indexByKey }: ShadowLog,
+    forks: readonly Fork[],
+    isIntact: boolean,
+  ): void {
+    const { visitor, gotByAll, overtaken, programs, missedUpTo } = device
+    const { filter, told, over, isForgotten, keptFrom = 0 } = span
+    const loops = [...programs.keys()].flatMap((program) => loopsOf(program) ?? [])
+    // Unsubscribing discards what a loop has not handled.
+    if (isForgotten || told === undefined || (over !== undefined && loops.length > 0)) return
+    const origin = this.run.forks.at(told)
+    const mayLose = !isIntact || (filter !== quietTopic && this.#isLossLogged)
+    const excuse = (key: string, index: LogIndex): string | undefined => {
+      const byFork = excuseOnEitherSide(forks, key, index)
+      if (origin !== undefined && (over !== undefined || byFork !== undefined)) return origin.excuse
+      if (overtaken.has(key)) return byFork
+      if (index > missedUpTo || !this.losses.wasReported(visitor, key)) return undefined
+      if (index < keptFrom) return 'the message had left a log before the subscription was confirmed'
+      return mayLose ? (this.losses.excuse(visitor, key) ?? byFork) : undefined
+    }
+    const counter = this.run.coverage.of('a durable subscription gets its messages', 'messages')
+    const last = Math.min(over?.index ?? Infinity, entries.length)
+    for (let index = origin?.first ?? told.index + 1; index <= last; index++) {
+      const { key, isActivity, topic, timestamp } = entries[index - 1]!
+      if (!isActivity || topic === undefined || !takes(filter, topic)) continue
+      if (indexByKey.get(key) !== index || !counter.checksUnless(excuse(key, index))) continue
+      this.judged++
+      if (gotByAll.has(key) || loops.some(({ handled }) => handled.has(`${filter} ${key}`))) continue
+      if (timestamp <= purgedUpTo(entries, topic)) continue
+      return this.accuse(
+        'a device gets what it has subscribed to for good',
+        `${visitor} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${told.index}`,
+      )
+    }
+  }
+
+  #judgeStrangers({ visitor, spans, got }: Device, forks: readonly Fork[]): void {
+    // A request that was made on an abandoned branch counts from the fork.
+    const startOf = ({ asked, askedMs }: Span): LogIndex =>
+      Math.min(asked.index, ...forks.filter(({ toMs }) => askedMs <= toMs).map(({ first }) => first - 1))
     for (const [key, { index, topic }] of got)
-      if (!spans.some(({ filter, asked }) => index > asked.index && takes(filter, topic)))
+      if (!spans.some((span) => index > startOf(span) && takes(span.filter, topic)))
         this.accuse(
           'a device gets nothing from before it asked',
-          `${name} got ${key} of ${topic} at ${index}; it has asked for ${spans.map(({ filter, asked }) => `${filter} at ${asked.index}`).join(', ')}`,
+          `${visitor} got ${key} of ${topic} at ${index}; it has asked for ${spans.map(({ filter, asked }) => `${filter} at ${asked.index}`).join(', ')}`,
         )
   }
 
-  /** A program that knows nothing was told what its device has: that is all, unless the device was forgotten. */
-  #listed(client: ClientProcess, durable: readonly string[]): void {
-    for (const span of this.#promised.get(client) ?? []) {
-      if (!isOpen(span) || durable.includes(span.filter)) continue
-      if (this.#mayBeForgotten()) span.isForgotten = true
-      else
-        this.accuse(
-          'a device keeps its subscriptions',
-          `${client.host} was told of ${durable.join(' ')}, not of ${span.filter}`,
-        )
+  /** A new program was told which subscriptions its device has. */
+  #listed({ listings }: Device, client: ClientProcess, durable: readonly string[]): void {
+    for (const span of this.#promised.get(client)?.filter(isOpen) ?? []) {
+      const isListed = durable.includes(span.filter)
+      listings.push({ host: client.host, span, atMs: this.world.elapsedMs, isListed })
+      span.isForgotten = !isListed
     }
   }
 
-  /** Where little is kept, devices that stay away are forgotten; in another history they may never have subscribed. */
-  #mayBeForgotten(): boolean {
-    const { limits, faults } = this.world.plan
-    return (
-      this.run.precondition.isFoundedApart ||
-      (limits?.backlogMs ?? 0) < 10_000 ||
-      faults.some(
-        ({ kind }) => !/^(crash|restart|leave|drain|clock-.*|client-crash|jump|calendar)$/.test(kind),
-      )
-    )
+  #judgeListings({ visitor, listings }: Device, forks: readonly Fork[]): void {
+    const guarantee = 'a device keeps its subscriptions'
+    for (const {
+      host,
+      span: { filter, told, toldMs = 0, askedMs },
+      atMs,
+      isListed,
+    } of listings) {
+      // Only one side of a fork has a subscription that was made after the fork's first index.
+      const excuse = this.absences.mayBeForgotten(visitor, toldMs, atMs)
+        ? absentTooLong
+        : forks.find(
+            ({ first, fromMs, toMs }) => askedMs <= toMs && (fromMs <= toldMs || first <= told!.index),
+          )?.excuse
+      if (this.run.coverage.of(guarantee, 'subscriptions at a login').checksUnless(excuse) && !isListed)
+        this.accuse(guarantee, `${host} was not told of ${filter} at ${Math.round(atMs)} ms`)
+    }
   }
 
   #deviceOf(client: ClientProcess): Device | undefined {
@@ -214,6 +268,8 @@ export class DurableDelivery extends Checker implements Observer {
     let device = this.#devices.get(recipient)
     if (device === undefined) {
       device = {
+        visitor: visitorOf(client.host),
+        listings: [],
         spans: [],
         got: new Map(),
         gotByAll: new Set(),

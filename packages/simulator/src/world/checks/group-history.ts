@@ -32,6 +32,7 @@ export class GroupHistory {
   readonly createdAt: LogIndex = Infinity
   readonly terms: number = 0
   readonly #done = new Map<string, LogIndex>()
+  readonly #lastDone = new Map<LogIndex, LogIndex>()
 
   constructor({ entries }: ShadowLog, { name, filter }: GroupPlan) {
     for (const [k, { kind, key, publisher, topic, body }] of entries.entries()) {
@@ -43,6 +44,8 @@ export class GroupHistory {
           if (operation.outcome === 'done')
             for (const key of operation.indexes?.map((job) => `${job} ${publisher}`) ?? [])
               if (!this.#done.has(key)) this.#done.set(key, index)
+          if (operation.outcome === 'done')
+            for (const job of operation.indexes ?? []) this.#lastDone.set(job, index)
           if (operation.name === name) this.createdAt = Math.min(this.createdAt, index)
           if (operation.outcome === 'lacked' || operation.outcome === 'denied') this.hasObstacles = true
           if (operation.isLost === true) this.lostMembers.push(index)
@@ -54,6 +57,11 @@ export class GroupHistory {
         else if (filterMatches(filter, topic)) this.jobs.push({ key, index, text })
       }
     }
+  }
+
+  /** Whether the job was last logged as done before this index. */
+  isDoneBefore({ index }: LoggedJob, end: LogIndex): boolean {
+    return (this.#lastDone.get(index) ?? Infinity) < end
   }
 
   /** Whether that server has logged the job as done, up to this index. */

@@ -10,7 +10,6 @@ import type { ClientProcess } from '../processes/client-process.js'
 import type { JobRun, Membership } from '../processes/groups/records.js'
 import type { Worker } from '../processes/groups/worker.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import { isOneHistory } from './checker.js'
 import { GroupHistory, type LoggedJob } from './group-history.js'
 import { GroupOperation } from './group-operation.js'
 import { whyGroupsAreBusy } from './groups-at-rest.js'
@@ -106,7 +105,8 @@ export class GroupJobs extends GroupOperation implements Observer {
     for (const run of workers.flatMap(({ runs }) => runs).sort(byHandout))
       runsOf.set(run.key, [...(runsOf.get(run.key) ?? []), run])
     const publishedMs = this.#publishedTo(group)
-    const isOrdered = isOneHistory(this.run)
+    const { coverage, forks } = this.run
+    const isOrdered = forks.all.length === 0
     // The entry that created the group may itself be lost with the servers that had it.
     const isCreationKept = isOrdered || this.world.servers.every(({ isAlive }) => isAlive)
     const sinceMs = Math.min(...memberships.map(({ confirmedAtMs = Infinity }) => confirmedAtMs))
@@ -114,10 +114,16 @@ export class GroupJobs extends GroupOperation implements Observer {
     const open: string[] = []
     for (const job of history.jobs) {
       const runs = runsOf.get(job.key) ?? []
-      if (isOrdered) this.#judgeRepeats(job, runs, history)
+      // Each side of a fork assigns the jobs that were unfinished when it began.
+      const fork = forks.all.find(
+        ({ first, last, keys }) =>
+          keys.has(job.key) || (job.index <= last && !history.isDoneBefore(job, first)),
+      )
+      if (coverage.of('only failed and lost jobs repeat', 'jobs').checksUnless(fork?.excuse))
+        this.#judgeRepeats(job, runs, history)
       if (history.deadLetters.has(job.text)) {
         // A merge keeps only the order of each publisher, so a loss may then precede the job that it cost.
-        const since = isOrdered ? job.index : 0
+        const since = fork === undefined ? job.index : 0
         // A member gets jobs until its server has noticed its loss.
         const lost = Math.min(
           memberships.filter(({ lostAtMs }) => lostAtMs !== undefined).length,
@@ -130,7 +136,7 @@ export class GroupJobs extends GroupOperation implements Observer {
           group,
         )
       } else if (runs.some(({ outcome }) => outcome === 'done')) this.judged.done++
-      else if (job.index > history.createdAt || isOwed(job.key)) open.push(`"${job.text}"`)
+      else if (job.index > history.createdAt || isOwed(job.key)) open.push(job.key)
     }
     // Jobs of a side that gave way after its log had dropped them.
     for (let index = 1; index <= log.entries.length; index++)
@@ -139,7 +145,8 @@ export class GroupJobs extends GroupOperation implements Observer {
       .alive()[0]!
       .core.groups()
       .find(({ name }) => name === group.name)!
-    this.#judgeOpen(group, open, isOrdered, missed)
+    this.#judgeOpen(group, open, missed)
+    coverage.of('no job is lost', 'jobs').check(history.jobs.filter(({ key }) => !open.includes(key)).length)
     this.judgeOperation(workers, history, missed)
   }
 
@@ -153,11 +160,19 @@ export class GroupJobs extends GroupOperation implements Observer {
   }
 
   /** @param open neither done nor dead letters */
-  #judgeOpen({ name }: GroupPlan, open: readonly string[], isOrdered: boolean, missed: number): void {
+  #judgeOpen({ name }: GroupPlan, open: readonly string[], missed: number): void {
     this.judged.missed += open.length
     // The history has room for every job here, but its holders may die before a server with a snapshot has copied it.
     const mayLackHistory = this.#hasSnapshot && this.world.servers.some(({ isAlive }) => !isAlive)
-    if (open.length > (isOrdered && !mayLackHistory && this.#isHeldSomewhere ? 0 : missed))
+    const { coverage, forks, retention } = this.run
+    const excuse =
+      mayLackHistory || !this.#isHeldSomewhere
+        ? 'the job had left the log, and no history was sure to have it'
+        : forks.all[0]?.excuse
+    const unexcused = open.filter((key) =>
+      coverage.of('no job is lost', 'jobs').checksUnless(retention.hasExpired(key) ? excuse : undefined),
+    )
+    if (unexcused.length > 0 || open.length > missed)
       this.accuse('no job is lost', `${name} lacks ${open.length}, from ${open[0]} on, and reports ${missed}`)
   }
 

@@ -2,7 +2,6 @@
 import type { JobRun, Move } from '../processes/groups/records.js'
 import type { Worker } from '../processes/groups/worker.js'
 import { simulatedTiming } from '../simulated-timing.js'
-import { isOneHistory } from './checker.js'
 import type { GroupHistory } from './group-history.js'
 import { GroupRights } from './group-rights.js'
 
@@ -27,7 +26,8 @@ export class GroupOperation extends GroupRights {
           'members are told of missed jobs',
           `${plan.name} knows ${membership!.missed} of ${missed}`,
         )
-    if (!isOneHistory(this.run)) return
+    const counter = this.run.coverage.of('moves and suspect jobs hold up no group', 'groups')
+    if (!counter.checksUnless(this.run.forks.all[0]?.excuse)) return
     for (const worker of workers) for (const move of worker.moves) this.#judgeMove(worker, move, history)
     // Another member could take the turns of the new jobs, and reads from the history may have to wait.
     if (workers.length === 1 && this.world.plan.limits?.retentionBytes === undefined)

@@ -1,29 +1,29 @@
 /** All checkers of one run together. */
-import type { Fault } from '../faults/fault.js'
 import type { Observer } from '../observers.js'
-import { simulatedTiming } from '../simulated-timing.js'
 import type { World } from '../world.js'
+import { Absences } from './absences.js'
 import { AccountsSurvive } from './accounts-survive.js'
 import { Accounts } from './accounts.js'
 import { ChangedAccounts } from './changed-accounts.js'
 import { AcknowledgedSurvive } from './acknowledged.js'
+import { BacklogLosses } from './backlog-losses.js'
 import { Backlog } from './backlog.js'
+import { createCheckedRun } from './checked-run.js'
 import { isOneHistory, type CheckedRun } from './checker.js'
 import { ClockHonesty } from './clock-honesty.js'
 import { CompareAndSet } from './compare-and-set.js'
 import { Completeness } from './completeness.js'
-import { Coverage, type GuaranteeCoverage } from './coverage.js'
+import type { GuaranteeCoverage } from './coverage.js'
 import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
 import { DurableDelivery } from './durable-delivery.js'
 import { DeliveryOrder } from './delivery-order.js'
-import { judgeEventStreams } from './event-streams.js'
+import { EventStreams } from './event-streams.js'
 import { FairOffers } from './fair-offers.js'
 import { GroupJobs } from './group-jobs.js'
 import { GrowthBounds } from './growth-bounds.js'
 import { ForeignVersions } from './foreign-versions.js'
 import { Founders } from './founders.js'
-import { DurabilityWitnesses } from './durability-witnesses.js'
 import { HeardPeers } from './heard-peers.js'
 import { KeptDeadlines } from './kept-deadlines.js'
 import { HistoryPages } from './history-pages.js'
@@ -34,13 +34,12 @@ import { PastDelivery } from './past-delivery.js'
 import { Refusals } from './refusals.js'
 import { RoomPresence } from './room-presence.js'
 import { RoomRules } from './room-rules.js'
-import { LogShadow, positionsByKey, skippedKeys } from './log-shadow.js'
 import { MemoryBounds } from './memory.js'
 import { Missed } from './missed.js'
 import { MqttDelivery } from './mqtt-delivery.js'
 import { MqttMerges } from './mqtt-merges.js'
 import { MqttWills } from './mqtt-wills.js'
-import { OrderPrecondition, type OrderPromise } from './order-precondition.js'
+import type { OrderPromise } from './order-precondition.js'
 import { PlainDelivery } from './plain-delivery.js'
 import { PresenceTables } from './presence-tables.js'
 import { QuietMoves } from './quiet-moves.js'
@@ -49,6 +48,7 @@ import { ReadingRightsChecker } from './reading-rights.js'
 import { Quotas } from './quotas.js'
 import { Redirects } from './redirects.js'
 import { Settled } from './settled.js'
+import { Skips } from './skips.js'
 import { StrictCommits } from './strict-commits.js'
 import { TimestampAges } from './timestamp-ages.js'
 import { ToldEverywhere } from './told-everywhere.js'
@@ -136,17 +136,13 @@ export interface Verdict {
 export class Judge {
   readonly violations: Violation[] = []
   #world: World | undefined
-  readonly #shadow = new LogShadow((promise, what) => this.accuse(promise, what))
-  readonly #precondition = new OrderPrecondition(() => this.#world!)
-  readonly #run: CheckedRun = {
-    world: () => this.#world!,
-    accuse: (promise, what) => this.accuse(promise, what),
-    coverage: new Coverage(),
-    shadow: this.#shadow,
-    witnesses: new DurabilityWitnesses(() => this.#world!),
-    precondition: this.#precondition,
-  }
-  readonly #totalOrder = new TotalOrder()
+  readonly #run: CheckedRun = createCheckedRun(
+    () => this.#world!,
+    (promise, what) => this.accuse(promise, what),
+  )
+  readonly #shadow = this.#run.shadow
+  readonly #precondition = this.#run.precondition
+  readonly #totalOrder = new TotalOrder(this.#run)
   readonly #accounts = new Accounts(this.#run)
   readonly #missed = new Missed(this.#run)
   readonly #completeness = new Completeness(this.#run, this.#missed)
@@ -158,17 +154,16 @@ export class Judge {
   readonly #redirects = new Redirects(this.#run)
   readonly #quietMoves = new QuietMoves(this.#run)
   readonly #presence = new PresenceTables(this.#run)
-  readonly #backlog = new Backlog(this.#run)
+  readonly #losses = new BacklogLosses(this.#run)
+  readonly #absences = new Absences(this.#run)
+  readonly #backlog = new Backlog(this.#run, this.#losses, this.#absences)
   readonly #holders = new Holders(this.#run)
   readonly #runCuts = new RunCuts(this.#run)
   readonly #readingRights = new ReadingRightsChecker(this.#run)
-  readonly #letters = new Letters(this.#run)
+  readonly #letters = new Letters(this.#run, this.#missed)
   readonly #levels = new Levels(this.#run)
   readonly #refusals = new Refusals(this.#run)
-  readonly #past = new PastDelivery(() => {
-    const { retentionMs, retentionBytes } = this.#world!.plan.limits ?? {}
-    return retentionMs !== undefined || retentionBytes !== undefined
-  }, this.#run.accuse)
+  readonly #past = new PastDelivery(this.#run, this.#missed)
   readonly #timestamps = new TimestampAges(this.#run)
   readonly #toldEverywhere = new ToldEverywhere(this.#run)
   readonly #toldPlaces = new ToldPlaces(this.#run)
@@ -178,7 +173,7 @@ export class Judge {
   readonly #untakeable = new Untakeable(this.#run, this.#missed)
   readonly #foreign = new ForeignVersions(this.#run)
   readonly #topics = new TopicDelivery(this.#run)
-  readonly #durable = new DurableDelivery(this.#run)
+  readonly #durable = new DurableDelivery(this.#run, this.#losses, this.#absences)
   readonly #history = new HistoryPages(this.#run)
   readonly #mqtt = new MqttDelivery(this.#run)
   readonly #merges = new MqttMerges(this.#run)
@@ -188,11 +183,12 @@ export class Judge {
   readonly #compareAndSet = new CompareAndSet(this.#run)
   readonly #roomPresence = new RoomPresence(this.#run)
   readonly #founders = new Founders(this.#run)
-  #orderBrokenElsewhere = false
   readonly observers: readonly Observer[] = [
     this.#topics,
     this.#durable,
     this.#shadow,
+    this.#run.forks,
+    this.#run.retention,
     this.#missed,
     this.#deliveryOrder,
     this.#totalOrder,
@@ -206,6 +202,8 @@ export class Judge {
     this.#credentials,
     this.#redirects,
     this.#quietMoves,
+    this.#losses,
+    this.#absences,
     this.#backlog,
     this.#holders,
     this.#runCuts,
@@ -273,12 +271,10 @@ export class Judge {
     const root = world.alive().find((server) => server.core.inspect().role === 'root')!
     const log = this.#shadow.of(root)
     const hasOneHistory = isOneHistory(this.#run)
-    // What a partition longer than the retention has left only one side with is accounted for, and kept no more.
-    const accounted = new Map(log.indexByKey)
-    for (let index = 1; index <= log.entries.length; index++)
-      for (const key of skippedKeys(log, index)) accounted.set(key, index)
-    this.#completeness.judge(log, accounted)
-    this.#acknowledged.judge(accounted)
+    this.#run.forks.resolve(log)
+    const skipped = new Skips(this.#run).judge(log)
+    this.#completeness.judge(log, skipped)
+    this.#acknowledged.judge(log, skipped)
     this.#accountsSurvive.judge(log)
     this.#changedAccounts.judge(log)
     this.#memory.judge(hasOneHistory)
@@ -289,7 +285,7 @@ export class Judge {
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)
-    this.#durable.judge(log, hasOneHistory, this.#history.isIntact)
+    this.#durable.judge(log, this.#history.isIntact)
     this.#history.judge(log)
     this.#mqtt.judge()
     this.#merges.judge(log)
@@ -302,20 +298,15 @@ export class Judge {
     this.#holders.judge(log)
     const rules = new RoomRules(log)
     this.#readingRights.judge(log, world.roomClients, rules, hasOneHistory)
-    this.#past.judge(log, world.roomClients, rules, hasOneHistory)
-    if (hasOneHistory) judgeEventStreams(log, world.eventSources, rules, this.#run.accuse)
-    this.#letters.judge(log, world.roomClients, hasOneHistory)
+    this.#past.judge(log, world.roomClients, rules)
+    new EventStreams(this.#run, this.#missed).judge(log, rules)
+    this.#letters.judge(log, world.roomClients)
     this.#refusals.judge(log, world.roomClients)
-    if (hasOneHistory) this.#quietMoves.judge(log)
-    // Trees that were founded apart have nothing in common, and the longer log wins.
-    if (!this.#precondition.isFoundedApart && !cameBackApart(world.plan.faults)) this.#settled.judge(log)
+    this.#quietMoves.judge(log)
+    this.#settled.judge(log)
     this.#accounts.judge(log.entries, (text) => world.platform.sha256Hex(text))
     for (const what of this.#accounts.claimedTwice()) this.accuse('F3 a name has one owner', what)
-    const disagreements = [...this.#totalOrder.disagreements(positionsByKey(log)), ...this.#accounts.lost]
-    if (disagreements.length === 0) return
-    if (this.#precondition.promise() === 'holds')
-      for (const what of disagreements) this.accuse('I3 one order', what)
-    else this.#orderBrokenElsewhere = true
+    this.#totalOrder.judge(log)
   }
 
   verdict(): Verdict {
@@ -323,7 +314,9 @@ export class Judge {
       violations: this.violations,
       coverage: this.#run.coverage.report(),
       orderPromise: this.#precondition.promise(),
-      orderBrokenElsewhere: this.#orderBrokenElsewhere,
+      orderBrokenElsewhere:
+        this.#precondition.promise() !== 'holds' &&
+        (this.#totalOrder.hasDiffered || this.#accounts.lost.length > 0),
       deliveries: this.#deliveryOrder.deliveries,
       acknowledgedChecked: this.#acknowledged.checked,
       acknowledgedNotPromised: this.#acknowledged.notPromised,
@@ -360,16 +353,4 @@ export class Judge {
       },
     }
   }
-}
-
-/**
- * After a blackout servers that are back sooner than the others, by more than the grace, may found a tree with what
- * they have: docs/reference/guarantees.md promises no order then, and the others attach to them.
- */
-function cameBackApart(faults: readonly Fault[]): boolean {
-  return faults.some(
-    (fault) =>
-      fault.kind === 'blackout' &&
-      Math.max(...fault.backAfterMs) - Math.min(...fault.backAfterMs) > simulatedTiming.graceMs,
-  )
 }

@@ -3,18 +3,17 @@
  * nothing that servers say.
  */
 import { isInbox, type RoomClient } from '../processes/room-client.js'
-import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
+import { StreamChecker } from './stream-checker.js'
 
-export class Letters extends Checker {
+export class Letters extends StreamChecker {
   /** Those that some client had to get. */
   judged = 0
 
-  /** @param isOneHistory nothing was cut: then who has passed a place is done with it */
-  judge({ entries }: ShadowLog, readers: readonly RoomClient[], isOneHistory: boolean): void {
+  judge({ entries }: ShadowLog, readers: readonly RoomClient[]): void {
     const owners = new Map<string, string>()
     for (const { key, topic } of entries) if (isInbox(topic)) owners.set(key, topic!.split('/')[1]!)
-    for (const { options, session, got, inboxSince, hasGap } of readers) {
+    for (const { options, session, got, inboxSince, hasGap, sessions } of readers) {
       const had = new Set<string>()
       for (const { key } of got) {
         const owner = owners.get(key)
@@ -24,9 +23,14 @@ export class Letters extends Checker {
           this.accuse('inbox messages are delivered once', `${options.name} has got ${key} again`)
         had.add(key)
       }
-      if (!isOneHistory || hasGap || inboxSince === undefined) continue
-      for (const { key } of entries.slice(inboxSince.index)) {
+      if (inboxSince === undefined) continue
+      const excuses = this.excusesOf(options.name, hasGap)
+      const counter = this.run.coverage.of('an inbox message reaches its owner', 'messages')
+      for (let index = this.startOf(inboxSince) + 1; index <= entries.length; index++) {
+        const { key } = entries[index - 1]!
         if (owners.get(key) !== session) continue
+        if (!counter.checksUnless(sessions > 1 ? "the inbox's session had ended" : excuses.of(key, index)))
+          continue
         this.judged++
         if (!had.has(key)) this.accuse('inbox messages are delivered', `${options.name} has not got ${key}`)
       }

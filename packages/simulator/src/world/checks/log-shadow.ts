@@ -62,6 +62,8 @@ export class LogShadow implements Observer {
   readonly policyChanges: ShadowEntry[] = []
   /** What a log that gave way to another had dropped, and whose publisher it had forgotten: no `skip` can name it. */
   readonly goneWithoutTrace = new Set<string>()
+  /** Called when an entry appears at a position at which no log has had it. */
+  onNewEntry: ((key: string) => void) | undefined
 
   constructor(accuse: Accuse) {
     this.#accuse = accuse
@@ -188,8 +190,10 @@ export class LogShadow implements Observer {
     const known = this.#written.get(place)
     if (known === undefined && (entry.kind === 'policy' || entry.kind === 'purge'))
       this.policyChanges.push(entry)
-    if (known === undefined) this.#written.set(place, entry)
-    else if (known.key !== key || known.timestamp !== timestamp || known.topic !== entry.topic) {
+    if (known === undefined) {
+      this.#written.set(place, entry)
+      this.onNewEntry?.(key)
+    } else if (known.key !== key || known.timestamp !== timestamp || known.topic !== entry.topic) {
       const here = `${key} ${timestamp} at ${place}`
       this.#accuse('one epoch, one entry', `${server.id}: ${here}, elsewhere ${known.key} ${known.timestamp}`)
     }

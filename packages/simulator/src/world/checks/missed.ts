@@ -22,6 +22,8 @@ interface ToldGap {
   keys: readonly string[]
 }
 
+export const expiredWithGap = 'the message had outlived the retention, and the subscriber got a gap'
+
 export class Missed extends Checker implements Observer {
   /** Told, and not heard yet. */
   #underWay: ToldGap[] = []
@@ -35,6 +37,8 @@ export class Missed extends Checker implements Observer {
   /** What was in the gaps that a client was told of. */
   readonly #told = new Map<ClientProcess, Set<string>>()
   readonly #untakeable = new Map<ClientProcess, Set<string>>()
+  /** By host: what was in the gaps that servers sent, whether or not they arrived. */
+  readonly #sent = new Map<string, Set<string>>()
   /** Gaps that clients have heard of. */
   count = 0
 
@@ -42,7 +46,19 @@ export class Missed extends Checker implements Observer {
 
   /** Whether this client knows that it will not get this one. */
   has(client: ClientProcess, key: string): boolean {
-    return this.wasTold(client, key) || this.#untakeable.get(client)?.has(key) === true
+    return this.excuse(client, key) !== undefined
+  }
+
+  excuse(client: ClientProcess, key: string): string | undefined {
+    if (this.wasTold(client, key)) return expiredWithGap
+    return this.#untakeable.get(client)?.has(key) === true
+      ? "the message exceeded the subscriber's line limit"
+      : undefined
+  }
+
+  /** Whether this message had expired, and was in a gap that a server sent to this host. */
+  wasSentTo(host: string, key: string): boolean {
+    return this.#sent.get(host)?.has(key) === true
   }
 
   /** Whether a server has told this client that this one is kept no longer. */
@@ -103,6 +119,9 @@ export class Missed extends Checker implements Observer {
           `${server.id} tells of ${gap.missed} in ${gap.from} to ${gap.to}, there were ${count}, ${least} for its client`,
         )
       gap.keys = entries.flatMap((entry, k) => [entry.key, ...skippedKeys(log, gap.from + k)])
+      const sent = this.#sent.get(gap.host) ?? new Set<string>()
+      this.#sent.set(gap.host, sent)
+      for (const key of gap.keys) if (this.run.retention.hasExpired(key)) sent.add(key)
     }
     this.#underWay.push(...this.#fresh)
     this.#fresh = []

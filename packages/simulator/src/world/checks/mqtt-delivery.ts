@@ -1,5 +1,5 @@
 /**
- * MQTT sessions survive their server. Where total order is guaranteed, a subscriber gets every acknowledged message
+ * MQTT sessions survive their server. Outside a permitted fork, a subscriber gets every acknowledged message
  * that was published after its SUBACK, in its sender's order, and only once at QoS 2. A repeat or a loss on the way in
  * shows at the subscribers too, so this covers both directions. QoS 1 loses nothing across a partition either, as long
  * as no server dies and both sides know the session.
@@ -9,14 +9,7 @@
  */
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Published } from '../processes/mqtt/outbound.js'
-import { Checker } from './checker.js'
-
-/** The QoS at which this client gets a topic; 0 also if it does not. Simulated filters end in `#`. */
-export const grantedQos = ({ plan }: MqttClient, topic: string): number =>
-  Math.max(
-    0,
-    ...plan.subscriptions.map(({ filter, qos }) => (topic.startsWith(filter.slice(0, -1)) ? qos : 0)),
-  )
+import { grantedQos, MqttExcuses, overflowed } from './mqtt-excuses.js'
 
 export function countsOf(messages: readonly { readonly text: string }[]): Map<string, number> {
   const counts = new Map<string, number>()
@@ -31,47 +24,16 @@ function byText(messages: readonly Published[]): Map<string, Published[]> {
   return groups
 }
 
-/** An upper bound for what one simulated message takes in the history. */
-const maxStoredBytes = 700
-
-export class MqttDelivery extends Checker {
+export class MqttDelivery extends MqttExcuses {
   /** Messages that a subscriber had to get, by QoS, and sessions that overflowed. */
   readonly judged = { atLeastOnce: 0, exactlyOnce: 0, overflows: 0 }
 
   judge(): void {
-    const { mqttClients, servers } = this.world
-    const { precondition } = this.run
-    const isOrdered = precondition.promise() === 'holds'
-    const isIntact = !precondition.isFoundedApart && servers.every(({ isAlive }) => isAlive)
+    const { mqttClients } = this.world
     for (const client of mqttClients) {
-      if (client.lostSessions > 0 && this.#mayOverflow) {
-        this.#judgeOverflow(client)
-        continue
-      }
-      if (isOrdered) this.#judgeSession(client)
-      const counts = countsOf(client.inbound.delivered)
-      for (const { outbound, lostSessions } of mqttClients) {
-        if (isOrdered) this.#judgeOrder(client, outbound.all)
-        const judged = outbound.all.filter(
-          ({ qos }) => isOrdered || (isIntact && qos === 1 && client.lostSessions === 0),
-        )
-        for (const [text, equal] of byText(judged)) {
-          const count = counts.get(text) ?? 0
-          // A sender whose session has ended resends into a new one, which does not know its packet ids.
-          this.#judgeCount(
-            client,
-            equal,
-            lostSessions > 0 && this.#mayOverflow ? Math.min(count, equal.length) : count,
-          )
-        }
-      }
+      this.#judgeSession(client)
+      for (const sender of mqttClients) this.#judgeMessages(client, sender)
     }
-  }
-
-  get #mayOverflow(): boolean {
-    const { mqttClients, plan } = this.world
-    const { backlogBytes = Infinity } = plan.limits ?? {}
-    return mqttClients.some(({ outbound }) => outbound.all.length * maxStoredBytes > backlogBytes)
   }
 
   #judgeOverflow({ plan: { name } }: MqttClient): void {
@@ -84,25 +46,97 @@ export class MqttDelivery extends Checker {
         this.accuse('the operator sees every loss', `${name} lost its session, and ${id} reports no cause`)
   }
 
-  #judgeSession({ plan: { name }, lostSessions, complaints, inbound, isAlive }: MqttClient): void {
-    if (lostSessions > 0) this.accuse('an MQTT session is resumed', `${name} got Session Present = 0`)
+  #judgeSession(client: MqttClient): void {
+    const {
+      plan: { name },
+      connections,
+      lostSessions,
+      complaints,
+      inbound,
+      isAlive,
+    } = client
+    const resumed = this.run.coverage.of('an MQTT session is resumed', 'reconnections')
+    resumed.check(connections.filter(({ isAccepted }) => isAccepted).slice(1).length - lostSessions.length)
+    for (const lost of lostSessions) {
+      const excuse = this.whySessionMayEnd(client, lost)
+      if (excuse === overflowed) this.#judgeOverflow(client)
+      if (resumed.checksUnless(excuse))
+        this.accuse('an MQTT session is resumed', `${name} got Session Present = 0`)
+    }
+    // The two sides of a fork assign packet ids independently.
+    if (
+      !this.run.coverage
+        .of('MQTT packet ids are unambiguous', 'clients')
+        .checksUnless(this.forkOf([client], 0, Infinity)?.excuse)
+    )
+      return
     for (const complaint of complaints)
       this.accuse('MQTT packet ids are unambiguous', `${name}: ${complaint}`)
     for (const [id, { text }] of isAlive ? inbound.open : [])
       this.accuse('MQTT packet ids are released', `${name} still holds ${id} for ${text}`)
   }
 
-  /** @param equal all messages with one payload */
-  #judgeCount(client: MqttClient, equal: readonly Published[], count: number): void {
-    const { text, topic, qos: sent } = equal[0]!
-    const qos = Math.min(sent, grantedQos(client, topic))
-    const got = `${client.plan.name} got "${text}" ${count} times`
-    if (qos === 2 && count > equal.length) this.accuse('QoS 2 repeats nothing', `${got}, not ${equal.length}`)
-    if (qos === 0 || !client.isAlive) return
-    const sinceMs = client.subscribedAtMs ?? Infinity
-    const owed = equal.filter(({ isAcknowledged, atMs }) => isAcknowledged && atMs > sinceMs).length
-    this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += owed
-    if (count < owed) this.accuse(`QoS ${qos} loses nothing`, `${got}, not ${owed}`)
+  #judgeMessages(client: MqttClient, sender: MqttClient): void {
+    const passed = this.passedTimes(client, sender)
+    const byFork = (message: Published): string | undefined =>
+      this.forkOf(
+        [client, sender],
+        message.atMs,
+        Math.max(passed.get(message)!, message.completedAtMs ?? Infinity),
+      )?.excuse
+    const counts = countsOf(client.inbound.delivered)
+    for (const [text, equal] of byText(sender.outbound.all)) {
+      const qos = Math.min(equal[0]!.qos, grantedQos(client, equal[0]!.topic))
+      const count = counts.get(text) ?? 0
+      const got = `${client.plan.name} got "${text}" ${count} times`
+      if (qos === 2) {
+        const excuse = equal
+          .map((message) => byFork(message) ?? this.#whyResent(sender, message))
+          .find(Boolean)
+        if (
+          this.run.coverage.of('MQTT QoS 2 repeats nothing', 'messages').checksUnless(excuse, equal.length) &&
+          count > equal.length
+        )
+          this.accuse('QoS 2 repeats nothing', `${got}, not ${equal.length}`)
+      }
+      if (qos === 0 || !client.isAlive) continue
+      const counter = this.run.coverage.of(`MQTT QoS ${qos} loses nothing`, 'messages')
+      const owed = equal
+        .filter(({ isAcknowledged, atMs }) => isAcknowledged && atMs > (client.subscribedAtMs ?? Infinity))
+        .filter((message) =>
+          counter.checksUnless(
+            this.#whyUnsubscribed(client, message, passed.get(message)!) ??
+              (this.#survivesFork(message) ? undefined : byFork(message)),
+          ),
+        ).length
+      this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += owed
+      if (count < owed) this.accuse(`QoS ${qos} loses nothing`, `${got}, not ${owed}`)
+    }
+    this.#judgeOrder(
+      client,
+      sender.outbound.all.filter((message) => byFork(message) === undefined),
+    )
+  }
+
+  #survivesFork({ qos }: Published): boolean {
+    return (
+      qos === 1 && !this.run.precondition.isFoundedApart && this.world.servers.every(({ isAlive }) => isAlive)
+    )
+  }
+
+  /** A sender whose session has ended resends into a new one, which does not know its packet ids. */
+  #whyResent(sender: MqttClient, { atMs, completedAtMs = Infinity }: Published): string | undefined {
+    const lost = sender.lostSessions.find((each) => each.atMs >= atMs && each.atMs <= completedAtMs)
+    return lost && this.whySessionMayEnd(sender, lost)
+  }
+
+  /** The end of a session costs the messages that waited in it or were in flight, and those before the next SUBACK. */
+  #whyUnsubscribed(client: MqttClient, message: Published, passedMs: number): string | undefined {
+    const lost = client.lostSessions.find(
+      ({ atMs, subscribedAtMs = Infinity, unreleased }) =>
+        unreleased.includes(message.text) || (passedMs >= atMs && message.atMs <= subscribedAtMs),
+    )
+    return lost && this.whySessionMayEnd(client, lost)
   }
 
   /** Of first arrivals, across both QoS levels. */

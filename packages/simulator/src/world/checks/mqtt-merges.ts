@@ -7,7 +7,8 @@ import { isReserveUsed } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
-import { countsOf, grantedQos } from './mqtt-delivery.js'
+import { countsOf } from './mqtt-delivery.js'
+import { grantedQos } from './mqtt-excuses.js'
 
 const hasStayed = ({ connections }: MqttClient): boolean =>
   connections.every(({ endedBy = 'cluster' }) => endedBy === 'cluster')

@@ -10,7 +10,8 @@ import type { MqttClient, MqttConnection } from '../processes/mqtt/mqtt-client.j
 import type { ServerProcess } from '../processes/server-process.js'
 import { outnumberedGraces, silentGraces } from '../simulated-timing.js'
 import { Checker } from './checker.js'
-import { countsOf, grantedQos } from './mqtt-delivery.js'
+import { countsOf } from './mqtt-delivery.js'
+import { grantedQos } from './mqtt-excuses.js'
 
 /** A CONNECT has reached every server by then. */
 const loggedWithinMs = 1_000
@@ -30,8 +31,7 @@ export class MqttWills extends Checker implements Observer {
 
   judge(): void {
     const { mqttClients, plan, servers } = this.world
-    const { precondition } = this.run
-    if (mqttClients.length === 0 || precondition.isFoundedApart) return
+    if (mqttClients.length === 0) return
     const partitions = partitionsOf(plan.faults, new Set(servers.map(({ host }) => host)))
     const outlastsGrace = partitions.some(
       ({ fromMs, toMs }) => toMs - fromMs > silentGraces * servers[0]!.options.timing.willGraceMs,
@@ -43,7 +43,7 @@ export class MqttWills extends Checker implements Observer {
       (!server.isAlive || (this.#cutOffMs.get(server) ?? 0) >= sinceMs)
     for (const owner of mqttClients.filter((client) => client.plan.willDelaySeconds !== undefined))
       for (const reader of mqttClients) {
-        if (precondition.promise() === 'holds') this.#judgeDue(owner, reader)
+        this.#judgeDue(owner, reader)
         for (const connection of owner.connections) {
           const { endedBy = 'cluster', will, server, atMs, isAccepted } = connection
           // DISCONNECT can die with its server, or be overtaken by the next CONNECT or by the server's own close.
@@ -52,6 +52,15 @@ export class MqttWills extends Checker implements Observer {
           const isRevoked = endedBy === 'disconnect' && isRead
           const isLiving = endedBy === 'cluster' && isAccepted && !isExcused(connection, atMs)
           if (!isLiving && !(isRevoked && partitions.length === 0 && this.#cutOffMs.size === 0)) continue
+          const founding = this.run.forks.all.find(
+            ({ first, toMs }) => first === 1 && toMs >= this.elapsedAt(atMs),
+          )
+          if (
+            !this.run.coverage
+              .of('no will is published without cause', 'wills')
+              .checksUnless(founding?.excuse)
+          )
+            continue
           this.judged.forbidden++
           const seen = reader.inbound.arrived.filter(({ text }) => text === will)
           if (seen.some((each) => !isExcused(reader.connections[each.connection]!, atMs)))
@@ -92,6 +101,13 @@ export class MqttWills extends Checker implements Observer {
     const isDelayed = owner.plan.willDelaySeconds !== 0
     for (const [k, { will, isAccepted, endedBy, atMs }] of owner.connections.entries()) {
       const count = counts.get(will) ?? 0
+      const arrivedMs = reader.inbound.arrived.findLast(({ text }) => text === will)?.atMs ?? Infinity
+      // Either side of a fork may publish a will, or lack it.
+      const fork = this.run.forks.during(
+        this.elapsedAt(atMs) - loggedWithinMs,
+        this.elapsedAt(arrivedMs) + loggedWithinMs,
+      )
+      if (!this.run.coverage.of('a will is published once', 'wills').checksUnless(fork?.excuse)) continue
       if (qos === 2 && count > 1)
         this.accuse('a will is published once', `${name} got the ${will} ${count} times`)
       if (!isAccepted || endedBy === undefined || endedBy === 'disconnect') continue

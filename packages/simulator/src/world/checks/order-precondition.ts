@@ -1,14 +1,16 @@
 /**
  * When one order for all clients is promised (docs/reference/guarantees.md): nothing lasting that separates living
  * servers, and of {the root, its in-sync children} at least one survives each burst of crashes. One more exception: a
- * further crash inside an election. A pause of one server may last any time. What kind of run this was is decided here from the outside.
+ * further crash inside an election. A pause of one server may last any time.
+ * Each violation of these conditions suspends the guarantee for a limited period.
  */
+import type { LogIndex } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import { partitionOf, partitionsOf, type Partition } from '../faults/partitions.js'
 import { longLineMs } from '../plan/draw-lines.js'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
-import { longestPartitionMs } from '../simulated-timing.js'
+import { longestPartitionMs, simulatedTiming } from '../simulated-timing.js'
 import type { World } from '../world.js'
 
 export type OrderPromise =
@@ -21,13 +23,34 @@ export type OrderPromise =
 /** An election that begins in a partition, or is surprised by one, is over by then. */
 const electionMs = 2_000
 
+/** A server that is no heir waits up to three grace periods before it takes over. */
+const takeoverMs = 3 * simulatedTiming.graceMs + electionMs
+/** A heartbeat timeout and two polls, of four round trips each. */
+const roundTripsPerElection = 12
+
+type Cause = Exclude<OrderPromise, 'holds'>
+
+/** A period in which the log may fork. */
+interface Suspension extends Partition {
+  readonly cause: Cause
+}
+
+export const orderExcuses: Readonly<Record<Cause, string>> = {
+  'in-sync children died': 'the root died with all its in-sync children',
+  'crash inside an election': 'a server crashed during an election',
+  'partitioned too long': 'a partition outlasted the bound for total order',
+  'two trees founded': 'a server without a reachable parent founded a second cluster',
+}
+
 export class OrderPrecondition implements Observer {
   readonly #world: () => World
   /** Core and root at the time when the root was lost; empty while there is one. */
   #electors: ServerProcess[] = []
   /** What is left of the cores of roots that were lost inside the election. */
   #briefInSync: ServerProcess[][] = []
-  #inSyncDied = false
+  readonly #inSyncDeathsMs: number[] = []
+  /** By each server's own clock. */
+  readonly #startedMs = new Map<ServerProcess, number>()
   readonly #endsMs: number[] = []
   readonly #crashesInElectionMs: number[] = []
   /** Trees that began from nothing: servers that found no other for long enough. They have no order in common. */
@@ -37,10 +60,15 @@ export class OrderPrecondition implements Observer {
     this.#world = world
   }
 
+  serverStarted(server: ServerProcess): void {
+    this.#startedMs.set(server, server.nowMs)
+  }
+
   serverReports(server: ServerProcess, event: ServerEvent): void {
     // A server that leaves takes over nothing: for the election it is as if it had died.
     if (event.event === 'leaving' && this.#electors.length > 0) this.#lostElector(server)
-    if (event.event === 'became-root' && server.core.inspect().lineage.length === 1) this.#founded++
+    if (event.event === 'became-root' && server.core.inspect().lineage.length === 1 && this.#mayFound(server))
+      this.#founded++
     // An election is over when no server looks for a parent any more; checked when one finds a parent.
     if (this.#electors.length === 0 || (event.event !== 'became-child' && event.event !== 'became-root'))
       return
@@ -60,7 +88,7 @@ export class OrderPrecondition implements Observer {
     this.#briefInSync = this.#briefInSync.map((inSync) => inSync.filter((heir) => heir !== server))
     if (this.#electors.length > 0) {
       if (newInSync !== undefined) this.#briefInSync.push(newInSync)
-      if (this.#briefInSync.some((inSync) => inSync.length === 0)) this.#inSyncDied = true
+      if (this.#briefInSync.some((inSync) => inSync.length === 0)) this.#inSyncDied()
       this.#crashedInElection()
       this.#lostElector(server)
       return
@@ -77,12 +105,12 @@ export class OrderPrecondition implements Observer {
     }
     if (alive.some(isAway)) this.#crashedInElection()
     this.#electors = heirsOf(server, alive)
-    if (this.#electors.length === 0) this.#inSyncDied = true
+    if (this.#electors.length === 0) this.#inSyncDied()
   }
 
   /** Of a root and its in-sync children none was left. */
   get hasCoreDied(): boolean {
-    return this.#inSyncDied && this.#world().plan.minInSync === undefined
+    return this.#inSyncDeathsMs.length > 0 && this.#world().plan.minInSync === undefined
   }
 
   /** Some tree began from nothing beside another one. */
@@ -90,21 +118,52 @@ export class OrderPrecondition implements Observer {
     return this.#founded > 1
   }
 
+  /** Whether total order was guaranteed throughout the run so far, or else the main reason why not. */
   promise(): OrderPromise {
+    if (this.#world().plan.minInSync !== undefined) return 'holds'
+    const cause = this.#suspensions()[0]?.cause ?? 'holds'
+    return this.isFoundedApart && cause !== 'partitioned too long' ? 'two trees founded' : cause
+  }
+
+  /** Why two servers may have applied different entries at this index, one at `fromMs` and the other at `toMs`. */
+  excuseForFork(index: LogIndex, fromMs: number, toMs: number): string | undefined {
+    if (this.#world().plan.minInSync !== undefined) return undefined
+    if (index === 1 && this.isFoundedApart) return orderExcuses['two trees founded']
+    const suspension = this.#suspensions().find((each) => each.fromMs <= toMs && each.toMs >= fromMs)
+    return suspension && orderExcuses[suspension.cause]
+  }
+
+  #suspensions(): Suspension[] {
     const { plan, servers } = this.#world()
-    if (plan.minInSync !== undefined) return 'holds'
     const partitions = partitionsOf(plan.faults, new Set(servers.map((server) => server.host)))
-    // What was under way when a cut ended takes as long again as the line is long.
-    if (partitions.length > 0 && plan.network.latencyMs[1] > longLineMs) return 'partitioned too long'
-    if (partitions.some((each) => each.toMs - each.fromMs > longestPartitionMs && !this.#isLonePause(each)))
-      return 'partitioned too long'
-    if (this.isFoundedApart) return 'two trees founded'
-    if (this.#inSyncDied) return 'in-sync children died'
-    // With nothing but crashes the order held in every run so far, so it is judged. (The prototype broke it once in
-    // 28,000.) With a silent partition at the same time two roots may order for a moment.
-    return this.#crashesInElectionMs.some((atMs) => partitions.some((partition) => isNear(atMs, partition)))
-      ? 'crash inside an election'
-      : 'holds'
+    // On high-latency links, what was in flight at the end of a partition prolongs it, and all timers grow.
+    const isFar = plan.network.latencyMs[1] > longLineMs
+    const slownessMs = isFar ? roundTripsPerElection * 2 * plan.network.latencyMs[1] : 0
+    const suspend = (cause: Cause, fromMs: number, toMs: number): Suspension => ({
+      cause,
+      fromMs,
+      toMs: toMs + slownessMs,
+    })
+    return [
+      ...partitions
+        .filter((each) => isFar || (each.toMs - each.fromMs > longestPartitionMs && !this.#isLonePause(each)))
+        .map(({ fromMs, toMs }) => suspend('partitioned too long', fromMs, toMs + electionMs)),
+      ...this.#inSyncDeathsMs.map((atMs) => suspend('in-sync children died', atMs, atMs + takeoverMs)),
+      // Crashes alone have never broken the order, so they are excused only together with a partition.
+      ...this.#crashesInElectionMs
+        .filter((atMs) => partitions.some((partition) => isNear(atMs, partition)))
+        .map((atMs) => suspend('crash inside an election', atMs, atMs + takeoverMs)),
+    ]
+  }
+
+  /** A server with a configured parent must first wait for it. */
+  #mayFound(server: ServerProcess): boolean {
+    const { remote, timing } = server.options
+    return remote === undefined || server.nowMs - (this.#startedMs.get(server) ?? 0) >= timing.freshAloneMs
+  }
+
+  #inSyncDied(): void {
+    this.#inSyncDeathsMs.push(this.#world().elapsedMs)
   }
 
   /** One server stands still, and nothing else happens to the servers from just before until just after. */
@@ -123,7 +182,7 @@ export class OrderPrecondition implements Observer {
 
   #lostElector(server: ServerProcess): void {
     this.#electors = this.#electors.filter((elector) => elector !== server)
-    if (this.#electors.length === 0) this.#inSyncDied = true
+    if (this.#electors.length === 0) this.#inSyncDied()
   }
 
   #crashedInElection(): void {

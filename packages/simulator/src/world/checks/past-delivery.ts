@@ -7,45 +7,71 @@
 import { timestampAtUnixMs } from '@jwp/protocol'
 import type { LateDelivery, LateSubscription } from '../processes/late-subscriptions.js'
 import { isRoom, type RoomClient } from '../processes/room-client.js'
+import type { Fork, Position } from './forks.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
+import { StreamChecker } from './stream-checker.js'
 import { takes } from './takes.js'
-import type { Accuse } from './violation.js'
 
 type Entries = ShadowLog['entries']
 type Begun = LateSubscription & { readonly since: { readonly index: number } }
 
-export class PastDelivery {
-  readonly #isLogCut: () => boolean
-  readonly #accuse: Accuse
+export class PastDelivery extends StreamChecker {
   /** Messages of the past that some subscription had to get. */
   replayed = 0
   retained = 0
 
-  /** @param isLogCut servers drop what is old */
-  constructor(isLogCut: () => boolean, accuse: Accuse) {
-    this.#isLogCut = isLogCut
-    this.#accuse = accuse
-  }
-
-  /** @param isOneHistory nothing was cut: then a message has one place */
-  judge(
-    { entries }: ShadowLog,
-    readers: readonly RoomClient[],
-    rules: RoomRules,
-    isOneHistory: boolean,
-  ): void {
+  judge(log: ShadowLog, readers: readonly RoomClient[], rules: RoomRules): void {
+    const retained = this.run.coverage.of('a new subscription gets the retained messages', 'subscriptions')
     for (const reader of readers)
       for (const each of reader.late.all) {
-        const { options, hasGap, isPastCut } = reader
-        const name = `${options.name} in its subscription ${each.number} to ${each.filters.join(' ')}`
+        const name = `${reader.options.name} in its subscription ${each.number} to ${each.filters.join(' ')}`
         this.#judgeOnce(name, each.got)
-        if (!isOneHistory || hasGap || isPastCut || !hasSince(each)) continue
-        // What is dropped while a reader gets the past is told at the end of it: a server that dies before has told
-        // nobody.
-        if (each.asked === 1 || !this.#isLogCut()) this.#judgeOrder(name, each, reader, entries, rules)
-        this.#judgeRetained(name, each, entries, rules)
+        if (!hasSince(each)) continue
+        const fork = this.#forkAtStart(each, reader)
+        this.#judgeOrder(name, each, reader, log, rules)
+        if (each.begunBefore !== undefined && retained.checksUnless(fork?.excuse))
+          this.#judgeRetained(name, each, log.entries, rules)
       }
+  }
+
+  /** The fork whose abandoned branch may have served the history of this subscription. */
+  #forkAtStart({ since, asked, askedMs, begunMs = Infinity }: Begun, reader: RoomClient): Fork | undefined {
+    const { forks } = this.run
+    return (
+      forks.at(since) ??
+      forks
+        .seenBy(reader.options.name)
+        .find(
+          ({ fromMs, toMs }) =>
+            asked > 1 && fromMs <= this.elapsedAt(begunMs) && toMs >= this.elapsedAt(askedMs),
+        )
+    )
+  }
+
+  /** Why a message may be missing from this subscription, or be out of order in it. */
+  #excusesFor(
+    late: Begun,
+    reader: RoomClient,
+    { indexByKey }: ShadowLog,
+  ): (key: string) => string | undefined {
+    const { forks, retention } = this.run
+    const { from, since, asked, begunBefore = Infinity, begunMs = Infinity } = late
+    const excuses = this.excusesOf(reader.options.name, reader.hasGap)
+    const fork =
+      this.#forkAtStart(late, reader) ??
+      (from !== undefined && 'index' in from ? forks.at(from as Position) : undefined)
+    // A loss is reported at the end of a replay, which an interrupted one never reaches. `last` counts what is kept.
+    const mayBeCut =
+      reader.isPastCut || asked > 1 || late.begunMs === undefined || (from !== undefined && 'last' in from)
+    return (key) => {
+      const index = indexByKey.get(key)
+      const isPast = index !== undefined && index <= (asked > 1 ? begunBefore : since.index)
+      if (fork !== undefined && (isPast || (index ?? 0) <= fork.last)) return fork.excuse
+      if (isPast && mayBeCut && retention.isBeyondLimits(key, this.elapsedAt(begunMs)))
+        return 'the message had outlived the retention before the replay'
+      return isPast && asked === 1 ? undefined : excuses.of(key, index)
+    }
   }
 
   /**
@@ -62,16 +88,19 @@ export class PastDelivery {
         had.set(key, accounted + 1)
         continue
       }
-      if (had.has(key)) this.#accuse('late subscribers get each message once', `${name} has got ${key} again`)
+      if (had.has(key)) this.accuse('late subscribers get each message once', `${name} has got ${key} again`)
       // What its server did not have yet, and the program had, may come among what is new; its order is judged below.
       if (past === 'retained' && isNew)
-        this.#accuse('history precedes live messages', `${name} has got ${key} after what is new`)
+        this.accuse('history precedes live messages', `${name} has got ${key} after what is new`)
       had.set(key, gaps)
       isNew ||= past === undefined
     }
   }
 
-  #judgeOrder(name: string, late: Begun, reader: RoomClient, entries: Entries, rules: RoomRules): void {
+  #judgeOrder(name: string, late: Begun, reader: RoomClient, log: ShadowLog, rules: RoomRules): void {
+    const { entries } = log
+    const excuseOf = this.#excusesFor(late, reader, log)
+    const counter = this.run.coverage.of('a replay is complete and in order', 'messages')
     const had = new Set(late.got.filter(({ past }) => past !== 'retained').map(({ key }) => key))
     const replayedBefore = late.begunBefore ?? Infinity
     let wasReplayedWhileRulesChanged = false as boolean
@@ -87,19 +116,26 @@ export class PastDelivery {
       wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index
       return verdict === 'changed' ? had.has(key) : verdict === 'allowed'
     }
+    const origin = this.run.forks.at(late.since)
+    const first = origin?.first ?? firstOf(late, entries, isDue)
     let due: string[] = []
     let dueBefore = 0
-    for (let index = firstOf(late, entries, isDue); index <= entries.length; index++) {
+    for (let index = first; index <= entries.length; index++) {
       if (!isDue(index)) continue
-      due.push(entries[index - 1]!.key)
+      const { key } = entries[index - 1]!
+      const excuse = excuseOf(key)
+      if (!late.hasEnded || had.has(key)) counter.checksUnless(excuse)
+      if (excuse !== undefined) continue
+      due.push(key)
       if (index > late.since.index) continue
       dueBefore++
       this.replayed++
     }
-    let came = late.got.filter(({ past }) => past !== 'retained').map(({ key }) => key)
-    // The last so many are those that are kept: nobody is told whether there were more.
-    // Nor by which ACLs they were counted.
-    if ((this.#isLogCut() || wasReplayedWhileRulesChanged) && late.from !== undefined && 'last' in late.from)
+    let came = late.got
+      .filter(({ key, past }) => past !== 'retained' && excuseOf(key) === undefined)
+      .map(({ key }) => key)
+    // The subscriber is not told by which ACLs the last N messages were counted.
+    if (wasReplayedWhileRulesChanged && late.from !== undefined && 'last' in late.from)
       due = due.slice(due.includes(came[0] ?? '') ? due.indexOf(came[0]!) : dueBefore)
     // Another server may not be as far yet, and begins with what comes there next.
     if (late.asked > 1) came = came.slice(Math.max(0, came.indexOf(due[0] ?? '')))
@@ -108,7 +144,7 @@ export class PastDelivery {
     const k = due.findIndex((key, place) => came[place] !== key)
     if (k === -1 && came.length === due.length) return
     const place = k === -1 ? due.length : k
-    this.#accuse(
+    this.accuse(
       'late subscribers get all requested history, in order',
       `${name} from ${JSON.stringify(late.from)}, which began at ${late.since.index}, has got ${came[place] ?? 'nothing'} where ${due[place] ?? 'nothing'} was due, after ${place} others`,
     )
@@ -130,21 +166,21 @@ export class PastDelivery {
       else if (retain === 'clear') last.delete(topic!)
       else last.set(topic!, index)
     }
-    const had = new Map(got.map(({ key, past }) => [key, past]))
+    const had = new Map(got.filter(({ gaps }) => gaps === 0).map(({ key, past }) => [key, past]))
     const due = new Set([...last.values()].map((index) => entries[index - 1]!.key))
-    for (const { key, past } of got)
-      if (past === 'retained' && !due.has(key) && late.asked === 1)
-        this.#accuse('a retained message is the last of its topic', `${name} has got ${key}`)
+    for (const { key, past, gaps } of got)
+      if (past === 'retained' && gaps === 0 && !due.has(key) && late.asked === 1)
+        this.accuse('a retained message is the last of its topic', `${name} has got ${key}`)
     if (haveRulesChanged) return
     for (const [topic, index] of last) {
       const { key } = entries[index - 1]!
       if (rules.isForbidden(topic, since.index)) {
         if (had.get(key) === 'retained')
-          this.#accuse('ACLs are enforced on delivery', `${name} has got ${key} of ${topic}, as retained`)
+          this.accuse('ACLs are enforced on delivery', `${name} has got ${key} of ${topic}, as retained`)
       } else if (!replacedEarly.has(topic) && !hasEnded) {
         this.retained++
         if (!had.has(key))
-          this.#accuse(
+          this.accuse(
             'late subscribers get retained messages',
             `${name} has not got ${key} of ${topic} at ${index}`,
           )

@@ -7,6 +7,7 @@
  * then.
  */
 import type { ClientId, LogIndex, ServerCommand } from '@jwp/protocol'
+import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -18,8 +19,6 @@ import { asciiOf } from './read-bytes.js'
 
 /** What happened to a server, or to another connection of this user, within this may still be on its way into the log. */
 const settledAfterMs = 3_000
-/** Servers hear each other, and are awake. */
-const harmless = /^(crash|restart|leave|drain|clock-.*|client-crash|jump|calendar)$/
 
 interface Move {
   readonly username: string
@@ -69,17 +68,17 @@ export class QuietMoves extends Checker implements Observer {
       if (hosts.delete(host)) this.#leftMs.set(username, this.world.queue.nowMs)
   }
 
-  /** To be called when the world is whole, if nothing that was applied anywhere was ever cut, or lost. */
+  /** To be called when the world is whole. */
   judge(log: ShadowLog): void {
-    if (this.#arrivals.length === 0 || !this.world.plan.faults.every(({ kind }) => harmless.test(kind)))
-      return
+    if (this.#arrivals.length === 0) return
     const { logins, freed } = new PresenceModel(log, log.entries.length)
     for (const { username, from, to, sentMs, cameMs, after } of this.#arrivals) {
-      if (this.#hasAnyDied(sentMs - settledAfterMs, cameMs + settledAfterMs)) continue
       const login = logins.find(
         ({ home, name, index }) => home === to.id && userOf(name) === username && index > after,
       )
       if (login === undefined) continue
+      const excuse = this.#excuse(sentMs - settledAfterMs, cameMs + settledAfterMs)
+      if (!this.run.coverage.of('a redirected user stays online', 'moves').checksUnless(excuse)) continue
       this.judged++
       const told = this.#offline.find(
         (each) => each.username === username && each.index > after && each.index <= login.index,
@@ -116,6 +115,14 @@ export class QuietMoves extends Checker implements Observer {
       if (!isAlone || username === 'anonymous') continue
       this.#underWay.set(username, { username, from, sentMs, after: from.core.inspect().applied })
     }
+  }
+
+  #excuse(fromMs: number, toMs: number): string | undefined {
+    if (this.#hasAnyDied(fromMs, toMs)) return 'a server crashed around that time'
+    const period = [this.elapsedAt(fromMs), this.elapsedAt(toMs)] as const
+    return isDisturbed(this.world.plan.faults, ...period)
+      ? delayedByFault
+      : this.run.forks.during(...period)?.excuse
   }
 
   /** A client that leaves in order was logged out in the log before. */

@@ -6,23 +6,19 @@
 import { epochAt, type Lineage, type LogIndex } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
+import { simulatedTiming } from '../simulated-timing.js'
 import { Checker } from './checker.js'
+import type { Fork } from './forks.js'
 import type { ShadowLog } from './log-shadow.js'
 
 /** Often enough to settle most of what a run orders, and seldom enough to cost little. */
 const lookEveryMs = 200
 
 export class Settled extends Checker implements Observer {
-  /** Keys of the entries 1, 2, 3… */
-  readonly #keys: string[] = []
-
-  /**
-   * @param hasCoreDied a root and all its in-sync children died: then the server that founds a tree first may have a
-   * short log
-   */
+  readonly #entries: ShadowLog['entries'] = []
 
   get count(): number {
-    return this.#keys.length
+    return this.#entries.length
   }
 
   watch(): void {
@@ -41,22 +37,36 @@ export class Settled extends Checker implements Observer {
     let most = 0
     for (const server of this.world.alive()) {
       const { entries, applied } = this.run.shadow.of(server)
-      let same = Math.min(applied, this.#keys.length)
-      while (same > most && entries[same - 1]?.key !== this.#keys[same - 1]) same--
+      let same = Math.min(applied, this.#entries.length)
+      while (same > most && entries[same - 1]?.key !== this.#entries[same - 1]!.key) same--
       most = Math.max(most, same)
     }
-    this.#keys.length = Math.min(this.#keys.length, most)
+    this.#entries.length = Math.min(this.#entries.length, most)
   }
 
   /** To be called when the world is whole. */
   judge({ entries, indexByKey }: ShadowLog): void {
-    const moved = this.#keys.findIndex((key, k) => entries[k]?.key !== key)
-    if (moved < 0) return
-    const key = this.#keys[moved]!
-    this.accuse(
-      'I3 what all servers have applied keeps its place',
-      `${key} was at ${moved + 1} everywhere, and in the end at ${indexByKey.get(key) ?? 'no place'}`,
+    const counter = this.run.coverage.of('an entry that all servers have applied keeps its index', 'entries')
+    for (const [k, { key, epoch }] of this.#entries.entries()) {
+      const excuse = this.#excuse(this.run.forks.at({ epoch, index: k + 1 }))
+      if (counter.checksUnless(excuse) && entries[k]?.key !== key)
+        return this.accuse(
+          'I3 what all servers have applied keeps its place',
+          `${key} was at ${k + 1} everywhere, and in the end at ${indexByKey.get(key) ?? 'no place'}`,
+        )
+    }
+  }
+
+  /** A server that founds a cluster, or returns from an outage long before the others, lacks settled entries. */
+  #excuse(fork: Fork | undefined): string | undefined {
+    if (fork === undefined || fork.first === 1) return fork?.excuse
+    const cameBackApart = this.world.plan.faults.some(
+      (fault) =>
+        fault.kind === 'blackout' &&
+        fault.atMs <= fork.toMs &&
+        Math.max(...fault.backAfterMs) - Math.min(...fault.backAfterMs) > simulatedTiming.graceMs,
     )
+    return cameBackApart ? 'servers returned from an outage more than a grace period apart' : undefined
   }
 
   /** Dead, but with a disk: they may come back with what they had. */
@@ -74,7 +84,7 @@ export class Settled extends Checker implements Observer {
   /** Any server may become the root now, and what it has not received loses its position. */
   #forgetBeyondTheShortest(): void {
     const applied = this.world.alive().map((server) => server.core.inspect().applied)
-    this.#keys.length = Math.min(this.#keys.length, ...applied)
+    this.#entries.length = Math.min(this.#entries.length, ...applied)
   }
 
   #isOnAnotherBranch(server: ServerProcess, lineage: Lineage, end: LogIndex): boolean {
@@ -92,11 +102,11 @@ export class Settled extends Checker implements Observer {
     if (this.run.precondition.hasCoreDied && this.#isHeadless()) this.#forgetBeyondTheShortest()
     const end = Math.min(...logs.map(({ applied }) => applied))
     const [first, ...others] = logs
-    if (first === undefined || end <= this.#keys.length) return
+    if (first === undefined || end <= this.#entries.length) return
     const epoch = epochAt(first.lineage, end)
     if (others.some(({ lineage }) => epochAt(lineage, end) !== epoch)) return
     if (this.#sleepers().some((server) => this.#isOnAnotherBranch(server, first.lineage, end))) return
     const { entries } = this.run.shadow.of(first.server)
-    for (const { key } of entries.slice(this.#keys.length, end)) this.#keys.push(key)
+    for (const entry of entries.slice(this.#entries.length, end)) this.#entries.push(entry)
   }
 }

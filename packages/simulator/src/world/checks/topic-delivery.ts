@@ -9,7 +9,9 @@ import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
 import { isRoom } from '../processes/room-client.js'
 import { Checker } from './checker.js'
+import { excuseOnEitherSide } from './forks.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
+import { expiredWithGap } from './missed.js'
 import { takes } from './takes.js'
 
 interface Place {
@@ -37,8 +39,6 @@ interface Record {
   /** What it has had, and the last number of each publisher. */
   readonly got: Set<string>
   readonly last: Map<string, number>
-  /** It was told that something up to there is kept no longer. */
-  missedUpTo: number
   /** What was in those gaps: after a cut it may get a later place, and is dropped by who had what is newer. */
   readonly missed: Set<string | undefined>
 }
@@ -69,7 +69,6 @@ export class TopicDelivery extends Checker implements Observer {
       for (const filter of command.filters)
         end(record, filter, { epoch: command.epoch, index: command.index })
     else if (command.command === 'GAP' && command.missed > 0) {
-      record.missedUpTo = Math.max(record.missedUpTo, command.to)
       for (let index = command.from; index <= command.to; index++)
         record.missed.add(this.run.shadow.keyAt(command.lineage, index))
     } else if (command.command === 'ACTIVITY_BROADCAST') {
@@ -97,8 +96,9 @@ export class TopicDelivery extends Checker implements Observer {
 
   /** To be called when the world is whole, with the log that all servers have. */
   judge({ entries }: ShadowLog): void {
-    const isThere = ({ epoch, index }: Place): boolean => index === 0 || entries[index - 1]?.epoch === epoch
-    for (const [client, { open, spans, got, missed, missedUpTo }] of this.#records) {
+    const { coverage, forks, retention } = this.run
+    const counter = coverage.of('a subscriber gets the messages that its filters match', 'messages')
+    for (const [client, { open, spans, got, missed }] of this.#records) {
       if (!client.isAlive) continue
       const [wanted, held] = [[...client.chosen], [...open.keys()].filter((filter) => filter !== undefined)]
       if (wanted.sort().join(' ') !== held.sort().join(' '))
@@ -107,15 +107,20 @@ export class TopicDelivery extends Checker implements Observer {
           `${client.options.name} wants ${wanted.join(' ')}, and has ${held.join(' ')}`,
         )
       for (const { filter, from, had, to } of spans) {
-        // Where a place was cut, what comes in its stead has no place that we could know.
-        if (!isThere(from) || (to !== undefined && !isThere(to))) continue
-        const first = Math.max(from.index, missedUpTo) + 1
-        for (let index = first; index <= (to?.index ?? entries.length); index++) {
+        // A change of filters on an abandoned branch has no position in the final log.
+        const [atStart, atEnd] = [forks.at(from), to && forks.at(to)]
+        const last = atEnd === undefined ? (to?.index ?? Infinity) : atEnd.first - 1
+        for (let index = atStart?.first ?? from.index + 1; index <= Math.min(last, entries.length); index++) {
           const { key, publisher, n, isActivity, topic } = entries[index - 1]!
           if (!isActivity || isRoom(topic) || !takes(filter, topic) || n <= (had.get(publisher) ?? 0))
             continue
+          const excuse =
+            missed.has(key) && retention.hasExpired(key)
+              ? expiredWithGap
+              : atStart && excuseOnEitherSide([atStart], key, index)
+          if (!counter.checksUnless(excuse)) continue
           this.judged++
-          if (!got.has(key) && !missed.has(key))
+          if (!got.has(key))
             this.accuse(
               'readers of topics get everything that they chose',
               `${client.options.name} has not got ${key} of ${topic ?? 'no topic'} at ${index}; it takes ${filter ?? 'what has none'} after ${from.index}`,
@@ -134,7 +139,6 @@ export class TopicDelivery extends Checker implements Observer {
         spans: [],
         got: new Set(),
         last: new Map(),
-        missedUpTo: 0,
         missed: new Set(),
       }
       this.#records.set(client, record)

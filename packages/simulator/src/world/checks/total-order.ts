@@ -1,23 +1,30 @@
-/** I3: all clients see one order. Judged at the end, against the log that all servers then have. */
+/**
+ * I3: all clients see one order. Judged at the end, against the log that all servers then have. Only
+ * deliveries from the abandoned branch of a permitted fork are exempt.
+ */
 import type { ClientCommand, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
+import { Checker } from './checker.js'
+import { entryKey, positionsByKey, type ShadowLog } from './log-shadow.js'
 
 interface Seen {
   /**
    * A new one begins where topics hold from a place on behind which it had been: of those, what is older comes late.
    */
-  stretches: string[][]
+  stretches: Delivery[][]
   last: number
   /** Its filters, and from where on each has held. */
   chosen: ReadonlyMap<string, number>
   asked: readonly string[]
 }
 
-export class TotalOrder implements Observer {
+export class TotalOrder extends Checker implements Observer {
   readonly watchesTopics = true
   readonly #seen = new Map<ClientProcess, Seen>()
+  /** Some client saw another order than the final one, which may have been excused. */
+  hasDiffered = false
 
   clientSays(client: ClientProcess, command: ClientCommand): void {
     if (command.command === 'LOGIN') this.#of(client).asked = command.subscribe ?? []
@@ -32,21 +39,23 @@ export class TotalOrder implements Observer {
       seen.chosen = new Map([...seen.chosen].filter(([filter]) => !command.filters.includes(filter)))
   }
 
-  clientDelivered(client: ClientProcess, { publisher, n, index }: Delivery): void {
+  clientDelivered(client: ClientProcess, delivery: Delivery): void {
     const seen = this.#of(client)
-    seen.stretches.at(-1)!.push(`${publisher}:${n}`)
-    seen.last = index
+    seen.stretches.at(-1)!.push(delivery)
+    seen.last = delivery.index
   }
 
-  /** @param finalPlaces where each entry is in the final log, rising. Returns who saw what in another order. */
-  disagreements(finalPlaces: ReadonlyMap<string, readonly number[]>): string[] {
-    const found: string[] = []
+  judge(log: ShadowLog): void {
+    const { coverage, forks } = this.run
+    const counter = coverage.of('all subscribers see one order', 'deliveries')
+    const finalPlaces = positionsByKey(log)
     for (const [{ options }, { stretches }] of this.#seen)
       for (const stretch of stretches) {
-        const what = disagreement(stretch, finalPlaces)
-        if (what !== undefined) found.push(`${options.name} got ${what}`)
+        this.hasDiffered ||= disagreement(stretch, finalPlaces) !== undefined
+        const checked = stretch.filter((delivery) => counter.checksUnless(forks.at(delivery)?.excuse))
+        const what = disagreement(checked, finalPlaces)
+        if (what !== undefined) this.accuse('I3 one order', `${options.name} got ${what}`)
       }
-    return found
   }
 
   #of(client: ClientProcess): Seen {
@@ -64,12 +73,13 @@ function chose(seen: Seen, filters: readonly string[], index: number): void {
 }
 
 function disagreement(
-  sequence: readonly string[],
+  sequence: readonly Delivery[],
   finalPlaces: ReadonlyMap<string, readonly number[]>,
 ): string | undefined {
   let highest = 0
   let highestKey = ''
-  for (const key of sequence) {
+  for (const { publisher, n } of sequence) {
+    const key = entryKey(publisher, n)
     const places = finalPlaces.get(key)
     if (places === undefined) return `${key}, which is not in the final log`
     const index = places.find((place) => place >= highest)

@@ -37,7 +37,8 @@ export class EventSourceClient {
   readonly got: LinePosition[] = []
   /** Its first event id. */
   since: LogPosition | undefined
-  hasGap = false
+  /** When it was last told of lost messages. */
+  lastGapMs: number | undefined
   connections = 0
   readonly #parts: Surroundings
   #lastEventId = ''
@@ -118,7 +119,7 @@ export class EventSourceClient {
   #read(socket: LineSocket, text: string): void {
     if (this.#socket !== socket) return
     for (const line of text.split('\n')) {
-      if (line === 'event: gap' || line === 'event: incomplete') this.hasGap = true
+      if (line === 'event: gap' || line === 'event: incomplete') this.lastGapMs = this.#parts.queue.nowMs
       if (line.startsWith('id: ')) this.#lastEventId = line.slice(4)
       const position = line.startsWith('data: ') ? positionAtEnd(line) : undefined
       if (position !== undefined) this.got.push(position)

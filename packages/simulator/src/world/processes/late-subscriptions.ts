@@ -34,6 +34,9 @@ export interface LateSubscription {
   had: ReadonlyMap<string, number>
   /** It has had what was said before: nothing behind this place had been ordered anywhere by then. */
   begunBefore: LogIndex | undefined
+  /** When the program subscribed, and when its live delivery began. */
+  readonly askedMs: number
+  begunMs?: number
   hasEnded: boolean
   /** How many servers were asked, or the same one so many times. */
   asked: number
@@ -115,7 +118,9 @@ export class LateSubscriptions {
 
   began(subscription: number): void {
     const late = this.#numbered(subscription)
-    if (late !== undefined) late.begunBefore ??= this.#lastOrdered()
+    if (late === undefined) return
+    late.begunBefore ??= this.#lastOrdered()
+    late.begunMs ??= this.#parts.queue.nowMs
   }
 
   #begin(): void {
@@ -127,6 +132,7 @@ export class LateSubscriptions {
       since: undefined,
       had: new Map<string, number>(),
       begunBefore: undefined,
+      askedMs: this.#parts.queue.nowMs,
       hasEnded: false,
       asked: 0,
       gaps: 0,

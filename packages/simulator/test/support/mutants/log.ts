@@ -13,7 +13,7 @@ export const logMutants: readonly Mutant[] = [
     title: 'acknowledged before it is replicated',
     file: 'server/dist/core/replication/log/uplink.js',
     from: 'this.needs.wallClock.published(run.publisher, run.firstN);',
-    to: 'this.needs.wallClock.published(run.publisher, run.firstN);\n        this.needs.acknowledgements.held([run.publisher, run.firstN, run.count]);',
+    to: 'this.needs.wallClock.published(run.publisher, run.firstN);\n        this.needs.host.publishers.held([run.publisher, run.firstN, run.count]);',
     in: 'last-words',
   },
   {

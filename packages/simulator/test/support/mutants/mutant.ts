@@ -11,6 +11,11 @@ export interface Mutant {
     `${'server' | 'clock-server' | 'client'}/dist/core/${string}.js` | `protocol/dist/${string}.js`
   readonly from: string
   readonly to: string
-  /** The worlds that notice it: seeds of this mix from 1 on, or one kept plan. */
-  readonly in: FaultMix | `${string}.json`
+  /**
+   * The worlds that notice it: seeds of this mix from 1 on, or one kept plan.
+   * `its plan` is never shrunk, since it has faults whose only purpose is to tempt a checker into an excuse.
+   */
+  readonly in: FaultMix | `${string}.json` | 'its plan'
+  /** The guarantee that must be reported as violated. Default: any. */
+  readonly breaks?: string
 }

@@ -8,6 +8,7 @@ export interface Received {
   readonly retain: boolean
   /** The number of the connection that brought it. */
   readonly connection: number
+  readonly atMs: number
 }
 
 export class Inbound {

@@ -31,6 +31,15 @@ export interface MqttConnection {
   endedBy?: Parting | 'server' | 'cluster'
 }
 
+/** Session Present was 0 although the client had a session. */
+export interface LostSession {
+  readonly atMs: number
+  /** The QoS 2 messages that still awaited PUBREL. */
+  readonly unreleased: readonly string[]
+  /** When the next SUBACK came. */
+  subscribedAtMs?: number
+}
+
 export const keepAliveMs = 2_000
 const maxInFlight = 20
 
@@ -42,8 +51,7 @@ export class MqttClient {
   readonly complaints: string[] = []
   /** When the first SUBACK came. */
   subscribedAtMs: number | undefined
-  /** Session Present was 0 although it had a session. */
-  lostSessions = 0
+  readonly lostSessions: LostSession[] = []
   isAlive = true
   #isPublishing = true
   /** Its last CONNECT was refused by a quota. The quota checker judges whether that was right. */
@@ -169,6 +177,7 @@ export class MqttClient {
       case 'suback':
         this.#isSubscribed = true
         this.subscribedAtMs ??= queue.nowMs
+        for (const lost of this.lostSessions) lost.subscribedAtMs ??= queue.nowMs
         if (this.#replaced !== undefined && packet.reasons.every((code) => code < mqtt.reasons.unspecified))
           this.#send({ type: 'unsubscribe', id: 65_534, filters: this.#replaced })
         this.#replaced = undefined
@@ -176,7 +185,7 @@ export class MqttClient {
       case 'publish': {
         const { id, topic, qos, retain, payload } = packet
         const [text, connection] = [platform.decodeUtf8(payload), this.connections.length - 1]
-        const answer = this.inbound.publish(id, { text, topic, qos, retain, connection })
+        const answer = this.inbound.publish(id, { text, topic, qos, retain, connection, atMs: queue.nowMs })
         return answer && this.#acknowledge(answer)
       }
       case 'pubrel':
@@ -186,7 +195,7 @@ export class MqttClient {
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
-        if (!this.outbound.acknowledged(packet))
+        if (!this.outbound.acknowledged(packet, queue.nowMs))
           this.complaints.push(`unexpected ${packet.type} ${packet.id}`)
         return
       case 'disconnect':
@@ -200,7 +209,11 @@ export class MqttClient {
 
   #accepted(isPresent: boolean): void {
     if (!isPresent) {
-      if (this.connections.some(({ isAccepted }) => isAccepted)) this.lostSessions++
+      if (this.connections.some(({ isAccepted }) => isAccepted))
+        this.lostSessions.push({
+          atMs: this.parts.queue.nowMs,
+          unreleased: [...this.inbound.open.values()].map(({ text }) => text),
+        })
       this.#isSubscribed = false
       this.inbound.open.clear()
     }

@@ -10,6 +10,8 @@ export interface Published {
   readonly connection: number
   /** PUBACK or PUBREC has come. */
   isAcknowledged: boolean
+  /** When its packet id became free. */
+  completedAtMs?: number
 }
 
 export class Outbound {
@@ -37,13 +39,16 @@ export class Outbound {
   }
 
   /** @returns false if the packet does not fit the state of its id */
-  acknowledged({ type, id }: mqtt.Acknowledgement): boolean {
+  acknowledged({ type, id }: mqtt.Acknowledgement, nowMs: number): boolean {
     const message = this.inFlight.get(id)
     if (message === undefined) return false
     if (type !== (message.qos === 1 ? 'puback' : message.isAcknowledged ? 'pubcomp' : 'pubrec')) return false
     message.isAcknowledged = true
     if (type === 'pubrec') this.#transmit(id, message)
-    else this.inFlight.delete(id)
+    else {
+      this.inFlight.delete(id)
+      message.completedAtMs = nowMs
+    }
     return true
   }
 

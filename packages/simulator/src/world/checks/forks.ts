@@ -1,0 +1,176 @@
+/**
+ * Finds the branches of the log that some server applied and that the final log does not continue.
+ *
+ * A fork excuses nothing by itself, since a faulty server can cause one. It counts only if it arose while the faults
+ * had suspended total order (`order-precondition.ts`), and then only for its messages and the clients that it served.
+ */
+import type { ClientId, LogIndex } from '@jwp/protocol'
+import type { Observer } from '../observers.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import type { World } from '../world.js'
+import type { LogShadow, ShadowLog } from './log-shadow.js'
+import type { OrderPrecondition } from './order-precondition.js'
+
+interface ForksNeeds {
+  readonly world: () => World
+  readonly shadow: LogShadow
+  readonly precondition: OrderPrecondition
+}
+
+/** An abandoned branch that the guarantees permit. Times count from the start of the run. */
+export interface Fork {
+  readonly excuse: string
+  /** The first index at which the branch differs from the final log. */
+  readonly first: LogIndex
+  /** The end of the final log when the last server left the branch. */
+  last: LogIndex
+  readonly fromMs: number
+  toMs: number
+  /** The entries of the branch. A merge appends them to the final log, unless they are lost. */
+  readonly keys: Set<string>
+  /** The servers that applied any of them. */
+  readonly servers: Set<ServerProcess>
+}
+
+export interface Position {
+  readonly epoch: string | undefined
+  readonly index: LogIndex
+}
+
+interface AppliedEntry extends Position {
+  readonly key: string
+  readonly previous: AppliedEntry | undefined
+  /** When the first server applied it. */
+  readonly appliedMs: number
+  /** The last time at which it was the newest entry that some server had applied. */
+  newestUntilMs: number
+  /** The servers for which it was. */
+  readonly newestAt: ServerProcess[]
+}
+
+const idOf = ({ epoch, index }: Position): string => `${epoch} ${index}`
+
+/** Must follow the log shadow in the list of observers. Its queries need `resolve`. */
+export class Forks implements Observer {
+  readonly all: Fork[] = []
+  /** By position. Each entry follows its predecessor. */
+  readonly #applied = new Map<string, AppliedEntry>()
+  readonly #newest = new Map<ServerProcess, AppliedEntry | undefined>()
+  /** By client host and epoch: the furthest entry that a server had applied when it wrote to that client. */
+  readonly #served = new Map<string, Map<string | undefined, AppliedEntry>>()
+  readonly #servedInTurn = new Set<string>()
+  readonly #forkOf = new Map<AppliedEntry | undefined, Fork>()
+
+  constructor(private readonly run: ForksNeeds) {}
+
+  serverTells(server: ServerProcess, client: ClientId): void {
+    this.#servedInTurn.add(server.peerOfClient(client))
+  }
+
+  serverDelivers(server: ServerProcess, client: ClientId): void {
+    this.serverTells(server, client)
+  }
+
+  serverTurnEnded(server: ServerProcess): void {
+    const log = this.run.shadow.of(server)
+    const before = this.#newest.get(server)
+    if (before !== undefined) before.newestUntilMs = this.run.world().elapsedMs
+    const isUnchanged = before?.index === log.applied && before.epoch === log.entries[log.applied - 1]?.epoch
+    const newest = isUnchanged ? before : this.#record(log)
+    if (!isUnchanged) newest?.newestAt.push(server)
+    this.#newest.set(server, newest)
+    if (this.#servedInTurn.size === 0) return
+    for (const host of this.#servedInTurn) {
+      this.#serve(host, before)
+      this.#serve(host, newest)
+    }
+    this.#servedInTurn.clear()
+  }
+
+  /** Compares all applied entries with the final log. */
+  resolve({ entries }: ShadowLog): void {
+    const final = entries.map(({ epoch }, k) => this.#applied.get(idOf({ epoch, index: k + 1 }))!)
+    const isFinal = (entry: AppliedEntry | undefined): boolean =>
+      entry === undefined || final[entry.index - 1] === entry
+    for (const entry of this.#applied.values()) {
+      if (isFinal(entry)) continue
+      const fork = isFinal(entry.previous)
+        ? this.#open(entry, final[entry.index - 1])
+        : this.#forkOf.get(entry.previous)
+      if (fork === undefined) continue
+      this.#forkOf.set(entry, fork)
+      fork.keys.add(entry.key)
+      for (const server of entry.newestAt) fork.servers.add(server)
+      fork.toMs = Math.max(fork.toMs, entry.newestUntilMs)
+    }
+    for (const fork of this.all)
+      fork.last = final.findLastIndex(({ appliedMs }) => appliedMs <= fork.toMs) + 1
+  }
+
+  /** The fork whose branch has this position. */
+  at(position: Position): Fork | undefined {
+    return this.#forkOf.get(this.#applied.get(idOf(position)))
+  }
+
+  /** A fork whose branch has this entry. */
+  holding(key: string): Fork | undefined {
+    return this.all.find(({ keys }) => keys.has(key))
+  }
+
+  /** A fork that existed at some time in this period. */
+  during(fromMs: number, toMs: number): Fork | undefined {
+    return this.all.find((fork) => fork.fromMs <= toMs && fork.toMs >= fromMs)
+  }
+
+  /** The forks from whose branches any of these clients was served. */
+  seenBy(...hosts: readonly string[]): Fork[] {
+    const served = hosts.flatMap((host) => [...(this.#served.get(host)?.values() ?? [])])
+    return this.all.filter((fork) => served.some((entry) => this.#forkOf.get(entry) === fork))
+  }
+
+  #open(abandoned: AppliedEntry, rival: AppliedEntry = abandoned): Fork | undefined {
+    const fromMs = Math.min(abandoned.appliedMs, rival.appliedMs)
+    const toMs = Math.max(abandoned.appliedMs, rival.appliedMs)
+    const { index } = abandoned
+    const excuse = this.run.precondition.excuseForFork(index, fromMs, toMs)
+    if (excuse === undefined) return undefined
+    const fork = {
+      excuse,
+      first: index,
+      last: index,
+      fromMs,
+      toMs,
+      keys: new Set<string>(),
+      servers: new Set<ServerProcess>(),
+    }
+    this.all.push(fork)
+    return fork
+  }
+
+  /** Returns the newest applied entry of this log. */
+  #record({ entries, applied }: ShadowLog): AppliedEntry | undefined {
+    const nowMs = this.run.world().elapsedMs
+    const end = Math.min(applied, entries.length)
+    let previous: AppliedEntry | undefined
+    for (let index = end; index > 0 && previous === undefined; index--)
+      previous = this.#applied.get(idOf({ epoch: entries[index - 1]!.epoch, index }))
+    for (let index = (previous?.index ?? 0) + 1; index <= end; index++) {
+      const { epoch, key } = entries[index - 1]!
+      previous = { epoch, index, key, previous, appliedMs: nowMs, newestUntilMs: nowMs, newestAt: [] }
+      this.#applied.set(idOf(previous), previous)
+    }
+    return previous
+  }
+
+  #serve(host: string, entry: AppliedEntry | undefined): void {
+    if (entry === undefined) return
+    let served = this.#served.get(host)
+    if (served === undefined) this.#served.set(host, (served = new Map<string | undefined, AppliedEntry>()))
+    if (entry.index > (served.get(entry.epoch)?.index ?? 0)) served.set(entry.epoch, entry)
+  }
+}
+
+/** The excuse for an entry that either side of one of these forks ordered. `index` is its index in the final log. */
+export function excuseOnEitherSide(forks: readonly Fork[], key: string, index = 0): string | undefined {
+  return forks.find(({ keys, first, last }) => keys.has(key) || (index >= first && index <= last))?.excuse
+}

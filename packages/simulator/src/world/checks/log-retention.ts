@@ -1,0 +1,90 @@
+/**
+ * An entry leaves the log only beyond the plan's `--retention-age` or `--retention-bytes`. Other checkers accept a gap
+ * or a `skip` entry only for entries that have expired by this reckoning.
+ */
+import type { LogIndex } from '@jwp/protocol'
+import { clockJumpsMs } from '../faults/disturbances.js'
+import type { Observer } from '../observers.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import type { World } from '../world.js'
+import type { Coverage } from './coverage.js'
+import type { LogShadow, ShadowLog } from './log-shadow.js'
+import type { Accuse } from './violation.js'
+
+interface LogRetentionNeeds {
+  readonly world: () => World
+  readonly shadow: LogShadow
+  readonly accuse: Accuse
+  readonly coverage: Coverage
+}
+
+/** What an entry counts beyond its size, according to docs/operate/storage.md. */
+export const entryOverheadBytes = 256
+/** Servers read their clocks in whole milliseconds. */
+const roundingMs = 1
+const guarantee = 'nothing is dropped before its time'
+
+/** Must follow the log shadow in the list of observers. */
+export class LogRetention implements Observer {
+  /** When each entry first appeared in any log. */
+  readonly #loggedMs = new Map<string, number>()
+  readonly #expiredMs = new Map<string, number>()
+  readonly #dropped = new Map<ServerProcess, LogIndex>()
+
+  constructor(private readonly run: LogRetentionNeeds) {
+    run.shadow.onNewEntry = (key): void => {
+      if (!this.#loggedMs.has(key)) this.#loggedMs.set(key, run.world().elapsedMs)
+    }
+  }
+
+  serverTurnEnded(server: ServerProcess): void {
+    const log = this.run.shadow.of(server)
+    if (log.hasJustDropped) this.#judgeDropped(server, log)
+    this.#dropped.set(server, log.dropped)
+  }
+
+  /** Whether some log had rightly dropped this entry by then. */
+  hasExpired(key: string, atMs = Infinity): boolean {
+    const expiredMs = this.#expiredMs.get(key)
+    return expiredMs !== undefined && expiredMs <= atMs
+  }
+
+  /** Replays omit a message that is too old even while the log still has it. */
+  isBeyondLimits(key: string, atMs: number): boolean {
+    return (
+      this.hasExpired(key, atMs) ||
+      this.ageMs(key, atMs) > this.run.world().servers[0]!.options.limits.retentionMs
+    )
+  }
+
+  /** The highest age that any server can measure for this entry at that time, or now. */
+  ageMs(key: string, atMs = Infinity): number {
+    const { plan } = this.run.world()
+    const elapsedMs = Math.min(atMs, this.run.world().elapsedMs)
+    const loggedMs = this.#loggedMs.get(key) ?? elapsedMs
+    return elapsedMs - loggedMs + clockJumpsMs(plan.faults, loggedMs, elapsedMs) + roundingMs
+  }
+
+  #judgeDropped(server: ServerProcess, { entries, dropped }: ShadowLog): void {
+    const {
+      id,
+      options: { limits },
+    } = server
+    // A term's marker goes only with the entries after it, and counts until they have gone.
+    const markers = entries.slice(this.#dropped.get(server), dropped).filter(({ kind }) => kind === 'marker')
+    let bytes = markers.length * entryOverheadBytes
+    for (let index = entries.length; index > 0; index--) {
+      const { key, body } = entries[index - 1]!
+      bytes += body.length + entryOverheadBytes
+      if (index > dropped || this.#expiredMs.has(key)) continue
+      this.run.coverage.of(guarantee, 'entries').check()
+      const ageMs = this.ageMs(key)
+      if (ageMs <= limits.retentionMs && bytes <= limits.retentionBytes)
+        return this.run.accuse(
+          guarantee,
+          `${id} dropped ${key} at ${index} after ${Math.round(ageMs)} ms, from a log of ${bytes} bytes`,
+        )
+      this.#expiredMs.set(key, this.run.world().elapsedMs)
+    }
+  }
+}

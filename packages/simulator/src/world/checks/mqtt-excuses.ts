@@ -1,0 +1,70 @@
+/** The conditions of docs/build/mqtt.md under which a session may end, or a message may be lost or repeated. */
+import type { LostSession, MqttClient } from '../processes/mqtt/mqtt-client.js'
+import type { Published } from '../processes/mqtt/outbound.js'
+import { topicShare } from './backlog-losses.js'
+import { Checker } from './checker.js'
+import type { Fork } from './forks.js'
+
+export const overflowed = "the session's backlog had exceeded its quota"
+
+/** An upper bound for what one simulated message takes in the history. */
+const maxStoredBytes = 700
+/** A client's acknowledgement is in the log this long after the message arrived. */
+const recordedWithinMs = 1_000
+
+/** The QoS at which this client gets a topic; 0 also if it does not. Simulated filters end in `#`. */
+export const grantedQos = ({ plan }: MqttClient, topic: string): number =>
+  Math.max(
+    0,
+    ...plan.subscriptions.map(({ filter, qos }) => (topic.startsWith(filter.slice(0, -1)) ? qos : 0)),
+  )
+
+/** All times here are those of the event queue. */
+export abstract class MqttExcuses extends Checker {
+  /** A fork in this period on whose abandoned branch one of these clients had a connection. */
+  protected forkOf(clients: readonly MqttClient[], fromMs: number, toMs: number): Fork | undefined {
+    return this.run.forks.all.find(
+      (fork) =>
+        fork.toMs + recordedWithinMs >= this.elapsedAt(fromMs) &&
+        fork.fromMs - recordedWithinMs <= this.elapsedAt(toMs) &&
+        clients.some(({ connections }) =>
+          connections.some(
+            ({ server, atMs }) => fork.servers.has(server) && this.elapsedAt(atMs) <= fork.toMs,
+          ),
+        ),
+    )
+  }
+
+  /** Only one side of a fork has a session that began during it. */
+  protected whySessionMayEnd(client: MqttClient, lost: LostSession): string | undefined {
+    if (this.#mayOverflow(client, lost)) return overflowed
+    const beganMs = client.lostSessions.findLast(({ atMs }) => atMs < lost.atMs)?.atMs
+    return this.forkOf([client], beganMs ?? client.connections[0]!.atMs, lost.atMs)?.excuse
+  }
+
+  /** By message: when the subscriber had it, or had a later one of the same sender in its place. */
+  protected passedTimes({ inbound }: MqttClient, { outbound }: MqttClient): Map<Published, number> {
+    const arrivals = new Map(inbound.arrived.toReversed().map(({ text, atMs }) => [text, atMs]))
+    let passedMs = Infinity
+    return new Map(
+      outbound.all.toReversed().map((message) => {
+        const atMs = arrivals.get(message.text) ?? 0
+        if (atMs >= message.atMs) passedMs = atMs
+        return [message, passedMs]
+      }),
+    )
+  }
+
+  /** The quota counts, per topic, the messages above QoS 0 that waited for this very session. */
+  #mayOverflow(client: MqttClient, lost: LostSession): boolean {
+    const { backlogBytes, retentionBytes } = this.world.servers[0]!.options.limits
+    const lastMs = client.inbound.arrived.findLast(({ atMs }) => atMs < lost.atMs)?.atMs ?? 0
+    return this.world.mqttClients.some((sender) => {
+      const waiting = [...this.passedTimes(client, sender)].filter(
+        ([{ topic, atMs }, passedMs]) =>
+          grantedQos(client, topic) > 0 && atMs < lost.atMs && passedMs > lastMs - recordedWithinMs,
+      )
+      return waiting.length * maxStoredBytes > Math.max(backlogBytes, retentionBytes * topicShare)
+    })
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * A `skip` entry declares messages lost. That is permitted only for those that were logged on the losing side of a
+ * fork, and that outlived the retention there before the merge.
+ */
+import { Checker } from './checker.js'
+import { skippedKeys, type ShadowLog } from './log-shadow.js'
+
+export const expiredApart = 'a split of the cluster outlasted the retention'
+
+export class Skips extends Checker {
+  /** Returns the entries that the final log may lack for this reason. */
+  judge(log: ShadowLog): ReadonlySet<string> {
+    const { coverage, forks, retention, shadow } = this.run
+    const mayBeLost = (key: string): boolean => retention.hasExpired(key) && forks.holding(key) !== undefined
+    const excused = new Set([...shadow.goneWithoutTrace].filter(mayBeLost))
+    const guarantee = 'a merge skips only expired entries'
+    for (let index = 1; index <= log.entries.length; index++) {
+      // The numbers of an expired session are skipped although the log has had them.
+      const lost = skippedKeys(log, index).filter((key) => !log.indexByKey.has(key))
+      coverage.of(guarantee, 'entries').check(lost.length)
+      for (const key of lost.filter(mayBeLost)) excused.add(key)
+      const early = lost.filter((key) => !excused.has(key))
+      if (early.length > 0)
+        this.accuse(guarantee, `the skip at ${index} discards ${early.length} others, from ${early[0]} on`)
+    }
+    return excused
+  }
+}

@@ -1,0 +1,39 @@
+/** The base of the checkers that compare what a live subscriber received with the final log. */
+import type { LogIndex } from '@jwp/protocol'
+import { Checker, type CheckedRun } from './checker.js'
+import { excuseOnEitherSide, type Position } from './forks.js'
+import { expiredWithGap, type Missed } from './missed.js'
+
+/** Why one subscriber may lack a message. `index` is the message's index in the final log. */
+export interface StreamExcuses {
+  /** The subscriber followed an abandoned branch, which had other messages and ACLs at these indexes. */
+  byFork(key: string, index: LogIndex | undefined): string | undefined
+  /** The same, or the message was in a gap. */
+  of(key: string, index: LogIndex | undefined): string | undefined
+}
+
+export abstract class StreamChecker extends Checker {
+  readonly #missed: Missed
+
+  constructor(run: CheckedRun, missed: Missed) {
+    super(run)
+    this.#missed = missed
+  }
+
+  /** @param hasGap the subscriber's program has heard of a gap */
+  protected excusesOf(host: string, hasGap: boolean): StreamExcuses {
+    const forks = this.run.forks.seenBy(host)
+    const byFork: StreamExcuses['byFork'] = (key, index) => excuseOnEitherSide(forks, key, index)
+    return {
+      byFork,
+      of: (key, index) =>
+        byFork(key, index) ?? (hasGap && this.#missed.wasSentTo(host, key) ? expiredWithGap : undefined),
+    }
+  }
+
+  /** The index of the final log after which a subscription holds that was confirmed at this position. */
+  protected startOf(position: Position): LogIndex {
+    const fork = this.run.forks.at(position)
+    return fork === undefined ? position.index : fork.first - 1
+  }
+}
