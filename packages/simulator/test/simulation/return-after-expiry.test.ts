@@ -1,6 +1,6 @@
 /**
- * A limit that docs/reference/guarantees.md states: a server returns with a message in its queue that was logged
- * without its knowledge. If the session is forgotten by then, nothing tells that message from one that never arrived.
+ * A server returns with a message in its queue that was logged without its knowledge, or a client with messages that it
+ * keeps for resending. Neither is logged again, even if the session has expired by then.
  */
 import { nodePlatform } from '@jwp/simulator'
 import { whyNotConverged, World, type ClientPlan, type WorldPlan } from '@jwp/simulator/world'
@@ -38,19 +38,17 @@ const plan: WorldPlan = {
   healWithinMs: 0,
 }
 
-/** `plain`: how often a plain client gets it. `missed`: what a `skip` tells readers; it ends plain connections. */
 const cases = [
-  { n: 1, lifetimes: 0.7, gets: 'the log', places: 1, plain: 1, missed: 0 },
-  { n: 2, lifetimes: 0.7, gets: 'a snapshot', places: 1, plain: 1, missed: 0 },
-  { n: 1, lifetimes: 2, gets: 'the log', places: 2, plain: 2, missed: 0 },
-  { n: 2, lifetimes: 2, gets: 'the log', places: 1, plain: 1, missed: 2 },
-  { n: 1, lifetimes: 2, gets: 'a snapshot', places: 2, plain: 2, missed: 0 },
-  { n: 2, lifetimes: 2, gets: 'a snapshot', places: 2, plain: 1, missed: 1 },
+  { n: 1, lifetimes: 0.7, gets: 'the log' },
+  { n: 2, lifetimes: 0.7, gets: 'a snapshot' },
+  { n: 1, lifetimes: 2, gets: 'the log' },
+  { n: 2, lifetimes: 2, gets: 'the log' },
+  { n: 1, lifetimes: 2, gets: 'a snapshot' },
+  { n: 2, lifetimes: 2, gets: 'a snapshot' },
 ] as const
 
-for (const { n, lifetimes, gets, places, plain, missed } of cases) {
-  const often = places === 1 ? 'once' : 'twice'
-  test(`message ${n} is logged ${often} if its server returns after ${lifetimes} lifetimes and gets ${gets}`, (t) => {
+for (const { n, lifetimes, gets } of cases) {
+  test(`message ${n} is logged once if its server returns after ${lifetimes} lifetimes and gets ${gets}`, (t) => {
     const limits = { sessionLifetimeMs, ...(gets === 'a snapshot' ? { retentionMs: 1_500 } : {}) }
     const shadow = new LogShadow((promise, what) => t.fail(`${promise}: ${what}`))
     const world = new World({ ...plan, limits }, nodePlatform, [shadow])
@@ -83,7 +81,61 @@ for (const { n, lifetimes, gets, places, plain, missed } of cases) {
     world.heal()
 
     t.true(world.advanceUntil(() => whyNotConverged(world) === undefined, 10_000))
-    t.is(positionsByKey(shadow.of(root)).get(key)?.length, places)
-    t.deepEqual(got, { plain, resuming: 1, missed })
+    t.is(positionsByKey(shadow.of(root)).get(key)?.length, 1)
+    t.deepEqual(got, { plain: 1, resuming: 1, missed: 0 })
   })
 }
+
+const shortLog = { retentionMs: 1_500 }
+
+for (const [title, limits, restarts] of [
+  ['the log still has its expiry', {}, false],
+  ['the servers have restarted', shortLog, true],
+  ['later expiries have displaced its own', { ...shortLog, expiredPublishers: 1 }, false],
+  ['the feature level is below 6', { ...shortLog, level: 'keep' }, false],
+  ['the servers have restarted below feature level 6', { ...shortLog, level: 'keep' }, true],
+] as const)
+  test(`an expired session continues its numbering when ${title}`, (t) => {
+    const shadow = new LogShadow((promise, what) => t.fail(`${promise}: ${what}`))
+    const world = new World(
+      {
+        ...plan,
+        servers: plan.servers.map((server) => ({ ...server, disk: true })),
+        clients: [
+          client('ann', 'library', 's1'),
+          client('bob', 'library', 's0'),
+          client('cy', 'library', 's0', 500),
+        ],
+        network: { latencyMs: [5, 5], jitter: 0 },
+        timing: { clientSilenceMs: 2_000 },
+        limits: { sessionLifetimeMs: 3_000, ...limits },
+      },
+      nodePlatform,
+      [shadow],
+    )
+    world.advance(2_000)
+    const [ann, bob] = world.clients
+    const publisher = ann!.publisher!
+    const root = () => shadow.of(world.server('s0')!)
+    for (const each of [ann, ann, bob]) each!.publish()
+    world.advance(500)
+    const heal = world.network.cut((from, to) => from === 'ann' || to === 'ann')
+    t.true(world.advanceUntil(() => !root().numbers.has(publisher), 20_000))
+    world.crashClient('bob')
+    world.advance(8_000)
+    for (const name of restarts ? ['s0', 's1'] : []) {
+      world.crash(world.server(name)!)
+      world.startAgain(name)
+      world.advance(2_000)
+    }
+    heal()
+    ann!.publish()
+
+    t.true(world.advanceUntil(() => root().numbers.get(publisher) === 3, 30_000))
+    t.deepEqual(
+      root()
+        .entries.filter((entry) => entry.publisher === publisher)
+        .map(({ n }) => n),
+      [1, 2, 3],
+    )
+  })

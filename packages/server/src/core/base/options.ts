@@ -147,6 +147,8 @@ export interface Limits extends CoreSection<ServerOptionValues, 'limits'> {
    * many users behind one address may be told to retry.
    */
   readonly decidingPerAddress: number
+  /** Replaces how many expired publishers are remembered, so that simulations can exceed it. The same on all servers. */
+  readonly expiredPublishers?: number | undefined
   /** Replaces the share of the quota memory for messages to MQTT clients, so that simulations can exhaust it alone. */
   readonly mqttQueueBytes?: number | undefined
 }

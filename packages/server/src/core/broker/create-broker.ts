@@ -57,6 +57,7 @@ import { ConnectionUsage } from './sessions/connection-usage.js'
 import { heapCosts } from './quotas/heap-costs.js'
 import { LogMemory } from './quotas/log-memory.js'
 import { IdleConnections } from './sessions/idle-connections.js'
+import { ExpiredPublishers } from './sessions/expired-publishers.js'
 import { PublisherOwners } from './sessions/publisher-owners.js'
 import { createQuotas, watchQuotas } from './quotas/quotas.js'
 import { Removals } from './operators/removals.js'
@@ -157,6 +158,7 @@ export function createBroker(
     retained,
   }
   const past = createHistory({ ...below, ...tables, historyStore })
+  const expiredPublishers = new ExpiredPublishers({ ...below, sessions })
   const connectionUsage = new ConnectionUsage()
   const publisherOwners: PublisherOwners = new PublisherOwners({
     ...below,
@@ -257,6 +259,7 @@ export function createBroker(
     presenceRights,
     pages,
     roomMembers,
+    expiredPublishers,
     silence,
   }
   const logins: Logins = createLogins(served)
@@ -309,6 +312,7 @@ export function createBroker(
     tables: new BrokerTables({
       ...base,
       publisherOwners,
+      expiredPublishers,
       registration,
       accountChanges,
       retentionChanges,
@@ -317,6 +321,7 @@ export function createBroker(
     logMemory,
     conditions: options.strict && new Conditions(base),
     publisherQuota: publisherOwners.pressure,
+    expiredPublishers,
     screening,
     archiver: past.archiver,
     cursors,
@@ -335,6 +340,7 @@ export function createBroker(
         truncateTo: (end) => outbox.adapter?.truncateTo(end),
         restart: ({ common }) => outbox.adapter?.truncateTo(common),
       },
+      expiredPublishers,
       sessions,
       publisherOwners,
       persistent,

@@ -22,6 +22,7 @@ import { policiesTable } from './retention/policies.js'
 import { purgesTable } from './retention/purges.js'
 import { clearsTable } from './retention/retained-clears.js'
 import { retainedTable } from './retention/retained.js'
+import { expiredPublishersTable } from './sessions/expired-publishers.js'
 import { publisherOwnersTable } from './sessions/publisher-owners.js'
 
 /** Each projection, by its name in the broker, with its storage. Merge rules run in this order. */
@@ -39,6 +40,7 @@ const projections = [
   ['groups', groupsTable],
   ['forgottenDevices', forgottenDevicesTable],
   ['publisherOwners', publisherOwnersTable],
+  ['expiredPublishers', expiredPublishersTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)

@@ -14,6 +14,7 @@ import { LogProjections } from './log/log-projection.js'
 import { LiveTraffic } from './log/live-traffic.js'
 import { Log } from './log/log.js'
 import { ClusterLevel } from './log/cluster-level.js'
+import { NumberRestoration } from './log/number-restoration.js'
 import { OutboundQueue } from './log/outbound-queue.js'
 import { OwnEntries } from './log/own-entries.js'
 import { Quarantine } from './log/quarantine.js'
@@ -113,6 +114,7 @@ export function createReplication(
     downlink,
     inSync,
     expiry,
+    restoration,
     host.logFollower,
   ])
   const liveTraffic = new LiveTraffic(time)
@@ -207,14 +209,15 @@ export function createReplication(
 
   const topology: Topology = new Topology({ ...base, ownHeirs: () => inSync.heirs() })
   const truncation = new Truncation({ ...base, promotedTerm: () => strict?.arbiter.record?.promotedTerm })
-  const expiry = new SessionExpiry(base)
-  const sequencer = new Sequencer({ ...base, expiry })
+  const levelGate = new LevelGate(base)
+  const restoration = new NumberRestoration(base)
+  const expiry = new SessionExpiry({ ...base, levelGate, restoration })
+  const sequencer = new Sequencer({ ...base, expiry, restoration })
   const receipts = new BatchReceipts(base)
   const levelGuard: LevelGuard = new LevelGuard({
     ...base,
     leaveParent: (why) => attachment.leaveParent(why),
   })
-  const levelGate = new LevelGate(base)
   const levelChanges = new LevelChanges(base)
   const quarantine: Quarantine = new Quarantine({
     ...base,
@@ -324,6 +327,7 @@ export function createReplication(
       ownEntries,
       persistence,
       levelGate,
+      restoration,
       membership,
       childHandover,
       leaving,

@@ -82,6 +82,10 @@ export interface ReplicationHost {
     /** This publisher's user holds nearly all that it may. */
     isSurplus(publisher: PublisherId): boolean
   }
+  readonly expiredPublishers: {
+    /** As of the applied index: the number that this publisher had when it expired; 0 if it may begin at 1. */
+    duplicatesUpTo(publisher: PublisherId): number
+  }
   /** Checks what was accepted under an unrelated log (`log/quarantine.ts`). */
   readonly screening: {
     /** The log has accounts or ACLs. */

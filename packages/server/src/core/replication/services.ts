@@ -4,6 +4,7 @@ import type { LevelGate } from './log/level-gate.js'
 import type { LiveTraffic } from './log/live-traffic.js'
 import type { Log } from './log/log.js'
 import type { ClusterLevel } from './log/cluster-level.js'
+import type { NumberRestoration } from './log/number-restoration.js'
 import type { OutboundQueue } from './log/outbound-queue.js'
 import type { OwnEntries } from './log/own-entries.js'
 import type { Quarantine } from './log/quarantine.js'
@@ -80,6 +81,7 @@ export interface LogServices {
 export interface WriteServices {
   readonly ownEntries: Pick<OwnEntries, 'publish' | 'publishActivity' | 'publishJson' | 'publishLines'>
   readonly levelGate: Pick<LevelGate, 'mayOccur' | 'needsOperator' | 'open' | 'whyNot'>
+  readonly restoration: Pick<NumberRestoration, 'restore'>
   readonly uplink: Pick<Uplink, 'awaitHeld' | 'publish'>
   readonly queue: Pick<OutboundQueue, 'bytes' | 'has' | 'size'>
   readonly demand: Pick<StabilityDemand, 'ask'>

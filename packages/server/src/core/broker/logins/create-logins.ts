@@ -11,18 +11,20 @@ import { Login } from './login.js'
 import { LoginFlood } from './login-flood.js'
 import { LoginGuard } from './login-guard.js'
 import { LoginRenewal } from './login-renewal.js'
-import { NumberedSessions } from './numbered-sessions.js'
+import { NumberedSessions, type NumberedSessionsNeeds } from './numbered-sessions.js'
 import { Registration } from './registration.js'
 import { SecretChange } from './secret-change.js'
 import { SessionAdmission } from './session-admission.js'
 import { Tickets } from './tickets.js'
 import { Welcome } from './welcome.js'
-import type { PlacementParts } from '../placement/parts.js'
 
 export type Logins = ReturnType<typeof createLogins>
 
 export function createLogins(
-  below: PlacementParts & { readonly outbox: Effects<JobEffect>; readonly presenceRights: PresenceRights },
+  below: NumberedSessionsNeeds & {
+    readonly outbox: Effects<JobEffect>
+    readonly presenceRights: PresenceRights
+  },
 ) {
   const base = {
     ...below,

@@ -60,7 +60,7 @@ const loginTransitions: Readonly<Record<LoginState, readonly LoginState[]>> = {
 interface LoginNeeds extends LoginParts {
   readonly authentication: Pick<Authentication, 'check' | 'isProven' | 'whyNot'>
   readonly outsideAccounts: Pick<ExternalAccounts, 'admit' | 'check' | 'decide'>
-  readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver'>
+  readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver' | 'whyNotRestore'>
   readonly catchingUp: Pick<CatchingUp, 'wait'>
   readonly registration: Pick<Registration, 'enterAgain'>
   readonly welcome: Pick<Welcome, 'say' | 'startOf' | 'startOfUser'>
@@ -337,7 +337,9 @@ class LoginAttempt {
     const name = this.#unknownName
     if (memberRights.whyNot(member) !== undefined || (name !== undefined && this.needs.directory.find(name)))
       return this.#refuse(unavailable(`the account ${name ?? member.username} has just changed, try again`))
-    const noRoom = takeConnection(this.needs, this.client, member, this.#request.choice?.filters)
+    const noRoom =
+      this.needs.numbered.whyNotRestore(this.client, this.#request) ??
+      takeConnection(this.needs, this.client, member, this.#request.choice?.filters)
     if (noRoom !== undefined) return this.#refuse(noRoom)
     this.#move('in')
     decisions.end(this.client)

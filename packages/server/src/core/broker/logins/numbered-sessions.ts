@@ -1,19 +1,32 @@
 /** Starts or resumes a client's session at login: ownership checks and takeover. */
 import {
+  commonPrefix,
   holderMark,
   isPublisherOf,
+  lineageEnd,
   publisherOf,
   sessionIdOf,
+  unavailable,
+  type PublisherId,
+  type Refusal,
   type Resume,
   type SessionId,
   type SessionToken,
 } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
-import type { LoginRequest } from '../common/login-request.js'
+import { isNumbered, type LoginRequest } from '../common/login-request.js'
 import type { PlacementParts } from '../placement/parts.js'
+import type { ExpiredPublishers } from '../sessions/expired-publishers.js'
+
+export interface NumberedSessionsNeeds extends PlacementParts {
+  readonly expiredPublishers: Pick<ExpiredPublishers, 'lastNumberOf' | 'mayLackAfter'>
+}
+
+/** A library that has published more no longer has its first message to resend, and begins a new session. */
+const maxClaimedNumber = 65_536
 
 export class NumberedSessions {
-  constructor(private readonly needs: PlacementParts) {}
+  constructor(private readonly needs: NumberedSessionsNeeds) {}
 
   /** Whether the session was issued to this user. */
   isOwn(resume: Resume, username: string): boolean {
@@ -44,6 +57,20 @@ export class NumberedSessions {
     this.needs.takeovers.end(before, this.#markOf(client, resume.session, holder))
   }
 
+  /** An expired session that continues counts against the quota of publishers again. Call before `begin`. */
+  whyNotRestore(client: ClientState, request: LoginRequest): Refusal | undefined {
+    const { resume, username, holder } = request
+    if (resume === undefined || client.session !== undefined || !isNumbered(client.features)) return undefined
+    const publisher = publisherFor(
+      request,
+      this.#idOf(resume, username),
+      this.#markOf(client, resume.session, holder),
+    )
+    if (this.#expiredNumber(client, request, publisher) === 0) return undefined
+    const whyNot = this.needs.quotas.publishers.take(publisher, username, 1)
+    return whyNot === undefined ? undefined : unavailable(`an expired session cannot continue: ${whyNot}`)
+  }
+
   begin(client: ClientState, request: LoginRequest): void {
     const { sessions, acknowledgements, takeovers, platform } = this.needs
     const { resume, username, holder, ackLevel } = request
@@ -52,10 +79,10 @@ export class NumberedSessions {
     const token = resume?.session ?? client.freshToken
     const id = sessionIdOf(token, username, platform)
     const mark = this.#markOf(client, token, holder)
-    // A client without a holder id can only be the previous holder, so it keeps its publisher id.
-    const publisher =
-      holder === '' ? (resume?.publisher ?? publisherOf(id, undefined)) : publisherOf(id, mark)
-    const expect = sessions.appliedNumber(publisher) + 1
+    const publisher = publisherFor(request, id, mark)
+    const expired = this.#expiredNumber(client, request, publisher)
+    if (expired > 0) this.needs.restoration.restore([[publisher, expired]])
+    const expect = Math.max(expired, sessions.appliedNumber(publisher)) + 1
     const stamp = resume === undefined ? 0 : takeovers.resumed(id, mark)
     client.session = {
       ...{ token, id, publisher, ackLevel, mark, stamp },
@@ -68,6 +95,27 @@ export class NumberedSessions {
     acknowledgements.begin(client, expect, request.placedUpTo)
   }
 
+  /** The last number of a session that resumes after it has expired; otherwise 0. */
+  #expiredNumber(
+    client: ClientState,
+    { resume, placedUpTo = 0 }: LoginRequest,
+    publisher: PublisherId,
+  ): number {
+    const { sessions, expiredPublishers, log } = this.needs
+    // HTTP publishers resume the session of an idempotency key, which is free again after its expiry.
+    if (resume === undefined || !client.capabilities.receivesMessages) return 0
+    const applied = sessions.appliedNumber(publisher)
+    // The log may hold an expiry that is not applied yet.
+    if (applied > 0) return log.has(publisher, 1) ? 0 : applied
+    const known = expiredPublishers.lastNumberOf(publisher)
+    if (known > 0 || resume.lineage === undefined || placedUpTo === 0 || placedUpTo > maxClaimedNumber)
+      return known
+    // This log has acknowledged those messages, so long ago that it may have forgotten even their expiry.
+    const seenUpTo = lineageEnd(resume.lineage)
+    const isOfThisLog = commonPrefix(resume.lineage, log.lineage) === seenUpTo
+    return isOfThisLog && expiredPublishers.mayLackAfter(seenUpTo) ? placedUpTo : 0
+  }
+
   /** A client without a holder id gets a unique one, so that concurrent holders are distinct and ordered. */
   #markOf({ freshToken }: ClientState, token: SessionToken, holder: string): string {
     return holderMark(token, holder === '' ? `at ${freshToken}` : holder, this.needs.platform)
@@ -76,4 +124,9 @@ export class NumberedSessions {
   #idOf({ session }: Resume, username: string): SessionId {
     return sessionIdOf(session, username, this.needs.platform)
   }
+}
+
+/** A client without a holder id can only be the previous holder, so it keeps its publisher id. */
+function publisherFor({ holder, resume }: LoginRequest, id: SessionId, mark: string): PublisherId {
+  return holder === '' ? (resume?.publisher ?? publisherOf(id, undefined)) : publisherOf(id, mark)
 }

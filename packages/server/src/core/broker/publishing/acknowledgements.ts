@@ -89,11 +89,12 @@ export class Acknowledgements implements LogProjection, SessionListener {
     this.logged(run.publisher, run.lastN, first + run.count - 1)
   }
 
-  apply({ publisher, n, kind }: LogEntry, index: LogIndex): void {
+  apply(entry: LogEntry, index: LogIndex): void {
+    const { publisher, n, kind } = entry
     this.logged(publisher, n, index)
-    // The other side of a partition has logged these, and their client may be resending them here.
+    // These were logged across a partition or before an expiry, and their client may be resending them here.
     if (kind === 'skip')
-      for (const [skipped, , to] of this.needs.log.skippedAt(index)) this.logged(skipped, to, index)
+      for (const [skipped, to] of this.needs.log.marksOf(entry)) this.logged(skipped, to, index)
   }
 
   restart(): void {

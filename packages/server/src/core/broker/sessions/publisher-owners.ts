@@ -94,6 +94,8 @@ export class PublisherOwners extends KeyedTable<string> {
       const named = entry.kind === 'barrier' ? bodyOf(entry, firstBarrierShape, platform) : undefined
       this.#began(entry.publisher, named?.user ?? unknownOwner)
     }
+    if (entry.kind === 'skip')
+      for (const [publisher] of log.marksOf(entry)) this.#began(publisher, unknownOwner)
     if (entry.kind === 'keep' && clusterLevel.inLog >= levelFive)
       for (const [publisher, user] of bodyOf(entry, ownersShape, platform) ?? [])
         if (sessions.appliedNumber(publisher) > 0) this.put(index, publisher, user)

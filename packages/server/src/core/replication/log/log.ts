@@ -291,7 +291,7 @@ export class Log {
     return this.#lastNumbers.changedBy(run)
   }
 
-  /** The ranges that the retained `skip` entry at `index` covers: [publisher, from, to], inclusive. */
+  /** The ranges that the retained `skip` entry at `index` reports as lost: [publisher, from, to], inclusive. */
   skippedAt(index: LogIndex): (readonly [PublisherId, number, number])[] {
     const entry = this.at(index)
     return entry?.kind === 'skip' ? this.#lastNumbers.skippedBy(entry, index) : []
@@ -301,6 +301,16 @@ export class Log {
   skipOriginAt(index: LogIndex): DroppedBranch | undefined {
     const entry = this.at(index)
     return entry?.kind === 'skip' ? this.#lastNumbers.originOf(entry) : undefined
+  }
+
+  /** The former numbers of the publishers that the retained `skip` or `expire` entry at `index` has changed. */
+  numbersBefore(index: LogIndex): readonly PublisherMark[] {
+    return this.#lastNumbers.before(index)
+  }
+
+  /** Whether this `skip` entry only gives expired publishers their numbers back. */
+  isRestoring(skip: PendingEntry): boolean {
+    return this.#lastNumbers.isRestoring(skip)
   }
 
   /** The publishers and numbers in a `skip` or an `expire` entry. */

@@ -14,7 +14,7 @@ import {
   EntryRun,
 } from '@jwp/protocol'
 import type { LogProjection } from './log-projection.js'
-import type { DroppedBranch } from './publisher-numbers.js'
+import type { DroppedBranch, restoring } from './publisher-numbers.js'
 import type { TreeParts } from '../parts.js'
 
 /** At about 100 bytes per mark, this keeps an entry near the maximum activity size. */
@@ -70,7 +70,7 @@ export class OwnEntries implements LogProjection {
   }
 
   /** Covers gaps in publishers' numbers. Uses a fresh publisher id each time, since ours may have a gap too. */
-  skip(marks: readonly PublisherMark[], origin?: DroppedBranch): void {
+  skip(marks: readonly PublisherMark[], origin?: DroppedBranch | typeof restoring): void {
     const { self, platform, random, publish } = this.needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
       const publisher = asPublisherId(`${self.id}/${random.below(2 ** 31).toString(36)}`)

@@ -21,6 +21,9 @@ export interface DroppedBranch {
   readonly lineage: Lineage
 }
 
+/** In the list of a `skip` entry: its numbers were in this log until they expired. Older releases report a gap for them. */
+export const restoring = 'expired'
+
 export class PublisherNumbers {
   readonly #numbers = new Map<PublisherId, number>()
   /** Undo records for `skip` and `expire` entries. */
@@ -73,8 +76,18 @@ export class PublisherNumbers {
     for (const [publisher, n] of marks) this.#numbers.set(publisher, n)
   }
 
-  /** The ranges that the `skip` entry at `index` covers: [publisher, from, to], inclusive. */
+  /** The former numbers of the publishers that the `skip` or `expire` entry at `index` has changed. */
+  before(index: LogIndex): readonly PublisherMark[] {
+    return this.#before.get(index) ?? []
+  }
+
+  isRestoring(skip: PendingEntry): boolean {
+    return this.#listOf(skip).includes(restoring)
+  }
+
+  /** The ranges that the `skip` entry at `index` reports as lost: [publisher, from, to], inclusive. */
   skippedBy(entry: LogEntry, index: LogIndex): (readonly [PublisherId, number, number])[] {
+    if (this.isRestoring(entry)) return []
     const before = new Map(this.#before.get(index))
     return this.marksOf(entry).flatMap(([publisher, upTo]) => {
       const last = before.get(publisher)

@@ -17,6 +17,7 @@ import {
   timestampAtUnixMs,
 } from '@jwp/protocol'
 import type { TreeListener } from '../tree/tree-listener.js'
+import type { NumberRestoration } from './number-restoration.js'
 import type { SessionExpiry } from './session-expiry.js'
 import { TimestampReserve } from './timestamp-reserve.js'
 import type { LogParts } from './parts.js'
@@ -62,6 +63,7 @@ type AnswerOf<Type extends ClockAnswer['type']> = Extract<ClockAnswer, { type: T
 
 export interface SequencerNeeds extends LogParts {
   readonly expiry: Pick<SessionExpiry, 'appended'>
+  readonly restoration: Pick<NumberRestoration, 'delaysEntriesOf' | 'delaysSkip'>
 }
 
 export class Sequencer implements TreeListener {
@@ -116,6 +118,7 @@ export class Sequencer implements TreeListener {
   arrived(publisher: PublisherId): void {
     const { queue, log } = this.needs
     const n = (this.#readyNumbers.get(publisher) ?? log.lastNumber(publisher)) + 1
+    if (n === 1 && this.needs.restoration.delaysEntriesOf(publisher)) return
     const last = queue.lastFrom(publisher, n)
     if (last < n) return
     const count = last - n + 1
@@ -305,7 +308,10 @@ export class Sequencer implements TreeListener {
   /** A skip is sequenced after the ready entries of its publishers, or it would discard entries that still exist. */
   #mustWait(skip: EntryRun): boolean {
     const marks = this.needs.log.marksOf(skip.pendingAt(0))
-    return marks.some(([other]) => this.#readyNumbers.has(other))
+    return (
+      marks.some(([other]) => this.#readyNumbers.has(other)) ||
+      this.needs.restoration.delaysSkip(skip.pendingAt(0))
+    )
   }
 
   /** Appends the next `count` ready entries, with timestamps from `start`. */
@@ -339,8 +345,8 @@ export class Sequencer implements TreeListener {
     queue.take(publisher, firstN, count)
     const run = LogRun.ordered(waiting, epoch, timestamp)
     log.append(run)
-    if (run.kind === 'expire') this.#expired(run)
     expiry.appended(run)
+    if (run.kind === 'expire') this.#expired(run)
     if (this.#readyNumbers.get(publisher) === lastN) this.#readyNumbers.delete(publisher)
     if (run.kind === 'skip') this.#skipped(run)
   }

@@ -15,9 +15,13 @@ import {
   noPublisher,
   unixMsOfTimestamp,
 } from '@jwp/protocol'
+import { levelSix } from '@jwp/protocol/internal'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { LevelGate } from './level-gate.js'
 import type { LogFollower } from './log-follower.js'
+import type { NumberRestoration } from './number-restoration.js'
 import type { LogParts } from './parts.js'
+import { makesNumbersJump } from './publisher-numbers.js'
 
 /** Publishers per entry, at about 100 bytes each. */
 const maxPerEntry = 1_000
@@ -36,6 +40,11 @@ interface LastSeen {
   atMs: number
 }
 
+export interface SessionExpiryNeeds extends LogParts {
+  readonly levelGate: Pick<LevelGate, 'open'>
+  readonly restoration: Pick<NumberRestoration, 'appended' | 'restore'>
+}
+
 export class SessionExpiry implements LogFollower, TreeListener {
   readonly #seen = new Map<PublisherId, LastSeen>()
   #nextScanMs = 0
@@ -48,7 +57,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
   /** Publishers whose entries went to a new parent before we had the root's log, and that log's end at the time. */
   #sentBlind: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
-  constructor(private readonly needs: LogParts) {}
+  constructor(private readonly needs: SessionExpiryNeeds) {}
 
   parentFound({ answer }: ParentFound): void {
     const publishers = new Set(this.needs.queue.publishers())
@@ -57,13 +66,18 @@ export class SessionExpiry implements LogFollower, TreeListener {
 
   appended(run: LogRun): void {
     if (run.publisher !== noPublisher) this.#touch(run.publisher, run.lastTimestamp)
+    if (makesNumbersJump(run)) this.needs.restoration.appended(run)
     if (run.kind !== 'keep' && run.kind !== 'expire') return
     if (this.needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined
     for (let k = 0; k < run.count; k++) {
       const entry = run.entryAt(k)
       if (run.kind === 'keep')
         for (const publisher of this.needs.log.keepsOf(entry)) this.#touch(publisher, entry.timestamp)
-      else for (const [publisher, n] of this.needs.log.marksOf(entry)) this.#expired(publisher, n)
+      else {
+        const expired = this.needs.log.numbersBefore(this.needs.log.last - run.count + 1 + k)
+        this.needs.restoration.restore(expired.filter(([publisher]) => this.#isInUse(publisher)))
+        for (const [publisher] of expired) this.#forget(publisher)
+      }
     }
   }
 
@@ -140,6 +154,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
     }
     if (old.length === 0) return
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
+    // Below that level the publishers expire too, but their numbers are remembered only in memory.
+    this.needs.levelGate.open(levelSix)
     ownEntries.publishJson('expire', old, () => {
       this.#busyUntilMs = 0
     })
@@ -163,18 +179,22 @@ export class SessionExpiry implements LogFollower, TreeListener {
     return seen
   }
 
-  #expired(publisher: PublisherId, n: number): void {
-    const { self, log, queue, ownEntries, host } = this.needs
-    // It has published since, so the expiry does not apply.
-    if (log.lastNumber(publisher) > 0) return
+  #forget(publisher: PublisherId): void {
     this.#seen.delete(publisher)
-    const isAlive =
+    if (!this.#isInUse(publisher)) this.needs.host.cursors.forget(publisher)
+  }
+
+  /**
+   * Either it expired while a partition kept us from renewing it, or we resent entries that had been logged and expired
+   * meanwhile. Unless its number is restored, its entries would wait behind a gap forever.
+   */
+  #isInUse(publisher: PublisherId): boolean {
+    const { self, queue, host } = this.needs
+    return (
       publisher === self.publisher ||
       host.publishers.isLocal(publisher) ||
-      queue.lowest(publisher) !== undefined
-    // Either it expired while a partition kept us from renewing it, and its numbering continues; or we resent entries
-    // that had been logged and expired meanwhile. Without a skip, its entries would wait behind a gap forever.
-    if (isAlive || this.#sentBlind?.publishers.has(publisher) === true) ownEntries.skip([[publisher, n]])
-    else host.cursors.forget(publisher)
+      queue.lowest(publisher) !== undefined ||
+      this.#sentBlind?.publishers.has(publisher) === true
+    )
   }
 }

@@ -12,7 +12,7 @@ import {
 } from '@jwp/protocol'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { LogIntake } from './log-intake.js'
-import type { DroppedBranch } from './publisher-numbers.js'
+import { restoring, type DroppedBranch } from './publisher-numbers.js'
 import { SnapshotIntake } from './snapshot-intake.js'
 import type { Snapshot } from './snapshot-parts.js'
 import type { Truncation } from './truncation.js'
@@ -107,8 +107,9 @@ export class SnapshotInstall implements TreeListener {
     // now.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
-    const origin =
-      lineage.length > 0 && lineage.length <= maxOriginTerms ? { after: common, lineage } : undefined
+    const branch = lineage.length <= maxOriginTerms ? { after: common, lineage } : undefined
+    // If our whole log is a prefix of the new one, that lacks a number of ours only because it has expired.
+    const origin = common < log.base ? branch : restoring
     const republish = host.tables.beforeSnapshot()
     const commonWithRoot = Math.max(common, this.#common)
     projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore })
@@ -154,15 +155,17 @@ export class SnapshotInstall implements TreeListener {
   #skipWhatOnlyWeHad(
     dropped: ReadonlyMap<PublisherId, number>,
     living: ReadonlyMap<PublisherId, number>,
-    origin: DroppedBranch | undefined,
+    origin: DroppedBranch | typeof restoring | undefined,
   ): void {
     const { log, ownEntries, outbox } = this.needs
     const isAhead = ([publisher, last]: PublisherMark): boolean => last > log.lastNumber(publisher)
-    const lost = [...dropped].filter(isAhead)
+    const loggedOf = (publisher: PublisherId): number =>
+      log.lastNumber(publisher) || this.needs.host.expiredPublishers.duplicatesUpTo(publisher)
+    const lost = [...dropped].filter(([publisher, last]) => last > loggedOf(publisher))
     // A live publisher has come at least as far as what was dropped of it here.
     ownEntries.skip([...new Map([...dropped, ...living])].filter(isAhead), origin)
     if (lost.length === 0) return
-    const count = lost.reduce((sum, [publisher, last]) => sum + last - log.lastNumber(publisher), 0)
+    const count = lost.reduce((sum, [publisher, last]) => sum + last - loggedOf(publisher), 0)
     outbox.report({ event: 'history-lost', count, publishers: lost.length })
   }
 }

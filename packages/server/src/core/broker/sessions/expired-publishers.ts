@@ -1,0 +1,92 @@
+/**
+ * Projection of the last numbers of the publishers that expired most recently. A client or a server that returns later
+ * may still hold their messages, which would otherwise be logged again.
+ */
+import { count, pair, type LogEntry, type LogIndex, type PublisherId } from '@jwp/protocol'
+import { levelSix } from '@jwp/protocol/internal'
+import type { Restart } from '../../replication/services.js'
+import { KeyedTable, keyedTable } from '../common/keyed-table.js'
+import type { CommonParts } from '../common/parts.js'
+import type { Sessions } from './sessions.js'
+
+type Expiry = readonly [lastNumber: number, expiredAt: LogIndex]
+
+export const expiredPublishersTable = keyedTable<Expiry>('expired-publishers', pair(count, count))
+
+export interface ExpiredPublishersNeeds extends Pick<
+  CommonParts,
+  'clusterLevel' | 'levelGate' | 'log' | 'options'
+> {
+  readonly sessions: Pick<Sessions, 'appliedNumber'>
+}
+
+/** At about 200 bytes each. */
+const defaultKept = 20_000
+
+/** The session of an `Idempotency-Key` has no holder and one entry. The key may be used again once it has expired. */
+const mayBeReused = (publisher: PublisherId, lastNumber: number): boolean =>
+  lastNumber === 1 && /^[0-9a-f]+$/.test(publisher)
+
+/** Precedes `Sessions` in the list of projections. */
+export class ExpiredPublishers extends KeyedTable<Expiry> {
+  /** Expiries below feature level 6, oldest first. They are in no snapshot, so servers may differ in them. */
+  readonly #unstored = new Map<PublisherId, Expiry>()
+  /** That map has all expiries after this index. */
+  #unstoredAfter: LogIndex = 0
+
+  constructor(private readonly needs: ExpiredPublishersNeeds) {
+    super(expiredPublishersTable)
+  }
+
+  /** The number at which it last expired; 0: no expiry is known. */
+  lastNumberOf(publisher: PublisherId): number {
+    return (this.rows.get(publisher) ?? this.#unstored.get(publisher))?.[0] ?? 0
+  }
+
+  /** Entries up to this number are duplicates, because no server lets a client use their numbers again. */
+  duplicatesUpTo(publisher: PublisherId): number {
+    const [lastNumber = 0] = this.rows.get(publisher) ?? []
+    return mayBeReused(publisher, lastNumber) ? 0 : lastNumber
+  }
+
+  /** Whether a publisher may have expired after this index without a trace here. */
+  mayLackAfter(index: LogIndex): boolean {
+    if (this.rows.size === 0)
+      return index < this.#unstoredAfter && this.needs.levelGate.needsOperator(levelSix)
+    for (const [, expiredAt] of this.rows.values()) if (expiredAt <= index) return false
+    return index < this.needs.log.base || this.rows.size >= this.#kept
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    if (entry.kind !== 'expire') return
+    const { log, sessions, clusterLevel } = this.needs
+    for (const [publisher, n] of log.marksOf(entry)) {
+      if (sessions.appliedNumber(publisher) !== n) continue
+      this.#unstored.delete(publisher)
+      if (clusterLevel.inLog >= levelSix) this.put(index, publisher, [n, index])
+      else this.#unstored.set(publisher, [n, index])
+    }
+    this.keepNewest(index, this.#kept, ([, expiredAt]) => expiredAt)
+    for (const [publisher, [, expiredAt]] of this.#unstored) {
+      if (this.#unstored.size + this.rows.size <= this.#kept) break
+      this.#unstored.delete(publisher)
+      this.#unstoredAfter = expiredAt
+    }
+  }
+
+  override truncateTo(end: LogIndex): void {
+    super.truncateTo(end)
+    for (const [publisher, [, expiredAt]] of this.#unstored)
+      if (expiredAt > end) this.#unstored.delete(publisher)
+  }
+
+  override restart(restart: Restart): void {
+    super.restart(restart)
+    this.#unstored.clear()
+    this.#unstoredAfter = restart.base.index
+  }
+
+  get #kept(): number {
+    return this.needs.options.limits.expiredPublishers ?? defaultKept
+  }
+}

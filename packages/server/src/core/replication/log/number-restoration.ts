@@ -1,0 +1,72 @@
+/**
+ * Continues the numbering of an expired publisher that turns out to be in use. A restoring `skip` entry gives it back its
+ * last number, so the gap rule drops what it resends. No message is lost by such a skip, and subscribers get no gap.
+ */
+import type { LogIndex, LogRun, PendingEntry, PublisherId, PublisherMark } from '@jwp/protocol'
+import type { LogFollower } from './log-follower.js'
+import type { LogParts } from './parts.js'
+import { restoring } from './publisher-numbers.js'
+
+export class NumberRestoration implements LogFollower {
+  /** The numbers of this server's restoring skips that are not in the log yet. */
+  readonly #inFlight = new Map<PublisherId, number>()
+  /** Expiries that are in the log, but perhaps not yet in the host's table. */
+  readonly #unapplied = new Map<PublisherId, readonly [lastNumber: number, index: LogIndex]>()
+
+  constructor(private readonly needs: LogParts) {}
+
+  restore(marks: readonly PublisherMark[]): void {
+    const fresh = marks.filter(([publisher, n]) => this.#inFlight.get(publisher) !== n)
+    for (const [publisher, n] of fresh) this.#inFlight.set(publisher, n)
+    this.needs.ownEntries.skip(fresh, restoring)
+  }
+
+  /** Root: whether this publisher's queued entries must wait for its number, which is then being restored. */
+  delaysEntriesOf(publisher: PublisherId): boolean {
+    const n = this.#expiredNumberOf(publisher)
+    if (n === 0 || this.needs.queue.lowest(publisher) === undefined) return false
+    this.restore([[publisher, n]])
+    return true
+  }
+
+  /** Root: the same for a skip, which would otherwise report logged messages as lost, or restore too low a number. */
+  delaysSkip(skip: PendingEntry): boolean {
+    const { log } = this.needs
+    const isRestoring = log.isRestoring(skip)
+    const expired = log.marksOf(skip).flatMap(([publisher, upTo]): PublisherMark[] => {
+      const n = this.#expiredNumberOf(publisher)
+      return n > (isRestoring ? upTo : 0) ? [[publisher, n]] : []
+    })
+    this.restore(expired)
+    return expired.length > 0
+  }
+
+  /** @param run the last one of the log, of the kind `skip` or `expire` */
+  appended(run: LogRun): void {
+    const { log, commit } = this.needs
+    for (const [publisher, [, index]] of this.#unapplied)
+      if (index <= commit.applied) this.#unapplied.delete(publisher)
+    for (let k = 0, index = log.last - run.count + 1; k < run.count; k++, index++) {
+      if (run.kind === 'skip')
+        for (const [publisher] of log.marksOf(run.pendingAt(k))) this.#inFlight.delete(publisher)
+      else for (const [publisher, n] of log.numbersBefore(index)) this.#unapplied.set(publisher, [n, index])
+    }
+  }
+
+  truncateTo(end: LogIndex): void {
+    for (const [publisher, [, index]] of this.#unapplied) if (index > end) this.#unapplied.delete(publisher)
+  }
+
+  restartAt(): void {
+    this.#inFlight.clear()
+    this.#unapplied.clear()
+  }
+
+  /** 0: the log has this publisher, or it is new. */
+  #expiredNumberOf(publisher: PublisherId): number {
+    const { log, commit, host } = this.needs
+    if (log.lastNumber(publisher) > 0) return 0
+    const [n = 0, index = 0] = this.#unapplied.get(publisher) ?? []
+    return index > commit.applied ? n : host.expiredPublishers.duplicatesUpTo(publisher)
+  }
+}

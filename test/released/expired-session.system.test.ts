@@ -1,0 +1,66 @@
+/** A library of any release that returns after its session has expired does not publish its old messages again. */
+import { join } from 'node:path'
+import * as current from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test from 'ava'
+import { RealNetwork } from '../support/real-network.js'
+import { buildOf, releases } from '../support/releases.js'
+
+/** Publishes once, and once more on SIGUSR2. */
+const program = `
+  const [library, server, options] = process.argv.slice(1)
+  const connection = await (await import(library)).connect({ servers: [server] })
+  process.on('SIGUSR2', () => connection.send({ text: 'awake' }))
+  await connection.send({ text: 'version 1' }, JSON.parse(options))
+  console.log('sent')`
+
+const returns = test.macro(async (t, commit: string | undefined, isStrict: boolean) => {
+  const library = commit === undefined ? import.meta.resolve('@jwp/client') : (await buildOf(commit)).client
+  const network = new RealNetwork(t)
+  const flags = ['--session-lifetime', '2s', '--data', join(network.folder, 'a')]
+  if (isStrict) flags.push('--strict', '--min-in-sync', '1')
+  await network.startClock()
+  const { port } = await network.startServer('a', undefined, flags)
+  const retained = { topic: 'config', retain: true }
+  // The first release has no topics.
+  const options = commit === 'fe26327' ? {} : { ...retained, ...(isStrict && { ifLast: null }) }
+  const argv = [
+    '--input-type=module',
+    '--eval',
+    program,
+    library,
+    `localhost:${port}`,
+    JSON.stringify(options),
+  ]
+  const ann = network.startCommand('ann', 0, [process.execPath, ...argv])
+  await eventually('ann has published', () => ann.printed().includes('sent'))
+  ann.child.kill('SIGSTOP')
+  // The restart ends ann's connection without a wait for its timeout.
+  await network.kill('a')
+  await network.startServer('a', undefined, flags)
+
+  const log = async (): Promise<string> => {
+    const command = network.start('log', 0, ['log', '-rp', String(port), '--from', '1', '--json'])
+    t.is(await command.ended, 0, command.printed())
+    return command.printed()
+  }
+  const bob = await current.connect({ servers: [`localhost:${port}`], broadcasts: false })
+  t.teardown(() => bob.close({ now: true }))
+  await bob.send({ text: 'version 2' }, retained)
+  await eventually("ann's session expires", async () => (await log()).includes('"kind":"expire"'))
+  ann.child.kill('SIGCONT')
+  ann.child.kill('SIGUSR2')
+  await eventually('ann publishes again', async () => (await log()).includes('awake'))
+
+  t.deepEqual((await log()).match(/version \d|awake/g), ['version 1', 'version 2', 'awake'])
+})
+
+test.serial('the current library repeats nothing after its session has expired', returns, undefined, false)
+test.serial('nor does it repeat a compare-and-set', returns, undefined, true)
+for (const commit of releases)
+  test.serial(
+    `the library of ${commit} repeats nothing after its session has expired`,
+    returns,
+    commit,
+    commit === '873154ce',
+  )
