@@ -24,6 +24,11 @@ export interface MessageMeta {
   readonly timeoutMs?: number
   /** Compare-and-set: the timestamp of the retained message that it replaces (0: none), and its own topic and mark. */
   readonly ifLast?: readonly [timestamp: number, topic: string, retain: 'keep' | 'clear']
+  /**
+   * A change of a room member: the publisher and number of the retained message that it replaces, or without one,
+   * an empty name and its server's applied index. It has no effect if the member has changed since. Feature level 6.
+   */
+  readonly replaces?: readonly [publisher: string, n: number]
   /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
   readonly dead?: readonly (string | number)[]
   /** The session that published it, where the broker needs to know. */

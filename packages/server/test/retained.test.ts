@@ -25,6 +25,7 @@ const newClears = (): RetainedClears => new RetainedClears({ clusterLevel: { inL
 
 const newTable = (purges = new Purges({ platform }), clears = newClears()): Retained =>
   new Retained({
+    recentLeaves: { rows: new Map(), left: () => undefined },
     persistent: { voids: new Set() },
     platform,
     purges,

@@ -8,6 +8,7 @@ const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   people: 'also partitions and user churn',
   tokens: 'crashes, pauses and partitions while tokens expire',
   'last-words': 'a client and its server crash right after an acknowledgement',
+  absences: 'clients and a server return after the session lifetime',
   disk: 'whole-cluster crashes with disks intact',
   far: 'crashes and partitions with up to 1 s of latency',
   history: 'floods, retention policies, purges and damaged disks',

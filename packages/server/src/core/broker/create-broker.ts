@@ -69,6 +69,7 @@ import { RetainedExpiry } from './retention/retained-expiry.js'
 import { RetainedMerge } from './retention/retained-merge.js'
 import { RetentionChanges } from './retention/retention-changes.js'
 import { MemberRows } from './rooms/member-rows.js'
+import { RecentLeaves } from './rooms/recent-leaves.js'
 import { RoomMembers } from './rooms/room-members.js'
 import { roomResets } from './rooms/room-resets.js'
 import { LoginGate } from './screening/login-gate.js'
@@ -136,7 +137,16 @@ export function createBroker(
   const persistent = new PersistentSessions({ ...below, onConnected: (server) => sweep.heardOf(server) })
   const groups: Groups = new Groups({ ...below, persistent, onJoined: (server) => sweep.heardOf(server) })
   const memberRows = new MemberRows((server) => sweep.heardOf(server))
-  const retained = new Retained({ persistent, platform, purges, clears, clusterLevel, memberRows })
+  const recentLeaves = new RecentLeaves({ clusterLevel })
+  const retained = new Retained({
+    recentLeaves,
+    persistent,
+    platform,
+    purges,
+    clears,
+    clusterLevel,
+    memberRows,
+  })
   const sessions: Sessions = new Sessions({
     ...below,
     get listeners() {
@@ -313,6 +323,7 @@ export function createBroker(
       ...base,
       publisherOwners,
       expiredPublishers,
+      recentLeaves,
       registration,
       accountChanges,
       retentionChanges,
@@ -329,7 +340,7 @@ export function createBroker(
     messages: new PeerMessages({ ...all, sweep, status }),
     linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
     shutdown: new Shutdown(all),
-    treeListeners: { first: takeovers, beforeLog: sweep, afterLog: [loads, past.copier] },
+    treeListeners: { first: takeovers, beforeLog: [sweep, roomMembers], afterLog: [loads, past.copier] },
     logFollower: tracing,
     // Clients learn of a truncation before the tables change under them. The tracker follows this server's own entries:
     // when a snapshot has a login and its end, it must know that the login was logged before it repeats it.
@@ -357,6 +368,7 @@ export function createBroker(
       retained,
       afterRetained,
       clears,
+      recentLeaves,
       past.logTopics,
       past.archiver,
       past.remoteReads,

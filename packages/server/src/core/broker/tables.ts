@@ -22,6 +22,7 @@ import { policiesTable } from './retention/policies.js'
 import { purgesTable } from './retention/purges.js'
 import { clearsTable } from './retention/retained-clears.js'
 import { retainedTable } from './retention/retained.js'
+import { recentLeavesTable } from './rooms/recent-leaves.js'
 import { expiredPublishersTable } from './sessions/expired-publishers.js'
 import { publisherOwnersTable } from './sessions/publisher-owners.js'
 
@@ -41,6 +42,7 @@ const projections = [
   ['forgottenDevices', forgottenDevicesTable],
   ['publisherOwners', publisherOwnersTable],
   ['expiredPublishers', expiredPublishersTable],
+  ['recentLeaves', recentLeavesTable],
 ] as const
 
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)

@@ -93,7 +93,7 @@ export function createReplication(
     snapshotInstall,
     truncation,
     expiry,
-    host.treeListeners.beforeLog,
+    ...host.treeListeners.beforeLog,
     intake,
     downlink,
     uplink,

@@ -138,8 +138,8 @@ export interface ReplicationHost {
     readonly isPublishing: boolean
   }
   /** Told of a change of the tree before replication acts on it, before the log flows again, and afterwards. */
-  readonly treeListeners: Readonly<Record<'first' | 'beforeLog', TreeListener>> & {
-    readonly afterLog: readonly TreeListener[]
+  readonly treeListeners: Readonly<Record<'beforeLog' | 'afterLog', readonly TreeListener[]>> & {
+    readonly first: TreeListener
   }
   readonly logFollower: LogFollower
   /** In the order in which they are applied, replication's own included. */

@@ -83,7 +83,7 @@ export interface WriteServices {
   readonly levelGate: Pick<LevelGate, 'mayOccur' | 'needsOperator' | 'open' | 'whyNot'>
   readonly restoration: Pick<NumberRestoration, 'restore'>
   readonly uplink: Pick<Uplink, 'awaitHeld' | 'publish'>
-  readonly queue: Pick<OutboundQueue, 'bytes' | 'has' | 'size'>
+  readonly queue: Pick<OutboundQueue, 'all' | 'bytes' | 'has' | 'replace' | 'size'>
   readonly demand: Pick<StabilityDemand, 'ask'>
   readonly persistence: Pick<Persistence, 'isBehind'>
 }

@@ -19,6 +19,7 @@ import { NoCrash } from './no-crash.js'
 import { DurableDelivery } from './durable-delivery.js'
 import { DeliveryOrder } from './delivery-order.js'
 import { EventStreams } from './event-streams.js'
+import { ExpiredSessions } from './expired-sessions.js'
 import { FairOffers } from './fair-offers.js'
 import { GroupJobs } from './group-jobs.js'
 import { GrowthBounds } from './growth-bounds.js'
@@ -221,6 +222,7 @@ export class Judge {
     this.#quotas,
     this.#jobs,
     this.#founders,
+    this.#roomPresence,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
     new HeardPeers(this.#run),
@@ -282,6 +284,7 @@ export class Judge {
     this.#founders.judge(log)
     this.#compareAndSet.judge(log)
     this.#roomPresence.judge()
+    new ExpiredSessions(this.#run).judge(log)
     this.#presence.judge()
     this.#backlog.judge(log)
     this.#topics.judge(log)

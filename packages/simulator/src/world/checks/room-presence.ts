@@ -1,33 +1,61 @@
 /**
  * Room presence has no ghosts: at rest, every watcher and every server has exactly the living members, with their last
  * states. And it does not flicker: with one history, a member that is back within its grace period is never seen to leave.
+ * Nor does the past return: no state is stored after a later call of its member was answered.
  */
 import { memberTopicOf } from '@jwp/protocol/internal'
-import type { Occupant } from '../processes/occupant.js'
+import type { Inspection } from '@jwp/server/core'
+import type { Observer } from '../observers.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import type { Occupant, OccupantState } from '../processes/occupant.js'
 import type { World } from '../world.js'
 import { Checker, isOneHistory } from './checker.js'
+import { jsonOf } from './read-bytes.js'
 
 /** The least grace for a member whose server is lost. */
 const failoverGraceMs = 5_000
 
-export class RoomPresence extends Checker {
+export class RoomPresence extends Checker implements Observer {
   /** Leaves that watchers saw, and reconnects that they must not have noticed. */
   readonly judged = { leaves: 0, reconnects: 0 }
+  readonly #stored: { readonly atMs: number; readonly what: string; readonly isOutdated: boolean }[] = []
+  /** By topic, as of the highest index that any server has applied. */
+  readonly #versions = new Map<string, number | undefined>()
+  #applied = 0
+
+  serverTurnEnded(_server: ServerProcess, { applied, retained }: Inspection): void {
+    if (applied <= this.#applied) return
+    this.#applied = applied
+    for (const { id, confirmed, plan } of this.world.occupants)
+      for (const room of id === undefined ? [] : plan.rooms) {
+        const topic = memberTopicOf(room, id!)
+        const line = retained(topic)
+        const version =
+          line && (jsonOf(line) as { activity: { state: OccupantState } }).activity.state.version
+        if (version !== undefined && version !== this.#versions.get(topic))
+          this.#stored.push({
+            atMs: this.world.elapsedMs,
+            what: `state ${version} of ${plan.name} in ${room}`,
+            isOutdated: version < (confirmed.get(room) ?? 0),
+          })
+        this.#versions.set(topic, version)
+      }
+  }
 
   judge(): void {
     const { occupants } = this.world
     const why = whyRoomsAreWrong(this.world)
     if (why !== undefined) this.accuse('rooms have exactly their living members', why)
     if (!isOneHistory(this.run)) return
+    for (const { atMs, what, isOutdated } of this.#stored)
+      if (isOutdated)
+        this.accuse("a member's earlier state does not return", `${what} at ${Math.round(atMs)} ms`)
     for (const watcher of occupants) {
       this.judged.reconnects += watcher.absences.length
-      const late = new Map<Occupant, number>()
       for (const { atMs, room, state } of watcher.leavesSeen) {
         const member = occupants.find(({ plan }) => plan.name === state.name)!
         this.judged.leaves++
         if ((member.endedMs.get(state.stay) ?? Infinity) <= atMs || mayHaveLeft(member, atMs)) continue
-        late.set(member, (late.get(member) ?? 0) + 1)
-        if (late.get(member)! <= member.strandedLeaves) continue
         this.accuse(
           'a member that stays is not seen to leave',
           `${watcher.plan.name} saw ${state.name} leave ${room} at ${Math.round(atMs - this.world.queue.nowMs + this.world.elapsedMs)} ms`,

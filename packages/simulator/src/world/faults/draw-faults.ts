@@ -41,6 +41,7 @@ const draws = {
   // Not a fault: it makes every world one with users who come and go (draw-users.ts).
   visits: () => [],
   tokens: () => [],
+  absences: () => [],
   history: () => [],
   mqtt: () => [],
   quotas: () => [],

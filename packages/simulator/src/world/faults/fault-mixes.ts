@@ -16,6 +16,7 @@ type BasicMix =
   | 'people'
   | 'tokens'
   | 'last-words'
+  | 'absences'
   | 'disk'
   | 'far'
   | 'history'
@@ -39,6 +40,8 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   tokens: tokenFaults,
   /** A client and its server die right after an acknowledgement. */
   'last-words': lastWordsFaults,
+  /** Clients and a server are away for longer than the session lifetime. */
+  absences: ['absences'],
   /** As `processes`, and all die at once and come back with their disks; disks fill up. */
   disk: diskFaults,
   /** As `processes`, in a network that parts, over lines of which some are a second long and lose packets. */

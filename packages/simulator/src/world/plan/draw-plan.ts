@@ -29,6 +29,7 @@ import {
 import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawDiskHangs } from '../faults/disk-hang-fault.js'
 import { drawMembers } from './draw-members.js'
+import { withAbsences } from './with-absences.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withMqtt, withSmallBacklogs } from './with-mqtt.js'
@@ -173,6 +174,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
     healWithinMs: isFar ? 120_000 : 30_000,
   }
   if (isAboutHistory) return withHistory(plan, ground)
+  if (families.includes('absences')) return withAbsences(plan)
   if (isAboutGroups) return withGroups(plan)
   if (families.includes('rooms')) return withOccupants(plan)
   if (isAboutMqtt)

@@ -1,6 +1,7 @@
 /** Turns a run into one about room presence: members that update, drop their connections, close and die. */
 import { Random } from '@jwp/protocol'
 import { drawDrains } from '../faults/drain-fault.js'
+import type { Fault } from '../faults/fault.js'
 import { withBriefPartitions } from '../faults/partitions.js'
 import { longestPartitionMs } from '../simulated-timing.js'
 import { faultsAmong, joinedEarly, maxHarmMs } from './feature-run.js'
@@ -34,15 +35,36 @@ export function withOccupants(plan: WorldPlan): WorldPlan {
   const drains = random.chance(0.5)
     ? drawDrains(random, { servers: plan.servers, fromMs: 1_500, toMs: harmMs })
     : []
+  const absence = random.chance(0.3) ? drawAbsence(random, names) : undefined
   return {
-    ...{ seed, network, maxChildren, codec, timing, harmMs, healWithinMs, occupants },
+    ...{ seed, network, maxChildren, codec, timing, healWithinMs, occupants },
+    harmMs: absence === undefined ? harmMs : maxHarmMs,
     ...(diskPaceMs !== undefined && { diskPaceMs }),
     servers: joinedEarly(plan.servers),
     clients: plan.clients.slice(0, 1).map((client) => ({ ...client, publishEveryMs: 500 })),
-    faults: [...faultsAmong(drawn, occupants, () => random.chance(0.4)), ...drains].sort(
-      (a, b) => a.atMs - b.atMs,
-    ),
+    faults:
+      absence ??
+      [...faultsAmong(drawn, occupants, () => random.chance(0.4)), ...drains].sort((a, b) => a.atMs - b.atMs),
     limits: random.chance(0.4) ? { retentionBytes: random.pick([8_000, 32_000]) } : {},
     wholeChunks: random.chance(0.5),
   }
+}
+
+/** One server is away while its members go on elsewhere, and returns with what it had queued. */
+function drawAbsence(random: Random, names: readonly string[]): Fault[] {
+  const target = { part: 'named', name: random.pick(names) } as const
+  const [atMs, forMs] = [2_000 + random.below(1_000), random.pick([300, 2_000, 7_000])]
+  if (random.chance(0.5)) return [{ kind: 'pause', atMs, forMs, target }]
+  return [
+    {
+      kind: 'partition',
+      atMs,
+      forMs: 300,
+      side: [target.name],
+      against: names.filter((name) => name !== target.name),
+      direction: 'out',
+    },
+    { kind: 'crash', atMs: atMs + 250, target },
+    { kind: 'restart', atMs: atMs + forMs, order: 0 },
+  ]
 }

@@ -30,11 +30,11 @@ export class Occupant {
   readonly absences: Absence[] = []
   /** One for each session that it has had. */
   readonly ids = new Set<string>()
-  readonly openCalls = new Set<number>()
+  /** With their rooms. */
+  readonly openCalls = new Map<number, string>()
   readonly complaints: string[] = []
-  /** Leaves whose connection broke before the answer. Each may take effect after the next join. */
-  strandedLeaves = 0
-  readonly #openLeaves = new Set<unknown>()
+  /** By room: the last call that was answered. A state's version is its call. */
+  readonly confirmed = new Map<string, number>()
   readonly #shell: LibraryShell
   readonly #openRequests = new Set<unknown>()
   #count = 0
@@ -90,13 +90,13 @@ export class Occupant {
     const call = ++this.#count
     const state = { name, stay: this.wanted.get(topic)?.stay ?? call, version: call }
     this.wanted.set(topic, state)
-    this.openCalls.add(call)
+    this.openCalls.set(call, topic)
     this.#shell.handle({ type: 'room', does: 'set', topic, call, state: JSON.stringify(state), graceMs })
   }
 
   #leave(topic: string): void {
     this.#endStay(topic)
-    this.openCalls.add(++this.#count)
+    this.openCalls.set(++this.#count, topic)
     this.#shell.handle({ type: 'room', does: 'leave', topic, call: this.#count })
   }
 
@@ -120,8 +120,7 @@ export class Occupant {
   #read(text: string): void {
     const value = JSON.parse(text) as { readonly command: string; readonly id?: number }
     this.#heardMs = this.parts.queue.nowMs
-    if (value.command === 'ROOM_UPDATED')
-      for (const open of [this.#openRequests, this.#openLeaves]) open.delete(value.id)
+    if (value.command === 'ROOM_UPDATED') this.#openRequests.delete(value.id)
     this.#shell.handle({ type: 'command', value, bytes: text.length })
     const absence = this.absences.at(-1)
     if (absence?.backMs === Infinity && this.#shell.core?.isOnline === true && this.#openRequests.size === 0)
@@ -134,12 +133,16 @@ export class Occupant {
     else if (effect.type === 'room-changed') this.#changed(effect)
     else if (effect.type === 'send' && effect.command.command === 'JOIN_ROOM')
       this.#openRequests.add(effect.command.id)
-    else if (effect.type === 'send' && effect.command.command === 'LEAVE_ROOM')
-      this.#openLeaves.add(effect.command.id)
     else if (effect.type === 'report') this.#reported(effect.event.event)
-    else if (effect.type === 'room-answered') for (const call of effect.calls) this.openCalls.delete(call)
+    else if (effect.type === 'room-answered') for (const call of effect.calls) this.#answered(call)
     const failure = 'failure' in effect ? effect.failure : effect.type === 'stop' ? effect.error : undefined
     if (failure !== undefined) this.complaints.push(failure.info)
+  }
+
+  #answered(call: number): void {
+    const room = this.openCalls.get(call)!
+    this.confirmed.set(room, Math.max(call, this.confirmed.get(room) ?? 0))
+    this.openCalls.delete(call)
   }
 
   #reported(event: ClientEvent['event']): void {
@@ -147,9 +150,7 @@ export class Occupant {
     if ((event !== 'offline' && event !== 'redirected') || this.ids.size === 0) return
     if (this.absences.at(-1)?.backMs !== Infinity)
       this.absences.push({ heardMs: this.#heardMs, offlineMs: this.parts.queue.nowMs, backMs: Infinity })
-    this.strandedLeaves += this.#openLeaves.size
     this.#openRequests.clear()
-    this.#openLeaves.clear()
   }
 
   #changed({ watch, changes }: Extract<ClientEffect, { type: 'room-changed' }>): void {

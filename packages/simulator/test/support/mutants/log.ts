@@ -128,4 +128,18 @@ export const logMutants: readonly Mutant[] = [
     to: '...ofStrictMode, sequencer, persistence, commit, downlink,',
     in: 'processes',
   },
+  {
+    title: 'the root orders the entries of an expired publisher again',
+    file: 'server/dist/core/replication/log/number-restoration.js',
+    from: 'host.expiredPublishers.duplicatesUpTo(publisher)',
+    to: '0',
+    in: 'absences',
+  },
+  {
+    title: 'restoring the number of an expired publisher reports a gap',
+    file: 'server/dist/core/replication/log/number-restoration.js',
+    from: 'skip(fresh, restoring)',
+    to: 'skip(fresh)',
+    in: 'absences',
+  },
 ]

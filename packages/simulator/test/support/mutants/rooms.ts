@@ -37,4 +37,18 @@ export const roomsMutants: readonly Mutant[] = [
     to: '[...members]',
     in: 'rooms',
   },
+  {
+    title: 'a late change of a room member takes effect',
+    file: 'server/dist/core/broker/retention/retained.js',
+    from: 'if (replaces !== undefined &&',
+    to: 'if (false &&',
+    in: 'rooms',
+  },
+  {
+    title: 'a returning server keeps its queued changes of room members',
+    file: 'server/dist/core/broker/rooms/room-members.js',
+    from: 'withdrawStaleChanges(this.needs);',
+    to: '',
+    in: 'a-server-returns-with-changes-of-room-members-at-level-five.json',
+  },
 ]

@@ -62,6 +62,11 @@ export class MessageCodec {
     return marked && { body: marked, topic: conflictsTopic, retain: undefined }
   }
 
+  /** For a room member's message from `build`, which is far below the size limit. */
+  replacing(body: Uint8Array, replaces: NonNullable<MessageMeta['replaces']>): Uint8Array {
+    return withMeta(body, { replaces }, this.platform)!
+  }
+
   timeoutOf(body: Uint8Array): number | undefined {
     return stored.metaOf(body, this.platform).timeoutMs
   }

@@ -14,7 +14,7 @@ import {
   type Platform,
   type RetainedRow,
 } from '@jwp/protocol'
-import { isMemberTopic } from '@jwp/protocol/internal'
+import { isMemberTopic, withMeta } from '@jwp/protocol/internal'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
 import {
@@ -35,13 +35,17 @@ import { TopicTree } from '../common/topic-tree.js'
 import { levelFive } from '../common/level-five.js'
 
 export interface RetainedNeeds {
-  readonly platform: Pick<Platform, 'decodeUtf8'>
+  readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
   readonly persistent: { readonly voids: ReadonlySet<LogIndex> }
   readonly purges: Pick<Purges, 'upTo'>
   readonly clusterLevel: { readonly inLog: number }
   readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
   /** Is told of the rows of room members that are added (1) or removed. */
   readonly memberRows: { count(row: RetainedRow, sign: 1 | -1): void }
+  readonly recentLeaves: {
+    readonly rows: ReadonlyMap<string, LogIndex>
+    left(index: LogIndex, topic: string): void
+  }
 }
 
 /** A change of a topic's retained message, for undo. */
@@ -179,6 +183,7 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (run.retain === undefined) return
+    if (isMemberTopic(run.topic!)) return this.#changeMember(run, first)
     for (let k = this.needs.persistent.voids.has(first) ? 1 : 0; k < run.count; k++) {
       const source = this.#sourceOf(run.bodyAt(k))
       if (source === undefined || !this.#isOvertaken(run.topic!, source))
@@ -274,6 +279,23 @@ export class Retained implements TableProjection {
     if (purge === undefined) return
     for (const { topic, timestamp } of [...this.#tree.matching(purge.filter)])
       if (timestamp <= purge.before) this.#put(index, topic, undefined)
+  }
+
+  /** Skips a change if the member's row is no longer the one that its server saw. */
+  #changeMember(run: LogRun, first: LogIndex): void {
+    const { platform, recentLeaves } = this.needs
+    for (let k = 0; k < run.count; k++) {
+      const { replaces } = metaOf(run.bodyAt(k), platform)
+      const { publisher, n } = this.#rows.get(run.topic!) ?? {
+        publisher: '',
+        n: recentLeaves.rows.get(run.topic!) ?? 0,
+      }
+      if (replaces !== undefined && (publisher !== replaces[0] || n > replaces[1])) continue
+      const row = rowOf(run, k, first + k)
+      if (row === undefined) recentLeaves.left(first + k, run.topic!)
+      // Without the condition, a member that moves takes no more of its quota.
+      this.#put(first + k, run.topic!, row && { ...row, line: withMeta(row.line, {}, platform)! })
+    }
   }
 
   #sourceOf(body: Uint8Array): Source | undefined {

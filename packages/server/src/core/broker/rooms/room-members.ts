@@ -1,21 +1,24 @@
 /**
  * Keeps the retained messages of room members equal to what this server's clients ask for. It compares state rather than
  * follows events, so one rule covers a failover, a merge, a snapshot and a wrong removal. Each member has at most one
- * message in flight, which coalesces its updates.
+ * message in flight, which coalesces its updates. A message names the row that it replaces, so a late one has no effect.
  */
 import { maxFilters, refusal } from '@jwp/protocol'
 import type { ClientId, PublisherId, Refusal, RetainedRow } from '@jwp/protocol'
-import { memberTopicOf, roomOf } from '@jwp/protocol/internal'
+import { levelSix, memberTopicOf, roomOf } from '@jwp/protocol/internal'
+import type { TreeListener } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import type { CommandOf, RoomRequest } from '../common/commands.js'
 import { InvalidCommand } from '../common/invalid-command.js'
 import { levelFive } from '../common/level-five.js'
+import type { StoredMessage } from '../common/message-codec.js'
 import type { Departure, SessionListener } from '../common/session-listener.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { whyNotRetained } from '../retention/retained-room.js'
 import { failoverGraceMs, GracePeriods } from './grace-periods.js'
 import type { MemberRows } from './member-rows.js'
+import { withdrawStaleChanges } from './stale-changes.js'
 
 /** What a client has asked for. */
 interface Member {
@@ -29,8 +32,10 @@ interface Member {
   isDoubted: boolean
   /** Its client has to find another server. */
   isMoving: boolean
-  /** A leave removes another server's row once. A later one may be of a join there, after this connection broke. */
+  /** A leave may remove another server's row. Once this connection has ended, that row may be of a later join. */
   mayClearOthers: boolean
+  /** Its session has resumed, so a join may still be on its way from the former server. */
+  mayHaveLateJoin: boolean
   /** Of the last request, whose answer covers the earlier ones. */
   id: number
   isAnswered: boolean
@@ -44,7 +49,7 @@ export interface RoomMembersNeeds extends DeliveryParts {
 const maxPerTurn = 4_096
 const nothing = new Uint8Array(0)
 
-export class RoomMembers implements SessionListener {
+export class RoomMembers implements SessionListener, TreeListener {
   readonly gracePeriods: GracePeriods
   /** These three are by topic. */
   readonly #members = new Map<string, Member>()
@@ -53,6 +58,8 @@ export class RoomMembers implements SessionListener {
   readonly #topicsOf = new Map<ClientId, Set<string>>()
   /** The ACLs that the members were last checked against. */
   #rules: unknown
+  /** Barriers in flight since this server attached. Until they have passed, its members may have moved unnoticed. */
+  #catchUps = 0
 
   constructor(private readonly needs: RoomMembersNeeds) {
     this.gracePeriods = new GracePeriods(needs, ({ topic }) => this.#touch(topic))
@@ -112,18 +119,28 @@ export class RoomMembers implements SessionListener {
     }
   }
 
+  parentFound(): void {
+    withdrawStaleChanges(this.needs)
+    if (this.#members.size === 0) return
+    this.#catchUps++
+    this.needs.ownEntries.publish('barrier', nothing, () => void this.#catchUps--)
+  }
+
+  /** The cluster that an orphan joins may also be at a lower feature level. */
+  get #isTableStale(): boolean {
+    return this.needs.role.isOrphan || this.#catchUps > 0
+  }
+
   get hasPending(): boolean {
     return (
-      this.gracePeriods.hasPending ||
-      (!this.needs.role.isOrphan && (this.#toCompare.size > 0 || this.#hasNewRules))
+      this.gracePeriods.hasPending || (!this.#isTableStale && (this.#toCompare.size > 0 || this.#hasNewRules))
     )
   }
 
   /** Call before the turn's entries are ordered or forwarded. */
   flush(): void {
-    const { ownEntries, permissions, role } = this.needs
-    // The table of an orphan is stale, and the cluster that it joins may be at a lower feature level.
-    if (role.isOrphan) return this.gracePeriods.flush()
+    const { ownEntries, permissions } = this.needs
+    if (this.#isTableStale) return this.gracePeriods.flush()
     if (this.#hasNewRules) for (const topic of this.#members.keys()) this.#toCompare.add(topic)
     this.#rules = permissions.now
     const sent: string[] = []
@@ -175,6 +192,7 @@ export class RoomMembers implements SessionListener {
         isDoubted: false,
         isMoving: false,
         mayClearOthers: true,
+        mayHaveLateJoin: client.session!.stamp > 0,
       }
       this.#members.set(topic, { client, ...fresh, id, isAnswered: false })
       connectionUsage.add(client.id, heapCosts.roomMember(topic, undefined))
@@ -191,9 +209,11 @@ export class RoomMembers implements SessionListener {
       return this.#keep(topic, member, member.client, member.body, row)
     if (member !== undefined && member.body === undefined) {
       if (row !== undefined && (member.mayClearOthers || row.publisher === self.publisher)) {
-        member.mayClearOthers = false
+        member.mayClearOthers &&= member.client !== undefined
+        member.mayHaveLateJoin = false
         return this.#clear(row)
       }
+      if (row === undefined && this.#recordLeave(topic, member)) return true
       this.#settle(member, undefined)
     }
     this.#forget(topic)
@@ -211,7 +231,7 @@ export class RoomMembers implements SessionListener {
     body: Uint8Array,
     row: RetainedRow | undefined,
   ): boolean {
-    const { self, ownEntries, levelGate } = this.needs
+    const { self, levelGate } = this.needs
     const denied = this.#whyDenied(client, topic)
     if (denied !== undefined) {
       this.#settle(member, denied)
@@ -224,11 +244,11 @@ export class RoomMembers implements SessionListener {
       return false
     }
     const message = { topic, body, retain: 'keep' } as const
-    const tooOld = levelGate.open(levelFive)
+    const tooOld = levelGate.open(levelGate.needsOperator(levelSix) ? levelFive : levelSix)
     const whyNot = tooOld ?? whyNotRetained(this.needs, client.member!.username, message)
     if (whyNot === undefined) {
       Object.assign(member, { published: body, isDoubted: false })
-      ownEntries.publishActivity(message)
+      this.#publish(message, row)
       return true
     }
     this.#settle(member, refusal(tooOld === undefined ? 'no-room' : 'unsupported-version', whyNot))
@@ -238,11 +258,31 @@ export class RoomMembers implements SessionListener {
     return false
   }
 
-  #clear(row: RetainedRow): true {
-    const { ownEntries, codec, retained } = this.needs
-    const body = codec.build({ username: retained.ownerOf(row) }, nothing)
-    ownEntries.publishActivity({ topic: row.topic, body, retain: 'clear' })
+  /** Publishes the leave of a member that has no row, if that is needed to stop a late join. */
+  #recordLeave(topic: string, member: Member): boolean {
+    const { codec, levelGate } = this.needs
+    const { client, mayHaveLateJoin } = member
+    if (client === undefined || !mayHaveLateJoin) return false
+    if (levelGate.needsOperator(levelSix) || this.#whyDenied(client, topic) !== undefined) return false
+    member.mayHaveLateJoin = false
+    this.#publish({ topic, body: codec.build(client.member!, nothing), retain: 'clear' }, undefined)
     return true
+  }
+
+  #clear(row: RetainedRow): true {
+    const { codec, retained } = this.needs
+    const body = codec.build({ username: retained.ownerOf(row) }, nothing)
+    this.#publish({ topic: row.topic, body, retain: 'clear' }, row)
+    return true
+  }
+
+  #publish(message: StoredMessage, replaced: RetainedRow | undefined): void {
+    const { ownEntries, codec, levelGate, commit } = this.needs
+    const { publisher, n } = replaced ?? { publisher: '', n: commit.applied }
+    const isConditional = levelGate.open(levelSix) === undefined
+    ownEntries.publishActivity(
+      isConditional ? { ...message, body: codec.replacing(message.body, [publisher, n]) } : message,
+    )
   }
 
   #whyDenied({ member }: ClientState, topic: string): Refusal | undefined {

@@ -1,0 +1,27 @@
+/** A publisher that returns after its expiry repeats nothing, and no gap is reported for what the log has had. */
+import { newestLevel } from '@jwp/protocol'
+import { levelSix } from '@jwp/protocol/internal'
+import { Checker } from './checker.js'
+import { skippedKeys, type ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
+
+const guarantee = 'an expired session repeats nothing'
+
+export class ExpiredSessions extends Checker {
+  judge(log: ShadowLog): void {
+    const { coverage, shadow } = this.run
+    const hasOldServer = this.world.servers.some(
+      ({ options }) => (options.newestLevel ?? newestLevel) < levelSix,
+    )
+    const excuse = hasOldServer ? 'a server did not support feature level 6' : undefined
+    const expiries = log.entries.reduce((sum, { expires }) => sum + expires.length, 0)
+    if (!coverage.of(guarantee, 'expiries').checksUnless(excuse, expiries)) return
+    for (const key of shadow.loggedAgain) this.accuse(guarantee, `${key} was logged twice`)
+    for (const [k, { kind, body }] of log.entries.entries()) {
+      if (kind !== 'skip' || (jsonOf(body) as unknown[]).includes('expired')) continue
+      const logged = skippedKeys(log, k + 1).find((key) => log.indexByKey.has(key))
+      if (logged !== undefined)
+        this.accuse('an expired session causes no gap', `the skip at ${k + 1} reports ${logged} as lost`)
+    }
+  }
+}
