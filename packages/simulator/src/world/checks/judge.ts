@@ -230,10 +230,7 @@ export class Judge {
     new TreeShape(this.#run),
     new StrictCommits(this.#run),
     this.#accounts,
-    new PlainDelivery(
-      () => this.#world!.plan.limits?.sessionLifetimeMs !== undefined && this.#precondition.isFoundedApart,
-      this.#run.accuse,
-    ),
+    new PlainDelivery(this.#run.accuse),
     new ClockHonesty(this.#run),
     new Visits(this.#run),
     new NoCrash(this.#run),

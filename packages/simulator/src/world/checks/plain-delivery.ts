@@ -10,13 +10,10 @@ import type { Accuse } from './violation.js'
 export class PlainDelivery implements Observer {
   /** Per client the connection that it is about, and the last number of each voice heard in it. */
   readonly #heard = new Map<PlainClient, { life: number; last: Map<string, number> }>()
-  readonly #isExcused: () => boolean
   readonly #accuse: Accuse
   deliveries = 0
 
-  /** @param isExcused trees lived apart for longer than a publisher is remembered: each has forgotten whom the other heard */
-  constructor(isExcused: () => boolean, accuse: Accuse) {
-    this.#isExcused = isExcused
+  constructor(accuse: Accuse) {
     this.#accuse = accuse
   }
 
@@ -34,7 +31,7 @@ export class PlainDelivery implements Observer {
     // comes back under this name gets first what it missed while it was connected, and not what was sent in between.
     const mayJump = voice.includes('/') || client.options.username !== undefined
     const isFine = mayJump ? n > last : n === last + 1
-    if (!isFine && !this.#isExcused()) {
+    if (!isFine) {
       this.#accuse(
         'plain clients get each message once, in order',
         `${client.voice} got "${text}" after number ${last}`,

@@ -9,7 +9,7 @@ import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Occupant, OccupantState } from '../processes/occupant.js'
 import type { World } from '../world.js'
-import { Checker, isOneHistory } from './checker.js'
+import { Checker } from './checker.js'
 import { jsonOf } from './read-bytes.js'
 
 /** The least grace for a member whose server is lost. */
@@ -18,7 +18,12 @@ const failoverGraceMs = 5_000
 export class RoomPresence extends Checker implements Observer {
   /** Leaves that watchers saw, and reconnects that they must not have noticed. */
   readonly judged = { leaves: 0, reconnects: 0 }
-  readonly #stored: { readonly atMs: number; readonly what: string; readonly isOutdated: boolean }[] = []
+  readonly #stored: {
+    readonly atMs: number
+    readonly name: string
+    readonly what: string
+    readonly isOutdated: boolean
+  }[] = []
   /** By topic, as of the highest index that any server has applied. */
   readonly #versions = new Map<string, number | undefined>()
   #applied = 0
@@ -35,6 +40,7 @@ export class RoomPresence extends Checker implements Observer {
         if (version !== undefined && version !== this.#versions.get(topic))
           this.#stored.push({
             atMs: this.world.elapsedMs,
+            name: plan.name,
             what: `state ${version} of ${plan.name} in ${room}`,
             isOutdated: version < (confirmed.get(room) ?? 0),
           })
@@ -46,22 +52,38 @@ export class RoomPresence extends Checker implements Observer {
     const { occupants } = this.world
     const why = whyRoomsAreWrong(this.world)
     if (why !== undefined) this.accuse('rooms have exactly their living members', why)
-    if (!isOneHistory(this.run)) return
-    for (const { atMs, what, isOutdated } of this.#stored)
-      if (isOutdated)
-        this.accuse("a member's earlier state does not return", `${what} at ${Math.round(atMs)} ms`)
-    for (const watcher of occupants) {
-      this.judged.reconnects += watcher.absences.length
-      for (const { atMs, room, state } of watcher.leavesSeen) {
-        const member = occupants.find(({ plan }) => plan.name === state.name)!
-        this.judged.leaves++
-        if ((member.endedMs.get(state.stay) ?? Infinity) <= atMs || mayHaveLeft(member, atMs)) continue
-        this.accuse(
-          'a member that stays is not seen to leave',
-          `${watcher.plan.name} saw ${state.name} leave ${room} at ${Math.round(atMs - this.world.queue.nowMs + this.world.elapsedMs)} ms`,
-        )
-      }
+    this.#judgeStates()
+    for (const watcher of occupants) this.#judgeLeaves(watcher)
+  }
+
+  #judgeStates(): void {
+    const guarantee = "a room member's earlier state does not return"
+    const counter = this.run.coverage.of(guarantee, 'states')
+    for (const { atMs, name, what, isOutdated } of this.#stored)
+      if (counter.checksUnless(this.#forkExcuse(atMs, name)) && isOutdated)
+        this.accuse(guarantee, `${what} at ${Math.round(atMs)} ms`)
+  }
+
+  #judgeLeaves({ absences, leavesSeen, plan }: Occupant): void {
+    const guarantee = 'a member that stays is not seen to leave'
+    const counter = this.run.coverage.of(guarantee, 'leaves')
+    this.judged.reconnects += absences.length
+    this.judged.leaves += leavesSeen.length
+    for (const { atMs, room, state } of leavesSeen) {
+      const member = this.world.occupants.find((each) => each.plan.name === state.name)!
+      const elapsedMs = this.elapsedAt(atMs)
+      const excuse = mayHaveLeft(member, atMs)
+        ? 'the member was away for its grace period, or had a new session'
+        : this.#forkExcuse(elapsedMs, plan.name, state.name)
+      if (counter.checksUnless(excuse) && atMs < (member.endedMs.get(state.stay) ?? Infinity))
+        this.accuse(guarantee, `${plan.name} saw ${state.name} leave ${room} at ${Math.round(elapsedMs)} ms`)
     }
+  }
+
+  /** One of these clients was served by a branch of the log that has ended within the last grace period, or not yet. */
+  #forkExcuse(atMs: number, ...names: readonly string[]): string | undefined {
+    const forks = this.run.forks.seenBy(...names)
+    return forks.find(({ fromMs, toMs }) => atMs >= fromMs && atMs <= toMs + failoverGraceMs)?.excuse
   }
 }
 

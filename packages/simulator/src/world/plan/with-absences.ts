@@ -37,7 +37,8 @@ export function withAbsences({
     .slice(1)
     .map(({ name }): Fault => ({ kind: 'partition', atMs, forMs: drawMs(), side: [name], direction: 'both' }))
   return {
-    ...{ seed, network, maxChildren, codec, harmMs, healWithinMs, servers, clients },
+    ...{ seed, network, maxChildren, codec, harmMs, healWithinMs, servers },
+    clients: [...clients, { ...clients[0]!, name: 'plain', program: 'plain', servers: [random.pick(names)] }],
     faults: [...faults, ...drawServerAbsence(random, random.pick(names), atMs, drawMs())].sort(
       (a, b) => a.atMs - b.atMs,
     ),

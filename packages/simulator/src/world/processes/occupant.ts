@@ -57,7 +57,7 @@ export class Occupant {
     })
     for (const [watch, topic] of rooms.entries()) {
       this.#shell.handle({ type: 'room', does: 'watch', topic, watch })
-      this.#set(topic)
+      this.set(topic)
     }
     this.#shell.handle({ type: 'start' })
     this.#actLater()
@@ -78,14 +78,14 @@ export class Occupant {
       if (!this.#isActing) return
       const topic = random.pick(this.plan.rooms)
       const does = random.below(20)
-      if (does === 0) this.#dropConnection()
-      else if (does < 3) this.#leave(topic)
-      else this.#set(topic)
+      if (does === 0) this.dropConnection()
+      else if (does < 3) this.leave(topic)
+      else this.set(topic)
       this.#actLater()
     })
   }
 
-  #set(topic: string): void {
+  set(topic: string): void {
     const { name, graceMs } = this.plan
     const call = ++this.#count
     const state = { name, stay: this.wanted.get(topic)?.stay ?? call, version: call }
@@ -94,7 +94,7 @@ export class Occupant {
     this.#shell.handle({ type: 'room', does: 'set', topic, call, state: JSON.stringify(state), graceMs })
   }
 
-  #leave(topic: string): void {
+  leave(topic: string): void {
     this.#endStay(topic)
     this.openCalls.set(++this.#count, topic)
     this.#shell.handle({ type: 'room', does: 'leave', topic, call: this.#count })
@@ -105,7 +105,7 @@ export class Occupant {
     this.wanted.delete(topic)
   }
 
-  #dropConnection(): void {
+  dropConnection(): void {
     if (this.#shell.core?.isOnline === true) this.#shell.reset()
   }
 
