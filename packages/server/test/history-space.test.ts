@@ -143,3 +143,15 @@ test('a damaged chunk is a gap only for its readers, and only where it was', (t)
   t.deepEqual(join(), jobs)
   t.like(s.lone.core.groups(), [{ missed: 0 }])
 })
+
+test('under the reserve, the history yields to a growing log at once', (t) => {
+  const s = new HistoryCore({ retentionMs: 2_000, retentionBytes: mebibyte })
+  s.setPolicy('chat', month)
+  s.publish('chat', 100)
+  s.lone.pass(5_000)
+  s.disk.roomBytes = mebibyte
+  s.lone.pass(2_000)
+  t.deepEqual(s.losses, {})
+  s.publish('busy', 300)
+  t.deepEqual(s.losses, { 'history disk-low': 100 })
+})

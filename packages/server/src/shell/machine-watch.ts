@@ -5,6 +5,7 @@ import { isIP } from 'node:net'
 import type { TlsIdentity } from '@jwp/lines'
 import { isLoopbackHost, type MachineFacts } from '@jwp/protocol'
 import { unauthenticatedLimit } from '@jwp/transport'
+import { spaceFrom } from './disk/disk-space.js'
 
 const rememberedMs = 600_000
 
@@ -48,10 +49,7 @@ export class MachineWatch {
 
 function diskUnder(folder: string): MachineFacts['disk'] {
   try {
-    const { bsize, blocks, bavail } = statfsSync(folder)
-    // File systems of clouds claim exabytes, which is no count that a link carries.
-    const bytesOf = (count: number): number => Math.min(count * bsize, Number.MAX_SAFE_INTEGER)
-    return { bytes: bytesOf(blocks), freeBytes: bytesOf(bavail) }
+    return spaceFrom(statfsSync(folder), folder)
   } catch {
     return undefined
   }

@@ -5,7 +5,7 @@ import { DiskStore, type DiskStoreOptions } from './disk-store.js'
 import { describeTrouble } from './disk-trouble.js'
 import type { HistoryCopy } from './history/history-copy.js'
 import type { IndexCheck } from './history/index-check.js'
-import { checkHistory, openHistory } from './history/open-history.js'
+import { checkHistory, openHistory, reclaimHistory } from './history/open-history.js'
 import { ReplaceableHistory } from './history/replaceable-history.js'
 import { checkFile } from './lmdb-file.js'
 
@@ -18,6 +18,8 @@ export class DataStores {
   /** @throws CannotStart */
   static async open(options: DiskStoreOptions): Promise<DataStores> {
     const { path, sync } = options
+    // Opening the stores reports whatever makes this fail.
+    await reclaimHistory({ path, sync }).catch(() => undefined)
     let check: IndexCheck | undefined
     let log: DiskStore | undefined
     try {

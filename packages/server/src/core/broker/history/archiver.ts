@@ -16,6 +16,8 @@ import { Rules, type Span } from './rules.js'
 
 /** A reader of many topics sorts one batch at a time. */
 const maxBatchRuns = 1_024
+/** A write takes no further batch once it needs this share of the free disk space. */
+const maxWriteShare = 1 / 8
 const expireEveryMs = 1_000
 /** After a snapshot, the log may still bring a policy that keeps what has been copied. */
 const catchUpMs = 30_000
@@ -84,9 +86,11 @@ export class Archiver implements LogProjection {
     if (this.isBusy) return covered
     const rules = this.#rules(upTo, old)
     const newer = new Map<string, Totals>()
+    // Eviction follows the write, so the write must fit before it.
+    const maxBytes = archive.topics.bytes + archive.store.spareBytes * maxWriteShare
     for (const range of missing)
       for (const [batch, slices] of this.#batchesOf(range))
-        archive.add(batch, this.#keep(slices, rules, newer))
+        if (archive.topics.bytes <= maxBytes) archive.add(batch, this.#keep(slices, rules, newer))
     this.write()
     return archive.isWriting ? covered : upTo
   }

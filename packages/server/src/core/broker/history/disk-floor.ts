@@ -8,8 +8,10 @@ const mebibyte = 1_048_576
 /** The default floor is this share of the disk, up to the maximum. */
 const floorShare = 1 / 10
 const maxFloorBytes = 512 * mebibyte
-/** For one step of the log and the archive. */
-const minReserveBytes = 4 * mebibyte
+/** For a checkpoint of the log, a write of the archive and a step of its compaction. */
+const minReserveBytes = 16 * mebibyte
+/** The log's file takes up to this multiple of the log's size. */
+const logFileFactor = 2
 const lastsMs = 60_000
 /** The share of the free space that history may still take in a dip, and below a default floor. */
 const slackShare = 1 / 8
@@ -37,9 +39,14 @@ export class DiskFloor {
   /** Below the reserve, for pending work too. */
   readonly all = new Ceiling()
   #wasAbove = false
+  #lastUsed = Infinity
+  /** The largest size of the log so far. Its file does not shrink. */
+  #logPeakBytes: number | undefined
   #warned = { level: 0, atMs: 0 }
 
-  constructor(private readonly needs: Pick<ArchiveParts, 'archive' | 'options' | 'outbox' | 'time'>) {}
+  constructor(
+    private readonly needs: Pick<ArchiveParts, 'archive' | 'log' | 'options' | 'outbox' | 'time'>,
+  ) {}
 
   get floorBytes(): number {
     return this.needs.options.limits.historyMinFreeBytes ?? this.#defaultFloor
@@ -47,7 +54,11 @@ export class DiskFloor {
 
   /** Below this much free space, the disk is about to be full. */
   get reserveBytes(): number {
-    return Math.min(this.floorBytes / 2, Math.max(minReserveBytes, this.#defaultFloor / 8))
+    const { floorBytes } = this
+    return Math.max(
+      Math.min(floorBytes / 2, this.#defaultFloor / 8),
+      Math.min(0.75 * floorBytes, minReserveBytes),
+    )
   }
 
   get #defaultFloor(): number {
@@ -60,7 +71,7 @@ export class DiskFloor {
    * @param plainBytes how much of it nothing waits for
    */
   look(used: number, plainBytes: () => number): void {
-    const { archive, options, time } = this.needs
+    const { archive, log, options, time } = this.needs
     const { spareBytes: free } = archive.store
     const [belowFloor, belowReserve] = [this.floorBytes - free, this.reserveBytes - free]
     const slack = free * slackShare
@@ -69,8 +80,16 @@ export class DiskFloor {
     const atFirst = Math.max(least, used + (this.#wasAbove ? slack : 0))
     if (this.plain.look(belowFloor > 0, atFirst, time.nowMs) && plainBytes() >= belowFloor)
       this.plain.bytes = Math.max(least, used - belowFloor)
-    if (this.all.look(belowReserve > 0, used, time.nowMs) && used >= belowReserve)
+    // What the last write has taken from the reserve is given back at once.
+    const beforeWrite = Math.max(used - belowReserve, Math.min(used, this.#lastUsed))
+    this.#lastUsed = used
+    if (this.all.look(belowReserve > 0, beforeWrite, time.nowMs) && used >= belowReserve)
       this.all.bytes = used - belowReserve
+    // The server's own log is no passing shortage, so the archive yields to it at once.
+    const logGrowth = Math.max(0, log.bytes - (this.#logPeakBytes ??= log.bytes))
+    this.#logPeakBytes += logGrowth
+    const needed = Math.max(0, used - belowReserve, this.all.bytes - logFileFactor * logGrowth)
+    this.all.bytes = Math.min(this.all.bytes, needed)
     this.#warn([this.floorBytes + belowFloor, belowFloor, belowReserve].filter((bytes) => bytes > 0).length)
   }
 

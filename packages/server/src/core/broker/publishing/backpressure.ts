@@ -1,9 +1,11 @@
 /** Stops reading from publishers while replication or storage is slower than they are. */
+import type { HistoryStore } from '../history/store.js'
 import type { LogMemory } from '../quotas/log-memory.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionParts } from '../sessions/parts.js'
 
 interface BackpressureNeeds extends SessionParts {
+  readonly archive: { readonly store: Pick<HistoryStore, 'spareBytes'> }
   readonly logMemory: Pick<LogMemory, 'load'>
 }
 
@@ -17,6 +19,9 @@ const queueLimitBytes = 33_554_432
  */
 const lagFactor = 2
 const lagBytes = 33_554_432
+/** On a nearly full disk, those bytes shrink to this share of the free space, down to the minimum. */
+const lagShare = 1 / 8
+const minLagBytes = 2_097_152
 /** The same for the heap that the log takes, as multiples of its limit. */
 const pauseAtLoad = 1.5
 const resumeAtLoad = 1.25
@@ -27,7 +32,7 @@ export class Backpressure {
   /** Call after the client has published. */
   apply(client: ClientState): void {
     const { queue, readFlow } = this.needs
-    if (queue.size >= queueLimitEntries || queue.bytes >= queueLimitBytes || this.#isLagging(lagBytes))
+    if (queue.size >= queueLimitEntries || queue.bytes >= queueLimitBytes || this.#isLagging(1))
       readFlow.pause(client, 'too-fast')
     else this.applyToChanges(client)
   }
@@ -42,13 +47,17 @@ export class Backpressure {
     const { queue, readFlow } = this.needs
     if (readFlow.countOf('too-fast') === 0) return
     if (queue.size > queueLimitEntries / 2 || queue.bytes > queueLimitBytes / 2) return
-    if (!this.#isLagging(lagBytes / 2) && this.needs.logMemory.load <= resumeAtLoad)
-      readFlow.resumeAll('too-fast')
+    if (!this.#isLagging(1 / 2) && this.needs.logMemory.load <= resumeAtLoad) readFlow.resumeAll('too-fast')
   }
 
-  #isLagging(slackBytes: number): boolean {
-    const { persistence, log, options, retention } = this.needs
+  /** @param share of the bytes that the log may lag */
+  #isLagging(share: number): boolean {
+    const { archive, persistence, log, options, retention } = this.needs
     const factor = retention.isBehind ? 1 : lagFactor
-    return persistence.isBehind || log.bytes > factor * options.limits.retentionBytes + slackBytes
+    const excess = (log.bytes - factor * options.limits.retentionBytes) / share
+    return (
+      persistence.isBehind ||
+      (excess > minLagBytes && excess > Math.min(lagBytes, archive.store.spareBytes * lagShare))
+    )
   }
 }

@@ -2,7 +2,7 @@
 import type { Epoch } from '@jwp/protocol'
 import type { Chunk, TopicRecord } from '@jwp/server/core'
 import { pack, unpack } from 'msgpackr'
-import type { IndexTables, RowChange } from './index-tables.js'
+import type { IndexTables, Row, RowChange } from './index-tables.js'
 import * as rows from './rows.js'
 import type { Location, StoredChunk } from './rows.js'
 
@@ -113,8 +113,16 @@ export class ChunkIndex {
   /** The first extent at or after a location. */
   extentFrom(from: Location): Extent | undefined {
     const [first] = this.#tables.rows('extents', { start: rows.idKey(from.segment, from.offset) })
-    if (first === undefined) return undefined
-    const [key, content] = first
+    return first && this.#extentIn(first)
+  }
+
+  /** The segment's extents, from the last to the first. */
+  *extentsFromEnd(segment: number): Generator<Extent> {
+    const range = { start: rows.idKey(segment + 1), end: rows.idKey(segment), reverse: true }
+    for (const row of this.#tables.rows('extents', range)) yield this.#extentIn(row)
+  }
+
+  #extentIn([key, content]: Row): Extent {
     const segment = key.readUInt32BE(0)
     const offset = key.readUInt32BE(4)
     const end = content.readUInt32BE(0)
@@ -149,9 +157,10 @@ export class ChunkIndex {
     ]
   }
 
-  *extentRemovals(segment: number): Generator<RowChange> {
+  /** Deletes the segment's extents from this location on. */
+  *extentRemovals({ segment, offset }: Location): Generator<RowChange> {
     for (const [key] of this.#tables.rows('extents', {
-      start: rows.idKey(segment),
+      start: rows.idKey(segment, offset),
       end: rows.idKey(segment + 1),
     }))
       yield ['extents', key]

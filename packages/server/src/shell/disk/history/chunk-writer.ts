@@ -2,6 +2,7 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Chunk } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
+import { DamagedData } from '../record.js'
 import { segmentRow, type ChunkIndex, type SegmentSize } from './chunk-index.js'
 import { DeadBytes } from './dead-bytes.js'
 import type { RowChange } from './index-tables.js'
@@ -34,15 +35,15 @@ export class ChunkWriter {
   readonly sizes: Map<number, SegmentSize>
   readonly #index: ChunkIndex
   readonly #files: SegmentFiles
-  readonly #segmentBytes: number
+  readonly #segmentBytes: () => number
   readonly #dead: DeadBytes
   /** The segment that is appended to. It need not exist yet. */
   #active = 1
   #holds = 0
-  /** Empty segments whose files are held. */
-  readonly #held: number[] = []
+  /** By segment, the bytes that are cut from its file once no hold is left. */
+  readonly #held = new Map<number, number>()
 
-  constructor(index: ChunkIndex, files: SegmentFiles, segmentBytes: number) {
+  constructor(index: ChunkIndex, files: SegmentFiles, segmentBytes: () => number) {
     this.#index = index
     this.#files = files
     this.#segmentBytes = segmentBytes
@@ -51,29 +52,54 @@ export class ChunkWriter {
     for (const id of this.sizes.keys()) this.#active = id
   }
 
+  /** The bytes of removed chunks that still take disk space. */
+  get deadBytes(): number {
+    let bytes = 0
+    for (const { length, liveBytes } of this.sizes.values()) bytes += length - liveBytes
+    for (const length of this.#held.values()) bytes += length
+    return bytes
+  }
+
   /** Nothing more is appended to this segment. */
   seal(segment: number): void {
     if (segment === this.#active) this.#active++
   }
 
-  /** Neither deletes nor overwrites a segment until the result is called. */
+  /** Neither shortens nor overwrites a segment until the result is called. */
   hold(): () => void {
     this.#holds++
-    return () => {
-      if (--this.#holds === 0) for (const segment of this.#held.splice(0)) void this.#files.cut(segment, 0)
+    return () => this.#holds--
+  }
+
+  /** Gives back the space that a hold has kept. Not during a write. */
+  async freeHeld(): Promise<void> {
+    for (const segment of this.#held.keys()) {
+      if (this.#holds > 0) return
+      this.#held.delete(segment)
+      await this.#files.cut(segment, this.sizes.get(segment)?.length ?? 0)
     }
   }
 
-  /** An addition replaces a stored chunk of the same identity. Calls must not overlap. */
-  async write(remove: readonly Chunk[], add: readonly Addition[], rows: readonly RowChange[]): Promise<void> {
+  /**
+   * An addition replaces a stored chunk of the same identity. Calls must not overlap.
+   * @param newEnd truncates a sealed segment at the start of an extent. `add` must hold all live chunks beyond it.
+   */
+  async write(
+    remove: readonly Chunk[],
+    add: readonly Addition[],
+    rows: readonly RowChange[],
+    newEnd?: Location,
+  ): Promise<void> {
     const draft: Draft = { rows: [...rows], sizes: new Map(), removed: [] }
     const additions = new Map(add.map((addition) => [identityOf(addition[0]), addition]))
     await this.#remove(draft, [...remove, ...add.map(([chunk]) => chunk)])
     const end = additions.size === 0 ? undefined : await this.#end()
     if (end !== undefined) await this.#append(draft, end, [...additions.values()])
+    if (newEnd !== undefined) this.#truncate(draft, newEnd)
     for (const [id, size] of draft.sizes) {
       draft.rows.push(segmentRow(id, size.liveChunks === 0 ? undefined : size))
-      if (size.liveChunks === 0) for (const row of this.#index.extentRemovals(id)) draft.rows.push(row)
+      if (size.liveChunks === 0)
+        for (const row of this.#index.extentRemovals({ segment: id, offset: 0 })) draft.rows.push(row)
     }
     try {
       await this.#index.commit(draft.rows)
@@ -82,9 +108,13 @@ export class ChunkWriter {
       throw error
     }
     for (const stored of draft.removed) this.#dead.add(stored)
-    for (const [id, size] of draft.sizes)
-      if (size.liveChunks > 0) this.sizes.set(id, size)
-      else await this.#delete(id)
+    for (const [id, size] of draft.sizes) this.#resize(id, size)
+    await this.freeHeld()
+  }
+
+  /** Frees the blocks of a segment's removed chunks in place. Not during a write or a hold. */
+  async punchHoles(segment: number): Promise<void> {
+    await this.#files.punchHoles(segment, await this.#dead.allRangesIn(segment, this.sizes.get(segment)!))
   }
 
   /** Overwrites the removed chunks of one segment. Not during a write. @returns whether any were due */
@@ -116,7 +146,7 @@ export class ChunkWriter {
   /** Where to append: not to a segment that is full, or that has lost bytes. */
   async #end(): Promise<Location> {
     const { length } = this.sizes.get(this.#active) ?? emptySegment
-    if (length < this.#segmentBytes && (await this.#files.lengthOf(this.#active)) >= length)
+    if (length < this.#segmentBytes() && (await this.#files.lengthOf(this.#active)) >= length)
       return { segment: this.#active, offset: length }
     return { segment: ++this.#active, offset: 0 }
   }
@@ -158,11 +188,22 @@ export class ChunkWriter {
     })
   }
 
-  async #delete(segment: number): Promise<void> {
-    this.seal(segment)
-    this.sizes.delete(segment)
-    this.#dead.forget(segment)
-    if (this.#holds > 0) this.#held.push(segment)
-    else await this.#files.cut(segment, 0)
+  #truncate({ rows, sizes }: Draft, end: Location): void {
+    const size = sizes.get(end.segment) ?? this.sizes.get(end.segment)!
+    if (size.liveBytes > end.offset) throw new DamagedData(`it lacks chunks of segment ${end.segment}`)
+    // How many of the overwritten bytes remain is unknown.
+    sizes.set(end.segment, { ...size, length: end.offset, erasedBytes: 0 })
+    for (const row of this.#index.extentRemovals(end)) rows.push(row)
+  }
+
+  #resize(segment: number, size: SegmentSize): void {
+    const freed = (this.sizes.get(segment)?.length ?? 0) - (size.liveChunks === 0 ? 0 : size.length)
+    if (freed > 0) this.#held.set(segment, (this.#held.get(segment) ?? 0) + freed)
+    if (size.liveChunks > 0) this.sizes.set(segment, size)
+    else {
+      this.seal(segment)
+      this.sizes.delete(segment)
+      this.#dead.forget(segment)
+    }
   }
 }

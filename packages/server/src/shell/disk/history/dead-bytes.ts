@@ -45,7 +45,11 @@ export class DeadBytes {
   /** @throws DamagedData, since a chunk that the index has lost is not dead */
   async rangesIn(segment: number, size: SegmentSize): Promise<readonly ByteRange[]> {
     const known = this.#segments.get(segment)?.ranges
-    if (known !== undefined) return known
+    return known ?? this.allRangesIn(segment, size)
+  }
+
+  /** As `rangesIn`, including the ranges that are already overwritten. */
+  async allRangesIn(segment: number, size: SegmentSize): Promise<readonly ByteRange[]> {
     const ranges: ByteRange[] = []
     let [end, liveBytes] = [0, 0]
     let extent = this.index.extentFrom({ segment, offset: 0 })

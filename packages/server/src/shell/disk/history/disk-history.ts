@@ -1,8 +1,8 @@
 /** The history of a server with `--data`: contents in segment files, indexes in LMDB. */
-import { statfs } from 'node:fs/promises'
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
+import { measureDisk } from '../disk-space.js'
 import { describeTrouble } from '../disk-trouble.js'
 import { DamagedData } from '../record.js'
 import { ChunkIndex, factRow, topicRow } from './chunk-index.js'
@@ -17,7 +17,7 @@ import { Upkeep } from './upkeep.js'
 export interface DiskHistoryOptions {
   readonly folder: string
   readonly sync: boolean
-  /** A segment is closed by the write that takes it past this size. */
+  /** A segment is closed by the write that takes it past this size. By default, it depends on the disk space. */
   readonly segmentBytes?: number
   /** The time from `start` to the first scrub. */
   readonly scrubDelayMs?: number
@@ -27,6 +27,13 @@ export interface HistoryListener {
   readonly onDamaged: (chunks: readonly Chunk[]) => void
   readonly warn: (info: string) => void
 }
+
+/** A segment takes a small share of the available space, so that eviction empties most segments without compaction. */
+const segmentShare = 1 / 32
+const minSegmentBytes = 1_048_576
+const maxSegmentBytes = 33_554_432
+/** With this much free space, no write waits for compaction. */
+const ampleFreeBytes = 67_108_864
 
 const compactionPauseMs = 10
 const idlePauseMs = 1_000
@@ -42,6 +49,7 @@ export class DiskHistory implements HistoryStore {
   readonly #index: ChunkIndex
   readonly #files: SegmentFiles
   readonly #writer: ChunkWriter
+  readonly #upkeep: Upkeep
   /** Where to look for lost chunks, in segments that were missing or short at opening. */
   readonly #suspects: Location[] = []
   readonly #reportedSegments = new Set<number>()
@@ -59,7 +67,17 @@ export class DiskHistory implements HistoryStore {
     this.#tables = tables
     this.#index = new ChunkIndex(tables)
     this.#files = new SegmentFiles(options.folder, options.sync)
-    this.#writer = new ChunkWriter(this.#index, this.#files, options.segmentBytes ?? 33_554_432)
+    this.#writer = new ChunkWriter(this.#index, this.#files, () => options.segmentBytes ?? this.#segmentBytes)
+    this.#upkeep = new Upkeep({
+      index: this.#index,
+      files: this.#files,
+      writer: this.#writer,
+      measureFreeBytes: () => this.#measure().then(() => this.#freeBytes),
+      onDamaged: (segment, chunks) => {
+        this.#warnOfDamage(segment)
+        if (!this.#isClosed) this.#listener?.onDamaged(chunks)
+      },
+    })
     const written = this.#index.fact('written') as Moment | undefined
     this.downtimeMs = written === undefined ? 0 : downtimeBetween(written, currentMoment())
   }
@@ -84,17 +102,11 @@ export class DiskHistory implements HistoryStore {
   /** Starts compaction, erasure and scrubbing. */
   start(listener: HistoryListener): void {
     this.#listener = listener
-    const upkeep = new Upkeep({
-      index: this.#index,
-      files: this.#files,
-      writer: this.#writer,
-      onDamaged: (segment, chunks) => {
-        this.#warnOfDamage(segment)
-        if (!this.#isClosed) listener.onDamaged(chunks)
-      },
-    })
+    const upkeep = this.#upkeep
     this.#repeat('compact', 0, async () => {
       await this.#measure()
+      // A backup keeps the originals, so copies would only take more space.
+      if (this.#copies.size > 0) return idlePauseMs
       // `spareBytes` promises the dead bytes, so a filling disk must get them back from fuller segments too.
       const liveShare = this.#deadBytes > this.#freeBytes ? 0.95 : 0.5
       return (await upkeep.compact(liveShare)) ? compactionPauseMs : idlePauseMs
@@ -163,9 +175,15 @@ export class DiskHistory implements HistoryStore {
     const rows = topics.map(([topic, record]) => topicRow(topic, record))
     rows.push(factRow('state', state), factRow('written', currentMoment()))
     await this.#inTurn(async () => {
+      if (add.length > 0) await this.#reclaimFor(add.reduce((sum, [{ length }]) => sum + length, 0))
       await this.#writer.write(remove, add, rows)
       await this.#measure()
     })
+  }
+
+  /** Compacts segments if the disk is nearly full. */
+  reclaim(): Promise<void> {
+    return this.#inTurn(() => this.#reclaimFor(0))
   }
 
   /** Undefined if there are no chunks. */
@@ -179,6 +197,7 @@ export class DiskHistory implements HistoryStore {
         if (!this.#copies.delete(copy)) return
         tables.release()
         releaseFiles()
+        void this.#inTurn(() => this.#writer.freeHeld())
       },
     }
     this.#copies.add(copy)
@@ -224,15 +243,33 @@ export class DiskHistory implements HistoryStore {
     this.#timers.add(timer)
   }
 
-  async #measure(): Promise<void> {
-    const space = await statfs(this.#options.folder).catch(() => undefined)
-    // Some network file systems report no size at all.
-    if (space !== undefined && space.blocks > 0) {
-      this.#freeBytes = space.bavail * space.bsize
-      this.#diskBytes = space.blocks * space.bsize
+  /**
+   * The core counts dead bytes as free, but the log cannot write to them. So before a write of this size, they are
+   * reclaimed until two thirds of `spareBytes` remain free on the disk.
+   */
+  async #reclaimFor(bytes: number): Promise<void> {
+    while (this.#deadBytes > 0 && this.#freeBytes - bytes < Math.min(2 * this.#deadBytes, ampleFreeBytes)) {
+      if (this.#copies.size > 0) {
+        this.#listener?.warn(
+          'aborted a backup that kept a nearly full disk from freeing space: free up space, or back up another server',
+        )
+        for (const copy of this.#copies) copy.close()
+        await this.#writer.freeHeld()
+      } else if (!(await this.#upkeep.compact(1))) return
+      await this.#measure()
     }
-    this.#deadBytes = 0
-    for (const { length, liveBytes } of this.#writer.sizes.values()) this.#deadBytes += length - liveBytes
+  }
+
+  get #segmentBytes(): number {
+    let available = this.#freeBytes
+    for (const { length } of this.#writer.sizes.values()) available += length
+    return Math.min(maxSegmentBytes, Math.max(minSegmentBytes, available * segmentShare))
+  }
+
+  async #measure(): Promise<void> {
+    const space = await measureDisk(this.#options.folder)
+    if (space !== undefined) [this.#freeBytes, this.#diskBytes] = [space.freeBytes, space.bytes]
+    this.#deadBytes = this.#writer.deadBytes
   }
 
   #warnOfDamage(segment: number): void {

@@ -1,6 +1,8 @@
 /** Opens `DATA/history`. A corrupt index is repaired. Failing that, the history is set aside: other servers have copies. */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { lockForProcess } from '@jwp/transport'
+import { measureDisk } from '../disk-space.js'
 import { DamagedData, isDamage } from '../record.js'
 import { historyFolder, moveAside } from '../set-aside.js'
 import { ChunkIndex, factRow } from './chunk-index.js'
@@ -11,6 +13,8 @@ import { repairIndex } from './repair-index.js'
 import { segmentsIn } from './segment-files.js'
 
 const format = 1
+/** The free space that replaying both journal files may need. */
+const startBytes = 16_777_216
 
 export interface OpenHistoryOptions extends Omit<DiskHistoryOptions, 'folder'> {
   /** The data folder, which the caller has locked. */
@@ -44,6 +48,26 @@ export async function openHistory(
       flaw = error.message
     }
   return replaceHistory(options, flaw)
+}
+
+/**
+ * Frees the space of removed messages on a nearly full disk, before the log needs it to replay its journal. It takes
+ * the folder's lock itself, and repairs nothing.
+ */
+export async function reclaimHistory(options: OpenHistoryOptions): Promise<void> {
+  const folder = join(options.path, historyFolder)
+  const { freeBytes = Infinity } = (await measureDisk(folder)) ?? {}
+  if (freeBytes >= startBytes || segmentsIn(folder).length === 0) return
+  const unlock = lockForProcess(join(options.path, 'server'))
+  const check = checkHistory(options.path)
+  try {
+    if ((await check.beforeOpening) !== undefined) return
+    const { store, close } = await open(options, check)
+    await store.reclaim().finally(close)
+  } finally {
+    await check.stop()
+    unlock()
+  }
 }
 
 /** Repairs the closed history, or else sets it aside and opens an empty one. */

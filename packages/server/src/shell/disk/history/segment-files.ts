@@ -1,10 +1,15 @@
 /** The files that hold chunk contents. The index says how much of each is committed. */
 import { closeSync, constants, openSync, readdirSync, readSync } from 'node:fs'
 import { open, rm, stat, truncate } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { overwrite, type ByteRange } from '../overwrite.js'
 import { Prefetcher } from './prefetcher.js'
 import type { Location } from './rows.js'
+
+interface SparseFiles {
+  readonly trim: (descriptor: number, offset: number, length: number) => Promise<void>
+}
 
 const maxOpenFiles = 32
 const readAheadBytes = 131_072
@@ -105,6 +110,20 @@ export class SegmentFiles {
 
   async erase(segment: number, ranges: readonly ByteRange[]): Promise<void> {
     if ((await this.lengthOf(segment)) > 0) await overwrite(this.pathOf(segment), ranges, this.#sync)
+  }
+
+  /** Frees the blocks of these ranges, which needs no free space. Does nothing on a file system without sparse files. */
+  async punchHoles(segment: number, ranges: readonly ByteRange[]): Promise<void> {
+    if ((await this.lengthOf(segment)) === 0) return
+    const { trim } = createRequire(import.meta.resolve('@jwp/server'))('fs-native-extensions') as SparseFiles
+    const file = await open(this.pathOf(segment), 'r+')
+    try {
+      for (const [from, to] of ranges) if (from < to) await trim(file.fd, from, to - from)
+    } catch (error) {
+      if (!['ENOTSUP', 'ENOSYS', 'ENOSPC'].includes(codeOf(error))) throw error
+    } finally {
+      await file.close()
+    }
   }
 
   /** Cuts the file to a length; 0 deletes it. A failure only wastes space until the next start, which tries again. */

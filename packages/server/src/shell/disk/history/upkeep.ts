@@ -11,6 +11,7 @@ export interface UpkeepNeeds {
   readonly index: ChunkIndex
   readonly files: SegmentFiles
   readonly writer: ChunkWriter
+  readonly measureFreeBytes: () => Promise<number>
   readonly onDamaged: (segment: number, chunks: readonly Chunk[]) => void
 }
 
@@ -19,10 +20,13 @@ const start: Location = { segment: 0, offset: 0 }
 const stepBytes = 2_097_152
 const stepChunks = 512
 const stepExtents = 64
+/** A compaction step leaves this much free space to the index and the log. */
+const marginBytes = 524_288
 
 export class Upkeep {
   readonly #needs: UpkeepNeeds
-  #compacting: Location | undefined
+  /** The segment that is being compacted. */
+  #compacting: number | undefined
   #scrubbing = start
 
   constructor(needs: UpkeepNeeds) {
@@ -30,34 +34,37 @@ export class Upkeep {
   }
 
   /**
-   * Moves some live chunks out of a segment whose live share is below `liveShare`. The last move deletes the segment.
-   * @returns whether there was such a segment
+   * Moves the last live chunks out of a segment whose live share is below `liveShare`, and truncates it. Working from
+   * the end frees as much as each step copies, so compaction needs free space for one step only.
+   * @returns false if there is no such segment, or the step does not fit on the disk
    */
   async compact(liveShare: number): Promise<boolean> {
-    const { index, writer } = this.#needs
-    let from = this.#compacting
-    // After a failed step, the segment is chosen and walked again.
+    const { index, writer, measureFreeBytes } = this.#needs
+    let segment = this.#compacting
+    // After a failed step, the segment is chosen again.
     this.#compacting = undefined
-    if (from === undefined || !writer.sizes.has(from.segment)) from = this.#sparsest(liveShare)
-    if (from === undefined) return false
-    writer.seal(from.segment)
+    if (segment === undefined || !writer.sizes.has(segment)) segment = this.#sparsest(liveShare)
+    if (segment === undefined) return false
+    writer.seal(segment)
+    if ((await measureFreeBytes()) < 2 * stepBytes) await writer.punchHoles(segment)
+    let capacity = (await measureFreeBytes()) - marginBytes
     const moves: Addition[] = []
-    for (
-      let extents = 0, bytes = 0;
-      extents < stepExtents && bytes < stepBytes && moves.length < stepChunks;
+    let end: Location | undefined
+    let [extents, bytes] = [0, 0]
+    for (const extent of index.extentsFromEnd(segment)) {
       extents++
-    ) {
-      const extent: Extent | undefined = index.extentFrom(from)
-      if (extent?.segment !== from.segment) {
-        if (extents === 0) throw new DamagedData(`it lacks chunks of segment ${from.segment}`)
-        break
-      }
-      moves.push(...(await this.#load(extent)))
+      for (const { chunk } of extent.live) capacity -= chunk.length
+      if (capacity < 0) break
+      moves.unshift(...(await this.#load(extent)))
       bytes += bytesIn(extent)
-      from = after(extent)
+      end = extent
+      if (extents === stepExtents || bytes >= stepBytes || moves.length >= stepChunks) break
     }
-    if (moves.length > 0) await writer.write([], moves, [])
-    this.#compacting = from
+    if (extents === 0) throw new DamagedData(`it lacks chunks of segment ${segment}`)
+    if (end === undefined) return false
+    await writer.write([], moves, [], end)
+    const rest = writer.sizes.get(segment)
+    if (rest !== undefined && rest.liveBytes < rest.length) this.#compacting = segment
     return true
   }
 
@@ -78,11 +85,11 @@ export class Upkeep {
     return after(extent)
   }
 
-  #sparsest(liveShare: number): Location | undefined {
-    let sparsest: Location | undefined
+  #sparsest(liveShare: number): number | undefined {
+    let sparsest: number | undefined
     let least = liveShare
     for (const [segment, { length, liveBytes }] of this.#needs.writer.sizes)
-      if (liveBytes / length < least) [sparsest, least] = [{ segment, offset: 0 }, liveBytes / length]
+      if (liveBytes / length < least) [sparsest, least] = [segment, liveBytes / length]
     return sparsest
   }
 
