@@ -4,9 +4,9 @@
  */
 import { changedValue, headsShape, marksShape, type Contested } from './contested.js'
 import { whyNoGroupName } from './groups.js'
-import type { PublisherMark } from './ids.js'
+import type { LogIndex, PublisherMark } from './ids.js'
 import { maxMarksPerRule, maxOperatorWordsLength } from './limits.js'
-import { flag, MalformedMessage, maybe, oneOf, record, text, type Check } from './shape.js'
+import { count, flag, list, MalformedMessage, maybe, oneOf, pair, record, text, type Check } from './shape.js'
 import { isMemberTopic } from './rooms.js'
 import { whyNoFilter } from './topics.js'
 
@@ -48,7 +48,10 @@ export interface AccessBody extends AccessKey {
   readonly by?: string | undefined
 }
 
-export interface AccessRow extends AccessKey, Contested<Verdict> {}
+export interface AccessRow extends AccessKey, Contested<Verdict> {
+  /** A subscribe rule's earlier verdicts, oldest first, each with the index that ended it. Older servers ignore it. */
+  readonly earlier?: readonly (readonly [until: LogIndex, Verdict])[] | undefined
+}
 
 /** It comes with a login, and is about that session alone. */
 export interface SessionRule {
@@ -134,6 +137,7 @@ export const accessRowShape: Check<AccessRow> = withValidFilter(
     ...key,
     heads: headsShape(oneOf(verdicts), maxMarksPerRule),
     knows: marks,
+    earlier: maybe(list(pair(count, oneOf(verdicts)), 4_096)),
   }),
 )
 export const sessionRuleShape: Check<SessionRule> = withValidFilter(

@@ -84,8 +84,11 @@ export const rowBytes = {
     for (const [filter] of durable) bytes += filter.length + 2 * numberBytes
     return bytes
   },
-  access: ({ who, filter, heads, knows }: AccessRow): number =>
-    who.length + filter.length + (heads.length + knows.length + 1) * rowOverheadBytes,
+  access: ({ who, filter, heads, knows, earlier = [] }: AccessRow): number =>
+    who.length +
+    filter.length +
+    (heads.length + knows.length + 1) * rowOverheadBytes +
+    earlier.length * 2 * numberBytes,
   retained: ({ topic, line, publisher, epoch }: RetainedRow): number =>
     line.length + topic.length + publisher.length + epoch.length + rowOverheadBytes,
   account: ({ username, account, ban, secret }: AccountRow): number => {

@@ -52,7 +52,7 @@ test('each log index has the rules that applied at that index', (t) => {
   t.false(mayRead(permissions, 100))
 })
 
-test('the last 1,024 changes that have left the log still apply to its messages', (t) => {
+test('changes that have left the log still apply to its messages', (t) => {
   const permissions = changedTwice()
   const mayGet = (index: number): boolean =>
     permissions.forMessageAt(index).allows('aaron', 'subscribe', 'team/red')
@@ -61,7 +61,19 @@ test('the last 1,024 changes that have left the log still apply to its messages'
   t.deepEqual([9, 10, 19, 20].map(mayGet), [true, false, false, true])
   t.true(mayRead(permissions, 10))
   permissions.settle(1_045)
-  t.deepEqual([9, 10, 19, 20].map(mayGet), [false, false, false, true])
+  t.deepEqual([9, 10, 19, 20].map(mayGet), [true, false, false, true])
+})
+
+test('beyond 1,024 changes of one rule, its oldest periods count as denied', (t) => {
+  const permissions = new Permissions({ platform, isOpen: true })
+  for (let n = 1; n <= 1_030; n++)
+    permissions.apply(entryOf(n, change(n % 2 === 1 ? 'deny' : 'default', { knows: [[author, n - 1]] })), n)
+  permissions.settle(2_000)
+  const allowed = [...Array(12).keys()].filter((index) =>
+    permissions.forMessageAt(index).allows('aaron', 'subscribe', 'team/red'),
+  )
+  t.deepEqual(allowed, [8, 10])
+  t.is(permissions.rowsAt(2_000)[0]!.earlier?.length, 1_024)
 })
 
 test('a server that starts from a snapshot has the same rules', (t) => {

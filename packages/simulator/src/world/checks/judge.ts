@@ -217,7 +217,6 @@ export class Judge {
     this.#foreign,
     this.#levels,
     this.#history,
-    this.#readingRights,
     this.#wills,
     this.#quotas,
     this.#jobs,

@@ -2,10 +2,7 @@
  * Subscribers get nothing that is forbidden at the message's index. They get all else, unless it was forbidden before
  * their stream came to it.
  */
-import type { LogIndex } from '@jwp/protocol'
-import type { Inspection } from '@jwp/server/core'
-import { isRoom, type RoomClient, type RoomDelivery } from '../processes/room-client.js'
-import type { ServerProcess } from '../processes/server-process.js'
+import { isRoom, type RoomClient } from '../processes/room-client.js'
 import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
@@ -14,22 +11,6 @@ export class ReadingRightsChecker extends Checker {
   /** Messages that a reader had to get, and those that it must not get. */
   allowed = 0
   forbidden = 0
-  /** Where each server began, from its disk or a snapshot. It applies the rules of that index to all earlier messages. */
-  readonly #beginnings = new Map<ServerProcess | undefined, LogIndex[]>()
-  readonly #started = new WeakSet<ServerProcess>()
-
-  serverGetsSnapshot(server: ServerProcess, index: LogIndex): void {
-    this.#begins(server, index)
-  }
-
-  serverTurnEnded(server: ServerProcess, { base }: Inspection): void {
-    if (!this.#started.has(server)) this.#begins(server, base)
-    this.#started.add(server)
-  }
-
-  #begins(server: ServerProcess, index: LogIndex): void {
-    this.#beginnings.set(server, [...(this.#beginnings.get(server) ?? []), index])
-  }
 
   /** @param isOneHistory nothing was cut: then a message has one place, and who has passed it is done with it */
   judge(log: ShadowLog, readers: readonly RoomClient[], rules: RoomRules, isOneHistory: boolean): void {
@@ -40,27 +21,11 @@ export class ReadingRightsChecker extends Checker {
         this.accuse('subscribers get no unexpected errors', `${name}: ${complaint}`)
       if (reader.isScreenedOut && !this.run.precondition.isFoundedApart)
         this.accuse('subscribers get no unexpected errors', `${name} was screened out of the only cluster`)
-      for (const { key, epoch, index, server } of reader.got)
-        if (
-          forbiddenAt.has(index) &&
-          log.entries[index - 1]!.epoch === epoch &&
-          !this.#isForgotten(log, rules, { index, server })
-        )
+      for (const { key, epoch, index } of reader.got)
+        if (forbiddenAt.has(index) && log.entries[index - 1]!.epoch === epoch)
           this.accuse('ACLs are enforced on delivery', `${name} has got ${key} at ${index}`)
       if (isOneHistory && !reader.hasGap) this.#judgeAllowed(log, reader, rules)
     }
-  }
-
-  /** The server that delivered it does not know that the message at this index was forbidden. */
-  #isForgotten(
-    { entries }: ShadowLog,
-    rules: RoomRules,
-    { index, server }: Pick<RoomDelivery, 'index' | 'server'>,
-  ): boolean {
-    const topic = entries[index - 1]!.topic!
-    return (this.#beginnings.get(server) ?? []).some(
-      (base) => base >= index && !rules.isForbidden(topic, base),
-    )
   }
 
   #judgeAllowed(log: ShadowLog, reader: RoomClient, rules: RoomRules): void {
@@ -73,8 +38,6 @@ export class ReadingRightsChecker extends Checker {
       const isWithheld =
         !had.has(key) && rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed'
       const expected = rules.forbiddenAt.has(index) || isWithheld ? 0 : 1
-      const once = had.get(key) === 1 && expected === 0 ? got.find((each) => each.key === key) : undefined
-      if (once !== undefined && this.#isForgotten(log, rules, { index, server: once.server })) continue
       if (expected === 0) this.forbidden++
       else this.allowed++
       if ((had.get(key) ?? 0) !== expected)

@@ -8,7 +8,6 @@ import type { Surroundings } from '../surroundings.js'
 import type { Directory } from './directory.js'
 import { LateSubscriptions } from './late-subscriptions.js'
 import { LibraryShell } from './library-shell.js'
-import type { ServerProcess } from './server-process.js'
 
 export const roomCount = 3
 
@@ -26,7 +25,6 @@ export interface RoomDelivery {
   readonly key: string
   readonly epoch: string
   readonly index: LogIndex
-  readonly server: ServerProcess | undefined
 }
 
 export interface RoomClientOptions {
@@ -68,8 +66,6 @@ export class RoomClient {
   readonly complaints: string[] = []
   readonly #parts: Surroundings
   readonly #shell: LibraryShell
-  /** The process that accepted its connection. */
-  #server: ServerProcess | undefined
   #position: LogIndex = 0
   /** Rising: each position that it reached, and the end of the longest log at that moment. */
   readonly #progress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
@@ -88,7 +84,6 @@ export class RoomClient {
     const { random } = parts
     this.#shell = new LibraryShell(parts, options.name, {
       execute: (effect) => this.#execute(effect),
-      connected: () => (this.#server = parts.serverAt(this.#shell.dialled)),
       read: (text) => this.#read(JSON.parse(text) as ServerCommand),
     })
     this.#shell.open(options.servers, {
@@ -170,7 +165,7 @@ export class RoomClient {
         if (typeof activity['text'] === 'string') this.heard.add(activity['text'])
         this.late.deliver(effect)
         if (effect.subscription !== undefined) return
-        this.got.push({ key: `${publisher}:${n}`, epoch, index, server: this.#server })
+        this.got.push({ key: `${publisher}:${n}`, epoch, index })
         return this.#shell.handle({ type: 'handled', epoch, index })
       }
       case 'settled':

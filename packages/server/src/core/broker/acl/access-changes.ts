@@ -91,7 +91,8 @@ export class AccessChanges {
     if (this.#isForgetting || permissions.resetCount < keptResets + forgottenPerEntry) return
     if (levelGate.open('rule') !== undefined) return
     this.#isForgetting = true
-    const body: ForgetBody = { forget: permissions.resets.slice(0, forgottenPerEntry) }
+    const oldest = permissions.resets.slice(0, forgottenPerEntry)
+    const body: ForgetBody = { forget: oldest.map((row) => ({ ...row, earlier: undefined })) }
     ownEntries.publishJson('rule', body, () => {
       this.#isForgetting = false
       this.#forgetOldResets()

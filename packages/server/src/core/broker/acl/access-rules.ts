@@ -16,12 +16,15 @@ import {
   whyNoRuleFilter,
   type AccessKind,
   type AccessRow,
+  type LogIndex,
   type SessionRule,
+  type Verdict,
 } from '@jwp/protocol'
 import { roomOf } from '@jwp/protocol/internal'
 import { RuleIndex, type VersionedRule } from './rule-index.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
+import { firstWhere } from '../common/first-where.js'
 
 /** A name stands for that user without a client id or rules of its own. */
 type Who = Subject | string
@@ -38,7 +41,7 @@ export interface ReadBounds {
 }
 
 export class AccessRules {
-  /** The number of changes since its index was built. */
+  /** The number of changes since its index was built, or a log index in a timeline. */
   version = 0
   /** Later versions share these two. The map has the rules of the latest, by key. */
   #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
@@ -54,6 +57,27 @@ export class AccessRules {
     for (const row of rows) this.#add(row)
   }
 
+  /** Gives the subscribe rules at any index up to that of these rows. All results share one rule index. */
+  static timeline(rows: readonly AccessRow[], isOpen: boolean): (index: LogIndex) => AccessRules {
+    const all = new AccessRules([], isOpen)
+    for (const row of rows) {
+      all.version = 0
+      for (const [until, verdict] of row.earlier ?? []) {
+        all.#add(row, verdict, until)
+        all.version = until
+      }
+      all.#add(row)
+    }
+    const changes = [0, ...rows.flatMap(({ earlier = [] }) => earlier.map(([until]) => until))].sort(
+      (a, b) => a - b,
+    )
+    let last = all
+    return (index) => {
+      const version = changes[firstWhere(changes, (change) => change > index) - 1]!
+      return version === last.version ? last : (last = all.#at(version))
+    }
+  }
+
   /** Some rule allows subscribing to `$sys/events`. */
   get opensEvents(): boolean {
     return this.#counts.events > 0
@@ -61,11 +85,7 @@ export class AccessRules {
 
   /** The rules after this row has replaced that of its key. Call it once, on the latest version. */
   with(row: AccessRow): AccessRules {
-    const next = new AccessRules([], this.isOpen)
-    next.version = this.version + 1
-    next.#rules = this.#rules
-    next.#latest = this.#latest
-    next.#counts = { ...this.#counts }
+    const next = this.#at(this.version + 1)
     const before = this.#latest.get(accessKeyOf(row))
     if (before !== undefined) {
       before.until = next.version
@@ -76,11 +96,19 @@ export class AccessRules {
     return next
   }
 
-  #add(row: AccessRow): void {
+  #at(version: number): AccessRules {
+    const rules = new AccessRules([], this.isOpen)
+    rules.version = version
+    rules.#rules = this.#rules
+    rules.#latest = this.#latest
+    rules.#counts = { ...this.#counts }
+    return rules
+  }
+
+  #add(row: AccessRow, verdict: Verdict = verdictOf(row), until = Infinity): void {
     const { who, may, filter, hasPlaceholders = false } = row
-    const verdict = verdictOf(row)
     if (verdict === 'default') return
-    const rule = { ...ruleOf(filter, verdict, hasPlaceholders), from: this.version, until: Infinity }
+    const rule = { ...ruleOf(filter, verdict, hasPlaceholders), from: this.version, until }
     this.#rules[may].add(who, rule)
     this.#latest.set(accessKeyOf(row), rule)
     this.#count(may, rule, 1)

@@ -1,6 +1,6 @@
 /**
  * Projection of the ACLs. It keeps their history, since lagging subscribers are checked against the rules at the index
- * that they read. The part before the retained log is in memory only.
+ * that they read. The part before the retained log is in the rows (`earlier-verdicts.ts`).
  */
 import {
   accessBodyShape,
@@ -23,6 +23,7 @@ import type { Restart, TableChanges, Tables } from '../../replication/services.j
 import { firstWhere } from '../common/first-where.js'
 import { bodyOf } from '../common/keyed-table.js'
 import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../common/projection.js'
+import { withEarlierVerdicts } from './earlier-verdicts.js'
 
 export interface PermissionsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
@@ -38,8 +39,6 @@ interface Step {
   readonly forgotten?: readonly string[]
 }
 
-/** Changes that are remembered after they have left the log, for backlogs that are read from the history. */
-const maxSettledSteps = 1_024
 /** After this many changes the index is built anew, without the rules that have ended. */
 const maxVersions = 256
 
@@ -53,8 +52,10 @@ export const accessTable: StoredTable<readonly AccessRow[]> = {
 }
 
 export class Permissions implements TableProjection {
-  /** The oldest known rules. */
+  /** The rules at the start of the retained log. */
   readonly #base = new Map<string, AccessRow>()
+  /** The rules before that. Built on demand. */
+  #timeline: ((index: LogIndex) => AccessRules) | undefined
   /** Later changes, in log order. */
   #steps: Step[] = []
   /** The start of the retained log. */
@@ -93,7 +94,7 @@ export class Permissions implements TableProjection {
     return this.rowOf(forgottenKey)?.knows ?? []
   }
 
-  /** Whether reading may be denied at any index. */
+  /** Whether reading may be denied at any index of the retained log. */
   get mayForbidReading(): boolean {
     return this.#steps.length > 0 || this.now.restricts('subscribe')
   }
@@ -103,8 +104,10 @@ export class Permissions implements TableProjection {
     return this.forMessageAt(Math.max(index, this.#settled))
   }
 
-  /** The rules at this index, or the oldest known ones. */
+  /** The rules for reading the message at this index. */
   forMessageAt(index: LogIndex): AccessRules {
+    if (index < this.#settled)
+      return (this.#timeline ??= AccessRules.timeline([...this.#base.values()], this.needs.isOpen))(index)
     const { length } = this.#steps
     if (length === 0 || this.#steps[length - 1]!.index <= index) return this.now
     const before = firstWhere(this.#steps, (step) => step.index > index)
@@ -132,8 +135,10 @@ export class Permissions implements TableProjection {
     const { platform } = this.needs
     const change = bodyOf(entry, accessBodyShape, platform)
     const forget = entry.kind === 'rule' ? bodyOf(entry, forgetBodyShape, platform) : undefined
-    if (change !== undefined) this.#add({ index, row: this.#changedBy(change, [entry.publisher, entry.n]) })
-    else if (forget !== undefined) this.#add({ index, ...afterForgetting(this.#table, forget) })
+    if (change !== undefined) {
+      const row = this.#changedBy(change, [entry.publisher, entry.n])
+      this.#add({ index, row: withEarlierVerdicts(row, this.rowOf(change), index) })
+    } else if (forget !== undefined) this.#add({ index, ...afterForgetting(this.#table, forget) })
   }
 
   /** An "allow" that builds on a forgotten rule may not have known of its reset, so the reset wins. */
@@ -173,9 +178,10 @@ export class Permissions implements TableProjection {
 
   settle(settled: LogIndex): void {
     this.#settled = settled
-    if ((this.#steps[maxSettledSteps]?.index ?? Infinity) > settled) return
-    const excess = this.#steps.findLastIndex(({ index }) => index <= settled) + 1 - maxSettledSteps
-    for (const step of this.#steps.splice(0, excess)) applyStep(this.#base, step)
+    const count = firstWhere(this.#steps, ({ index }) => index > settled)
+    if (count === 0) return
+    for (const step of this.#steps.splice(0, count)) applyStep(this.#base, step)
+    this.#timeline = undefined
     this.#past.clear()
   }
 
@@ -193,11 +199,12 @@ export class Permissions implements TableProjection {
     return () => accessChanges.keep(before)
   }
 
-  restart({ base: { access } }: Restart): void {
+  restart({ base: { access, index } }: Restart): void {
     this.#base.clear()
     for (const row of access) this.#base.set(accessKeyOf(row), row)
     this.#steps = []
-    this.#settled = 0
+    this.#settled = index
+    this.#timeline = undefined
     this.#changed()
   }
 

@@ -13,7 +13,7 @@ import type { DeliveryParts } from './parts.js'
 
 export interface ReplayRequest extends Pick<
   ReadRequest,
-  'broadcasts' | 'filters' | 'policiesUpTo' | 'reportedUpTo' | 'since'
+  'backlogOf' | 'broadcasts' | 'filters' | 'policiesUpTo' | 'reportedUpTo' | 'since'
 > {
   /** Replay after this log index; undefined: no history. */
   readonly after?: LogIndex | undefined

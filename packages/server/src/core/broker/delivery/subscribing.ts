@@ -189,7 +189,14 @@ export class Subscribing implements SessionListener {
         ? undefined
         : beginningOf(this.needs, from, streams.position(client.id) ?? 0, { ...wanted, client: client.id })
     const { answer = {}, ...beginning }: Partial<ReplayBeginning> = begun ?? {}
-    return { answer: { replay: true, ...answer }, request: { ...wanted, ...beginning } }
+    // A device fetches the backlog of a subscription that it opens late by a replay from its cursor.
+    const durable =
+      from === undefined || 'last' in from || 'time' in from ? [] : this.needs.durableSubscriptions.of(client)
+    const backlogOf = durable.filter(([filter]) => filters.includes(filter))
+    return {
+      answer: { replay: true, ...answer },
+      request: { ...wanted, ...beginning, ...(backlogOf.length > 0 && { backlogOf }) },
+    }
   }
 
   /** The filters take effect at once; the client is answered when they are logged. */

@@ -3,7 +3,15 @@
  * request, and reports those that are missing. Its position is all that it needs to continue after a change of the log
  * or the archive.
  */
-import type { ClientId, HistoryGap, LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import {
+  filterMatches,
+  type ClientId,
+  type DurableFilter,
+  type HistoryGap,
+  type LogIndex,
+  type LogRun,
+  type Timestamp,
+} from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import { countBacklog } from '../durable/backlog.js'
 import { cut, lastOf, type Slice } from './chunks.js'
@@ -29,6 +37,8 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   readonly client?: ClientId
   /** The ACLs at each message's index must allow it too. */
   readonly isBacklog?: boolean
+  /** As `isBacklog`, for the messages of these durable subscriptions only. */
+  readonly backlogOf?: readonly DurableFilter[]
   /** Exclusive. */
   readonly start: ReadPosition
   /** The last position of a forward read. A backward read ends with the oldest message. */
@@ -415,9 +425,12 @@ export class Reader {
     if (topic !== undefined && isMemberTopic(topic)) return false
     if (client === undefined) return true
     const { readingRights } = this.needs
-    return this.#request.isBacklog === true
-      ? readingRights.mayReadBacklog(client, topic, index)
-      : readingRights.mayReadPast(client, topic, index)
+    const { isBacklog = false, backlogOf } = this.#request
+    if (isBacklog) return readingRights.mayReadBacklog(client, topic, index)
+    if (!readingRights.mayReadPast(client, topic, index)) return false
+    if (backlogOf === undefined || topic === undefined || readingRights.mayReadBacklog(client, topic, index))
+      return true
+    return !backlogOf.some(([filter, after]) => index > after && filterMatches(filter, topic))
   }
 
   #revisionUpTo(end: LogIndex): string {

@@ -1,0 +1,26 @@
+/**
+ * A backlog must pass the ACLs at each message's index, long after their changes have left the log. Each subscribe rule
+ * therefore carries its earlier verdicts in its row, which reaches the disk, snapshots and backups.
+ */
+import { verdictOf, verdicts, type AccessRow, type LogIndex } from '@jwp/protocol'
+
+/** Per rule. Beyond this, the two oldest periods merge under the stricter verdict, so that no denial is forgotten. */
+const maxEarlierVerdicts = 1_024
+
+/** Adds the history to a row that replaces `before` at this index. */
+export function withEarlierVerdicts(
+  row: AccessRow,
+  before: AccessRow | undefined,
+  index: LogIndex,
+): AccessRow {
+  if (row.may !== 'subscribe') return row
+  const ended = before === undefined ? 'default' : verdictOf(before)
+  const earlier = [...(before?.earlier ?? [])]
+  if (ended !== verdictOf(row)) earlier.push([index, ended])
+  if (earlier.length > maxEarlierVerdicts) {
+    const [, oldest] = earlier.shift()!
+    const [until, next] = earlier[0]!
+    earlier[0] = [until, verdicts.find((verdict) => verdict === oldest || verdict === next)!]
+  }
+  return earlier.length === 0 ? row : { ...row, earlier }
+}
