@@ -20,7 +20,7 @@ interface Part {
   /** Each holds consecutive messages of one topic. */
   readonly chunks: readonly Uint8Array[]
   /** By topic. */
-  readonly removed: Positions
+  readonly removed: readonly (readonly [topic: string, Loss])[]
   /** By policy. */
   readonly forgotten: Positions
   /** By backlog filter, where that is more exact than `forgotten`. Older servers ignore it. */
@@ -37,9 +37,10 @@ interface Part {
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
 
-type NamedLoss = Readonly<
-  Record<'low' | 'high', string> & Record<'index' | 'timestamp' | 'reliableIndex', number>
->
+/** The newest lost message, and the intervals that held all of them. Older servers ignore the intervals. */
+type Loss = Positions[number][1] & { readonly intervals?: Intervals | undefined }
+
+type NamedLoss = Loss & Readonly<Record<'low' | 'high', string> & Record<'reliableIndex', number>>
 
 type Intervals = readonly (readonly [from: LogIndex, to: LogIndex])[]
 
@@ -97,11 +98,12 @@ const filters = list(topic, 1_024)
 const intervals = list(pair(count, count), maxRows)
 const position = record({ index: count, timestamp: count })
 const positions = list(pair(topic, position), maxRows)
-const namedLoss = record({ low: topic, high: topic, index: count, timestamp: count, reliableIndex: count })
+const loss = { index: count, timestamp: count, intervals: maybe(intervals) }
+const namedLoss = record({ low: topic, high: topic, ...loss, reliableIndex: count })
 const part = record({
   range,
   chunks: list(bytes(maxFrameBytes), maxRows),
-  removed: positions,
+  removed: list(pair(topic, record(loss)), maxRows),
   forgotten: positions,
   tracked: maybe(positions),
   byName: maybe(record({ ranges: list(namedLoss, 1_024), unnamed: position })),

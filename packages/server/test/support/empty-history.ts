@@ -1,6 +1,7 @@
 import type { LogIndex } from '@jwp/protocol'
 import type { History } from '#dist/core/broker/history/history.js'
-import type { Interval, Losses } from '#dist/core/broker/history/losses.js'
+import type { Interval } from '#dist/core/broker/history/intervals.js'
+import type { Losses } from '#dist/core/broker/history/losses.js'
 import { Reader, type ReadRequest } from '#dist/core/broker/history/reader.js'
 import { Selection } from '#dist/core/broker/history/scan.js'
 import { partial } from './partial.js'

@@ -2,7 +2,7 @@
 import type { LogIndex, DurableFilter } from '@jwp/protocol'
 import type { HistoryParts } from '../history/parts.js'
 import { stepBytes, type Reader, type ReadRequest } from '../history/reader.js'
-import type { Backlog, DeliveryStart } from '../durable/backlog.js'
+import { countBacklog, type Backlog, type DeliveryStart } from '../durable/backlog.js'
 import type { ClientState } from '../common/client-state.js'
 import type { LoginRequest } from '../common/login-request.js'
 
@@ -55,8 +55,13 @@ export function clipToKept(
   }
   const archived = openBacklog(needs, subscriber, after)
   archived.peek({ bytes: searchBytes })
-  if (!features.confirmsDelivery) archived.skipTo(archived.lostUpTo)
+  const first = archived.position
+  if (!features.confirmsDelivery) archived.skipTo(archived.missedUpTo)
   const start = archived.position
-  const lost = { missed: archived.takeGap(), after }
+  // It also misses the stored messages between those losses.
+  const passed = countBacklog({ ...backlog, after: first }, start, (from, to) =>
+    needs.log.activitiesBetween(from, to),
+  )
+  const lost = { missed: archived.takeGap() + Math.max(0, passed - archived.lostIn(first, start)), after }
   return { ...backlog, after: start, skippedRanges: away.filter(([, end]) => end > start), lost }
 }

@@ -11,7 +11,7 @@ import type { Losses } from './losses.js'
 import { MemoryHistoryStore } from './memory-store.js'
 import { PendingFilters } from './pending-filters.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
-import { amountOf, Removals } from './removals.js'
+import { amountOf, intervalOf, Removals } from './removals.js'
 import { Rules, type Span } from './rules.js'
 
 /** A reader of many topics sorts one batch at a time. */
@@ -257,7 +257,9 @@ export class Archiver implements LogProjection {
     whyNot: (topic: string, isReliable: boolean) => LossCause | undefined,
   ): LooseChunk | undefined {
     const last = slices.at(-1)!
-    const span: Span = { first: slices[0]!.index, index: lastOf(last), timestamp: last.run.lastTimestamp }
+    const [first, index] = [slices[0]!.index, lastOf(last)]
+    const parts = rules.containsWindow([first, index]) ? slices.map(intervalOf) : undefined
+    const span: Span = { first, index, timestamp: last.run.lastTimestamp, parts }
     const all = amountOf(slices)
     const keeps = rules.keeps(topic, span, newer)
     // Counting reads every message, and of those that go, only a waiting session needs the number.

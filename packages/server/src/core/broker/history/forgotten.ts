@@ -6,9 +6,10 @@
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../retention/policies.js'
 import { TopicTree } from '../common/topic-tree.js'
-import { clipped, LostTopics, type LostRange } from './lost-topics.js'
+import { clipped, intervalsOf, LostTopics, type Loss, type LostRange } from './lost-topics.js'
 import type { PendingFilters } from './pending-filters.js'
 import type { Selection } from './scan.js'
+import { between, type Interval } from './intervals.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -84,6 +85,19 @@ export class Forgotten {
     return earlier(named, this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter))
   }
 
+  /** Where the messages up to `of` were, in no particular order. */
+  intervalsOf(filter: string | undefined, reader: Pick<Selection, 'mayRead' | 'reliableOnly'>): Interval[] {
+    const named = this.#named
+      .matching(filter ?? broadcasts)
+      .filter((range) => reader.mayRead(range))
+      .flatMap(intervalsOf)
+    return between(
+      [[0, this.#unnamed.index], ...named],
+      0,
+      this.of(filter, reader.reliableOnly, reader).index,
+    )
+  }
+
   /** From here on, losses of other topics do not count for these filters, nor for broadcasts. */
   track(filters: Iterable<string>): void {
     for (const filter of [broadcasts, ...filters])
@@ -102,12 +116,13 @@ export class Forgotten {
   }
 
   /** The topic's messages up to this position are gone. */
-  add(topic: string, position: Position, reliableIndex = position.index): void {
+  add(topic: string, position: Loss, reliableIndex = position.index): void {
     this.#named.add({
       low: topic,
       high: topic,
       index: position.index,
       timestamp: position.timestamp,
+      intervals: intervalsOf(position),
       reliableIndex,
     })
     this.#advance(this.policies.of(topic || undefined)?.filter, position)

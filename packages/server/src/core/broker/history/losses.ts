@@ -8,10 +8,11 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import type { Archive } from './archive.js'
-import { rangesOf, union, within, without, type Range } from './ranges.js'
+import { rangesOf, within, without, type Range } from './ranges.js'
 import type { PolicyTable, Rules } from './rules.js'
 import type { Selection } from './scan.js'
 import type { CommonParts } from '../common/parts.js'
+import { between, coarsened, type Interval } from './intervals.js'
 
 export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
   readonly archive: Pick<
@@ -23,7 +24,8 @@ export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
   readonly expected: (holes: readonly Range[]) => readonly Range[]
 }
 
-export type Interval = readonly [from: LogIndex, to: LogIndex]
+/** Bounds a reader's work per message. */
+const maxIntervals = 256
 
 /** Where a reader's messages may be gone, and those of its durable filters. */
 export interface Lost {
@@ -79,21 +81,16 @@ export class Losses {
     const { log, archive, expected } = this.needs
     if (index >= log.base) return []
     const { reliableOnly } = selection
-    let lostUpTo = Math.max(
-      index,
-      ...filtersOf(selection).map((filter) => archive.forgotten.of(filter, reliableOnly, selection).index),
-    )
+    const lost = filtersOf(selection).flatMap((filter) => archive.forgotten.intervalsOf(filter, selection))
     for (const row of archive.topics.withRemovals) {
       const removed = reliableOnly ? row.removedReliableIndex : row.removedIndex
-      if (removed > lostUpTo && row.removedTimestamp > selection.floorOf(row.topic)) lostUpTo = removed
+      if (removed > index && row.removedTimestamp > selection.floorOf(row.topic))
+        lost.push(...between(row.removedIn, index, removed))
     }
-    lostUpTo = Math.min(lostUpTo, log.base)
     const { holes } = this
     const open = without(holes, includesExpected ? [] : expected(holes))
-    const lost = union(archive.damage.narrowed(open, selection)).map(
-      ({ from, to }) => [Math.max(from, lostUpTo), to] as const,
-    )
-    return [[index, lostUpTo] as const, ...lost].filter(([from, to]) => from < to)
+    for (const { from, to } of archive.damage.narrowed(open, selection)) lost.push([from, to])
+    return coarsened(between(lost, index, log.base), maxIntervals)
   }
 
   /** By topic or filter: the index of the newest message that is gone here, although a subscriber waits for it. */

@@ -5,18 +5,28 @@
 import { filterCovers, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../acl/access-rules.js'
 import { firstWhere } from '../common/first-where.js'
+import { between, coarsened, type Interval } from './intervals.js'
 
-export interface LostRange {
-  readonly low: string
-  readonly high: string
+export interface Loss {
   /** Of the newest lost message. */
   readonly index: LogIndex
   readonly timestamp: Timestamp
+  /** Where the lost messages were. Absent, as from older releases: anywhere up to `index`. */
+  readonly intervals?: readonly Interval[] | undefined
+}
+
+export const intervalsOf = ({ index, intervals = [[0, index]] }: Loss): Interval[] =>
+  between(intervals, 0, index)
+
+export interface LostRange extends Loss {
+  readonly low: string
+  readonly high: string
   /** Of the newest that an MQTT session would get. */
   readonly reliableIndex: LogIndex
 }
 
 const maxRanges = 128
+const maxIntervals = 4
 const maxNameLength = 64
 
 export class LostTopics {
@@ -39,18 +49,20 @@ export class LostTopics {
     const merged = this.ranges
       .filter(({ low, high }) => low < high)
       .sort(byName)
-      .map((range) => ({ ...range, index: 0, timestamp: 0, reliableIndex: 0 }))
+      .map((range) => ({ ...range, index: 0, timestamp: 0, reliableIndex: 0, after: Infinity }))
     for (const loss of losses) {
       const name = shortened(loss.low)
       const range = merged[firstWhere(merged, ({ low }) => low > name) - 1]
       if (range === undefined || range.high < name) this.add(loss)
       else {
+        range.after = Math.min(range.after, loss.intervals?.[0]?.[0] ?? 0)
         range.index = Math.max(range.index, loss.index)
         range.timestamp = Math.max(range.timestamp, loss.timestamp)
         range.reliableIndex = Math.max(range.reliableIndex, loss.reliableIndex)
       }
     }
-    for (const range of merged) if (range.timestamp > 0) this.add(range)
+    for (const { after, ...range } of merged)
+      if (range.timestamp > 0) this.add({ ...range, intervals: [[after, range.index]] })
   }
 
   /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
@@ -119,6 +131,7 @@ const joined = (a: LostRange, b: LostRange): LostRange => ({
   index: Math.max(a.index, b.index),
   timestamp: Math.max(a.timestamp, b.timestamp),
   reliableIndex: Math.max(a.reliableIndex, b.reliableIndex),
+  intervals: coarsened([...intervalsOf(a), ...intervalsOf(b)], maxIntervals),
 })
 
 export const clipped = (range: LostRange, index: LogIndex, timestamp: Timestamp): LostRange => ({

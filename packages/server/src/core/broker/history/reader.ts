@@ -19,9 +19,10 @@ import { lostInBoth } from './copying/excerpts.js'
 import type { RemoteRead, RemoteReads } from './copying/remote-reads.js'
 import type { History, PolicyFloors, Wanted } from './history.js'
 import { firstStretchOf } from './message-expiry.js'
-import type { Interval, Losses, Lost } from './losses.js'
+import type { Losses, Lost } from './losses.js'
 import type { TableParts } from '../persistent/parts.js'
 import { clip, timestampOf, unbounded, type Found, type Query, type Selection } from './scan.js'
+import type { Interval } from './intervals.js'
 
 export interface ReaderNeeds extends Pick<TableParts, 'log' | 'platform' | 'readingRights' | 'wallClock'> {
   readonly history: History
@@ -330,6 +331,14 @@ export class Reader {
   get lostUpTo(): LogIndex {
     const { lost } = this.#current
     return lost.length === 0 ? 0 : lost[lost.length - 1]![1]
+  }
+
+  /** As `lostUpTo`, for the losses that count for this reader. */
+  get missedUpTo(): LogIndex {
+    return (
+      this.#current.lost.findLast(([from, to]) => this.lostIn(Math.max(from, this.position), to) > 0)?.[1] ??
+      0
+    )
   }
 
   /** Whether this server's history reaches that timestamp, although its log does not. */

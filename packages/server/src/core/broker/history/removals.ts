@@ -4,8 +4,9 @@ import type { LossCause } from '../common/loss-ledger.js'
 import { DamagedChunk } from './archive.js'
 import type { ArchiveParts } from './archive-parts.js'
 import { lastOf, type Slice } from './chunks.js'
-import { later, type Position } from './forgotten.js'
-import type { LostRange } from './lost-topics.js'
+import { later } from './forgotten.js'
+import type { Interval } from './intervals.js'
+import { intervalsOf, type Loss, type LostRange } from './lost-topics.js'
 import type { Rules, Span } from './rules.js'
 import type { Chunk } from './store.js'
 import type { TopicRow } from './topic-rows.js'
@@ -32,6 +33,8 @@ export const amountOf = (slices: readonly Slice[]): Amount => ({
   count: countOf(slices.map(({ run }) => run)),
   index: slices.length === 0 ? 0 : lastOf(slices.at(-1)!),
 })
+
+export const intervalOf = (slice: Slice): Interval => [slice.index - 1, lastOf(slice)]
 
 export class Removals {
   #chunksLeft = 0
@@ -89,8 +92,11 @@ export class Removals {
       }
       this.spend()
       const reliable = this.#reliableIn(chunk, row, span, rules)
+      const parts = rules.containsWindow([span.first, span.index])
+        ? this.read(chunk)?.map(intervalOf)
+        : undefined
       archive.delete(chunk)
-      this.removed(row.topic, span, chunk.count, reliable, rules, cause)
+      this.removed(row.topic, { ...span, parts }, chunk.count, reliable, rules, cause)
     }
   }
 
@@ -119,7 +125,14 @@ export class Removals {
         rest.push(slice)
       else {
         const reliableIndex = rules.lastReliableOf([slice])
-        losses.push({ low: topic, high: topic, index: lastOf(slice), timestamp, reliableIndex })
+        losses.push({
+          low: topic,
+          high: topic,
+          index: lastOf(slice),
+          timestamp,
+          reliableIndex,
+          intervals: [intervalOf(slice)],
+        })
       }
     }
     const last = losses.at(-1)
@@ -160,16 +173,17 @@ export class Removals {
     if (pending > 0) lossLedger.record({ kind: 'pending', cause: cause ?? limit, count: pending, name })
     else if (cause !== undefined && rules.isWantedByPolicy(topic, span))
       lossLedger.record({ kind: 'history', cause, count, name })
-    this.#mark(topic, { index: span.index, timestamp: span.timestamp }, reliable.index, rules)
+    const { first, index, timestamp, parts = [[first - 1, index]] } = span
+    this.#mark(topic, { index, timestamp, intervals: parts }, reliable.index, rules)
   }
 
   /** Gives up the topic's mark once no reader needs it to be exact. */
   review(row: TopicRow, rules: Rules): void {
-    const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex } = row
+    const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex, removedIn } = row
     if (timestamp === 0 || rules.isMissed(topic, { index, timestamp })) return
     this.needs.archive.topics.clearRemoved(row)
     if (!rules.isPurged(topic, { index, timestamp }))
-      this.#mark(topic, { index, timestamp }, removedReliableIndex, rules)
+      this.#mark(topic, { index, timestamp, intervals: removedIn }, removedReliableIndex, rules)
   }
 
   /** An upper bound. The chunk is read only if a session depends on the answer. */
@@ -180,18 +194,20 @@ export class Removals {
     return slices === undefined ? { count: chunk.count, index } : amountOf(rules.reliableOf(slices))
   }
 
-  #mark(topic: string, message: Position, reliableIndex: LogIndex, rules: Rules): void {
+  #mark(topic: string, message: Loss, reliableIndex: LogIndex, rules: Rules): void {
     const { archive } = this.needs
     const { topics, forgotten } = archive
     if (!rules.isMissed(topic, message)) return forgotten.add(topic, message, reliableIndex)
     const row = topics.all.get(topic)
     const isMarked = row !== undefined && row.removedTimestamp > 0
     if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
-      return topics.markRemoved(topic, message, reliableIndex)
+      return topics.markRemoved(topic, message, reliableIndex, rules.containsWindow)
     this.#trackDurable(rules)
-    if (row !== undefined && row.count > 0) return topics.markRemoved(topic, message, reliableIndex)
+    if (row !== undefined && row.count > 0)
+      return topics.markRemoved(topic, message, reliableIndex, rules.containsWindow)
     const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
-    forgotten.add(topic, last, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
+    const intervals = [...intervalsOf(message), ...(row?.removedIn ?? [])]
+    forgotten.add(topic, { ...last, intervals }, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
     if (isMarked) topics.clearRemoved(row)
     if (!rules.isExpired(topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
   }

@@ -12,12 +12,13 @@ import type { Position } from './forgotten.js'
 import type { MessageAges } from './message-ages.js'
 import type { PendingFilters, Subscriber } from './pending-filters.js'
 import type { TableParts } from '../persistent/parts.js'
+import { united, type Interval } from './intervals.js'
 
 export type PolicyTable = Pick<Policies, 'all' | 'covering' | 'isSettled' | 'of' | 'purgedUpTo' | 'version'>
 
 export interface RulesNeeds extends Pick<
   TableParts,
-  'options' | 'persistent' | 'platform' | 'policies' | 'presence'
+  'log' | 'options' | 'persistent' | 'platform' | 'policies' | 'presence'
 > {
   readonly groups: { pending(upTo: LogIndex): Iterable<PendingFilter> }
 }
@@ -39,6 +40,8 @@ export const maxExactBytes = 2_097_152
 /** Some messages of one topic, from the index `first` up to this position. */
 export interface Span extends Position {
   readonly first: LogIndex
+  /** Where in that range they are. Absent: anywhere. */
+  readonly parts?: readonly Interval[] | undefined
 }
 
 /** `some`: only MQTT sessions or leases wait for them, so only `wantedOf` are kept, and count for the quota. */
@@ -52,8 +55,6 @@ interface Waiting extends Cursors {
   readonly jobs: readonly LogIndex[]
 }
 
-type Interval = readonly [from: LogIndex, to: LogIndex]
-
 /** Valid for one turn, until the next one is built. */
 export class Rules {
   readonly shareBytes: number
@@ -65,6 +66,9 @@ export class Rules {
   /** What users' backlogs may ask for, whatever the topic: their filters are known only at login. */
   readonly #owed: readonly Interval[]
   readonly #owedToAbsent: readonly Interval[]
+  /** Each user's ranges, and on demand those of them that have ended and contain messages, in order. */
+  readonly #ranges: readonly Interval[]
+  #windows: readonly Interval[] | undefined
   /** By age. */
   readonly #expired = new Map<number, Timestamp>()
 
@@ -104,6 +108,7 @@ export class Rules {
         durableCursors(row).map(([filter, after]) => [filter, after, 'all'])
       subscribers.push({ id: `device ${recipient}`, version: [stored, row.cursor], filters })
     }
+    this.#ranges = absent.concat(present)
     this.#owedToAbsent = united(absent)
     this.#owed = united([...this.#owedToAbsent, ...present])
     durable.update(subscribers)
@@ -155,6 +160,19 @@ export class Rules {
   /** Whether the backlog of an offline user has the first or the last of these messages. */
   isOwedToAbsent({ first, index }: Span): boolean {
     return overlaps(this.#owedToAbsent, first, first) || overlaps(this.#owedToAbsent, index, index)
+  }
+
+  /** Whether this interval contains a whole online period of some backlog, which losses around it must not cover. */
+  readonly containsWindow = ([after, upTo]: Interval): boolean => {
+    const windows = (this.#windows ??= this.#ranges
+      .filter(
+        ([from, to]) =>
+          to <= Math.min(this.upTo, this.needs.log.last) && this.needs.log.activitiesBetween(from, to) > 0,
+      )
+      .sort((a, b) => a[0] - b[0]))
+    for (let k = firstWhere(windows, ([from]) => from >= after); (windows[k]?.[0] ?? Infinity) < upTo; k++)
+      if (windows[k]![1] <= upTo) return true
+    return false
   }
 
   get hasAbsentUsers(): boolean {
@@ -267,17 +285,6 @@ export class Rules {
     if (qos === 0 || ttl === 0) return false
     return ttl === undefined || run.firstTimestamp + k > this.expiredUpTo(lifetimeMsOf(ttl))
   }
-}
-
-/** Disjoint and in order. */
-function united(intervals: Interval[]): Interval[] {
-  const all: Interval[] = []
-  for (const [from, to] of intervals.sort((a, b) => a[0] - b[0])) {
-    const last = all.at(-1)
-    if (last === undefined || last[1] < from) all.push([from, to])
-    else all[all.length - 1] = [last[0], Math.max(last[1], to)]
-  }
-  return all
 }
 
 const overlaps = (intervals: readonly Interval[], first: LogIndex, last: LogIndex): boolean =>

@@ -3,7 +3,8 @@ import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { TopicTree } from '../common/topic-tree.js'
 import { sizeOf, type Reliability } from './chunks.js'
-import type { Position } from './forgotten.js'
+import { between, coarsened, inPairs, type Interval } from './intervals.js'
+import { intervalsOf, type Loss } from './lost-topics.js'
 import { LevelSketch, sketchKeysOf } from './level-sketch.js'
 import type { Selection } from './scan.js'
 import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
@@ -22,6 +23,8 @@ export interface TopicRow {
   removedTimestamp: Timestamp
   /** The same among the messages that an MQTT session would get. */
   removedReliableIndex: LogIndex
+  /** All removed messages up to `removedIndex` lie in these intervals. */
+  removedIn: readonly Interval[]
   /** The ends of the newest chunks that may hold such messages, and others. */
   reliableUpTo: Timestamp
   unreliableUpTo: Timestamp
@@ -33,7 +36,10 @@ export interface TopicRow {
   nextCutMs: number
 }
 
-/** The layout of a `TopicRecord`. */
+const maxRemovedIntervals = 16
+const nowhere: readonly Interval[] = []
+
+/** The layout of a `TopicRecord`. The number of `removedIn` intervals and their bounds follow. */
 const fields = [
   ...(['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp'] as const),
   ...(['removedIndex', 'removedTimestamp'] as const),
@@ -75,6 +81,10 @@ export class TopicRows {
         row.removedReliableIndex = row.removedIndex
         row.reliableUpTo = row.unreliableUpTo = row.newestTimestamp
       }
+      // Older releases recorded no lower bound.
+      if (row.removedIndex > 0)
+        row.removedIn =
+          record.length > fields.length ? inPairs(record.slice(fields.length + 1)) : [[0, row.removedIndex]]
       if (row.removedTimestamp > 0) this.withRemovals.add(row)
       this.bytes += row.bytes
       this.count += row.count
@@ -132,8 +142,16 @@ export class TopicRows {
     this.#count(this.#edit(chunk.topic), chunk, -1)
   }
 
-  markRemoved(topic: string, { index, timestamp }: Position, reliableIndex = index): void {
+  /** @param matters as for `coarsened` */
+  markRemoved(
+    topic: string,
+    loss: Loss,
+    reliableIndex = loss.index,
+    matters?: (gap: Interval) => boolean,
+  ): void {
+    const { index, timestamp } = loss
     const row = this.#edit(topic)
+    row.removedIn = coarsened([...row.removedIn, ...intervalsOf(loss)], maxRemovedIntervals, matters)
     row.removedReliableIndex = Math.max(row.removedReliableIndex, reliableIndex)
     row.removedIndex = Math.max(row.removedIndex, index)
     row.removedTimestamp = Math.max(row.removedTimestamp, timestamp)
@@ -143,6 +161,7 @@ export class TopicRows {
   clearRemoved(row: TopicRow): void {
     this.#changed.add(row)
     row.removedIndex = row.removedTimestamp = row.removedReliableIndex = 0
+    row.removedIn = nowhere
     this.withRemovals.delete(row)
   }
 
@@ -158,13 +177,17 @@ export class TopicRows {
     for (const row of this.withRemovals) {
       if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end
       row.removedReliableIndex = Math.min(row.removedReliableIndex, end)
+      row.removedIn = between(row.removedIn, 0, end)
     }
   }
 
   takeChanges(): HistoryWrite['topics'] {
     const changes = [...this.#changed].map((row) => {
       if (row.count > 0 || row.removedTimestamp > 0)
-        return [row.topic, fields.map((field) => row[field])] as const
+        return [
+          row.topic,
+          [...fields.map((field) => row[field]), row.removedIn.length, ...row.removedIn.flat()],
+        ] as const
       this.all.delete(row.topic)
       if (row.topic !== '') this.#tree.delete(row.topic)
       return [row.topic, undefined] as const
@@ -207,6 +230,7 @@ export class TopicRows {
       removedIndex: 0,
       removedTimestamp: 0,
       removedReliableIndex: 0,
+      removedIn: nowhere,
       reliableUpTo: 0,
       unreliableUpTo: 0,
       thinned: { upTo: 0, count: 0, bytes: 0 },

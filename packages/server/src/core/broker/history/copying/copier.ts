@@ -229,7 +229,7 @@ export class Copier implements TreeListener {
     const onDisk = within(wanted, disk)
     const range = [...onDisk, ...without(wanted, disk)].reduce((a, b) => (b.to > a.to ? b : a))
     const request = (this.#request = { untilMs: time.nowMs + timeoutMs })
-    this.#sources.fetch({ range, disk: onDisk.includes(range), omit: this.#evictedIn(range) }, (part) => {
+    this.#sources.fetch({ range, disk: onDisk.includes(range), omit: this.#omitFrom(range) }, (part) => {
       if (this.#request !== request) return
       this.#request = undefined
       const bytes = part?.chunks.reduce((sum, { length }) => sum + length, 0) ?? 0
@@ -244,16 +244,20 @@ export class Copier implements TreeListener {
     })
   }
 
-  /** Near its capacity, a server skips the topics of which it has already evicted newer messages. */
-  #evictedIn({ epoch, to, toTimestamp }: Range): string[] {
+  /** Near its capacity, a server skips the topics of which it has already evicted newer messages, and marks them as lost. */
+  #omitFrom({ epoch, from, to, toTimestamp }: Range): string[] {
     const { archive, archiver, log } = this.needs
     if (archive.topics.bytes < 0.9 * archiver.capacity) return []
     const index = log.epochAt(to) === epoch ? to : 0
-    return [...archive.topics.withRemovals]
+    const rows = [...archive.topics.withRemovals]
       .filter((row) => row.removedTimestamp >= toTimestamp && row.removedReliableIndex >= index)
       .sort((a, b) => b.bytes - a.bytes)
       .slice(0, maxOmitted)
-      .map(({ topic }) => topic)
+
+    for (const { topic, removedIn } of rows)
+      if (index > 0 && !removedIn.some(([after, upTo]) => after <= from && to <= upTo))
+        archive.topics.markRemoved(topic, { index, timestamp: toTimestamp, intervals: [[from, to]] })
+    return rows.map(({ topic }) => topic)
   }
 
   /** Until the tree changes. */

@@ -3,8 +3,9 @@ import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protoc
 import type { ArchiveParts } from '../archive-parts.js'
 import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../chunks.js'
 import type { History } from '../history.js'
-import type { Interval, Losses, Lost } from '../losses.js'
+import type { Losses, Lost } from '../losses.js'
 import { unbounded } from '../scan.js'
+import type { Interval } from '../intervals.js'
 
 export type ExcerptRequest = Omit<ServerMessageOf<'HISTORY_READ'>, 'nonce' | 'type'>
 type EncodedExcerpt = Omit<ServerMessageOf<'HISTORY_EXCERPT'>, 'nonce' | 'type'>

@@ -3,11 +3,12 @@ import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protoc
 import { batchesOf } from '../archive-scan.js'
 import { DamagedChunk, type Archive } from '../archive.js'
 import { chunkOf, cut, decodeSlices, lastOf, slicesAfter, type LooseChunk, type Slice } from '../chunks.js'
-import { later, origin, type Position } from '../forgotten.js'
+import { later, origin } from '../forgotten.js'
 import { within, type Range } from '../ranges.js'
 import type { Skip, SkipOrigin } from '../skips.js'
 import type { Chunk } from '../store.js'
 import type { ArchiveParts } from '../archive-parts.js'
+import type { Loss } from '../lost-topics.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 
@@ -72,19 +73,25 @@ function partOf(archive: Archive, chunk: Chunk, { from, to }: Range): LooseChunk
 
 /** Read together with the messages, since the source keeps evicting during a copy. */
 function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
-  const removed: [string, Position][] = []
+  const removed: [string, Loss][] = []
   const forgotten = archive.forgotten.copy()
   let others = origin
   const removedReliable: [string, LogIndex][] = []
   for (const row of archive.topics.withRemovals) {
-    const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex } = row
+    const {
+      topic,
+      removedIndex: index,
+      removedTimestamp: timestamp,
+      removedReliableIndex,
+      removedIn: intervals,
+    } = row
     if (timestamp <= range.fromTimestamp) continue
     if (removed.length < maxMarks) {
-      removed.push([topic, { index, timestamp }])
+      removed.push([topic, { index, timestamp, intervals }])
       if (removedReliableIndex < index) removedReliable.push([topic, removedReliableIndex])
     } else {
       others = later(others, { index, timestamp })
-      forgotten.add(topic, { index, timestamp }, removedReliableIndex)
+      forgotten.add(topic, { index, timestamp, intervals }, removedReliableIndex)
     }
   }
   const { rows } = archive.forgotten
@@ -161,10 +168,10 @@ export function importPart(
   archive.add(part.range, kept)
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
   const reliable = new Map(part.removedReliable)
-  for (const [topic, { index, timestamp }] of part.removed)
+  for (const [topic, { index, timestamp, intervals }] of part.removed)
     archive.topics.markRemoved(
       topic,
-      { index: Math.min(index, end.index), timestamp: Math.min(timestamp, end.timestamp) },
+      { index: Math.min(index, end.index), timestamp: Math.min(timestamp, end.timestamp), intervals },
       Math.min(reliable.get(topic) ?? index, index, end.index),
     )
   archive.forgotten.merge(part.forgotten, part.tracked, end, part.byName)
